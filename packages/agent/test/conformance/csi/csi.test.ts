@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// The suite against a small plugin. A lost node takes a minute to be noticed: that part runs with `npm run conformance:csi`.
+// The suite against a small plugin, whose volumes move with their jobs.
 
 import { csiSuite, smallPlugin } from './csi-suite.ts';
 
-csiSuite({ ...smallPlugin, reachesAll: false });
+csiSuite(smallPlugin);

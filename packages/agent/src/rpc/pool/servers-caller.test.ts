@@ -52,7 +52,7 @@ class FakePool {
 
   #answer(server: string, method: string, args: unknown, timeoutMs?: number): unknown {
     this.sent.push({ server, method, args: args as Sent['args'], timeoutMs });
-    return this.answers.get(server)?.(method);
+    return this.answers.get(server)?.(method) ?? {};
   }
 }
 
@@ -246,7 +246,9 @@ test('servers are rebalanced after 5 minutes, later with more nodes', async () =
   await clock.waitForTimers();
   await clock.advance(299_000);
   assert.equal(fake.sent.length, 0);
-  caller.setNodeCount(1_000_000);
+  fake.answers.set(caller.servers.addresses[0] ?? '', () => ({ NumNodes: 1_000_000 }));
+  await caller.call(Node_UpdateStatus, make(Node_UpdateStatus.request, {}));
+  fake.sent.length = 0;
   await clock.advance(2_000);
   assert.deepEqual(
     fake.sent.map(({ method }) => method),

@@ -3,6 +3,7 @@
 
 import {
   make,
+  NodeUpdateResponse,
   type ReplyOf,
   type RequestOf,
   type RpcMethod,
@@ -11,6 +12,7 @@ import {
 } from '@serai/api';
 import { AppError, type Clock, type Logger, type Random, TaskSet } from '#base';
 import type { CallOptions, RpcCaller, RpcStream } from '../caller.ts';
+import { probeSlowness } from '../wire/silence-watch.ts';
 import { connectionFailure, isLeaving, isStranded } from '../wire-error.ts';
 import type { ConnectionPool } from './connection-pool.ts';
 import { ServerList } from './server-list.ts';
@@ -69,6 +71,7 @@ export class ServersCaller implements RpcCaller {
   readonly #region: string;
   readonly #dependencies: ServersCallerDependencies;
   readonly #tasks: TaskSet;
+  /** of the region, as the last heartbeat said: the more there are, the less each asks of the servers */
   #nodes = 1;
 
   constructor(options: ServersCallerOptions, dependencies: ServersCallerDependencies) {
@@ -86,24 +89,28 @@ export class ServersCaller implements RpcCaller {
     await this.#tasks.stop();
   }
 
-  /** Nodes of the region, from a heartbeat: more nodes rebalance less often. */
-  setNodeCount(nodes: number): void {
-    this.#nodes = Math.max(1, nodes);
-  }
-
   async call<M extends RpcMethod>(method: M, args: RequestOf<M>, options?: CallOptions): Promise<ReplyOf<M>> {
     const { clock, pool } = this.#dependencies;
     const block = blockTimeMs(method, args as QueryFields);
     const { patienceMs, timeoutMs } = options ?? {};
     const movable = patienceMs !== undefined || method.effect === 'read';
-    const perServer = { ...options, movable, ...(patienceMs === undefined ? {} : { timeoutMs: patienceMs }) };
+    const slowness = probeSlowness({ nodes: this.#nodes, servers: this.servers.addresses.length });
+    const perServer = {
+      ...options,
+      movable,
+      slowness,
+      ...(patienceMs === undefined ? {} : { timeoutMs: patienceMs }),
+    };
     const holdsMs = patienceMs === undefined ? holdMs : (timeoutMs ?? holdMs);
     const deadlineMs = clock.monotonicMs() + holdsMs + block;
     let request = args;
     for (let untried = this.servers.addresses.length - 1; ; untried -= 1) {
       const server = this.#first();
       try {
-        return await pool.call(server, { method, args: request }, perServer);
+        const reply = await pool.call(server, { method, args: request }, perServer);
+        if (method.reply === NodeUpdateResponse)
+          this.#nodes = (reply as NodeUpdateResponse).NumNodes || this.#nodes;
+        return reply;
       } catch (error) {
         const retry = this.#failed({ method, server, movable, patienceMs }, AppError.from(error));
         const leftMs = deadlineMs - clock.monotonicMs();

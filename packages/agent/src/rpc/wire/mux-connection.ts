@@ -24,6 +24,8 @@ export interface MuxConnectionOptions {
 export interface PooledCallOptions extends CallOptions {
   /** Somebody else can be asked: the call ends early when there is no connection, or no sign of life. */
   readonly movable?: boolean;
+  /** see `probeSlowness` */
+  readonly slowness?: number;
 }
 
 /** Numbers the calls of this process: one counter over all connections, as Go's client has it. */
@@ -64,7 +66,7 @@ export class MuxConnection implements RpcCaller {
     options?: PooledCallOptions,
   ): Promise<ReplyOf<M>> {
     const limit = deadline(this.#clock, options, method.name);
-    const endWait = options?.movable ? this.#silence.wait(limit.fail) : undefined;
+    const endWait = options?.movable ? this.#silence.wait(limit.fail, options.slowness) : undefined;
     try {
       limit.signal.throwIfAborted();
       const channel = this.#takeIdle() ?? (await limit.race(this.#openChannel()));

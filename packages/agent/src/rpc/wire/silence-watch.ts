@@ -6,18 +6,33 @@ import type { AppError, Clock, Timer } from '#base';
 import { connectionError } from '../wire-error.ts';
 import type { YamuxSession } from '../yamux/session.ts';
 
-/** Between two questions for a sign of life while such calls wait, in milliseconds. A larger region hears more of them. */
+/** Between two questions for a sign of life while such calls wait, in milliseconds. */
 export const probeIntervalMs = 750;
 /** … and when the last one had no answer by then. */
 const hurriedIntervalMs = 250;
 /** So many without an answer, and the calls go elsewhere. */
 export const maxUnansweredProbes = 2;
 
+/** Clients of one server that may ask so often. More of them would keep it busy, take it for silent, and all call anew. */
+export const maxProbingClients = 200;
+
+/** By how much both intervals grow, so that a server hears as many questions of any number of clients. */
+export function probeSlowness({
+  nodes,
+  servers,
+}: {
+  readonly nodes: number;
+  readonly servers: number;
+}): number {
+  return Math.max(1, nodes / Math.max(1, servers) / maxProbingClients);
+}
+
 export class SilenceWatch {
   readonly #session: Pick<YamuxSession, 'probe'>;
   readonly #clock: Clock;
   readonly #waiting = new Set<(reason: AppError) => void>();
   #timer: Timer | undefined;
+  #slowness = 1;
 
   constructor(dependencies: { readonly session: Pick<YamuxSession, 'probe'>; readonly clock: Clock }) {
     this.#session = dependencies.session;
@@ -25,14 +40,15 @@ export class SilenceWatch {
   }
 
   /** Calls once when the server is silent. Returns the function that ends the wait. */
-  wait(onSilent: (reason: AppError) => void): () => void {
+  wait(onSilent: (reason: AppError) => void, slowness = 1): () => void {
+    this.#slowness = slowness;
     this.#waiting.add(onSilent);
     this.#timer ??= this.#lookAfter(probeIntervalMs);
     return () => this.#waiting.delete(onSilent);
   }
 
   #lookAfter(ms: number): Timer {
-    return this.#clock.after(ms, () => this.#look(), { unref: true });
+    return this.#clock.after(ms * this.#slowness, () => this.#look(), { unref: true });
   }
 
   #look(): void {

@@ -44,6 +44,8 @@ export const defaultMaxQueued = 8192;
 export const defaultTargetChanges = 1000;
 /** Rows written in one turn of the event loop; the operation that reaches it is finished. Some 10 ms of work. */
 const rowsPerTurn = 256;
+/** Rows of a batch that are kept free for each allocation. */
+const rowsPerAlloc = 4;
 
 type Phase = 'running' | 'paused' | 'stopping' | 'stopped';
 
@@ -98,6 +100,11 @@ export class WriteLoop {
     this.#queue = [];
     for (const pending of queue) pending.reject(notWriting());
     this.#wakeIdle();
+  }
+
+  /** Allocations that one write may change on this engine. Each brings other rows along: its predecessor, its job's summary, services. */
+  get maxAllocs(): number {
+    return Math.max(1, Math.floor(this.#with.engine.limits.maxChanges / rowsPerAlloc));
   }
 
   /** Writes that wait or are being committed. */

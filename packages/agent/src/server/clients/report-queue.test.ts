@@ -9,6 +9,7 @@ import { ReportQueue, reportRowsMax } from './report-queue.ts';
 
 /** Writes that are run when the test says so. */
 class HeldWrites {
+  readonly maxAllocs = 2_500;
   readonly state = new TestState();
   readonly #waiting: (() => void)[] = [];
   readonly names: string[] = [];

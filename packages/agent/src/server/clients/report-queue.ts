@@ -36,7 +36,15 @@ export class ReportQueue {
   }
 
   /** Resolves with the index of the write once it is durable. */
-  async take(report: AllocReport): Promise<number> {
+  async take({ nodeId, allocs }: AllocReport): Promise<number> {
+    const { maxAllocs } = this.#context.writes;
+    let index = await this.#takePart({ nodeId, allocs: allocs.slice(0, maxAllocs) });
+    for (let from = maxAllocs; from < allocs.length; from += maxAllocs)
+      index = await this.#takePart({ nodeId, allocs: allocs.slice(from, from + maxAllocs) });
+    return index;
+  }
+
+  async #takePart(report: AllocReport): Promise<number> {
     const group = this.#groupFor(report);
     const { index, refused } = await group.written;
     const refusal = refused.get(report);
@@ -46,8 +54,9 @@ export class ReportQueue {
 
   #groupFor(report: AllocReport): Gathered {
     const open = this.#open;
+    const most = Math.min(reportRowsMax, this.#context.writes.maxAllocs);
     // The second report of a node must find what the first one wrote.
-    const joins = open && open.rows + report.allocs.length <= reportRowsMax && !open.nodes.has(report.nodeId);
+    const joins = open && open.rows + report.allocs.length <= most && !open.nodes.has(report.nodeId);
     const group = joins ? open : this.#begin();
     group.reports.push(report);
     group.nodes.add(report.nodeId);

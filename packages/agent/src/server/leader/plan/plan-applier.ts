@@ -29,7 +29,7 @@ export async function submitPlan(context: ServerContext, plan: Plan): Promise<Pl
   const { clock, metrics, log, writes } = context;
   const startMs = clock.monotonicMs();
   const stamp = stampFor(context);
-  const slices = slicesOf(plan);
+  const slices = slicesOf(plan, writes.maxAllocs);
   const ahead = slices.length === 1 && rowsIn(plan) <= maxAheadRows;
   // Queued in one go: but for small plans of other jobs nobody's write comes between them.
   const written = await Promise.all(

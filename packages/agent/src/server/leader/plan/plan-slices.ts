@@ -19,14 +19,15 @@ interface Slice {
 
 const kinds = ['nodeUpdate', 'nodeAllocation', 'nodePreemptions'] as const;
 
-/** The plan itself when it is small, or all or nothing. */
-export function slicesOf(plan: Plan): readonly Plan[] {
-  if (plan.allAtOnce || rowsIn(plan) <= sliceRows) return [plan];
+/** The plan itself when it is small, or all or nothing. `maxAllocs`: of one write on the engine. */
+export function slicesOf(plan: Plan, maxAllocs = sliceRows): readonly Plan[] {
+  const most = Math.min(sliceRows, maxAllocs);
+  if (plan.allAtOnce || rowsIn(plan) <= most) return [plan];
   const slices: Slice[] = [];
-  let rows = sliceRows;
+  let rows = most;
   for (const nodeId of nodesOf(plan)) {
     const onNode = kinds.reduce((sum, kind) => sum + (plan[kind].get(nodeId)?.length ?? 0), 0);
-    if (rows + onNode > sliceRows) {
+    if (rows + onNode > most) {
       slices.push({ nodeUpdate: new Map(), nodeAllocation: new Map(), nodePreemptions: new Map() });
       rows = 0;
     }

@@ -18,6 +18,8 @@ export interface Schema<T = unknown> {
   readonly optional?: boolean;
   /** Struct only: msgpack leaves zero fields out (Allocation, Evaluation, Plan in Nomad). */
   readonly omitEmpty?: boolean;
+  /** Pointer only: many objects point at the same value, so its msgpack is made once. */
+  readonly shared?: boolean;
   /** Integer only: accept a Go duration string in JSON; float kinds never. */
   readonly signed?: boolean;
   /** Phantom: never present at run time. */
@@ -84,6 +86,10 @@ export function map<S extends Schema>(of: S): Schema<Readonly<Record<string, Sta
 /** A Go pointer: null when nil. */
 export function ptr<S extends Schema>(of: S): Schema<Static<S> | null> {
   return { kind: 'pointer', of: () => of };
+}
+/** A pointer at what thousands of objects have in common, and nobody changes. */
+export function sharedPtr<S extends Schema>(of: S): Schema<Static<S> | null> {
+  return { ...ptr(of), shared: true };
 }
 /** For a struct that contains itself. */
 export function lazy<T>(kind: 'list' | 'map' | 'pointer', of: () => Schema): Schema<T> {

@@ -42,7 +42,7 @@ function compile(shape: MsgpackShape): Encode {
     case 'map':
       return compileMap(shape);
     case 'pointer':
-      return compilePointer(shape);
+      return shape.shared ? remembering(compilePointer(shape)) : compilePointer(shape);
     case 'struct':
       return compileStruct(shape);
   }
@@ -60,6 +60,27 @@ function compilePointer(shape: MsgpackShape): Encode {
     if (value === null || value === undefined) return writer.nil();
     element ??= encoderFor(elementOf(shape));
     element(writer, value);
+  };
+}
+
+/** Bytes kept of the shared values of one field; then all are forgotten. */
+const maxSharedBytes = 1024 * 1024;
+
+/** Keeps the bytes of a value from its second time on. */
+function remembering(encode: Encode): Encode {
+  let known = new WeakMap<object, Buffer | null>();
+  let keptBytes = 0;
+  return (writer, value) => {
+    if (typeof value !== 'object' || value === null) return encode(writer, value);
+    const kept = known.get(value);
+    if (kept) return writer.encoded(kept);
+    const from = writer.length;
+    encode(writer, value);
+    known.set(value, kept === null ? writer.copyFrom(from) : null);
+    keptBytes += writer.length - from;
+    if (keptBytes <= maxSharedBytes) return;
+    known = new WeakMap();
+    keptBytes = 0;
   };
 }
 

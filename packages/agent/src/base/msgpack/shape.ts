@@ -22,6 +22,8 @@ export interface MsgpackShape<T = unknown> {
   readonly optional?: boolean;
   /** Fields with their zero value are not written. */
   readonly omitEmpty?: boolean;
+  /** Pointers: the same value comes many times, and never changes. */
+  readonly shared?: boolean;
   /** Integers: which family of containers is written. */
   readonly signed?: boolean;
   /** Bytes: Uint8Array in memory instead of base64. */

@@ -27,6 +27,18 @@ export class MsgpackWriter {
     return this.#buffer.subarray(0, this.#at);
   }
 
+  /** Bytes written so far. */
+  get length(): number {
+    return this.#at;
+  }
+
+  /** What was written since it had this length, in memory of its own. */
+  copyFrom(length: number): Buffer {
+    const copy = Buffer.allocUnsafeSlow(this.#at - length);
+    this.#buffer.copy(copy, 0, length, this.#at);
+    return copy;
+  }
+
   nil(): void {
     this.#room(1);
     this.#buffer[this.#at++] = 0xc0;

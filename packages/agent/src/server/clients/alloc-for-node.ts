@@ -7,13 +7,20 @@ import { findTaskGroup, isNomadNode } from '#model';
 import type { ServerContext } from '../context.ts';
 import { lastingIdentity } from '../keyring/workload-identities.ts';
 
+/** With them anybody who may read the allocation could act as its tasks. Its node asks for them by itself. */
+export function withoutIdentities(alloc: Allocation): Allocation {
+  if (!alloc.SignedIdentities) return alloc;
+  const { SignedIdentities: _, ...shown } = alloc;
+  return shown;
+}
+
 /** @param node that has proven by its secret that it asks; undefined: nobody has */
 export function allocForNode(
   context: Pick<ServerContext, 'keyring' | 'options'>,
   alloc: Allocation,
   node: Node | undefined,
 ): Allocation {
-  const { SignedIdentities: _, ...shown } = alloc;
+  const shown = withoutIdentities(alloc);
   if (alloc.NodeID !== node?.ID) return shown;
   // Ours need no history, and up to 0.2.0 they took it in another form.
   if (!isNomadNode(node)) return shown.AllocStates ? { ...shown, AllocStates: null } : shown;

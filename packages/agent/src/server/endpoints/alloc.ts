@@ -14,7 +14,7 @@ import {
 import { AppError } from '#base';
 import { createIndexToken, idToken, paginate, sortedPage } from '#model';
 import { type StateSnapshot, updateAllocDesiredTransition } from '#state';
-import { allocForNode } from '../clients/alloc-for-node.ts';
+import { allocForNode, withoutIdentities } from '../clients/alloc-for-node.ts';
 import type { ServerContext } from '../context.ts';
 import { newEvaluation } from '../evaluations.ts';
 import { allocOrders, idOf } from '../lists/orders.ts';
@@ -22,13 +22,6 @@ import { stampFor } from '../stamp.ts';
 import { allocListStub } from './alloc-stub.ts';
 import { type Args, type Endpoint, endpoint, type ServerCall } from './endpoint.ts';
 import { checkIdPrefix, listKey, query, ReplyCache, totalOf } from './query.ts';
-
-/** With them anybody who may read the allocation could act as its tasks. Its node asks for them by itself. */
-function withoutIdentities(alloc: Allocation): Allocation {
-  if (!alloc.SignedIdentities) return alloc;
-  const { SignedIdentities: _, ...shown } = alloc;
-  return shown;
-}
 
 /** One page of allocations, as lists show them. */
 function listAllocs(

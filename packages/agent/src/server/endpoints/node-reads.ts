@@ -15,6 +15,7 @@ import { migrateToken } from '#secrets';
 import type { StateReader, StateSnapshot } from '#state';
 import { AssignedIndex } from '../clients/assigned-index.ts';
 import { claimNode, refuseStrayIndex } from '../clients/foreign-node.ts';
+import { Gathering } from '../clients/gathering.ts';
 import type { ServerContext } from '../context.ts';
 import { idOf, nodeOrders } from '../lists/orders.ts';
 import { type Args, type Endpoint, endpoint } from './endpoint.ts';
@@ -150,10 +151,12 @@ function migrateTokens(state: StateReader, node: Node, heirs: Iterable<string>):
 /** What a client should run: ids and the index at which each was last changed by a server. */
 function clientAllocsEndpoint(context: ServerContext): Endpoint {
   const assigned = new AssignedIndex(context);
+  const gathering = new Gathering(context);
   return endpoint(Node_GetClientAllocs, async (args, rpc) => {
     if (args.NodeID === '') throw new AppError('invalid', 'missing node ID', { status: 500 });
     await claimNode(context, args.NodeID, args.SecretID);
     refuseStrayIndex(context.store.snapshot(), args.NodeID, args.MinQueryIndex);
+    await gathering.pause(args.NodeID, args.MinQueryIndex);
     return query(context, { args, rpc }, (snapshot, watch) => {
       watch.assigned(args.NodeID).row('nodes', args.NodeID);
       const node = snapshot.node(args.NodeID);

@@ -1,0 +1,64 @@
+// SPDX-License-Identifier: MPL-2.0
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { seededRandom } from '#base';
+import { mockAlloc, mockEval, mockJob, mockTaskGroup, TestState, VirtualClock } from '#testing';
+import { Gathering, maxGatherMs, minGatherBacklog } from './gathering.ts';
+
+function setUp(backlog = minGatherBacklog) {
+  const state = new TestState();
+  const clock = new VirtualClock();
+  const gathering = new Gathering({ store: state.store, clock, random: seededRandom(1) });
+  state.write((tx) => {
+    for (let i = 0; i < backlog; i++) tx.put('evals', mockEval({ ID: `eval-${i}`, Status: 'pending' }));
+  });
+  const put = (ID: string, Count: number, more = {}) => {
+    const Job = mockJob({ TaskGroups: [mockTaskGroup({ Count })] });
+    state.write((tx) =>
+      tx.put('allocs', { ...mockAlloc({ ID, Job, NodeID: 'node' }), AllocModifyIndex: tx.index, ...more }),
+    );
+  };
+  put('first', 1_000);
+  const ask = (index = state.index) => {
+    const pause = gathering.pause('node', index);
+    const client = { isTold: pause === undefined };
+    void pause?.then(() => Object.assign(client, { isTold: true }));
+    return client;
+  };
+  return { state, clock, put, ask };
+}
+
+test('behind a queue of large jobs their allocations are gathered, and never for long', async () => {
+  const { clock, put, ask } = setUp();
+  const client = ask();
+  put('second', 1_000);
+  put('elsewhere', 1, { NodeID: 'other' });
+  await clock.advance(maxGatherMs / 4);
+  assert.equal(client.isTold, false);
+  await clock.advance((maxGatherMs * 3) / 4);
+  assert.equal(client.isTold, true);
+});
+
+for (const [news, id, count, more] of [
+  ['a small job', 'small', 1, {}],
+  ['a stop', 'first', 1_000, { DesiredStatus: 'stop' }],
+  ['a replacement', 'next', 1_000, { PreviousAllocation: 'lost' }],
+] as const)
+  test(`${news} is told at once, to who waits and to who asks later`, async () => {
+    const { state, clock, put, ask } = setUp();
+    const known = state.index;
+    const client = ask();
+    put(id, count, more);
+    await clock.advance(1);
+    assert.equal(client.isTold, true);
+    assert.equal(clock.pendingTimers, 0);
+    assert.equal(ask(known).isTold, true);
+  });
+
+test('nothing is gathered without a queue, for a first question, or when nothing is being placed', async () => {
+  assert.equal(setUp(minGatherBacklog - 1).ask().isTold, true);
+  const { clock, ask } = setUp();
+  assert.equal(ask(0).isTold, true);
+  await clock.advance(maxGatherMs + 1);
+  assert.equal(ask().isTold, true);
+});

@@ -1,0 +1,73 @@
+// SPDX-License-Identifier: MPL-2.0
+// While large jobs queue up, each of them gives the same nodes one allocation more. Told of every one, a client makes three calls
+// for it and gets its whole list each time: ten times the work of placing it. So such news is gathered for a moment. All other
+// news, a small job or a stop, goes out at once and takes the rest along.
+
+import type { Allocation } from '@serai/api';
+import type { Clock, Random } from '#base';
+import { findTaskGroup } from '#model';
+import type { RowChange, StateStore } from '#state';
+
+/** Longest time for which new allocations of large jobs are kept from a client, in milliseconds; at least a third of it. */
+export const maxGatherMs = 3_000;
+/** Evaluations that wait for a worker from which on news is gathered. */
+export const minGatherBacklog = 16;
+/** A group with more allocations is large. */
+const smallCount = 100;
+/** Waits are whole multiples of it, in milliseconds: timers of one length are cheaper. */
+const stepMs = 100;
+
+export class Gathering {
+  readonly #with: { readonly store: StateStore; readonly clock: Clock; readonly random: Random };
+  /** by node: index of the last news that must not wait */
+  readonly #urgent = new Map<string, number>();
+  readonly #waiting = new Map<string, () => void>();
+  /** of the newest placement of a large group, on the monotonic clock */
+  #placedMs = Number.NEGATIVE_INFINITY;
+
+  constructor(dependencies: { readonly store: StateStore; readonly clock: Clock; readonly random: Random }) {
+    this.#with = dependencies;
+    dependencies.store.onCommit(({ index, changes, reset }) => {
+      if (reset) this.#urgent.clear();
+      let hasLarge = false;
+      for (const change of changes) {
+        if (change.table === 'nodes' && !change.after) this.#urgent.delete(change.key);
+        if (change.table !== 'allocs') continue;
+        const { before, after } = change as RowChange<'allocs'>;
+        if (!after || before?.AllocModifyIndex === after.AllocModifyIndex) continue;
+        if (!before && isOfLargeGroup(after)) hasLarge = true;
+        else {
+          this.#urgent.set(after.NodeID, index);
+          this.#waiting.get(after.NodeID)?.();
+        }
+      }
+      if (hasLarge) this.#placedMs = dependencies.clock.monotonicMs();
+    });
+  }
+
+  /** Resolves when the client that knows everything up to this index may be told more; undefined: now. */
+  pause(nodeId: string, knownIndex: number): Promise<void> | undefined {
+    const { store, clock, random } = this.#with;
+    if (knownIndex === 0 || (this.#urgent.get(nodeId) ?? 0) > knownIndex) return undefined;
+    if (clock.monotonicMs() - this.#placedMs > maxGatherMs) return undefined;
+    // From the state, not from the leader's queues: followers answer clients, too.
+    if (store.snapshot().openEvals('pending').length < minGatherBacklog) return undefined;
+    this.#waiting.get(nodeId)?.();
+    return new Promise((resolve) => {
+      const end = (): void => {
+        timer.cancel();
+        this.#waiting.delete(nodeId);
+        resolve();
+      };
+      const waitMs = (maxGatherMs * (1 + 2 * random.float())) / 3;
+      const timer = clock.after(waitMs - (waitMs % stepMs), end);
+      this.#waiting.set(nodeId, end);
+    });
+  }
+}
+
+function isOfLargeGroup(alloc: Allocation): boolean {
+  return (
+    alloc.PreviousAllocation === '' && (findTaskGroup(alloc.Job, alloc.TaskGroup)?.Count ?? 0) > smallCount
+  );
+}

@@ -1,0 +1,18 @@
+// SPDX-License-Identifier: MPL-2.0
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { Allocation, list } from '@serai/api';
+import { encodeMsgpack } from '#base';
+import { mockAlloc, mockJob } from '#testing';
+
+test('allocations that share their job have the bytes of those that each have a copy', () => {
+  // More than is remembered at one time.
+  const jobs = [0, 1, 2].map((Version) =>
+    mockJob({ Version, Meta: { text: 'x'.repeat(200_000 * Version) } }),
+  );
+  const allocs = Array.from({ length: 24 }, (_, i) =>
+    mockAlloc({ ID: `alloc-${i}`, Job: jobs[(i >> 2) % 3] ?? null }),
+  );
+  const copies = allocs.map((alloc) => structuredClone(alloc));
+  assert.ok(encodeMsgpack(list(Allocation), allocs).equals(encodeMsgpack(list(Allocation), copies)));
+});

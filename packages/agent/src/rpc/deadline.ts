@@ -61,6 +61,6 @@ export function deadline(clock: Clock, options: CallOptions | undefined, what: s
   };
 }
 
-function canceled(what: string, cause: unknown): AppError {
+export function canceled(what: string, cause: unknown): AppError {
   return new AppError('canceled', `${what}: canceled by the caller`, { cause });
 }

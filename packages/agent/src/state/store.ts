@@ -54,7 +54,8 @@ export interface BlockingQuery<T> {
   readonly minIndex: number;
   /** Longest wait in milliseconds; then the newest answer, whatever its index. */
   readonly maxWaitMs: number;
-  readonly signal?: AbortSignal | undefined;
+  /** A function is asked when the query begins to wait. */
+  readonly signal?: AbortSignal | (() => AbortSignal) | undefined;
   /** Synchronous. Puts into the watch set what it read; `index` is that of what it found. */
   readonly run: (snapshot: StateSnapshot, watch: WatchSet) => { index: number; value: T };
 }
@@ -187,7 +188,8 @@ export class StateStore {
    * after a restore. Rejects with `canceled` when the signal aborts.
    */
   async blockingQuery<T>(query: BlockingQuery<T>): Promise<{ index: number; value: T }> {
-    const { minIndex, signal, run } = query;
+    const { minIndex, run } = query;
+    let { signal } = query;
     const generation = this.#generation;
     const deadlineMs = this.#clock.monotonicMs() + query.maxWaitMs;
     for (;;) {
@@ -196,6 +198,7 @@ export class StateStore {
       if (minIndex === 0 || found.index > minIndex || this.#generation !== generation) return found;
       const leftMs = deadlineMs - this.#clock.monotonicMs();
       if (leftMs <= 0) return found;
+      if (typeof signal === 'function') signal = signal();
       await this.#changeOf(watch, leftMs, signal);
     }
   }

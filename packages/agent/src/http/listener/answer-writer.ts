@@ -50,7 +50,10 @@ export class AnswerWriter {
         const form = pretty !== null && pretty !== '0' ? 'pretty' : 'plain';
         const { warnings = [] } = outcome;
         const value = warnings.length > 0 ? this.#dialect.warned(outcome.value, warnings) : outcome.value;
-        const body = await inTurns(this.#bodies.encode(value, form, outcome.shared ?? false));
+        const { shared = false } = outcome;
+        const body =
+          (shared && this.#bodies.kept(value, form)) ||
+          (await inTurns(this.#bodies.encode(value, form, shared)));
         const headers = [
           'Content-Type',
           jsonType,
@@ -75,13 +78,13 @@ export class AnswerWriter {
           outcome.status,
         );
       case 'bytes': {
-        const own = [...Object.entries(outcome.headers).flat(), ...this.#dialect.meta(outcome.meta)];
+        const own = [...listOf(outcome.headers), ...this.#dialect.meta(outcome.meta)];
         return await this.bytes(pair, outcome.body, ['Content-Type', outcome.contentType, ...own]);
       }
       case 'websocket':
         throw new Error('a WebSocket is no answer');
       case 'stream': {
-        const own = Object.entries(outcome.headers ?? {}).flat();
+        const own = listOf(outcome.headers);
         const headers = [...this.#fixed, 'Content-Type', outcome.contentType, ...own];
         return await writeStream(pair.response, outcome.source, { headers, clock: this.#clock });
       }
@@ -181,7 +184,9 @@ export class AnswerWriter {
 const bufferOf = (body: Body): Buffer => (typeof body === 'string' ? Buffer.from(body) : body);
 
 function listOf(headers: Readonly<Record<string, string>> | undefined): string[] {
-  return headers === undefined ? [] : Object.entries(headers).flat();
+  const list: string[] = [];
+  for (const name in headers) list.push(name, headers[name] ?? '');
+  return list;
 }
 
 export function stoppingError(): AppError {

@@ -159,7 +159,7 @@ export class HttpServer implements Startable {
     server.on('connection', (socket: Socket) => void front.accept(socket));
     const serve = (request: IncomingMessage, response: ServerResponse): void => {
       connections.begin(request.socket);
-      response.once('close', () => connections.end(request.socket));
+      response.on('close', () => connections.end(request.socket));
       void this.#pipeline.handle(request, response, {
         peer: front.peerOf(request.socket),
         browsers,

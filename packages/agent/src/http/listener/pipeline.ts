@@ -81,7 +81,7 @@ export class Pipeline {
     const { clock, log } = this.#parts.dependencies;
     const startMs = clock.monotonicMs();
     try {
-      await this.#route({ request, response, ...origin, target: parseTarget(request.url ?? '') });
+      await this.#route({ ...origin, request, response, target: parseTarget(request.url ?? '') });
     } catch (error) {
       await this.#fail(request, response, error);
     }
@@ -182,17 +182,19 @@ export class Pipeline {
     const { dependencies, stopping, region, writer } = this.#parts;
     const gone = new AbortController();
     const abort = (): void => gone.abort(stopping.reason ?? new AppError('canceled', 'the caller is gone'));
-    response.once('close', abort);
+    response.on('close', abort);
     // A write comes to its end: nobody could say what became of it.
     if (request.method === 'GET') this.#reads.add(abort);
     const asked = { credentials: known.credentials, route: entry.route };
     const enough = whileAllowed(asked, dependencies, (error) => gone.abort(error));
     try {
       const body = await this.#readBody(exchange, entry);
-      const subject = subjectOf(body, requestedNamespace(known.search) || 'default');
+      const subject = body !== undefined && subjectOf(body, requestedNamespace(known.search) || 'default');
       if (subject) known.record.about(subject);
       const call = new Call({
-        ...known,
+        params: known.params,
+        search: known.search,
+        token: known.token,
         head: {
           method: request.method ?? '',
           headers: request.headers,

@@ -20,6 +20,7 @@ export class EncodedBodies {
   readonly #clock: Clock;
   readonly #limitBytes: number;
   #bytes = 0;
+  #newest: Entry | undefined;
   #nextLook: Timer | undefined;
 
   constructor(clock: Clock, limitBytes = encodedCacheBytes) {
@@ -37,12 +38,9 @@ export class EncodedBodies {
    */
   *encode(value: unknown, form: Form, shared: boolean): Slices<Body> {
     if (!shared || typeof value !== 'object' || value === null) return yield* encodeInSlices(value, form);
+    const found = this.kept(value, form);
+    if (found) return found;
     const known = this.#entries.get(value);
-    const found = known?.forms[form];
-    if (known && found) {
-      this.#touch(known);
-      return found;
-    }
     const body = yield* encodeInSlices(value, form);
     // Another reader may have been quicker.
     const meanwhile = known?.forms[form];
@@ -51,6 +49,14 @@ export class EncodedBodies {
       return this.#keep(known, form, ownBytes(body));
     if (!known) this.#entries.set(value, { forms: {}, bytes: 0, isRead: false });
     return body;
+  }
+
+  /** What `encode` has made of this very object before. */
+  kept(value: unknown, form: Form): Buffer | undefined {
+    const known = this.#entries.get(value as object);
+    const found = known?.forms[form];
+    if (known && found) this.#touch(known);
+    return found;
   }
 
   #keep(entry: Entry, form: Form, body: Buffer): Buffer {
@@ -67,7 +73,8 @@ export class EncodedBodies {
 
   #touch(entry: Entry): void {
     entry.isRead = true;
-    this.#kept.delete(entry);
+    if (entry !== this.#newest) this.#kept.delete(entry);
+    this.#newest = entry;
     this.#kept.add(entry);
     this.#nextLook ??= this.#clock.after(keptUnreadMs, () => this.#dropUnread(), { unref: true });
   }

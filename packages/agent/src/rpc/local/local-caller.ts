@@ -5,7 +5,7 @@ import { make, type ReplyOf, type RequestOf, type RpcMethod, type StreamMethod }
 import { AppError, type Clock, type Logger, TaskSet } from '#base';
 import type { CallOptions, RpcCaller, RpcStream } from '../caller.ts';
 import type { RpcContext } from '../context.ts';
-import { deadline } from '../deadline.ts';
+import { canceled, deadline } from '../deadline.ts';
 import type { NodeConnections } from '../node-connections.ts';
 import { explainUnknownStream, type Router } from '../router.ts';
 import { runStreamHandler } from '../stream-failure.ts';
@@ -41,6 +41,16 @@ export class LocalCaller implements RpcCaller {
     const { router, clock } = this.#dependencies;
     const route = router.find(method.name);
     if (!route) throw new AppError('unsupported', router.explainUnknown(method.name));
+    // Most calls are over at once: they get by with the caller's signal, and nobody listens to it.
+    if (options?.signal?.aborted === false && options.timeoutMs === undefined && isPlainRead(method, args)) {
+      try {
+        const reply = await route.handler(args, this.#context(options.signal, options));
+        options.signal.throwIfAborted();
+        return reply as ReplyOf<M>;
+      } catch (error) {
+        throw options.signal.aborted ? canceled(method.name, options.signal.reason) : AppError.from(error);
+      }
+    }
     const limit = deadline(clock, options, method.name);
     try {
       limit.signal.throwIfAborted();
@@ -95,4 +105,8 @@ export class LocalCaller implements RpcCaller {
     this.#boundNode = nodeId;
     this.#unbind = nodes.bind(nodeId, this.#reverse);
   }
+}
+
+function isPlainRead(method: RpcMethod, args: unknown): boolean {
+  return method.effect === 'read' && (args as { readonly MinQueryIndex?: number }).MinQueryIndex === 0;
 }

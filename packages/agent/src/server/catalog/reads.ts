@@ -113,21 +113,16 @@ function instances(context: ServerContext): Endpoint {
       const index = args.Connect
         ? snapshot.tableIndex('catalogServices', 'catalogChecks', 'catalogNodes')
         : serviceIndexOf(snapshot, name);
-      return {
-        index,
-        get value() {
-          const all = args.Connect
-            ? instancesInMesh(snapshot, name, selection)
-            : instancesOf(snapshot, name, selection);
-          const Instances = visibleAgain(
-            rights,
-            all,
-            ({ Node, Service }) =>
-              allows(rights.node(Node.Node), 'read') && allows(rights.service(Service.Service), 'read'),
-          );
-          return { Instances };
-        },
-      };
+      const all = args.Connect
+        ? instancesInMesh(snapshot, name, selection)
+        : instancesOf(snapshot, name, selection);
+      const Instances = visibleAgain(
+        rights,
+        all,
+        ({ Node, Service }) =>
+          allows(rights.node(Node.Node), 'read') && allows(rights.service(Service.Service), 'read'),
+      );
+      return { index, value: { Instances } };
     });
   });
 }

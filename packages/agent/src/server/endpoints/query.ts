@@ -5,7 +5,7 @@ import type { QueryMeta, QueryOptions } from '@serai/api';
 import { AppError } from '#base';
 import type { Page } from '#model';
 import type { RpcContext } from '#rpc';
-import type { StateSnapshot, TableName, WatchSet } from '#state';
+import { type StateSnapshot, type TableName, WatchSet } from '#state';
 import type { ServerContext } from '../context.ts';
 
 /** Longest wait of a blocking query, and what one without a wait gets. */
@@ -17,8 +17,8 @@ const jitterStepMs = 100;
 export type Meta = Omit<QueryMeta, 'NextToken'>;
 
 /** QueryMeta of an answer at this index. The leader never lags. */
-export function metaAt(index: number): QueryMeta {
-  return { Index: index, LastContact: 0, KnownLeader: true, NextToken: '' };
+export function metaAt(index: number, KnownLeader = true): QueryMeta {
+  return { Index: index, LastContact: 0, KnownLeader, NextToken: '' };
 }
 
 /** Answers a read: at once, or when what it found changed after MinQueryIndex. */
@@ -33,32 +33,34 @@ export async function query<T extends object>(
   run: (snapshot: StateSnapshot, watch: WatchSet) => { index: number; value: T },
 ): Promise<T & QueryMeta> {
   const { args, rpc, leastIndex = 1 } = call;
-  const blocks = args.MinQueryIndex > 0;
+  const { store } = context;
   context.metrics.incr('nomad.nomad.rpc.query');
-  try {
-    const found = await context.store.blockingQuery({
-      minIndex: args.MinQueryIndex,
-      maxWaitMs: waitMs(context, args),
-      signal: blocks ? AbortSignal.any([rpc.signal, context.stopping]) : rpc.signal,
-      run: (snapshot, watch) => {
-        const found = run(snapshot, watch);
-        // The value may be made when it is asked for, so that a query that goes on waiting does not make it.
-        return {
-          index: Math.max(leastIndex, found.index),
-          get value() {
-            return found.value;
-          },
-        };
-      },
-    });
-    return { ...metaAt(found.index), KnownLeader: context.isLeader(), ...found.value };
-  } catch (error) {
-    throw blocks && context.stopping.aborted ? AppError.from(context.stopping.reason) : error;
-  }
+  // The value may be made when it is asked for, so that a query that goes on waiting does not make it.
+  const look = (
+    snapshot: StateSnapshot,
+    watch: WatchSet,
+  ): { index: number; value: { readonly value: T } } => {
+    const found = run(snapshot, watch);
+    return { index: Math.max(leastIndex, found.index), value: found };
+  };
+  const { index, value: found } =
+    args.MinQueryIndex === 0
+      ? look(store.snapshot(), new WatchSet())
+      : await store
+          .blockingQuery({
+            minIndex: args.MinQueryIndex,
+            maxWaitMs: waitMs(context, args),
+            // Most find their answer without waiting, and a signal costs more than that.
+            signal: () => AbortSignal.any([rpc.signal, context.stopping]),
+            run: look,
+          })
+          .catch((error: unknown) => {
+            throw context.stopping.aborted ? AppError.from(context.stopping.reason) : error;
+          });
+  return Object.assign(metaAt(index, context.isLeader()), found.value);
 }
 
 function waitMs(context: ServerContext, args: QueryOptions): number {
-  if (args.MinQueryIndex === 0) return 0;
   const asked = args.MaxQueryTime / 1e6;
   const waitMs = asked <= 0 || asked > maxBlockMs ? maxBlockMs : asked;
   // In whole steps: timers of thousands of waiters that end together are cheaper than one for each.

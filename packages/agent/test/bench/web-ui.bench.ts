@@ -279,7 +279,7 @@ async function measurePicture(browser: TestBrowser, origin: string): Promise<voi
 const closers: (() => unknown)[] = [];
 const stage = new Stage({ after: (close) => void closers.push(close as () => unknown) });
 try {
-  const agent = await stage.agent();
+  const agent = await stage.agent({ hcl: 'limits {\n  rpc_max_conns_per_client = 0\n}' });
   await agent.ready();
   const origin = `http://${agent.address}:4646`;
   await using browser = await TestBrowser.start(origin);

@@ -1,73 +1,73 @@
 // SPDX-License-Identifier: MPL-2.0
-// What is read off while the challenge runs: counts over time, memory, and how long the event loop was held.
+// What a user reads off while the challenge runs: counts over time, and how long answers take.
 
-import { monitorEventLoopDelay } from 'node:perf_hooks';
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { JobListStub } from '@serai/api';
+import { percentile } from '../submit/dev-agent.ts';
+import type { BenchServer } from './server.ts';
 
 export interface Sample {
   readonly seconds: number;
-  /** processor time of all threads so far */
+  /** of all threads of the server so far */
   readonly cpuSeconds: number;
   readonly placed: number;
   readonly running: number;
-  readonly rssBytes: number;
 }
 
-/** How often counts and memory are read. Milliseconds. */
+/** Between two lists of jobs, in milliseconds. */
 const sampleMs = 500;
-/** Samples between two lines of progress (SERAI_BENCH_PROGRESS=1). */
+/** Between two questions that cost nothing, in milliseconds. */
+const turnMs = 40;
+/** Samples between two lines of progress. */
 const progressEvery = 20;
+/** Then the challenge is given up. Seconds. */
+const patienceSeconds = 1_800;
 
 export class Meter {
   readonly samples: Sample[] = [];
-  readonly #loop = monitorEventLoopDelay({ resolution: 5 });
-  readonly #counts: () => { readonly placed: number; readonly running: number };
+  readonly listsMs: number[] = [];
+  readonly turnsMs: number[] = [];
+  readonly #server: BenchServer;
   readonly #startMs = performance.now();
-  #timer: NodeJS.Timeout | undefined;
 
-  constructor(counts: () => { readonly placed: number; readonly running: number }) {
-    this.#counts = counts;
+  constructor(server: BenchServer) {
+    this.#server = server;
   }
 
-  start(): void {
-    this.#loop.enable();
-    this.#take();
-    this.#timer = setInterval(() => this.#take(), sampleMs);
-  }
-
-  stop(): void {
-    clearInterval(this.#timer);
-    this.#loop.disable();
-    this.#take();
-  }
-
-  get seconds(): number {
-    return (performance.now() - this.#startMs) / 1000;
-  }
-
-  get peakRssBytes(): number {
-    return this.samples.reduce((peak, sample) => Math.max(peak, sample.rssBytes), 0);
-  }
-
-  /** Milliseconds that a timer came late: p50, p99 and the worst. */
-  get loopDelayMs(): { readonly p50: number; readonly p99: number; readonly max: number } {
-    const at = (ns: number): number => Math.round(ns / 1e5) / 10;
-    return {
-      p50: at(this.#loop.percentile(50)),
-      p99: at(this.#loop.percentile(99)),
-      max: at(this.#loop.max),
+  /** Watches until so many allocations of the challenge run. */
+  async until(total: number): Promise<void> {
+    const every = async (pauseMs: number, ask: () => Promise<unknown>): Promise<void> => {
+      for (; (this.samples.at(-1)?.running ?? 0) < total; await sleep(pauseMs)) await ask();
     };
+    await Promise.all([
+      every(sampleMs, () => this.#take()),
+      every(turnMs, () => this.#timed('/v1/status/leader', this.turnsMs)),
+    ]);
   }
 
-  #take(): void {
-    const rssBytes = process.memoryUsage.rss();
-    const { user, system } = process.cpuUsage();
-    const sample = { seconds: this.seconds, cpuSeconds: (user + system) / 1e6, ...this.#counts(), rssBytes };
-    this.samples.push(sample);
-    if (this.samples.length % progressEvery !== 0 || process.env['SERAI_BENCH_PROGRESS'] === undefined)
-      return;
-    const { seconds, cpuSeconds, placed, running } = sample;
-    console.error(
-      `${seconds.toFixed(0)} s (${cpuSeconds.toFixed(0)} s of processor): ${placed} placed, ${running} running, ${Math.round(rssBytes / 1e6)} MB`,
-    );
+  async #timed(path: string, timesMs: number[]): Promise<Buffer> {
+    const sinceMs = performance.now();
+    const answer = await this.#server.bytes(path);
+    timesMs.push(performance.now() - sinceMs);
+    return answer;
   }
+
+  async #take(): Promise<void> {
+    const jobs = JSON.parse(String(await this.#timed('/v1/jobs', this.listsMs))) as readonly JobListStub[];
+    const groups = jobs
+      .filter(({ ID }) => ID.startsWith('challenge-'))
+      .flatMap(({ JobSummary }) => Object.values(JobSummary?.Summary ?? {}));
+    const running = groups.reduce((sum, { Running }) => sum + Running, 0);
+    const placed = groups.reduce((sum, { Starting }) => sum + Starting, running);
+    const seconds = (performance.now() - this.#startMs) / 1000;
+    this.samples.push({ seconds, cpuSeconds: this.#server.cpuSeconds, placed, running });
+    const progress = `${seconds.toFixed(0)} s: ${placed} placed, ${running} running`;
+    if (seconds > patienceSeconds) throw new Error(`given up after ${progress}`);
+    if (this.samples.length % progressEvery === 0) console.error(progress);
+  }
+}
+
+export function spreadOf(timesMs: readonly number[]): string {
+  const longest = Math.max(...timesMs).toFixed(0);
+  return `p50 ${percentile(timesMs, 0.5)} ms, p99 ${percentile(timesMs, 0.99)} ms, longest of ${timesMs.length} ${longest} ms`;
 }

@@ -1,24 +1,30 @@
 // SPDX-License-Identifier: MPL-2.0
 // A client agent without tasks, as cheap as it can be, so that five thousand of them leave the processor to the server.
 // It makes the calls that a real one makes: registers, heartbeats, waits for its allocations with blocking queries, fetches
-// those that are new and reports them as running, gathered for a moment as a real client does.
+// those that are new and reports them as running at once.
 
 import {
   Alloc_GetAllocs,
   Allocation,
+  list,
   make,
   type Node,
   Node_GetClientAllocs,
   Node_Register,
   Node_UpdateAlloc,
   Node_UpdateStatus,
+  type Static,
+  str,
+  struct,
 } from '@serai/api';
 import type { Clock, TaskSet, Timer } from '#base';
 import type { RpcCaller } from '#rpc';
 
-/** Reports are gathered for this long, as in a real client. Milliseconds. */
-const reportAfterMs = 200;
 const waitNs = 300e9;
+
+/** The server sends whole allocations with their jobs. Real clients read them on five thousand processors; here there is one. */
+const Fetched = struct('Allocation', { ID: str, Namespace: str, NodeID: str, JobID: str, ClientStatus: str });
+const fetchAllocs = { ...Alloc_GetAllocs, reply: struct('AllocsGetResponse', { Allocs: list(Fetched) }) };
 
 export interface SimulatedClientDependencies {
   readonly rpc: RpcCaller;
@@ -31,8 +37,6 @@ export interface SimulatedClientDependencies {
 export class SimulatedClient {
   readonly #node: Node;
   readonly #with: SimulatedClientDependencies;
-  /** AllocModifyIndex of what it has fetched, by id */
-  readonly #known = new Map<string, number>();
   #heartbeat: Timer | undefined;
   /** of its own: a signal that thousands share is slow, since every listener of it is in one list */
   readonly #stopping = new AbortController();
@@ -70,7 +74,7 @@ export class SimulatedClient {
   }
 
   async #work(signal: AbortSignal): Promise<void> {
-    const { rpc, clock } = this.#with;
+    const { rpc } = this.#with;
     let index = 0;
     while (!signal.aborted) {
       const request = make(Node_GetClientAllocs.request, {
@@ -80,33 +84,24 @@ export class SimulatedClient {
         MinQueryIndex: index,
         MaxQueryTime: waitNs,
       });
-      const list = await rpc.call(Node_GetClientAllocs, request, { signal });
-      index = list.Index;
-      const fresh = this.#fresh(list.Allocs ?? {});
-      if (fresh.length === 0) continue;
-      await this.#fetchAndReport(fresh, signal);
-      await clock.sleep(reportAfterMs, signal);
+      const wanted = await rpc.call(Node_GetClientAllocs, request, { signal });
+      const fresh = this.#fresh(wanted.Allocs ?? {}, index);
+      if (fresh.length > 0) await this.#fetchAndReport(fresh, { after: index, signal });
+      index = wanted.Index;
     }
   }
 
-  #fresh(wanted: Readonly<Record<string, number>>): string[] {
-    const fresh: string[] = [];
-    for (const id in wanted) {
-      const index = wanted[id] ?? 0;
-      if (this.#known.get(id) === index) continue;
-      this.#known.set(id, index);
-      fresh.push(id);
-    }
-    return fresh;
+  #fresh(wanted: Readonly<Record<string, number>>, after: number): string[] {
+    return Object.keys(wanted).filter((id) => (wanted[id] ?? 0) > after);
   }
 
-  async #fetchAndReport(ids: readonly string[], signal: AbortSignal): Promise<void> {
+  async #fetchAndReport(
+    ids: readonly string[],
+    { after, signal }: { readonly after: number; readonly signal: AbortSignal },
+  ): Promise<void> {
     const { rpc, onRunning } = this.#with;
-    const fetched = await rpc.call(
-      Alloc_GetAllocs,
-      make(Alloc_GetAllocs.request, { Region: 'global', AllocIDs: ids }),
-      { signal },
-    );
+    const asked = { Region: 'global', AllocIDs: ids, AuthToken: this.#node.SecretID, MinQueryIndex: after };
+    const fetched = await rpc.call(fetchAllocs, make(Alloc_GetAllocs.request, asked), { signal });
     const news = (fetched.Allocs ?? []).filter((alloc) => alloc.ClientStatus === 'pending');
     if (news.length === 0) return;
     const request = make(Node_UpdateAlloc.request, { Region: 'global', Alloc: news.map(running) });
@@ -117,7 +112,7 @@ export class SimulatedClient {
 
 const startedAt = '2026-01-01T00:00:00Z';
 
-function running(alloc: Allocation): Allocation {
+function running(alloc: Static<typeof Fetched>): Allocation {
   return make(Allocation, {
     ID: alloc.ID,
     NodeID: alloc.NodeID,

@@ -29,6 +29,7 @@ export function simulatedNode(index: number, random: Random = seededRandom(index
     ID: random.uuid(),
     SecretID: random.uuid(),
     Name: `node-${index}`,
+    Attributes: { ...mockNode().Attributes, 'serai.version': '0.2.0' },
     Datacenter: `dc${(index % 3) + 1}`,
     NodeResources: {
       ...resources,

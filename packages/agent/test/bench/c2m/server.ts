@@ -1,0 +1,115 @@
+// SPDX-License-Identifier: MPL-2.0
+// The server of the challenge: the built program as users start it, and what the kernel says that it takes.
+
+import { type ChildProcess, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { request } from 'node:http';
+import { join } from 'node:path';
+import { buffer } from 'node:stream/consumers';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { programFiles } from '#base';
+import { managedRequestLimits as limits } from '../../../src/engine/etcd/request-limits.ts';
+
+/** Ticks per second of the times in /proc/<pid>/stat. */
+const ticks = 100;
+
+export class BenchServer {
+  /** Nobody else listens there. */
+  readonly #host = `127.${130 + (process.pid % 40)}.${1 + (process.pid % 200)}.9`;
+  readonly rpcAddress = `${this.#host}:4647`;
+  readonly #directory = mkdtempSync(`${process.env['SERAI_BENCH_DIR'] ?? process.cwd()}/.bench-c2m-`);
+  /** the agent first */
+  readonly #processes: ChildProcess[] = [];
+
+  static async start({ etcd }: { readonly etcd: boolean }): Promise<BenchServer> {
+    const server = new BenchServer();
+    server.#startAgent(etcd ? server.#startEtcd() : '');
+    for (let i = 0; i < 600; i++) {
+      if (await server.ask('/v1/status/leader').catch(() => false)) return server;
+      await sleep(50);
+    }
+    await server[Symbol.asyncDispose]();
+    throw new Error('no leader after 30 s');
+  }
+
+  #startAgent(state: string): void {
+    const file = join(this.#directory, 'agent.hcl');
+    const host = JSON.stringify(this.#host);
+    writeFileSync(
+      file,
+      `data_dir = "${this.#directory}/data"
+bind_addr = ${host}
+log_level = "error"
+advertise {\nhttp = ${host}\nrpc = ${host}\nserf = ${host}\n}
+limits { rpc_max_conns_per_client = 0 }
+server {\nenabled = true\nbootstrap_expect = 1\n${state}\n}`,
+    );
+    this.#run(programFiles.launcher, ['agent', `-config=${file}`]);
+  }
+
+  /** Returns the server's `state` block. */
+  #startEtcd(): string {
+    const members = [0, 1, 2].map((at) => ({
+      name: `m${at}`,
+      client: `http://${this.#host}:${2379 + 2 * at}`,
+      peer: `http://${this.#host}:${2380 + 2 * at}`,
+    }));
+    for (const { name, client, peer } of members)
+      this.#run('etcd', [
+        `--name=${name}`,
+        `--data-dir=${this.#directory}/${name}`,
+        `--listen-client-urls=${client}`,
+        `--advertise-client-urls=${client}`,
+        `--listen-peer-urls=${peer}`,
+        `--initial-advertise-peer-urls=${peer}`,
+        `--initial-cluster=${members.map((each) => `${each.name}=${each.peer}`).join()}`,
+        `--max-txn-ops=${limits.operations}`,
+        `--max-request-bytes=${limits.bytes}`,
+        `--quota-backend-bytes=${8 * 2 ** 30}`,
+        '--logger=zap',
+        '--log-level=error',
+      ]);
+    return `state {
+engine = "etcd"
+endpoints = ${JSON.stringify(members.map(({ client }) => client))}
+max_txn_ops = ${limits.operations}
+max_request_size = "${limits.bytes / 1024}KiB"
+}`;
+  }
+
+  #run(program: string, args: readonly string[]): void {
+    this.#processes.unshift(spawn(program, args, { stdio: ['ignore', 'ignore', 'inherit'] }));
+  }
+
+  /** GET, or with a body PUT. */
+  async ask<T>(path: string, body?: object): Promise<T> {
+    return JSON.parse((await this.bytes(path, body)).toString()) as T;
+  }
+
+  async bytes(path: string, body?: object): Promise<Buffer> {
+    const sent = request({ host: this.#host, port: 4646, path, method: body ? 'PUT' : 'GET' });
+    const [answer] = await once(sent.end(body && JSON.stringify(body)), 'response');
+    const content = await buffer(answer);
+    if (answer.statusCode !== 200) throw new Error(`${path}: ${answer.statusCode} ${content}`);
+    return content;
+  }
+
+  get cpuSeconds(): number {
+    const fields = this.#told('stat').split(') ')[1]?.split(' ') ?? [];
+    return (Number(fields[11]) + Number(fields[12])) / ticks;
+  }
+
+  get peakBytes(): number {
+    return Number(/^VmHWM:\s+(\d+)/m.exec(this.#told('status'))?.[1]) * 1024;
+  }
+
+  #told(file: string): string {
+    return readFileSync(`/proc/${this.#processes[0]?.pid}/${file}`, 'latin1');
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    for (const child of this.#processes) if (child.kill('SIGKILL')) await once(child, 'exit');
+    rmSync(this.#directory, { recursive: true, force: true, maxRetries: 10 });
+  }
+}

@@ -10,6 +10,7 @@ const programs: Readonly<Record<string, string>> = {
   cfssl: 'golang-cfssl',
   openssl: 'openssl',
   curl: 'curl',
+  dig: 'bind9-dnsutils',
   etcd: 'etcd-server',
   etcdctl: 'etcd-client',
   prometheus: 'prometheus',

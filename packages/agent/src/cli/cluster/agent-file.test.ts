@@ -187,3 +187,12 @@ test('a warning says what it is about once', () => {
     'Unusual option; Remove it.',
   );
 });
+
+test('the catalog of "up" keeps the token of its DNS over a restart', async (t) => {
+  const at = await layout(t);
+  const text = serverFileText(
+    { ...place, catalog: true, client: true, gossipKey, uiAddress: '127.0.0.1:14649' },
+    at,
+  );
+  assert.match(text, /catalog \{[^}]*acl \{[^}]*enable_token_persistence = true/);
+});

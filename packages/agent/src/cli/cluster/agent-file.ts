@@ -125,6 +125,10 @@ telemetry {
 const catalogBlock = `# Consul's HTTP API (8500, 8501) and DNS (8600), for this machine alone: docs/guides/catalog.md says how to open them.
 catalog {
   enabled = true
+  acl {
+    # The token that DNS was given by "consul acl set-agent-token" outlives a restart.
+    enable_token_persistence = true
+  }
 }
 `;
 

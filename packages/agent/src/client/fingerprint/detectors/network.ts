@@ -47,7 +47,10 @@ async function chooseInterface(
   if (options.devMode && loopback !== undefined) return loopback;
   const route = defaultRouteInterface((await host.readText('/proc/net/route')) ?? '');
   if (route !== undefined && all.some((entry) => entry.interface === route)) return route;
-  return all.find((entry) => !entry.internal)?.interface ?? loopback;
+  // those of containers come and go with them, and the node's address would change at a restart
+  const ofContainers = (name: string): boolean =>
+    name === options.networks.bridge.name || /^(veth[0-9a-f]{7}|docker|podman)/.test(name);
+  return all.find((entry) => !entry.internal && !ofContainers(entry.interface))?.interface ?? loopback;
 }
 
 /** Interface of the default route with the lowest metric, from /proc/net/route. */

@@ -29,7 +29,7 @@ import { RunningTask } from './container/running-task.ts';
 import { Sweeper } from './container/sweeper.ts';
 import { DockerFingerprint } from './docker-fingerprint.ts';
 import { type Handle, handleOf, readHandle } from './docker-handle.ts';
-import { defaultEndpoint, parseEndpoint } from './engine/endpoint.ts';
+import { localEndpoint, parseEndpoint } from './engine/endpoint.ts';
 import { EngineClient } from './engine/engine-client.ts';
 import { isCode } from './engine/engine-error.ts';
 import type { ContainerInspect } from './engine/objects.ts';
@@ -66,7 +66,7 @@ export class DockerDriver implements TaskDriver {
   constructor(plugin: DockerPluginConfig, deps: DriverDependencies) {
     this.#plugin = plugin;
     this.#deps = deps;
-    const endpoint = parseEndpoint(plugin.endpoint === '' ? defaultEndpoint : plugin.endpoint, plugin.tls);
+    const endpoint = parseEndpoint(plugin.endpoint || localEndpoint(process.env['DOCKER_HOST']), plugin.tls);
     this.#engine = new EngineClient({ endpoint, tls: plugin.tls }, deps);
     const parts = { engine: this.#engine, clock: deps.clock, log: deps.log };
     this.#watch = new ContainerWatch(parts);

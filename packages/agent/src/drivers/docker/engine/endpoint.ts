@@ -4,9 +4,14 @@
 import { readFile } from 'node:fs/promises';
 import { AppError } from '#base';
 
-export const defaultEndpoint = 'unix:///var/run/docker.sock';
+const defaultEndpoint = 'unix:///var/run/docker.sock';
 const plainPort = 2375;
 const tlsPort = 2376;
+
+/** Where the configuration names none. A shell that points at another machine must not send tasks and their secrets there. */
+export function localEndpoint(dockerHost: string | undefined): string {
+  return dockerHost?.startsWith('unix:///') ? dockerHost : defaultEndpoint;
+}
 
 export interface TlsFiles {
   /** paths; '' : none */

@@ -78,6 +78,11 @@ async function checkLeader(api: OldApi): Promise<void> {
     if (/no cluster leader/i.test(AppError.from(error).message)) return '';
     throw error;
   });
+  if (leader === undefined)
+    throw new AppError(
+      'invalid',
+      'what answers at this address is no Nomad agent: give -address the HTTP port of one, as in http://old-server:4646',
+    );
   if (text(leader) === '')
     throw new AppError(
       'unavailable',

@@ -95,23 +95,34 @@ async function waited(run: (round: number) => Promise<unknown>): Promise<string>
   return `${Math.round(times.toSorted((a, b) => a - b)[Math.floor(rounds / 2)] ?? 0)} ms`;
 }
 
-/** Milliseconds since the page was asked for, as the page itself counts: a new tab is no work of ours. */
-const sinceAsked = (page: Page): Promise<number> => page.evaluate<number>('performance.now()');
+/**
+ * Milliseconds from the question for the page until the frame with its count of jobs was drawn, as the page itself counts: who looks
+ * from outside does so every 100 ms.
+ */
+const noteShown = `window.shown = new Promise((resolve) => {
+  const look = () => {
+    const isThere = [...document.querySelectorAll('a')].some((link) => /\\d jobs?$/.test(link.textContent));
+    if (isThere) setTimeout(() => resolve(performance.now()));
+    else requestAnimationFrame(look);
+  };
+  look();
+})`;
 
 /** Milliseconds that Chromium works on its own parts of a new window, as if each of them were a page. */
 const windowMs = 1_500;
 
 async function first(context: BrowserContext): Promise<Page> {
   const page = await context.newPage();
+  await page.addInitScript(noteShown);
   await sleep(windowMs);
   await page.goto('/ui/', { waitUntil: 'commit' });
-  await page.getByText(/ jobs?$/).waitFor();
+  await page.evaluate('window.shown');
   return page;
 }
 
 async function firstMs(context: BrowserContext): Promise<number> {
   const page = await first(context);
-  const ms = await sinceAsked(page);
+  const ms = await page.evaluate<number>('window.shown');
   await page.close();
   return ms;
 }

@@ -21,6 +21,7 @@ import type { Clock, TaskSet, Timer } from '#base';
 import type { RpcCaller } from '#rpc';
 
 const waitNs = 300e9;
+const retryMs = 1_000;
 
 /** The server sends whole allocations with their jobs. Real clients read them on five thousand processors; here there is one. */
 const Fetched = struct('Allocation', { ID: str, Namespace: str, NodeID: str, JobID: str, ClientStatus: str });
@@ -52,12 +53,26 @@ export class SimulatedClient {
     const Node: Node = { ...this.#node, Status: 'initializing' };
     await rpc.call(Node_Register, make(Node_Register.request, { Region: 'global', Node }));
     await this.#beat();
-    tasks.run(`client ${this.#node.Name}`, () => this.#work(this.#stopping.signal));
+    tasks.run(`client ${this.#node.Name}`, () => this.#untilDone(() => this.#work(this.#stopping.signal)));
   }
 
   stop(): void {
     this.#heartbeat?.cancel();
     this.#stopping.abort();
+  }
+
+  /** A real client tries again, too. */
+  async #untilDone(work: () => Promise<void>): Promise<void> {
+    const { signal } = this.#stopping;
+    for (;;) {
+      try {
+        return await work();
+      } catch (error) {
+        if (signal.aborted) return;
+        console.error(`${this.#node.Name} tries again after ${error}`);
+        await this.#with.clock.sleep(retryMs, signal);
+      }
+    }
   }
 
   async #beat(): Promise<void> {
@@ -68,7 +83,7 @@ export class SimulatedClient {
     );
     this.#heartbeat = clock.after(
       Math.max(1_000, reply.HeartbeatTTL / 1e6),
-      () => tasks.run('heartbeat', () => this.#beat()),
+      () => tasks.run('heartbeat', () => this.#untilDone(() => this.#beat())),
       { unref: true },
     );
   }

@@ -131,7 +131,8 @@ function build(raw: RawConfig, context: Context): CompiledConfig {
     advertised: advertiseAddresses(bind, addresses),
     join: { server: serverJoin(settings, problems), client: clientJoin(settings, problems) },
     gossipKey,
-    usesConsul: raw.root.blocks.has('consul'),
+    // Beside a catalog, CONSUL_HTTP_TOKEN and its like are set for commands that ask this very agent.
+    usesConsul: settings.catalog.enabled ? raw.namesConsul : raw.root.blocks.has('consul'),
     reservedPorts: typeof reserved === 'string' ? [] : reserved,
     files: raw.files,
   };

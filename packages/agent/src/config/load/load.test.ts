@@ -354,6 +354,14 @@ test('the environment feeds the defaults, files win over it', () => {
   );
 });
 
+test('a token for the catalog in the environment does not send services to a Consul', () => {
+  const environment = { CONSUL_HTTP_TOKEN: 'of-the-shell' };
+  const catalog = 'catalog {\n enabled = true\n}\n';
+  assert.equal(good({ environment, files: { 'a.hcl': catalog } }).usesConsul, false);
+  assert.equal(good({ environment, files: { 'a.hcl': `${catalog}consul {}\n` } }).usesConsul, true);
+  assert.equal(good({ environment }).usesConsul, true);
+});
+
 test('-dev is a whole configuration, under files and flags', () => {
   const { config, errors: found } = check({ flags: { dev: true } });
   assert.deepEqual(found, []);

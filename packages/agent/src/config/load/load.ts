@@ -26,6 +26,8 @@ export interface RawConfig {
   /** -dev or -dev-connect was given. */
   readonly dev: boolean;
   readonly devConnect: boolean;
+  /** A file or a flag speaks of a Consul, not the environment alone. */
+  readonly namesConsul: boolean;
   /** The files that were read, in order. */
   readonly files: readonly string[];
   /** Mistakes and warnings so far. */
@@ -58,10 +60,11 @@ export function loadConfig(options: LoadOptions, files: ConfigFiles = diskFiles)
     }
   }
   layers.push(flagLayer(flags, scope));
+  const namesConsul = layers.slice(1).some(({ blocks }) => blocks.has('consul'));
   const root = layers.reduce((before, after) =>
     mergeNodes(before, after, { shape: agentShape, diagnostics }),
   );
-  return { root, dev, devConnect, files: read, diagnostics };
+  return { root, dev, devConnect, namesConsul, files: read, diagnostics };
 }
 
 /** One file, native or JSON whatever its name is. */

@@ -4,8 +4,8 @@
 import { AppError } from '#base';
 import { isPlainObject, type Plain, type PlainObject, parseConsul } from './read.ts';
 
-/** The keys of these are the user's own. */
-const ownKeys = new Set(['meta', 'header', 'tagged_addresses', 'config']);
+/** The keys of these are the user's own; files have these names in any case, with and without underscores. */
+const ownKeys = new Set(['meta', 'header', 'taggedaddresses', 'config']);
 
 export interface ConsulService {
   readonly Name: string;
@@ -58,7 +58,8 @@ function apiObject(value: PlainObject): PlainObject {
         .split('_')
         .map((word) => word.charAt(0).toUpperCase() + word.slice(1))
         .join('');
-      return [name === 'Id' ? 'ID' : name, ownKeys.has(key) ? ownValue(key, each) : inside(each)];
+      const plain = name.toLowerCase();
+      return [name === 'Id' ? 'ID' : name, ownKeys.has(plain) ? ownValue(plain, each) : inside(each)];
     }),
   );
 }
@@ -70,6 +71,6 @@ function inside(value: Plain): Plain {
 
 /** Of tagged addresses only the outer keys are the user's. */
 function ownValue(key: string, value: Plain): Plain {
-  if (key !== 'tagged_addresses' || !isPlainObject(value)) return value;
+  if (key !== 'taggedaddresses' || !isPlainObject(value)) return value;
   return Object.fromEntries(Object.entries(value).map(([tag, each]) => [tag, inside(each)]));
 }

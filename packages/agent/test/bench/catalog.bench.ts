@@ -107,7 +107,13 @@ async function rateOf(of: number, at: string): Promise<number> {
 
 // The first seconds compile.
 for (let i = 0; i < 3; i++) await rateOf(port, path);
-const [own, bare] = [await rateOf(port, path), await rateOf((plain.address() as AddressInfo).port, path)];
+// In turn, many times: a shared machine changes its pace within seconds.
+const rounds = 10;
+let [own, bare] = [0, 0];
+for (let i = 0; i < rounds; i++) {
+  own += (await rateOf(port, path)) / rounds;
+  bare += (await rateOf((plain.address() as AddressInfo).port, path)) / rounds;
+}
 console.log(
   `GET health/service, ${answer.length} bytes: ${Math.round(own)} requests/s, a plain server ${Math.round(bare)}: ${((100 * own) / bare).toFixed(0)} %`,
 );

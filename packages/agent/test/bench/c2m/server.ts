@@ -10,6 +10,7 @@ import { buffer } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { programFiles } from '#base';
 import { managedRequestLimits as limits } from '../../../src/engine/etcd/request-limits.ts';
+import { freePorts } from '../../../src/testing/free-ports.ts';
 
 /** Ticks per second of the times in /proc/<pid>/stat. */
 const ticks = 100;
@@ -24,7 +25,7 @@ export class BenchServer {
 
   static async start({ etcd }: { readonly etcd: boolean }): Promise<BenchServer> {
     const server = new BenchServer();
-    server.#startAgent(etcd ? server.#startEtcd() : '');
+    server.#startAgent(etcd ? server.#startEtcd(await freePorts(6)) : '');
     for (let i = 0; i < 600; i++) {
       if (await server.ask('/v1/status/leader').catch(() => false)) return server;
       await sleep(50);
@@ -49,11 +50,11 @@ server {\nenabled = true\nbootstrap_expect = 1\n${state}\n}`,
   }
 
   /** Returns the server's `state` block. */
-  #startEtcd(): string {
+  #startEtcd(ports: readonly number[]): string {
     const members = [0, 1, 2].map((at) => ({
       name: `m${at}`,
-      client: `http://${this.#host}:${2379 + 2 * at}`,
-      peer: `http://${this.#host}:${2380 + 2 * at}`,
+      client: `http://127.0.0.1:${ports[2 * at]}`,
+      peer: `http://127.0.0.1:${ports[2 * at + 1]}`,
     }));
     for (const { name, client, peer } of members)
       this.#run('etcd', [

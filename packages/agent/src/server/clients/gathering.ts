@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
 // While large jobs queue up, each of them gives the same nodes one allocation more. Told of every one, a client makes three calls
-// for it and gets its whole list each time: ten times the work of placing it. So such news is gathered for a moment. All other
+// for it and gets its whole list each time: more work than placing it. So such news is gathered for a moment. All other
 // news, a small job or a stop, goes out at once and takes the rest along.
 
 import type { Allocation } from '@serai/api';

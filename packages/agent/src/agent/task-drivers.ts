@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: MPL-2.0
 // What a client runs its tasks with.
 
-import { existsSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { cpus } from 'node:os';
 import { dirname, join } from 'node:path';
 import { Downloader } from '#artifact';
 import { type Clock, type Logger, type Random, systemRandom } from '#base';
-import { type ClientDependencies, clientDefaults, nodeIdOf, Orphans } from '#client';
+import { type ClientDependencies, clientDefaults, coreMhzOf, nodeIdOf, Orphans, parseCpuInfo } from '#client';
 import { DeviceScout, DriverRegistry } from '#drivers';
 import { AllocNetworks, networkMachine } from '#network';
 import { Supervisor } from '#supervisor';
@@ -40,17 +40,22 @@ export function taskParts(
   };
 }
 
+/** Node says 0 in virtual machines. */
+export function machineCoreMhz(toldMhz: number = cpus()[0]?.speed ?? 0): number {
+  const file = '/proc/cpuinfo';
+  return toldMhz || coreMhzOf(parseCpuInfo(existsSync(file) ? readFileSync(file, 'utf8') : ''));
+}
+
 function registryOf(
   options: AgentOptions['drivers'],
   supervisor: Supervisor,
   { clock, log, nodeId }: TaskPlace,
 ): DriverRegistry {
-  const coreMhz = cpus()[0]?.speed ?? 0;
   return new DriverRegistry(options, {
     supervisor,
     clock,
     log: log.child('driver'),
-    coreMhz,
+    coreMhz: machineCoreMhz(),
     ...(nodeId ? { nodeId } : {}),
   });
 }

@@ -11,6 +11,7 @@ export { Client } from './client.ts';
 export { buildConsul } from './consul/build-consul.ts';
 export type { ClientConsulOptions } from './consul/consul-agent.ts';
 export { mustStop } from './disconnect-stop.ts';
+export { coreMhzOf, parseCpuInfo } from './fingerprint/detectors/cpu.ts';
 export { nomadCompatVersion } from './fingerprint/detectors/version.ts';
 export { nameFilter } from './fingerprint/name-filter.ts';
 export type { FileSystemUsage, HostAddress, HostReader } from './host/host-reader.ts';

@@ -24,7 +24,7 @@ export const cpuFingerprinter: Fingerprinter = {
     const online = parseCoreList((await host.readText('/sys/devices/system/cpu/online')) ?? '');
     const ids = online.length > 0 ? online : info.ids;
     const cores = Math.max(1, ids.length);
-    const mhz = (await maxFrequencyMhz(host, ids)) ?? (info.mhz > 0 ? info.mhz : fallbackMhz);
+    const mhz = (await maxFrequencyMhz(host, ids)) ?? coreMhzOf(info);
     const totalMhz = options.cpuTotalComputeMhz > 0 ? options.cpuTotalComputeMhz : cores * mhz;
     const reservable = reservableCores(ids, options.reservableCores, options.reserved.cores);
     return {
@@ -40,6 +40,11 @@ export const cpuFingerprinter: Fingerprinter = {
     };
   },
 };
+
+/** The clock where the kernel does not manage it, as in virtual machines. Never 0: limits and use are counted in it. */
+export function coreMhzOf({ mhz }: { readonly mhz: number }): number {
+  return mhz > 0 ? mhz : fallbackMhz;
+}
 
 /** Cores that tasks may have for themselves: those configured (else all), without the host's own. */
 export function reservableCores(

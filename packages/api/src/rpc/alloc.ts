@@ -50,6 +50,7 @@ export const Alloc_GetAlloc = method('Alloc.GetAlloc', readsWithClients(readsObj
 export const Alloc_GetAllocs = method('Alloc.GetAllocs', clientOnly('list'), {
   request: struct('AllocsGetRequest', { AllocIDs: list(str), ...queryOptions }),
   reply: struct('AllocsGetResponse', { Allocs: list(Allocation), ...queryMeta }),
+  sparse: true,
   actsFor: ({ AllocIDs }, nodeOf) => (AllocIDs ?? []).map((id) => nodeOf(id) ?? ''),
 });
 export const Alloc_Stop = method('Alloc.Stop', writes('alloc-lifecycle', 'object'), {

@@ -72,6 +72,8 @@ export interface RpcMethod<
   readonly reply: Reply;
   /** Nodes that a client speaks for with this call; missing: for none in particular. '' is none. */
   actsFor?(args: Static<Request>, nodeOf: NodeOfAlloc): readonly string[];
+  /** Large and frequent: fields with their zero value are left out of request and reply. */
+  readonly sparse?: true;
   /** A read may be sent again after the connection broke; a write may not. */
   readonly effect: 'read' | 'write';
 }
@@ -82,7 +84,7 @@ export type ReplyOf<M extends { readonly reply: Schema }> = Static<M['reply']>;
 export function method<const Name extends string, Request extends Schema, Reply extends Schema>(
   name: Name,
   access: Access,
-  shapes: Pick<RpcMethod<Request, Reply>, 'request' | 'reply' | 'actsFor'>,
+  shapes: Pick<RpcMethod<Request, Reply>, 'request' | 'reply' | 'actsFor' | 'sparse'>,
 ): RpcMethod<Request, Reply, Name> {
   return { name, access, ...shapes, effect: effectOf(shapes.request) };
 }

@@ -107,6 +107,7 @@ export const Node_UpdateAlloc = method('Node.UpdateAlloc', repeatable(clientOnly
     ...writeRequest,
   }),
   reply: GenericResponse,
+  sparse: true,
   actsFor: ({ Alloc }) => (Alloc ?? []).map(({ NodeID }) => NodeID),
 });
 /** Allocs: allocation id to AllocModifyIndex. */

@@ -97,7 +97,7 @@ interface Field {
   /** The name as Go writes it. */
   readonly key: Buffer;
   readonly shape: MsgpackShape;
-  decode?: Decode;
+  decode: Decode | undefined;
 }
 
 class StructDecoder {
@@ -113,6 +113,7 @@ class StructDecoder {
       position,
       key: encodedKey(name),
       shape: field,
+      decode: undefined,
     }));
     for (const field of this.#fields) this.#byName.set(field.name, field);
     // Parsed JSON has fast properties; an object that grew by computed names is a hash table, and so are its copies.
@@ -135,12 +136,11 @@ class StructDecoder {
     return out;
   }
 
-  /** Senders write the fields in order, so the next one is guessed before its name is looked up. */
+  /** Senders write the fields in order, so those that follow are tried before a name is looked up. */
   #readKeys(reader: MsgpackReader, out: Record<string, unknown>): void {
     let guess = 0;
     for (let left = reader.mapHeader(); left > 0; left -= 1) {
-      let field = this.#fields[guess];
-      if (!field || !reader.takes(field.key)) field = this.#byName.get(reader.key());
+      const field = this.#following(reader, guess) ?? this.#byName.get(reader.key());
       if (!field) {
         reader.skip();
         continue;
@@ -148,6 +148,13 @@ class StructDecoder {
       readField(reader, field, out);
       guess = field.position + 1;
     }
+  }
+
+  #following(reader: MsgpackReader, from: number): Field | undefined {
+    const fields = this.#fields;
+    for (let at = from; at < fields.length; at++)
+      if (reader.takes((fields[at] as Field).key)) return fields[at];
+    return undefined;
   }
 
   #readPositions(reader: MsgpackReader, out: Record<string, unknown>): void {

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
 // Declaration → function that writes a value. Made once per declaration.
 
-import { elementOf, isEmptyValue, type MsgpackShape } from './shape.ts';
+import { ownBytes } from '../load/own-bytes.ts';
+import { elementOf, isEmptyValue, type MsgpackShape, zeroValue } from './shape.ts';
 import { MsgpackEncodeError, MsgpackWriter } from './writer.ts';
 
 export type Encode = (writer: MsgpackWriter, value: unknown) => void;
@@ -42,7 +43,7 @@ function compile(shape: MsgpackShape): Encode {
     case 'map':
       return compileMap(shape);
     case 'pointer':
-      return shape.shared ? remembering(compilePointer(shape)) : compilePointer(shape);
+      return shape.shared ? compileShared(shape) : compilePointer(shape);
     case 'struct':
       return compileStruct(shape);
   }
@@ -65,6 +66,11 @@ function compilePointer(shape: MsgpackShape): Encode {
 
 /** Bytes kept of the shared values of one field; then all are forgotten. */
 const maxSharedBytes = 1024 * 1024;
+
+function compileShared(shape: MsgpackShape): Encode {
+  const [whole, sparse] = [remembering(compilePointer(shape)), remembering(compilePointer(shape))];
+  return (writer, value) => (writer.sparse ? sparse : whole)(writer, value);
+}
 
 /** Keeps the bytes of a value from its second time on. */
 function remembering(encode: Encode): Encode {
@@ -110,43 +116,74 @@ function compileMap(shape: MsgpackShape): Encode {
   };
 }
 
+type Fields = Readonly<Record<string, unknown>>;
+
 interface Field {
   readonly name: string;
+  readonly position: number;
   readonly key: Buffer;
   readonly shape: MsgpackShape;
+  /** what a reader takes when the field is missing; null for a struct, which is always written */
+  readonly zero: unknown;
   /** Set on first use: a struct may contain itself. */
-  encode?: Encode;
+  encode: Encode | undefined;
 }
 
 function compileStruct(shape: MsgpackShape): Encode {
-  const fields: Field[] = Object.entries(shape.fields ?? {}).map(([name, field]) => ({
+  const fields: Field[] = Object.entries(shape.fields ?? {}).map(([name, field], position) => ({
     name,
+    position,
     key: encodedKey(name),
     shape: field,
+    zero: field.kind === 'struct' ? null : zeroValue(field),
+    encode: undefined,
   }));
+  const byName = new Map(fields.map((field) => [field.name, field]));
   const sometimes = shape.omitEmpty === true || fields.some((field) => field.shape.optional);
   const where = shape.name ?? 'struct';
-  return (writer, value) => {
-    if (value === null || value === undefined) return writer.nil();
-    if (typeof value !== 'object') throw new MsgpackEncodeError(`cannot encode ${typeof value} as ${where}`);
-    const record = value as Record<string, unknown>;
+  const writeField = (writer: MsgpackWriter, field: Field, value: unknown): void => {
+    writer.encoded(field.key);
+    field.encode ??= encoderFor(field.shape);
+    try {
+      field.encode(writer, value);
+    } catch (error) {
+      throw located(error, `${where}.${field.name}`);
+    }
+  };
+  const writeAll = (writer: MsgpackWriter, record: Fields): void => {
     let count = fields.length;
     if (sometimes) for (const field of fields) if (!isPresent(shape, field, record)) count -= 1;
     writer.mapHeader(count);
-    for (const field of fields) {
-      if (count < fields.length && !isPresent(shape, field, record)) continue;
-      writer.encoded(field.key);
-      field.encode ??= encoderFor(field.shape);
-      try {
-        field.encode(writer, record[field.name]);
-      } catch (error) {
-        throw located(error, `${where}.${field.name}`);
-      }
+    for (const field of fields)
+      if (count === fields.length || isPresent(shape, field, record))
+        writeField(writer, field, record[field.name]);
+  };
+  // In the order of the object, which is nearly always the declared one: V8 reads it fastest that way.
+  const writeSparse = (writer: MsgpackWriter, record: Fields): void => {
+    const at = writer.beginMap(fields.length);
+    let count = 0;
+    let next = 0;
+    for (const name in record) {
+      const guess = fields[next];
+      const field = guess?.name === name ? guess : byName.get(name);
+      if (!field) continue;
+      next = field.position + 1;
+      const value = record[name];
+      if (value === null || value === undefined || value === field.zero) continue;
+      writeField(writer, field, value);
+      count += 1;
     }
+    writer.endMap(at, count);
+  };
+  return (writer, value) => {
+    if (value === null || value === undefined) return writer.nil();
+    if (typeof value !== 'object') throw new MsgpackEncodeError(`cannot encode ${typeof value} as ${where}`);
+    if (writer.sparse) writeSparse(writer, value as Fields);
+    else writeAll(writer, value as Fields);
   };
 }
 
-function isPresent(shape: MsgpackShape, field: Field, record: Record<string, unknown>): boolean {
+function isPresent(shape: MsgpackShape, field: Field, record: Fields): boolean {
   const value = record[field.name];
   if (value === undefined && field.shape.optional) return false;
   return !shape.omitEmpty || !isEmptyValue(field.shape, value);
@@ -156,7 +193,7 @@ function isPresent(shape: MsgpackShape, field: Field, record: Record<string, unk
 export function encodedKey(name: string): Buffer {
   const writer = new MsgpackWriter();
   writer.str(name);
-  return Buffer.from(writer.finish());
+  return ownBytes(writer.finish());
 }
 
 /** The innermost struct names the place; the outer ones leave it. */

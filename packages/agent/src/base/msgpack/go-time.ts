@@ -55,7 +55,8 @@ export function readGoTime(source: Buffer, at: number, length: number): string |
   if (local < 0 || local > maxSeconds || nanoseconds < 0 || nanoseconds > 999_999_999) return undefined;
   if (Math.abs(offsetMinutes) >= 24 * 60) return undefined;
   if (local === 0 && nanoseconds === 0 && offsetMinutes === 0) return zeroTimeText;
-  return civilText(local, nanoseconds) + zoneText(offsetMinutes);
+  // Joined, it is one text: pieces that were added up stay pieces for as long as a row holds them.
+  return [civilText(local, nanoseconds), zoneText(offsetMinutes)].join('');
 }
 
 function civilText(seconds: number, nanoseconds: number): string {

@@ -4,7 +4,10 @@
 
 import { timeBytes, writeGoTime } from './go-time.ts';
 
-const initialBytes = 512;
+/** Size of the memory that writers take turns with. Larger messages grow beyond it. */
+const sharedBytes = 64 * 1024;
+/** Up to so many bytes a loop is quicker than a call that copies. */
+const shortBytes = 24;
 const two32 = 2 ** 32;
 const two63 = 2 ** 63;
 const two64 = 2 ** 64;
@@ -18,13 +21,26 @@ export class MsgpackEncodeError extends Error {
   override readonly name = 'MsgpackEncodeError';
 }
 
+/** Of the writer that finished last: a buffer that doubles for each message costs more than one copy of the result. */
+let spare: Buffer | undefined;
+
 export class MsgpackWriter {
-  #buffer = Buffer.allocUnsafe(initialBytes);
+  /** Fields of structs that hold their zero value are left out: readers, Go's as well, take a missing one for zero. */
+  sparse = false;
+  #buffer = spare ?? Buffer.allocUnsafeSlow(sharedBytes);
   #at = 0;
+
+  constructor() {
+    spare = undefined;
+  }
 
   /** What was written. The writer must not be used afterwards. */
   finish(): Buffer {
-    return this.#buffer.subarray(0, this.#at);
+    if (this.#buffer.length > sharedBytes) return this.#buffer.subarray(0, this.#at);
+    const bytes = Buffer.allocUnsafe(this.#at);
+    this.#buffer.copy(bytes, 0, 0, this.#at);
+    spare = this.#buffer;
+    return bytes;
   }
 
   /** Bytes written so far. */
@@ -147,9 +163,13 @@ export class MsgpackWriter {
 
   /** Bytes that are msgpack already. */
   encoded(bytes: Uint8Array): void {
-    this.#room(bytes.length);
-    this.#buffer.set(bytes, this.#at);
-    this.#at += bytes.length;
+    const { length } = bytes;
+    this.#room(length);
+    const buffer = this.#buffer;
+    const at = this.#at;
+    if (length > shortBytes) buffer.set(bytes, at);
+    else for (let i = 0; i < length; i++) buffer[at + i] = bytes[i] as number;
+    this.#at = at + length;
   }
 
   /** time.Time from RFC 3339. */
@@ -185,6 +205,20 @@ export class MsgpackWriter {
 
   mapHeader(count: number): void {
     this.#header(count, 0x80, 0xde);
+  }
+
+  /** Begins a map of at most so many entries; `endMap` says how many they were. Returns its place. */
+  beginMap(most: number): number {
+    const at = this.#at;
+    this.mapHeader(most);
+    return at;
+  }
+
+  endMap(at: number, count: number): void {
+    const kind = this.#buffer[at];
+    if (kind === 0xde) this.#buffer.writeUInt16BE(count, at + 1);
+    else if (kind === 0xdf) this.#buffer.writeUInt32BE(count, at + 1);
+    else this.#buffer[at] = 0x80 | count;
   }
 
   /** interface{}: whole numbers as signed integers, other numbers as float64, objects as maps. */
@@ -252,10 +286,13 @@ export class MsgpackWriter {
   }
 
   #room(bytes: number): void {
-    const needed = this.#at + bytes;
-    if (needed <= this.#buffer.length) return;
+    if (this.#at + bytes > this.#buffer.length) this.#grow(this.#at + bytes);
+  }
+
+  #grow(needed: number): void {
     const larger = Buffer.allocUnsafe(Math.max(this.#buffer.length * 2, needed));
     this.#buffer.copy(larger, 0, 0, this.#at);
+    if (this.#buffer.length === sharedBytes) spare = this.#buffer;
     this.#buffer = larger;
   }
 }

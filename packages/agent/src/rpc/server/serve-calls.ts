@@ -98,6 +98,7 @@ async function runCall(
     const reply = await route.handler(call.args, served.context);
     const writer = new MsgpackWriter();
     writeMsgpack(writer, ResponseHeader, { Error: '', Seq: header.Seq, ServiceMethod: header.ServiceMethod });
+    writer.sparse = route.method.sparse === true;
     writeMsgpack(writer, route.method.reply, reply);
     return writer.finish();
   } catch (error) {

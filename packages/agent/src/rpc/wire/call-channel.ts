@@ -110,6 +110,7 @@ function encodeRequest<M extends RpcMethod>(
   const writer = new MsgpackWriter();
   if (options.prelude) writer.encoded(options.prelude);
   writeMsgpack(writer, RequestHeader, { Seq: options.seq, ServiceMethod: method.name });
+  writer.sparse = method.sparse === true;
   writeMsgpack(writer, method.request, args);
   return writer.finish();
 }

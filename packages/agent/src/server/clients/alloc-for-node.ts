@@ -22,8 +22,8 @@ export function allocForNode(
 ): Allocation {
   const shown = withoutIdentities(alloc);
   if (alloc.NodeID !== node?.ID) return shown;
-  // Ours need no history, and up to 0.2.0 they took it in another form.
-  if (!isNomadNode(node)) return shown.AllocStates ? { ...shown, AllocStates: null } : shown;
+  // Ours need neither the scores, which are half of its bytes, nor the history, which up to 0.2.0 they took in another form.
+  if (!isNomadNode(node)) return { ...shown, Metrics: null, AllocStates: null };
   return { ...shown, ...signed(context, alloc), Job: withPackedPayload(alloc.Job) };
 }
 

@@ -46,7 +46,7 @@ advertise {\nhttp = ${host}\nrpc = ${host}\nserf = ${host}\n}
 limits { rpc_max_conns_per_client = 0 }
 server {\nenabled = true\nbootstrap_expect = 1\n${state}\n}`,
     );
-    this.#run(programFiles.launcher, ['agent', `-config=${file}`]);
+    this.#run(process.env['SERAI_BENCH_PROGRAM'] ?? programFiles.launcher, ['agent', `-config=${file}`]);
   }
 
   /** Returns the server's `state` block. */

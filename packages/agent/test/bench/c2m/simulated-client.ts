@@ -5,7 +5,7 @@
 
 import {
   Alloc_GetAllocs,
-  Allocation,
+  type Allocation,
   list,
   make,
   type Node,
@@ -16,6 +16,7 @@ import {
   type Static,
   str,
   struct,
+  TaskState,
 } from '@serai/api';
 import type { Clock, TaskSet, Timer } from '#base';
 import type { RpcCaller } from '#rpc';
@@ -125,26 +126,17 @@ export class SimulatedClient {
   }
 }
 
-const startedAt = '2026-01-01T00:00:00Z';
+const task = make(TaskState, { State: 'running', StartedAt: '2026-01-01T00:00:00Z' });
 
-function running(alloc: Static<typeof Fetched>): Allocation {
-  return make(Allocation, {
-    ID: alloc.ID,
-    NodeID: alloc.NodeID,
-    Namespace: alloc.Namespace,
-    JobID: alloc.JobID,
+/** The other fields are zero, and so not sent. */
+function running({ ID, Namespace, NodeID, JobID }: Static<typeof Fetched>): Allocation {
+  const report: Partial<Allocation> = {
+    ID,
+    Namespace,
+    NodeID,
+    JobID,
     ClientStatus: 'running',
-    TaskStates: {
-      task: {
-        State: 'running',
-        Failed: false,
-        Restarts: 0,
-        LastRestart: '0001-01-01T00:00:00Z',
-        StartedAt: startedAt,
-        FinishedAt: '0001-01-01T00:00:00Z',
-        Events: null,
-        TaskHandle: null,
-      },
-    },
-  });
+    TaskStates: { task },
+  };
+  return report as Allocation;
 }

@@ -29,6 +29,7 @@ interface Sent {
 /** Servers whose answers the test writes down: a function per address. */
 class FakePool {
   readonly sent: Sent[] = [];
+  readonly slownesses: (number | undefined)[] = [];
   readonly answers = new Map<string, (method: string) => unknown>();
   /** milliseconds until there is a connection; the others have one */
   readonly slow = new Map<string, number>();
@@ -38,8 +39,11 @@ class FakePool {
     call: async (
       server: string,
       request: { method: { name: string }; args: unknown },
-      options?: { timeoutMs?: number },
-    ) => this.#answer(server, request.method.name, request.args, options?.timeoutMs),
+      options?: { timeoutMs?: number; slowness?: number },
+    ) => {
+      this.slownesses.push(options?.slowness);
+      return this.#answer(server, request.method.name, request.args, options?.timeoutMs);
+    },
     stream: async (server: string, request: { method: StreamMethod; args: unknown }) => {
       this.#answer(server, request.method.name, request.args);
       return new FakeRpcStream((async function* () {})());
@@ -90,6 +94,15 @@ const query = make(Status_Ping.request, {});
 test('without servers there is nobody to call', async () => {
   const { caller } = setUp([]);
   await assert.rejects(caller.call(Status_Leader, query), { code: 'unavailable', message: 'no servers' });
+});
+
+test('an only server that is silent gets more time with each try', async () => {
+  const { fake, clock, caller } = setUp(['a']);
+  const silent = fail(connectionError('lost', 'the server gives no sign of life'));
+  fake.answers.set('a', () => (fake.sent.length < 4 ? silent() : {}));
+  await drive(clock, caller.call(Status_Leader, query));
+  await caller.call(Status_Leader, query);
+  assert.deepEqual(fake.slownesses, [1, 2, 4, 8, 1]);
 });
 
 test('a server that can not be reached is passed over at once, also by a write', async () => {

@@ -12,9 +12,10 @@ import {
 } from '@serai/api';
 import { AppError, type Clock, type Logger, type Random, TaskSet } from '#base';
 import type { CallOptions, RpcCaller, RpcStream } from '../caller.ts';
-import { probeSlowness } from '../wire/silence-watch.ts';
+import { isSilence, probeSlowness } from '../wire/silence-watch.ts';
 import { connectionFailure, isLeaving, isStranded } from '../wire-error.ts';
 import type { ConnectionPool } from './connection-pool.ts';
+import { Patience } from './patience.ts';
 import { ServerList } from './server-list.ts';
 
 export interface ServersCallerOptions {
@@ -73,6 +74,7 @@ export class ServersCaller implements RpcCaller {
   readonly #tasks: TaskSet;
   /** of the region, as the last heartbeat said: the more there are, the less each asks of the servers */
   #nodes = 1;
+  readonly #patience = new Patience();
 
   constructor(options: ServersCallerOptions, dependencies: ServersCallerDependencies) {
     this.#region = options.region;
@@ -94,11 +96,9 @@ export class ServersCaller implements RpcCaller {
     const block = blockTimeMs(method, args as QueryFields);
     const { patienceMs, timeoutMs } = options ?? {};
     const movable = patienceMs !== undefined || method.effect === 'read';
-    const slowness = probeSlowness({ nodes: this.#nodes, servers: this.servers.addresses.length });
     const perServer = {
       ...options,
       movable,
-      slowness,
       ...(patienceMs === undefined ? {} : { timeoutMs: patienceMs }),
     };
     const holdsMs = patienceMs === undefined ? holdMs : (timeoutMs ?? holdMs);
@@ -107,7 +107,12 @@ export class ServersCaller implements RpcCaller {
     for (let untried = this.servers.addresses.length - 1; ; untried -= 1) {
       const server = this.#first();
       try {
-        const reply = await pool.call(server, { method, args: request }, perServer);
+        const reply = await pool.call(
+          server,
+          { method, args: request },
+          { ...perServer, slowness: this.#slowness },
+        );
+        this.#patience.answered();
         if (method.reply === NodeUpdateResponse)
           this.#nodes = (reply as NodeUpdateResponse).NumNodes || this.#nodes;
         return reply;
@@ -169,6 +174,12 @@ export class ServersCaller implements RpcCaller {
     }
   }
 
+  get #slowness(): number {
+    return (
+      this.#patience.factor * probeSlowness({ nodes: this.#nodes, servers: this.servers.addresses.length })
+    );
+  }
+
   #first(): string {
     const server = this.servers.addresses[0];
     if (server === undefined) throw new AppError('unavailable', 'no servers');
@@ -184,6 +195,7 @@ export class ServersCaller implements RpcCaller {
     const isLate = patienceMs !== undefined && error.code === 'timeout';
     if (!connection && !noLeader && !stranded && !leaves && !isLate) return undefined;
     this.#dependencies.log.debug('rpc to server failed', { server, method: method.name, error });
+    if (isSilence(error)) this.#patience.silent(server, this.servers.addresses);
     this.servers.failed(server);
     if (connection === 'dial' || stranded || leaves || isLate) return 'now';
     return noLeader || movable ? 'pause' : undefined;

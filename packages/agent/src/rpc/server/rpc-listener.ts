@@ -81,6 +81,9 @@ interface Origin {
   readonly count: ClientCount;
 }
 
+/** Connections that wait in the kernel to be accepted: after a change of servers all clients come at once. */
+const maxUnaccepted = 4096;
+
 export class RpcListener {
   readonly #options: Required<RpcListenerOptions>;
   readonly #dependencies: RpcListenerDependencies;
@@ -117,7 +120,7 @@ export class RpcListener {
       this.#server.once('error', (error) =>
         reject(new AppError('unavailable', `cannot listen for rpc on ${host}:${port}: ${error.message}`)),
       );
-      this.#server.listen({ host, port }, resolve);
+      this.#server.listen({ host, port, backlog: maxUnaccepted }, resolve);
     });
     this.#server.on('error', (error) => this.#dependencies.log.error('rpc listener failed', { error }));
     // There from the start, so that a dashboard shows 0 rather than nothing.

@@ -27,6 +27,13 @@ export function probeSlowness({
   return Math.max(1, nodes / Math.max(1, servers) / maxProbingClients);
 }
 
+const silenceText = 'the server gives no sign of life';
+
+/** The call was ended by a `SilenceWatch`. */
+export function isSilence(error: AppError): boolean {
+  return error.message.endsWith(silenceText);
+}
+
 export class SilenceWatch {
   readonly #session: Pick<YamuxSession, 'probe'>;
   readonly #clock: Clock;
@@ -59,7 +66,7 @@ export class SilenceWatch {
     if (!isSilent) return;
     const waiting = [...this.#waiting];
     this.#waiting.clear();
-    const reason = connectionError('lost', 'the server gives no sign of life');
+    const reason = connectionError('lost', silenceText);
     for (const onSilent of waiting) onSilent(reason);
   }
 }

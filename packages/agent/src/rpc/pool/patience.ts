@@ -1,0 +1,28 @@
+// SPDX-License-Identifier: MPL-2.0
+// How long a client waits for a sign of life. Leaving a silent server helps while another one answers. When all are silent they
+// are busy, or the client is cut off: new connections of thousands that leave and come back would keep the servers busy for good.
+
+/** The wait grows to so many times its length. */
+export const maxPatienceFactor = 16;
+
+export class Patience {
+  #factor = 1;
+  readonly #silent = new Set<string>();
+
+  get factor(): number {
+    return this.#factor;
+  }
+
+  /** Doubles the wait each time that all of the known servers have been silent. */
+  silent(server: string, known: readonly string[]): void {
+    this.#silent.add(server);
+    if (!known.every((address) => this.#silent.has(address))) return;
+    this.#silent.clear();
+    this.#factor = Math.min(maxPatienceFactor, 2 * this.#factor);
+  }
+
+  answered(): void {
+    this.#factor = 1;
+    if (this.#silent.size > 0) this.#silent.clear();
+  }
+}

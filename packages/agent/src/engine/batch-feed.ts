@@ -98,15 +98,21 @@ const changeOverheadBytes = 150;
 
 /**
  * Values are views: on a message that holds thousands of others, or on a block that Node shares out to all small buffers. Kept
- * as they are, a few bytes would keep all of that.
+ * as they are, a few bytes would keep all of that. A batch that fills most of its blocks stays as it is.
  */
 function ownCopy(batch: CommittedBatch): { readonly batch: CommittedBatch; readonly bytes: number } {
   let size = 0;
   let bytes = changeOverheadBytes;
+  let heldBytes = 0;
+  let block: ArrayBufferLike | undefined;
   for (const { key, value } of batch.changes) {
-    size += value?.length ?? 0;
     bytes += key.length + changeOverheadBytes;
+    if (value === null) continue;
+    size += value.length;
+    if (value.buffer !== block) heldBytes += value.buffer.byteLength;
+    block = value.buffer;
   }
+  if (heldBytes <= 2 * size) return { batch, bytes: bytes + heldBytes };
   const values = Buffer.allocUnsafeSlow(size);
   let at = 0;
   const changes = batch.changes.map(({ key, value }): Change => {

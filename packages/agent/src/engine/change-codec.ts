@@ -5,25 +5,34 @@
 //   changes: count u32 | count × (key length u32 | value length u32, or 0xffffffff for a deletion | key | value)
 
 import { AppError } from '#base';
-import type { Change, Row } from './contract.ts';
+import type { Change, CommittedBatch, Row } from './contract.ts';
 
 const deletion = 0xffff_ffff;
 const entryBytes = 8;
+const indexBytes = 8;
 
-export function encodeBatch(index: number, changes: readonly Change[]): Buffer {
-  return encodeChanges(changes, 8, (bytes) => bytes.writeBigUInt64LE(BigInt(index), 0));
+export function batchPayloadBytes(changes: readonly Change[]): number {
+  return indexBytes + changesBytes(changes);
+}
+
+/** `payload` has the size that `batchPayloadBytes` says. */
+export function writeBatch(payload: Buffer, { index, changes }: CommittedBatch): void {
+  payload.writeBigUInt64LE(BigInt(index), 0);
+  writeChanges(payload, changes, indexBytes);
 }
 
 export function encodeRows(rows: readonly Row[]): Buffer {
-  return encodeChanges(rows, 0, () => {});
+  return writeChanges(Buffer.allocUnsafe(changesBytes(rows)), rows, 0);
 }
 
-function encodeChanges(changes: readonly Change[], start: number, head: (bytes: Buffer) => void): Buffer {
-  let size = start + 4;
+function changesBytes(changes: readonly Change[]): number {
+  let size = 4;
   for (const { key, value } of changes)
     size += entryBytes + Buffer.byteLength(key, 'utf8') + (value?.length ?? 0);
-  const bytes = Buffer.allocUnsafe(size);
-  head(bytes);
+  return size;
+}
+
+function writeChanges(bytes: Buffer, changes: readonly Change[], start: number): Buffer {
   let at = bytes.writeUInt32LE(changes.length, start);
   for (const { key, value } of changes) {
     const keyBytes = bytes.write(key, at + entryBytes, 'utf8');

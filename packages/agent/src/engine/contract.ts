@@ -21,6 +21,8 @@ export interface Batch {
   /** Index of this batch: `expect + 1`. */
   readonly index: number;
   readonly changes: readonly Change[];
+  /** About how much larger all rows together are with it; may be negative. Tells an engine when tidying up is worth it. */
+  readonly grownBytes?: number;
 }
 
 export type CommitOutcome =

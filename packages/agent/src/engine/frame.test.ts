@@ -2,7 +2,14 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import fc from 'fast-check';
-import { batchIndexOf, decodeBatch, decodeRows, encodeBatch, encodeRows } from './change-codec.ts';
+import {
+  batchIndexOf,
+  batchPayloadBytes,
+  decodeBatch,
+  decodeRows,
+  encodeRows,
+  writeBatch,
+} from './change-codec.ts';
 import type { Change, Row } from './contract.ts';
 import {
   encodeFrame,
@@ -109,7 +116,8 @@ describe('batches and rows', () => {
   test('come back as they were', () => {
     fc.assert(
       fc.property(fc.nat(Number.MAX_SAFE_INTEGER), fc.array(change), (index, changes) => {
-        const payload = encodeBatch(index, changes);
+        const payload = Buffer.alloc(batchPayloadBytes(changes));
+        writeBatch(payload, { index, changes });
         const decoded = decodeBatch(payload);
         assert.deepEqual([decoded.index, batchIndexOf(payload)], [index, index]);
         assert.deepEqual(plain(decoded.changes), plain(changes));
@@ -137,7 +145,10 @@ describe('batches and rows', () => {
   });
 
   test('a deletion among rows is refused', () => {
-    const payload = encodeBatch(0, [{ key: 'a', value: null }]).subarray(8);
+    const changes = [{ key: 'a', value: null }];
+    const batch = Buffer.alloc(batchPayloadBytes(changes));
+    writeBatch(batch, { index: 0, changes });
+    const payload = batch.subarray(8);
     assert.throws(() => decodeRows(payload), { code: 'invalid' });
   });
 });

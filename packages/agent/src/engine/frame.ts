@@ -37,12 +37,17 @@ export interface Frame {
 
 export function encodeFrame(kind: FrameKind, payload: Uint8Array): Buffer {
   const frame = Buffer.allocUnsafe(frameHeaderBytes + payload.length);
+  frame.set(payload, frameHeaderBytes);
+  return sealFrame(kind, frame);
+}
+
+/** Writes the header into the room that was left for it before a payload. */
+export function sealFrame(kind: FrameKind, frame: Buffer): Buffer {
   frame.writeUInt32LE(magic, 0);
   frame.writeUInt32LE(kind, 4);
-  frame.writeUInt32LE(payload.length, 8);
-  frame.writeUInt32LE(crc32(payload), 12);
+  frame.writeUInt32LE(frame.length - frameHeaderBytes, 8);
+  frame.writeUInt32LE(crc32(frame.subarray(frameHeaderBytes)), 12);
   frame.writeUInt32LE(crc32(frame.subarray(0, 16)), 16);
-  frame.set(payload, frameHeaderBytes);
   return frame;
 }
 

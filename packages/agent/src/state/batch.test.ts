@@ -6,7 +6,7 @@ import { mockAlloc, mockJob } from '#testing';
 import { OpenBatch } from './batch.ts';
 import { type TableName, tableNames } from './tables/rows.ts';
 import { emptyTables, type TableSet } from './tables/table.ts';
-import type { Tree } from './tree.ts';
+import type { Tree } from './tree/tree.ts';
 import type { Tx } from './tx.ts';
 
 const job = mockJob({ ID: 'web' });
@@ -85,7 +85,10 @@ test('operations that throw leave the batch as if they had never run', () => {
         if (!throws) run(kept, operation);
       }
       assert.deepEqual(content(all.tables), content(kept.tables));
-      assert.deepEqual([...all.changes.keys()], [...kept.changes.keys()]);
+      assert.deepEqual(
+        all.changes().map(({ key }) => key),
+        kept.changes().map(({ key }) => key),
+      );
     }),
     { numRuns: 60 },
   );
@@ -102,7 +105,7 @@ test('an operation that does not fit any more leaves the batch as it was', () =>
   const before = content(batch.tables);
   assert.equal(run(batch, put(40, 100)), 'full');
   assert.deepEqual(content(batch.tables), before);
-  assert.equal(batch.changes.size, 50);
+  assert.equal(batch.size, 50);
 });
 
 test('a batch leaves the tables below it alone', () => {

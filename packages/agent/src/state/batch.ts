@@ -1,15 +1,14 @@
 // SPDX-License-Identifier: MPL-2.0
 // A batch while it fills: the tables with all its writes, and the outcome of each operation until the commit is known.
 
-import type { Job } from '@serai/api';
 import { AppError } from '#base';
 import type { TableIndexes } from './reader.ts';
 import type { StoredChange } from './state-engine.ts';
 import { encodeJson, encodeRow, lastJobText, tableIndexesKey } from './tables/codec.ts';
 import type { TableName } from './tables/rows.ts';
 import type { TableSet } from './tables/table.ts';
-import { newEdit } from './tree.ts';
-import { DeferOperation, type RowChange, type RowChanges, Tx } from './tx.ts';
+import { newEdit } from './tree/tree.ts';
+import { DeferOperation, type RowChange, Tx } from './tx.ts';
 
 export interface PendingWrite {
   readonly name: string;
@@ -33,6 +32,13 @@ interface Member {
   readonly outcome: Outcome;
 }
 
+/** A row as the batch leaves it. */
+interface Written extends StoredChange {
+  readonly change: RowChange;
+  /** what it takes of the engine's limit */
+  readonly bytes: number;
+}
+
 export interface OpenBatchOptions {
   readonly index: number;
   readonly tables: TableSet;
@@ -51,10 +57,11 @@ const ownBytes = 1024;
 export class OpenBatch {
   readonly index: number;
   readonly members: Member[] = [];
-  readonly changes: RowChanges = new Map();
   /** what each operation that wrote something did, in order */
   readonly operations: CommittedOperation[] = [];
-  readonly #values = new Map<string, Uint8Array | null>();
+  /** by stored key */
+  readonly #rows = new Map<string, Written>();
+  readonly #written = new Set<TableName>();
   readonly #options: OpenBatchOptions;
   readonly #edit = newEdit();
   #tables: TableSet;
@@ -70,9 +77,21 @@ export class OpenBatch {
     return this.#tables;
   }
 
+  /** Rows that it writes. */
+  get size(): number {
+    return this.#rows.size;
+  }
+
+  /** From before the batch to after it. */
+  changes(): RowChange[] {
+    const changes: RowChange[] = [];
+    for (const { change } of this.#rows.values()) changes.push(change);
+    return changes;
+  }
+
   /** Runs one operation; `full`: it belongs to the next batch. What throws leaves no trace but its error. */
   run(pending: PendingWrite): 'taken' | 'full' {
-    if (this.members.length > 0 && this.changes.size >= this.#options.targetChanges) return 'full';
+    if (this.members.length > 0 && this.size >= this.#options.targetChanges) return 'full';
     const { index, tableIndexes, freezeRows } = this.#options;
     const tx = new Tx({ index, tables: this.#tables, tableIndexes, freezeRows, edit: this.#edit });
     try {
@@ -84,7 +103,7 @@ export class OpenBatch {
       this.members.push({ pending, outcome: { result } });
     } catch (error) {
       this.#tables = tx.undo();
-      if (error instanceof DeferOperation && this.changes.size > 0) return 'full';
+      if (error instanceof DeferOperation && this.size > 0) return 'full';
       this.members.push({ pending, outcome: { error: AppError.from(error) } });
     }
     return 'taken';
@@ -92,51 +111,59 @@ export class OpenBatch {
 
   #accept(tx: Tx, name: string): 'taken' | 'full' {
     const { limits } = this.#options;
-    const values: (Uint8Array | null)[] = [];
-    let { size } = this.changes;
+    const rows: Written[] = [];
+    let { size } = this;
     let bytes = this.#bytes;
     const jobText = lastJobText();
-    for (const [key, change] of tx.changes) {
-      const value = encoded(change, jobText);
-      values.push(value);
-      const replaced = this.#values.get(key);
-      if (replaced === undefined) size += 1;
-      bytes += cost(key, value) - (replaced === undefined ? 0 : cost(key, replaced));
-    }
+    tx.changes.forEach((own, key) => {
+      const value = own.after === undefined ? null : encodeRow(own.table, own.after, jobText);
+      const replaced = this.#rows.get(key);
+      const change = replaced ? { ...own, before: replaced.change.before } : own;
+      const row = { key, value, change, bytes: cost(key, value) };
+      rows.push(row);
+      if (!replaced) size += 1;
+      bytes += row.bytes - (replaced?.bytes ?? 0);
+    });
     if (size + ownChanges > limits.maxChanges || bytes > limits.maxBytes) {
-      if (this.changes.size > 0) return 'full';
+      if (this.size > 0) return 'full';
       throw new AppError(
         'limit',
         `operation "${name}" writes ${size} rows and ${bytes} bytes, more than one batch may hold (${limits.maxChanges} rows, ${limits.maxBytes} bytes): make its objects smaller or fewer`,
       );
     }
-    let at = 0;
-    for (const [key, change] of tx.changes) this.#merge(key, change, values[at++] ?? null);
+    for (const row of rows) {
+      this.#rows.set(row.key, row);
+      this.#written.add(row.change.table);
+    }
     if (tx.changes.size > 0) this.operations.push({ name, changes: tx.changes });
     this.#bytes = bytes;
     this.#tables = tx.tables;
     return 'taken';
   }
 
-  #merge(key: string, change: RowChange, value: Uint8Array | null): void {
-    const known = this.changes.get(key);
-    this.changes.set(key, known ? { ...change, before: known.before } : change);
-    this.#values.set(key, value);
-  }
-
   /** Table indexes once this batch is committed. */
   nextTableIndexes(): TableIndexes {
     const next: Partial<Record<TableName, number>> = { ...this.#options.tableIndexes };
-    for (const { table } of this.changes.values()) next[table] = this.index;
+    for (const table of this.#written) next[table] = this.index;
     return next;
   }
 
   /** What goes to the engine. */
   stored(): StoredChange[] {
     const stored: StoredChange[] = [];
-    for (const [key, value] of this.#values) stored.push({ key, value });
+    for (const { key, value } of this.#rows.values()) stored.push({ key, value });
     stored.push({ key: tableIndexesKey, value: encodeJson(this.nextTableIndexes()) });
     return stored;
+  }
+
+  /** Bytes of the rows that it adds, less those of the rows that it deletes. */
+  grownBytes(): number {
+    let grown = 0;
+    for (const { change, value } of this.#rows.values()) {
+      if (change.before === undefined) grown += value?.length ?? 0;
+      else if (value === null) grown -= encodeRow(change.table, change.before).length;
+    }
+    return grown;
   }
 
   resolve(index: number): void {
@@ -151,10 +178,6 @@ export class OpenBatch {
       pending.reject('error' in outcome ? outcome.error : error);
     }
   }
-}
-
-function encoded({ table, after }: RowChange, jobText: (job: Job) => string): Uint8Array | null {
-  return after === undefined ? null : encodeRow(table, after, jobText);
 }
 
 function cost(key: string, value: Uint8Array | null): number {

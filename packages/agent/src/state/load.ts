@@ -16,7 +16,7 @@ import {
 } from './tables/codec.ts';
 import { type JobVersion, type Rows, type TableName, tableNames } from './tables/rows.ts';
 import { changed, emptyTables, type MutableTableSet, type Table, type TableSet } from './tables/table.ts';
-import { type Edit, newEdit } from './tree.ts';
+import { type Edit, newEdit } from './tree/tree.ts';
 
 export interface LoadedTables {
   readonly tables: TableSet;

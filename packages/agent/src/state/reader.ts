@@ -48,7 +48,7 @@ import {
 } from './tables/keys.ts';
 import type { JobScalingEvents, JobVersion, PeriodicLaunch, Rows, TableName } from './tables/rows.ts';
 import type { Indexed, TableSet } from './tables/table.ts';
-import type { Tree } from './tree.ts';
+import type { Tree } from './tree/tree.ts';
 
 /** Where a list by creation starts: at this row, inclusive. */
 export interface CreationRange {
@@ -118,6 +118,10 @@ export abstract class StateReader {
 
   count(table: TableName): number {
     return this.tables[table].rows.size;
+  }
+
+  countByIndex<N extends TableName>(table: N, index: IndexName<N>, value: string): number {
+    return this.#bucket(table, index, value)?.size ?? 0;
   }
 
   #bucket<N extends TableName>(table: N, index: string, value: string): Tree<Indexed<Rows[N]>> | undefined {

@@ -33,6 +33,7 @@ export interface StateEngine {
     expect: number;
     index: number;
     changes: readonly StoredChange[];
+    grownBytes?: number;
   }): Promise<'committed' | 'fenced'>;
   follow(from: number, signal?: AbortSignal): AsyncIterable<StoredBatch>;
   snapshot(): Readable;

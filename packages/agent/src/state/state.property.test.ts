@@ -17,7 +17,7 @@ import type { StateSnapshot } from './store.ts';
 import { encodeJson, encodeRow, storedKey, tableIndexesKey } from './tables/codec.ts';
 import { definitionOf } from './tables/definitions.ts';
 import { type TableName, tableNames } from './tables/rows.ts';
-import type { Tree } from './tree.ts';
+import type { Tree } from './tree/tree.ts';
 
 const jobIds = ['web', 'web-admin', 'db'] as const;
 const groups = ['web', 'api'] as const;

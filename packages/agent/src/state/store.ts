@@ -12,7 +12,7 @@ import type { StoredBatch, StoredRows } from './state-engine.ts';
 import { decodeRow, parseJson, parseStoredKey, tableIndexesKey } from './tables/codec.ts';
 import { type Rows, type TableName, tableNames } from './tables/rows.ts';
 import { changed, emptyTables, type MutableTableSet, type Table, type TableSet } from './tables/table.ts';
-import { newEdit } from './tree.ts';
+import { newEdit } from './tree/tree.ts';
 import type { RowChange, RowChanges } from './tx.ts';
 import { WatchHub, WatchSet } from './watch.ts';
 
@@ -45,7 +45,7 @@ export interface CommittedTables {
   readonly index: number;
   readonly tables: TableSet;
   readonly tableIndexes: TableIndexes;
-  readonly changes: RowChanges;
+  readonly changes: readonly RowChange[];
   readonly operations: readonly CommittedOperation[];
 }
 
@@ -125,8 +125,7 @@ export class StateStore {
 
   /** A batch the write loop committed. */
   apply(committed: CommittedTables): void {
-    const { index, changes, operations } = committed;
-    this.#advance(index, committed, { changes: [...changes.values()], operations });
+    this.#advance(committed.index, committed, committed);
   }
 
   /** A batch from the engine's stream. Skips what the tables have already; a gap is a bug. */

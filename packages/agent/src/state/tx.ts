@@ -7,7 +7,7 @@ import { storedKey } from './tables/codec.ts';
 import { definitionOf } from './tables/definitions.ts';
 import type { Rows, TableName } from './tables/rows.ts';
 import { changed, type MutableTableSet, type Table, type TableSet } from './tables/table.ts';
-import { type Edit, newEdit } from './tree.ts';
+import { type Edit, newEdit } from './tree/tree.ts';
 
 /** One row before and after. */
 export interface RowChange<N extends TableName = TableName> {

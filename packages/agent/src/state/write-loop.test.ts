@@ -97,12 +97,20 @@ describe('write loop', () => {
     assert.deepEqual([seen, store.index], [['first: - → 1', 'second: 1 → 2'], 1]);
   });
 
-  test('small writes that somebody waits for go before the others, in their own order', async () => {
+  test('parts of a large write let others go first, and keep their own order', async () => {
     const { loop } = await harness();
     const order: string[] = [];
-    const write = (name: string, ahead: boolean) => loop.write(name, () => order.push(name), { ahead });
-    await Promise.all([write('a', false), write('b', false), write('c', true), write('d', true)]);
+    const write = (name: string, bulk: boolean) => loop.write(name, () => order.push(name), { bulk });
+    await Promise.all([write('a', true), write('b', true), write('c', false), write('d', false)]);
     assert.deepEqual(order, ['c', 'd', 'a', 'b']);
+  });
+
+  test('a part of a large write has its turn however many others come', async () => {
+    const { loop } = await harness();
+    let done = 0;
+    const large = loop.write('large', () => done, { bulk: true });
+    await Promise.all(Array.from({ length: 5_000 }, () => loop.write('small', () => done++)));
+    assert.equal((await large).result, 2_000);
   });
 
   test('writes of one turn share a batch and its index', async () => {

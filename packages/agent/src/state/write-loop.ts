@@ -42,8 +42,10 @@ export interface WriteLoopDependencies {
 export const defaultMaxQueued = 8192;
 /** Rows at which a batch is closed and the next one begun. */
 export const defaultTargetChanges = 1000;
-/** Rows written in one turn of the event loop; the operation that reaches it is finished. Some 10 ms of work. */
-const rowsPerTurn = 256;
+/** Rows written before others get a turn of the event loop; the operation that reaches it is finished. Some 5 ms of work. */
+const rowsPerTurn = 200;
+/** Rows of others after which a part of a large write has its turn. */
+const maxOvertakingRows = 2_000;
 /** Rows of a batch that are kept free for each allocation. */
 const rowsPerAlloc = 4;
 
@@ -55,8 +57,12 @@ export class WriteLoop {
   readonly #with: WriteLoopDependencies;
   #phase: Phase = 'stopped';
   #queue: PendingWrite[] = [];
-  /** small ones that go before the others */
-  #ahead: PendingWrite[] = [];
+  /** parts of large writes: they let the others go first */
+  #bulk: PendingWrite[] = [];
+  /** rows since the last pause */
+  #written = 0;
+  /** rows of the queue since a bulk write had its turn, while one waited */
+  #overtaken = 0;
   #filling: OpenBatch | undefined;
   #inFlight: OpenBatch | undefined;
   #drainDue = false;
@@ -95,8 +101,8 @@ export class WriteLoop {
   abandon(): void {
     this.#inFlight?.reject(unknownOutcome());
     this.#requeueFilling();
-    const queue = [...this.#ahead, ...this.#queue];
-    this.#ahead = [];
+    const queue = [...this.#queue, ...this.#bulk];
+    this.#bulk = [];
     this.#queue = [];
     for (const pending of queue) pending.reject(notWriting());
     this.#wakeIdle();
@@ -113,17 +119,17 @@ export class WriteLoop {
   }
 
   get #waiting(): number {
-    return this.#ahead.length + this.#queue.length;
+    return this.#bulk.length + this.#queue.length;
   }
 
   /**
-   * Runs the operation and resolves once its rows are durable and in the tables. `ahead`: before those that wait, for a few rows
-   * that somebody waits for, and that need none of what waits.
+   * Runs the operation and resolves once its rows are durable and in the tables. `bulk`: a part of a large write; those
+   * keep their order, and others that come meanwhile go first.
    */
   write<T>(
     name: string,
     operation: Operation<T>,
-    { ahead = false }: { readonly ahead?: boolean } = {},
+    { bulk = false }: { readonly bulk?: boolean } = {},
   ): Promise<WriteResult<T>> {
     if (this.#phase === 'stopping' || this.#phase === 'stopped') return Promise.reject(notWriting());
     if (this.#waiting >= this.#maxQueued) {
@@ -133,7 +139,7 @@ export class WriteLoop {
       );
     }
     return new Promise((resolve, reject) => {
-      (ahead ? this.#ahead : this.#queue).push({
+      (bulk ? this.#bulk : this.#queue).push({
         name,
         operation,
         resolve: (index, result) => resolve({ index, result: result as T }),
@@ -185,33 +191,31 @@ export class WriteLoop {
 
   /** Runs what waits, for one turn: others get theirs before the rest is run. */
   #fill(): void {
-    if (this.#pauseDue) return;
-    const turn = { written: 0 };
-    this.#ahead = this.#run(this.#ahead, turn);
-    if (this.#ahead.length === 0) this.#queue = this.#run(this.#queue, turn);
-  }
-
-  /** Returns those that have to wait on. */
-  #run(queue: PendingWrite[], turn: { written: number }): PendingWrite[] {
-    let taken = 0;
-    for (const pending of queue) {
-      if (turn.written >= rowsPerTurn) {
+    while (!this.#pauseDue && this.#waiting > 0) {
+      if (this.#written >= rowsPerTurn) {
         this.#pause();
-        break;
+        return;
       }
+      const isBulk =
+        this.#bulk.length > 0 && (this.#queue.length === 0 || this.#overtaken >= maxOvertakingRows);
+      const queue = isBulk ? this.#bulk : this.#queue;
       this.#filling ??= this.#newBatch();
-      const before = this.#filling.changes.size;
-      if (this.#filling.run(pending) === 'full') break;
-      turn.written += this.#filling.changes.size - before;
-      taken += 1;
+      const before = this.#filling.size;
+      // The rest is kept for those that come before the batch is closed.
+      if (isBulk && before >= this.#targetChanges / 2) return;
+      if (this.#filling.run(queue[0] as PendingWrite) === 'full') return;
+      queue.shift();
+      const rows = this.#filling.size - before;
+      this.#written += rows;
+      this.#overtaken = isBulk || this.#bulk.length === 0 ? 0 : this.#overtaken + Math.max(1, rows);
     }
-    return taken > 0 ? queue.slice(taken) : queue;
   }
 
   #pause(): void {
     this.#pauseDue = true;
     setImmediate(() => {
       this.#pauseDue = false;
+      this.#written = 0;
       this.#drain();
     });
   }
@@ -233,9 +237,13 @@ export class WriteLoop {
     const { engine, store, clock, metrics } = this.#with;
     const startMs = clock.monotonicMs();
     try {
-      if (batch.changes.size > 0) {
-        const stored = batch.stored();
-        const outcome = await engine.commit({ expect: batch.index - 1, index: batch.index, changes: stored });
+      if (batch.size > 0) {
+        const outcome = await engine.commit({
+          expect: batch.index - 1,
+          index: batch.index,
+          changes: batch.stored(),
+          grownBytes: batch.grownBytes(),
+        });
         const storedMs = clock.monotonicMs();
         metrics.sample('nomad.raft.leader.dispatchLog', storedMs - startMs);
         metrics.gauge('nomad.raft.leader.dispatchNumLogs', batch.operations.length);
@@ -247,7 +255,7 @@ export class WriteLoop {
           index: batch.index,
           tables: batch.tables,
           tableIndexes: batch.nextTableIndexes(),
-          changes: batch.changes,
+          changes: batch.changes(),
           operations: batch.operations,
         });
         const appliedMs = clock.monotonicMs();
@@ -267,7 +275,7 @@ export class WriteLoop {
   #settle(batch: OpenBatch): void {
     this.#inFlight = undefined;
     // A batch that wrote nothing gave its index back.
-    if (batch.changes.size === 0) this.#requeueFilling();
+    if (batch.size === 0) this.#requeueFilling();
     batch.resolve(this.#with.store.index);
   }
 

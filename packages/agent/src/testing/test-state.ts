@@ -32,7 +32,13 @@ export class TestState {
     const tableIndexes: Partial<Record<TableName, number>> = { ...before.tableIndexes };
     for (const { table } of tx.changes.values()) tableIndexes[table] = tx.index;
     const { index, tables, changes } = tx;
-    this.store.apply({ index, tables, tableIndexes, changes, operations: [{ name, changes }] });
+    this.store.apply({
+      index,
+      tables,
+      tableIndexes,
+      changes: [...changes.values()],
+      operations: [{ name, changes }],
+    });
     return result;
   }
 

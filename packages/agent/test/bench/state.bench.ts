@@ -66,7 +66,13 @@ function write(store: StateStore, allocs: readonly Allocation[]): void {
   for (const alloc of allocs) tx.put('allocs', { ...alloc, ClientStatus: 'complete' });
   const { changes } = tx;
   const operations = [{ name: 'bench', changes }];
-  store.apply({ index: tx.index, tables: tx.tables, tableIndexes, changes, operations });
+  store.apply({
+    index: tx.index,
+    tables: tx.tables,
+    tableIndexes,
+    changes: [...changes.values()],
+    operations,
+  });
 }
 
 const store = new StateStore({}, { clock: systemClock });

@@ -21,6 +21,19 @@ export type CheckpointReply =
   | { readonly kind: 'done' }
   | { readonly kind: 'error'; readonly message: string };
 
+/** A log may be so many times as large as what it has added to the rows. */
+const logPerGrowth = 3;
+/** Bytes of log up to which a checkpoint is put off for that. Larger: longer starts. */
+const maxGrowingLogBytes = 4 * 2 ** 30;
+
+/** A checkpoint drops what was overwritten or deleted. A log that holds mostly new rows would only be copied. */
+export function wantsCheckpoint(
+  log: { readonly end: number; readonly grownBytes: number },
+  leastBytes: number,
+): boolean {
+  return log.end >= Math.max(leastBytes, Math.min(maxGrowingLogBytes, logPerGrowth * log.grownBytes));
+}
+
 export async function writeCheckpoint(disk: Disk, job: CheckpointJob, signal?: AbortSignal): Promise<void> {
   const view = await openView(disk, job.files);
   try {

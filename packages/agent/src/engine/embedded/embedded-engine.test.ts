@@ -207,6 +207,23 @@ test('checkpoints replace logs, and old files go', async (t) => {
   assert.equal(await again.committedIndex(), 200);
 });
 
+test('no checkpoint is written while the log holds mostly new rows; it is once they are overwritten', async (t) => {
+  const directory = await tempDirectory(t);
+  const engine = await opened(t, directory, { checkpointBytes: 500 });
+  const value = Buffer.alloc(1_000, 'x');
+  const write = async (key: string, grownBytes: number): Promise<void> => {
+    const expect = await engine.committedIndex();
+    await engine.commit({ expect, index: expect + 1, changes: [{ key, value }], grownBytes });
+  };
+  const hasCheckpoint = async (): Promise<boolean> =>
+    (await readdir(directory)).some((name) => name.startsWith('checkpoint-'));
+  for (let i = 0; i < 100; i++) await write(`key${i % 50}`, i < 50 ? value.length : 0);
+  assert.equal(await hasCheckpoint(), false);
+  for (let i = 0; i < 10_000 && !(await hasCheckpoint()); i++) await write('key0', 0);
+  assert.ok(await hasCheckpoint());
+  assert.equal(Object.keys(await rowsOf(engine)).length, 50);
+});
+
 test('a large checkpoint is written in a thread, and everything is there', async (t) => {
   const directory = await tempDirectory(t);
   const engine = await opened(t, directory, { checkpointBytes: 9 * 1024 * 1024 });

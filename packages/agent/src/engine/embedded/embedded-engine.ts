@@ -9,7 +9,12 @@ import { BatchFeed } from '../batch-feed.ts';
 import type { Batch, CommitOutcome, CommittedBatch, Engine, Leadership, RowsAt } from '../contract.ts';
 import { alwaysLeader } from '../leading.ts';
 import { damagedSnapshot, decodeRowStream, encodeRowStream } from '../row-stream.ts';
-import { type CheckpointJob, writeCheckpoint, writeCheckpointInThread } from './checkpoint-file.ts';
+import {
+  type CheckpointJob,
+  wantsCheckpoint,
+  writeCheckpoint,
+  writeCheckpointInThread,
+} from './checkpoint-file.ts';
 import {
   checkFormat,
   checkpointName,
@@ -30,7 +35,7 @@ export interface EmbeddedEngineOptions {
   readonly directory: string;
   /**
    * Log bytes after which all rows are written to a new checkpoint; the size of the last checkpoint if that is larger.
-   * Larger: less writing, longer starts.
+   * Later while the rows grow: see `wantsCheckpoint`. Larger: less writing, longer starts.
    */
   readonly checkpointBytes?: number;
 }
@@ -322,8 +327,8 @@ export class EmbeddedEngine implements Engine {
   }
 
   #wantsCheckpoint({ checkpoint, log }: Opened): boolean {
-    const threshold = Math.max(this.#checkpointBytes, checkpoint?.bytes ?? 0, this.#checkpointNotBefore);
-    return !this.#checkpointing && log.end >= threshold;
+    const leastBytes = Math.max(this.#checkpointBytes, checkpoint?.bytes ?? 0, this.#checkpointNotBefore);
+    return !this.#checkpointing && wantsCheckpoint(log, leastBytes);
   }
 
   #startCheckpoint(): void {

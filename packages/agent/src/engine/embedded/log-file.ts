@@ -3,9 +3,9 @@
 // size: that makes an fdatasync about twice as fast on ext4.
 
 import { AppError } from '#base';
-import { encodeBatch } from '../change-codec.ts';
+import { batchPayloadBytes, writeBatch } from '../change-codec.ts';
 import type { Batch } from '../contract.ts';
-import { encodeFrame, frameKind } from '../frame.ts';
+import { encodeFrame, frameHeaderBytes, frameKind, sealFrame } from '../frame.ts';
 import type { DiskFile } from './disk.ts';
 
 /** Zeros written ahead at once. Larger: fewer pauses, more disk for an idle agent. */
@@ -13,7 +13,11 @@ const aheadBytes = 4 * 1024 * 1024;
 /** Written again when less than this is left. */
 const lowBytes = 1024 * 1024;
 
-const zeros = Buffer.alloc(256 * 1024);
+/** After a batch of more bytes no zeros are written: it takes longer to write twice than to change the size. */
+const largeBytes = 64 * 1024;
+/** Small batches after which the large ones are taken to be over. */
+const largeForBatches = 16;
+const zerosBytes = 256 * 1024;
 
 export interface LogFileOptions {
   readonly path: string;
@@ -35,6 +39,10 @@ export class LogFile {
   /** after a failure: no new attempt before the log has grown to this */
   #extendNotBefore = 0;
   #broken: Error | undefined;
+  #grownBytes = 0;
+  #sinceLarge = largeForBatches;
+  /** Of the last large batch, for the next one: fresh memory costs a fault of the kernel's for each page. */
+  #room: Buffer | undefined;
 
   constructor(file: DiskFile, options: LogFileOptions) {
     this.#file = file;
@@ -55,10 +63,15 @@ export class LogFile {
     return this.#end;
   }
 
-  /** Durable when it resolves. When it throws, the batch is not in the log. */
+  /** What the batches appended since it was opened have added to the rows. */
+  get grownBytes(): number {
+    return this.#grownBytes;
+  }
+
+  /** One at a time. Durable when it resolves. When it throws, the batch is not in the log. */
   async append(batch: Batch): Promise<void> {
     if (this.#broken) throw this.#refusal(this.#broken);
-    const frame = encodeFrame(frameKind.batch, encodeBatch(batch.index, batch.changes));
+    const frame = this.#frameOf(batch);
     // What lies beyond #allocated belongs to the zeros while they are being written.
     if (this.#end + frame.length > this.#allocated) await this.#extending;
     try {
@@ -71,7 +84,18 @@ export class LogFile {
     this.#end += frame.length;
     this.#index = batch.index;
     this.#allocated = Math.max(this.#allocated, this.#end);
-    if (this.#allocated - this.#end < lowBytes) this.#extend();
+    this.#grownBytes += batch.grownBytes ?? 0;
+    if (!this.#room && this.#allocated - this.#end < lowBytes) this.#extend();
+  }
+
+  #frameOf({ index, changes }: Batch): Buffer {
+    const size = frameHeaderBytes + batchPayloadBytes(changes);
+    this.#sinceLarge = size > largeBytes ? 0 : this.#sinceLarge + 1;
+    if (this.#sinceLarge > largeForBatches) this.#room = undefined;
+    else if (size > (this.#room?.length ?? 0)) this.#room = Buffer.allocUnsafeSlow(Math.ceil(1.5 * size));
+    const frame = this.#room?.subarray(0, size) ?? Buffer.allocUnsafe(size);
+    writeBatch(frame.subarray(frameHeaderBytes), { index, changes });
+    return sealFrame(frameKind.batch, frame);
   }
 
   /** Marks the log as closed in order, and closes the file. */
@@ -125,6 +149,7 @@ export class LogFile {
   }
 
   async #writeZeros(from: number, to: number): Promise<void> {
+    const zeros = Buffer.alloc(zerosBytes);
     for (let at = from; at < to; at += zeros.length) await this.#file.write(zeros, at);
   }
 }

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { seededRandom } from '#base';
 import { mockAlloc, mockEval, mockJob, mockTaskGroup, TestState, VirtualClock } from '#testing';
-import { Gathering, maxGatherMs, minGatherBacklog } from './gathering.ts';
+import { Gathering, gatherMsPerEval, maxGatherMs, minGatherBacklog } from './gathering.ts';
 
 function setUp(backlog = minGatherBacklog) {
   const state = new TestState();
@@ -29,13 +29,21 @@ function setUp(backlog = minGatherBacklog) {
 }
 
 test('behind a queue of large jobs their allocations are gathered, and never for long', async () => {
-  const { clock, put, ask } = setUp();
+  const { clock, put, ask } = setUp(1_000);
   const client = ask();
   put('second', 1_000);
   put('elsewhere', 1, { NodeID: 'other' });
   await clock.advance(maxGatherMs / 4);
   assert.equal(client.isTold, false);
   await clock.advance((maxGatherMs * 3) / 4);
+  assert.equal(client.isTold, true);
+});
+
+test('behind a short queue the wait is short', async () => {
+  const { clock, ask } = setUp();
+  const client = ask();
+  assert.equal(client.isTold, false);
+  await clock.advance(minGatherBacklog * gatherMsPerEval);
   assert.equal(client.isTold, true);
 });
 

@@ -8,10 +8,14 @@ import type { Clock, Random } from '#base';
 import { findTaskGroup } from '#model';
 import type { RowChange, StateStore } from '#state';
 
-/** Longest time for which new allocations of large jobs are kept from a client, in milliseconds; at least a third of it. */
-export const maxGatherMs = 3_000;
+/** Longest time for which new allocations of large jobs are kept from a client, in milliseconds. */
+export const maxGatherMs = 10_000;
+/** Below that, milliseconds for each evaluation that waits: half of what one of 1,000 tasks takes, so the queue outlasts the wait. */
+export const gatherMsPerEval = 50;
 /** Evaluations that wait for a worker from which on news is gathered. */
 export const minGatherBacklog = 16;
+/** Large jobs are being placed for so long after the last one, in milliseconds. */
+const placingMs = 3_000;
 /** A group with more allocations is large. */
 const smallCount = 100;
 /** Waits are whole multiples of it, in milliseconds: timers of one length are cheaper. */
@@ -49,9 +53,10 @@ export class Gathering {
   pause(nodeId: string, knownIndex: number): Promise<void> | undefined {
     const { store, clock, random } = this.#with;
     if (knownIndex === 0 || (this.#urgent.get(nodeId) ?? 0) > knownIndex) return undefined;
-    if (clock.monotonicMs() - this.#placedMs > maxGatherMs) return undefined;
+    if (clock.monotonicMs() - this.#placedMs > placingMs) return undefined;
     // From the state, not from the leader's queues: followers answer clients, too.
-    if (store.snapshot().openEvals('pending').length < minGatherBacklog) return undefined;
+    const backlog = store.snapshot().countByIndex('evals', 'open', 'pending');
+    if (backlog < minGatherBacklog) return undefined;
     this.#waiting.get(nodeId)?.();
     return new Promise((resolve) => {
       const end = (): void => {
@@ -59,7 +64,7 @@ export class Gathering {
         this.#waiting.delete(nodeId);
         resolve();
       };
-      const waitMs = (maxGatherMs * (1 + 2 * random.float())) / 3;
+      const waitMs = (Math.min(maxGatherMs, backlog * gatherMsPerEval) * (1 + random.float())) / 2;
       const timer = clock.after(waitMs - (waitMs % stepMs), end);
       this.#waiting.set(nodeId, end);
     });

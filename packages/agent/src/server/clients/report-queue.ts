@@ -89,17 +89,30 @@ export function takeReports(
   stamp: Stamp,
 ): ReadonlyMap<AllocReport, AppError> {
   const refused = new Map<AllocReport, AppError>();
-  const taken: Allocation[] = [];
+  const taken: Taken[] = [];
   for (const report of reports) {
     const refusal = refusalOf(tx, report.nodeId);
     if (refusal) refused.set(report, refusal);
-    // Only what runs on this node: a stored allocation of another node stays as it is.
-    else
-      for (const alloc of report.allocs) if (tx.alloc(alloc.ID)?.NodeID === report.nodeId) taken.push(alloc);
+    else taken.push(...ofItsNode(tx, report));
   }
   const evals = followUps(tx, taken, stamp);
-  updateAllocsFromClient(tx, { allocs: taken, evals, nowNs: stamp.nowNs });
+  updateAllocsFromClient(tx, { allocs: taken.map(({ reported }) => reported), evals, nowNs: stamp.nowNs });
   return refused;
+}
+
+interface Taken {
+  readonly reported: Allocation;
+  readonly stored: Allocation;
+}
+
+/** A stored allocation of another node stays as it is. */
+function ofItsNode(state: StateReader, { nodeId, allocs }: AllocReport): Taken[] {
+  const taken: Taken[] = [];
+  for (const reported of allocs) {
+    const stored = state.alloc(reported.ID);
+    if (stored?.NodeID === nodeId) taken.push({ reported, stored });
+  }
+  return taken;
 }
 
 function refusalOf(state: StateReader, nodeId: string): AppError | undefined {
@@ -115,11 +128,11 @@ function refusalOf(state: StateReader, nodeId: string): AppError | undefined {
 }
 
 /** Jobs that have something to do after these reports. One evaluation per job. */
-function followUps(state: StateReader, reports: readonly Allocation[], stamp: Stamp): Evaluation[] {
+function followUps(state: StateReader, reports: readonly Taken[], stamp: Stamp): Evaluation[] {
   const byJob = new Map<string, Evaluation>();
-  for (const reported of reports) {
-    const stored = state.alloc(reported.ID);
-    const job = stored && state.job(stored.Namespace, stored.JobID);
+  for (const { reported, stored } of reports) {
+    if (stored.ClientStatus !== 'unknown' && !isClientTerminal(reported)) continue;
+    const job = state.job(stored.Namespace, stored.JobID);
     if (!job) continue;
     const key = `${job.Namespace}\u0000${job.ID}`;
     if (byJob.has(key)) continue;

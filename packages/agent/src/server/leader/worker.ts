@@ -137,14 +137,10 @@ export class Worker {
     });
     const nowNs = clock.nowNs();
     const stored = [outcome.evaluation, ...outcome.created].map((e) => ({ ...e, ModifyTime: nowNs }));
-    await writes.write(
-      'store evaluations',
-      (tx) => {
-        // Deleted by an operator, or from before a restore: then it leaves nothing.
-        if (tx.evaluation(evaluation.ID)) upsertEvals(tx, stored);
-      },
-      { ahead: true },
-    );
+    await writes.write('store evaluations', (tx) => {
+      // Deleted by an operator, or from before a restore: then it leaves nothing.
+      if (tx.evaluation(evaluation.ID)) upsertEvals(tx, stored);
+    });
     return outcome.reblocked ? outcome.evaluation : undefined;
   }
 

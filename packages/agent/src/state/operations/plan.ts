@@ -105,7 +105,8 @@ function placeOne(
   const { placed } = placement;
   const existing = tx.alloc(placed.ID);
   const job = placed.Job ?? placement.job ?? existing?.Job ?? null;
-  const linked = { ...placed, Job: job && placement.versionOf(job) };
+  const stored = job && placement.versionOf(job);
+  const linked = stored === placed.Job ? placed : { ...placed, Job: stored };
   if (existing) {
     writer.put(existing, keepClientFields(existing, linked), { byServer: true });
     return;

@@ -11,8 +11,9 @@ import {
   TaskState,
 } from '@serai/api';
 import { AppError } from '#base';
+import { JsonBytes } from './json-bytes.ts';
 import { packed, unpacked } from './packing.ts';
-import { RecentTexts } from './recent-texts.ts';
+import { Recent } from './recent.ts';
 
 /** First element of the list. A number above this was written by a newer version. */
 export const allocForm = 2;
@@ -43,76 +44,86 @@ type Packed = readonly unknown[];
 
 const taskStates = { kind: 'map', of: () => TaskState } as const;
 const none = 0;
-const noneText = '0';
 
-/** Text of the resources packed last: those of one group are the same object in a thousand rows. */
-let lastResources: { readonly of: AllocatedResources; readonly text: string } | undefined;
-
-function resourcesText(resources: AllocatedResources | null): string {
-  if (resources === null) return noneText;
-  if (lastResources?.of !== resources)
-    lastResources = { of: resources, text: JSON.stringify(packed(AllocatedResources, resources)) };
-  return lastResources.text;
-}
-
-/** Placements of one plan share most of the nodes that they were compared with. */
-const scoreTexts = new RecentTexts(scoreText);
+const out = new JsonBytes();
+const sharedResources = new Recent((resources: AllocatedResources) =>
+  JSON.stringify(packed(AllocatedResources, resources)),
+);
+const sharedCounts = new Recent<object, string>(JSON.stringify);
+/** `values`: without the brackets of their list */
+const scoreTexts = new Recent((scores: object) => ({
+  names: JSON.stringify(Object.keys(scores)),
+  values: JSON.stringify(Object.values(scores)).slice(1, -1),
+}));
 
 /** The row as JSON. The job is left to a reference: (create index, version). */
-export function allocText(alloc: Allocation): string {
-  const head = JSON.stringify(packHead(alloc));
-  const tail = JSON.stringify(packTail(alloc));
-  const middle = `${resourcesText(alloc.AllocatedResources)},${alloc.Metrics ? metricsText(alloc.Metrics) : noneText}`;
-  return `${head.slice(0, -1)},${middle},${tail.slice(1)}`;
+export function allocBytes(alloc: Allocation): Buffer {
+  out.begin();
+  out.number(allocForm);
+  writeTexts(alloc);
+  if (alloc.Job) {
+    out.open();
+    out.number(alloc.Job.CreateIndex);
+    out.number(alloc.Job.Version);
+    out.close();
+  } else out.number(none);
+  out.number(alloc.CreateIndex);
+  out.number(alloc.ModifyIndex);
+  out.number(alloc.AllocModifyIndex);
+  out.number(alloc.CreateTime);
+  out.number(alloc.ModifyTime);
+  if (alloc.AllocatedResources) out.encoded(sharedResources.of(alloc.AllocatedResources));
+  else out.number(none);
+  if (alloc.Metrics) writeMetrics(alloc.Metrics);
+  else out.number(none);
+  writeTail(alloc);
+  return out.finish();
+}
+
+function writeText(text: string): void {
+  if (text) out.text(text);
+  else out.number(none);
+}
+
+function writeValue(value: unknown): void {
+  if (value === null || value === undefined) out.number(none);
+  else out.value(value);
 }
 
 /** Written out, in the order of `texts`: this runs for each write of an allocation. */
-function packHead(alloc: Allocation): Packed {
-  const { Job: job } = alloc;
-  return [
-    allocForm,
-    alloc.ID || none,
-    alloc.Namespace || none,
-    alloc.EvalID || none,
-    alloc.Name || none,
-    alloc.NodeID || none,
-    alloc.NodeName || none,
-    alloc.JobID || none,
-    alloc.TaskGroup || none,
-    alloc.DesiredStatus || none,
-    alloc.DesiredDescription || none,
-    alloc.ClientStatus || none,
-    alloc.ClientDescription || none,
-    alloc.PreviousAllocation || none,
-    alloc.NextAllocation || none,
-    alloc.DeploymentID || none,
-    alloc.FollowupEvalID || none,
-    alloc.PreemptedByAllocation || none,
-    alloc.SigningKeyID || none,
-    job ? [job.CreateIndex, job.Version] : none,
-    alloc.CreateIndex,
-    alloc.ModifyIndex,
-    alloc.AllocModifyIndex,
-    alloc.CreateTime,
-    alloc.ModifyTime,
-  ];
+function writeTexts(alloc: Allocation): void {
+  writeText(alloc.ID);
+  writeText(alloc.Namespace);
+  writeText(alloc.EvalID);
+  writeText(alloc.Name);
+  writeText(alloc.NodeID);
+  writeText(alloc.NodeName);
+  writeText(alloc.JobID);
+  writeText(alloc.TaskGroup);
+  writeText(alloc.DesiredStatus);
+  writeText(alloc.DesiredDescription);
+  writeText(alloc.ClientStatus);
+  writeText(alloc.ClientDescription);
+  writeText(alloc.PreviousAllocation);
+  writeText(alloc.NextAllocation);
+  writeText(alloc.DeploymentID);
+  writeText(alloc.FollowupEvalID);
+  writeText(alloc.PreemptedByAllocation);
+  writeText(alloc.SigningKeyID);
 }
 
-function packTail(alloc: Allocation): Packed {
-  const { DesiredTransition: transition } = alloc;
-  return [
-    isUnset(transition) ? none : transition,
-    alloc.TaskStates ? packed(taskStates, alloc.TaskStates) : none,
-    alloc.Resources ?? none,
-    alloc.SharedResources ?? none,
-    alloc.TaskResources ?? none,
-    alloc.AllocStates ?? none,
-    alloc.DeploymentStatus ?? none,
-    alloc.RescheduleTracker ?? none,
-    alloc.NetworkStatus ?? none,
-    alloc.PreemptedAllocations ?? none,
-    alloc.SignedIdentities === undefined ? none : [alloc.SignedIdentities],
-  ];
+function writeTail(alloc: Allocation): void {
+  writeValue(isUnset(alloc.DesiredTransition) ? null : alloc.DesiredTransition);
+  writeValue(alloc.TaskStates && packed(taskStates, alloc.TaskStates));
+  writeValue(alloc.Resources);
+  writeValue(alloc.SharedResources);
+  writeValue(alloc.TaskResources);
+  writeValue(alloc.AllocStates);
+  writeValue(alloc.DeploymentStatus);
+  writeValue(alloc.RescheduleTracker);
+  writeValue(alloc.NetworkStatus);
+  writeValue(alloc.PreemptedAllocations);
+  writeValue(alloc.SignedIdentities === undefined ? null : [alloc.SignedIdentities]);
 }
 
 function isUnset(transition: Allocation['DesiredTransition']): boolean {
@@ -219,52 +230,67 @@ function numbered(states: Allocation['AllocStates']): Allocation['AllocStates'] 
   return states.map((state) => ({ ...state, Field: allocStateField.clientStatus }));
 }
 
-/** Fields of metrics that are seldom there. */
-const seldom = [
-  'ClassFiltered',
-  'ConstraintFiltered',
-  'ClassExhausted',
-  'DimensionExhausted',
-  'QuotaExhausted',
-  'ResourcesExhausted',
-  'Scores',
-] as const satisfies readonly (keyof AllocMetric)[];
-
 /** Six numbers, what is available, the names of the scores, a list of (node, norm, scores by name) and the rest. */
-function metricsText(metrics: AllocMetric): string {
+function writeMetrics(metrics: AllocMetric): void {
   const scores = metrics.ScoreMetaData;
-  const names = Object.keys(scores?.[0]?.Scores ?? {});
-  const inColumns = scores?.every(({ Scores }) => hasNames(Scores, names)) ?? false;
-  let rest: Record<string, unknown> | undefined;
-  for (const field of seldom) {
-    if (metrics[field] === null) continue;
-    rest ??= {};
-    rest[field] = metrics[field];
+  const names = scores && sharedNames(scores);
+  out.open();
+  out.number(metrics.NodesEvaluated);
+  out.number(metrics.NodesFiltered);
+  out.number(metrics.NodesInPool);
+  out.number(metrics.NodesExhausted);
+  out.number(metrics.AllocationTime);
+  out.number(metrics.CoalescedFailures);
+  if (metrics.NodesAvailable) out.encoded(sharedCounts.of(metrics.NodesAvailable));
+  else out.number(none);
+  if (scores && names) writeColumns(names, scores);
+  else {
+    out.number(none);
+    out.number(none);
   }
-  if (scores && !inColumns) rest = { ...rest, ScoreMetaData: scores };
-  const head = JSON.stringify([
-    metrics.NodesEvaluated,
-    metrics.NodesFiltered,
-    metrics.NodesInPool,
-    metrics.NodesExhausted,
-    metrics.AllocationTime,
-    metrics.CoalescedFailures,
-    metrics.NodesAvailable ?? none,
-    inColumns ? names : none,
-  ]);
-  const columns = inColumns && scores ? `[${scores.map((meta) => scoreTexts.of(meta)).join()}]` : noneText;
-  return `${head.slice(0, -1)},${columns},${rest ? JSON.stringify(rest) : noneText}]`;
+  writeValue(restOf(metrics, names ? null : scores));
+  out.close();
 }
 
-function hasNames(scores: NodeScoreMeta['Scores'], names: readonly string[]): boolean {
-  if (scores === null) return false;
-  let count = 0;
-  for (const name in scores) if (names[count++] !== name) return false;
-  return count === names.length;
+/** The fields that are seldom there; undefined: none is. */
+function restOf(metrics: AllocMetric, scores: AllocMetric['ScoreMetaData']): object | undefined {
+  const rest = {
+    ClassFiltered: metrics.ClassFiltered ?? undefined,
+    ConstraintFiltered: metrics.ConstraintFiltered ?? undefined,
+    ClassExhausted: metrics.ClassExhausted ?? undefined,
+    DimensionExhausted: metrics.DimensionExhausted ?? undefined,
+    QuotaExhausted: metrics.QuotaExhausted ?? undefined,
+    ResourcesExhausted: metrics.ResourcesExhausted ?? undefined,
+    Scores: metrics.Scores ?? undefined,
+    ScoreMetaData: scores ?? undefined,
+  };
+  for (const name in rest) if (rest[name as keyof typeof rest] !== undefined) return rest;
+  return undefined;
 }
 
-function scoreText({ NodeID, NormScore, Scores }: NodeScoreMeta): string {
-  return JSON.stringify([NodeID, NormScore, ...Object.values(Scores ?? {})]);
+/** The list of names as JSON, if all nodes have the same. */
+function sharedNames(scores: readonly NodeScoreMeta[]): string | undefined {
+  let names: string | undefined;
+  for (const { Scores } of scores) {
+    const own = Scores && scoreTexts.of(Scores).names;
+    if (own === null || (names !== undefined && own !== names)) return undefined;
+    names = own;
+  }
+  return names ?? '[]';
+}
+
+function writeColumns(names: string, scores: readonly NodeScoreMeta[]): void {
+  out.encoded(names);
+  out.open();
+  for (const { NodeID, NormScore, Scores } of scores) {
+    out.open();
+    out.text(NodeID);
+    out.number(NormScore);
+    const values = Scores && scoreTexts.of(Scores).values;
+    if (values) out.encoded(values);
+    out.close();
+  }
+  out.close();
 }
 
 function unpackMetrics(list: Packed): AllocMetric {

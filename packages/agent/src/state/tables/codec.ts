@@ -4,7 +4,7 @@
 
 import type { Allocation, Job } from '@serai/api';
 import { AppError } from '#base';
-import { allocText, unpackAlloc } from './alloc-codec.ts';
+import { allocBytes, unpackAlloc } from './alloc-codec.ts';
 import { jobVersionKey } from './keys.ts';
 import { isTableName, type JobVersion, jobVersionOf, type Rows, type TableName } from './rows.ts';
 
@@ -36,7 +36,7 @@ export function encodeRow<N extends TableName>(
   row: Rows[N],
   jobText: (job: Job) => string = JSON.stringify,
 ): Uint8Array {
-  if (table === 'allocs') return Buffer.from(allocText(row as Allocation), 'utf8');
+  if (table === 'allocs') return allocBytes(row as Allocation);
   if (table === 'jobs') return Buffer.from(jobText(row as Job), 'utf8');
   if (table === 'jobVersions') {
     const { Job, Stable, Tag } = row as JobVersion;

@@ -19,9 +19,16 @@ export function numberKey(value: number): string {
   return lastNumberKey;
 }
 
-/** Of jobs, job summaries, scaling events and periodic launches; also the value of every index by job. */
+let lastJob = { namespace: '', jobId: '', key: separator };
+
+/**
+ * Of jobs, job summaries, scaling events and periodic launches; also the value of every index by job. Each write of an allocation
+ * asks several times, and a text that was joined anew is copied and hashed anew: so the last one is kept.
+ */
 export function jobKey(namespace: string, jobId: string): string {
-  return namespace + separator + jobId;
+  if (jobId !== lastJob.jobId || namespace !== lastJob.namespace)
+    lastJob = { namespace, jobId, key: namespace + separator + jobId };
+  return lastJob.key;
 }
 
 /** Of volumes of plugins; also the value of the index by volume. */

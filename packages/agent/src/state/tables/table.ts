@@ -3,7 +3,7 @@
 
 import type { Allocation } from '@serai/api';
 import { type NodeUse, noUse, usesSame, withUse } from '#model';
-import { type Edit, Tree } from '../tree.ts';
+import { type Edit, Tree } from '../tree/tree.ts';
 import { definitionOf, indexesOf } from './definitions.ts';
 import { type Rows, type TableName, tableNames } from './rows.ts';
 

@@ -370,7 +370,7 @@ describe('a large plan', () => {
   test('is cut between nodes, and nothing is lost or doubled', () => {
     const plan = new World().plan({ place: lists(20), stop: { m7: [on('m7', 'old')] } });
     const slices = slicesOf(plan);
-    assert.equal(slices.length, 4);
+    assert.equal(slices.length, 5);
     assert.deepEqual(slices.flatMap(idsIn).sort(), idsIn(plan));
     for (const slice of slices) {
       for (const [node, allocs] of slice.nodeAllocation) assert.equal(allocs, plan.nodeAllocation.get(node));

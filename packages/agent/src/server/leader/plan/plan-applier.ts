@@ -9,7 +9,7 @@ import { isTerminalDeployment, type StateReader, type Tx, upsertPlanResults } fr
 import type { ServerContext } from '../../context.ts';
 import { jobEvaluation } from '../../evaluations.ts';
 import { type Stamp, stampFor } from '../../stamp.ts';
-import { rowsIn, slicesOf } from './plan-slices.ts';
+import { slicesOf } from './plan-slices.ts';
 import { fitsQuota } from './quota-check.ts';
 import { volumesAreFree } from './volume-check.ts';
 
@@ -21,21 +21,18 @@ export interface Applied extends Omit<PlanResult, 'refreshIndex' | 'allocIndex'>
   readonly refresh: boolean;
 }
 
-/** A plan that places or stops so few allocations does not wait for the large ones of others. */
-const maxAheadRows = 40;
-
 /** Resolves once the accepted part is durable. */
 export async function submitPlan(context: ServerContext, plan: Plan): Promise<PlanResult> {
   const { clock, metrics, log, writes } = context;
   const startMs = clock.monotonicMs();
   const stamp = stampFor(context);
   const slices = slicesOf(plan, writes.maxAllocs);
-  const ahead = slices.length === 1 && rowsIn(plan) <= maxAheadRows;
-  // Queued in one go: but for small plans of other jobs nobody's write comes between them.
+  const bulk = slices.length > 1;
+  // Queued in one go: no other large plan comes between them.
   const written = await Promise.all(
     slices.map((slice, at) =>
       writes.write('apply plan', (tx) => applyPlan(tx, slice, { stamp: stamp(), at, count: slices.length }), {
-        ahead,
+        bulk,
       }),
     ),
   );

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // A large plan is written in slices, so that a plan of thousands of allocations does not hold the event loop. What happens
-// on a node is in one slice; the deployment is in the first one. The slices are queued together, so nothing but small plans of
-// other jobs comes between them, but each is a write of its own: a reader may see the first half of a plan, and after a crash
+// on a node is in one slice; the deployment is in the first one. The slices keep their order, and each is a write of its own,
+// checked on the rows of its moment: small writes come between them, a reader may see the first half of a plan, and after a crash
 // the evaluation, which is still open, is processed again and finds what is missing. Of an allocation and its replacement
 // in different slices the stop always holds: with the replacement refused, the evaluation goes on and places another.
 
@@ -9,7 +9,7 @@ import type { Allocation } from '@serai/api';
 import type { Plan } from '#model';
 
 /** Rows of one slice; the changes on one node are never divided. Larger: longer turns of the event loop (about 20 us a row). */
-export const sliceRows = 256;
+export const sliceRows = 200;
 
 interface Slice {
   readonly nodeUpdate: Map<string, readonly Allocation[]>;
@@ -47,7 +47,7 @@ export function slicesOf(plan: Plan, maxAllocs = sliceRows): readonly Plan[] {
   });
 }
 
-export function rowsIn(plan: Plan): number {
+function rowsIn(plan: Plan): number {
   let rows = 0;
   for (const kind of kinds) for (const allocs of plan[kind].values()) rows += allocs.length;
   return rows;

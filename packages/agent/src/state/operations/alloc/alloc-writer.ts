@@ -10,6 +10,7 @@ import { TouchedJobs } from '../job/job-status.ts';
 import { SummaryChanges } from '../job/job-summary.ts';
 import { QuotaChanges } from '../quota.ts';
 import { deleteServicesOfAlloc } from '../service.ts';
+import { allocRow } from './alloc-row.ts';
 
 /** Use one per operation and call `finish` at its end. */
 export class AllocWriter {
@@ -32,14 +33,13 @@ export class AllocWriter {
   /** Sets ModifyIndex and ModifyTime; `byServer` also AllocModifyIndex, by which the client sees what to fetch. */
   put(before: Allocation | undefined, after: Allocation, options: { byServer: boolean }): Allocation {
     const { index } = this.#tx;
-    const row: Allocation = {
-      ...after,
+    const row = allocRow(after, {
       CreateIndex: before?.CreateIndex ?? index,
       ModifyIndex: index,
       AllocModifyIndex: options.byServer ? index : (before?.AllocModifyIndex ?? index),
       CreateTime: before?.CreateTime ?? (after.CreateTime === 0 ? this.#nowNs : after.CreateTime),
       ModifyTime: this.#nowNs,
-    };
+    });
     this.#summaries.add(before, row);
     this.#deployments.add({ before, after: row, nowNs: this.#nowNs });
     this.#tx.put('allocs', row);

@@ -24,13 +24,15 @@ export interface ClientUpdate {
 export function updateAllocsFromClient(tx: Tx, update: ClientUpdate): Allocation[] {
   const writer = new AllocWriter(tx, update.nowNs);
   const written: Allocation[] = [];
+  let notedNode = '';
   for (const reported of update.allocs) {
     const existing = tx.alloc(reported.ID);
     if (!existing || isLate(existing, reported)) continue;
     const row = merged(tx, existing, reported);
     // A client that was started again tells everything once more: what is known already has not changed.
     if (!says(existing, row)) written.push(writer.put(existing, row, { byServer: false }));
-    noteNodeIsBack(tx, existing.NodeID);
+    if (existing.NodeID !== notedNode) noteNodeIsBack(tx, existing.NodeID);
+    notedNode = existing.NodeID;
   }
   writer.finish();
   if (update.evals) upsertEvals(tx, update.evals);

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import fc from 'fast-check';
+import { seededRandom } from '#base';
 import { newEdit, Tree } from './tree.ts';
 
 const sorted = (model: ReadonlyMap<string, number>): [string, number][] =>
@@ -73,6 +74,43 @@ describe('tree', () => {
         for (const each of kept) assertEqual(each.tree, each.model);
       }),
     );
+  });
+
+  test('trees that go on from the same older one know nothing of each other', () => {
+    const fork = fc.record({ key, kind: fc.nat(9), back: fc.nat(5) });
+    fc.assert(
+      fc.property(fc.array(fork, { maxLength: 300, size: 'max' }), (list) => {
+        const versions = [{ tree: Tree.empty<number>(), model: new Map<string, number>() }];
+        for (const [i, { key, kind, back }] of list.entries()) {
+          const from = versions[Math.max(0, versions.length - 1 - (kind < 2 ? back : 0))] ?? assert.fail();
+          const model = new Map(from.model);
+          const known = [...model.keys()][back] ?? key;
+          if (kind === 2) model.delete(known);
+          else model.set(kind === 3 ? known : key, i);
+          const tree =
+            kind === 2 ? from.tree.delete(known) : from.tree.set(kind === 3 ? known : key, i, newEdit());
+          if (kind === 4) from.tree.values();
+          versions.push({ tree, model });
+        }
+        for (const { tree, model } of versions) assert.deepEqual([...tree.entries()], sorted(model));
+      }),
+      { numRuns: 30 },
+    );
+  });
+
+  test('stays whole at three levels, with ids that come and go in any order', () => {
+    const random = seededRandom(1);
+    const model = new Map(Array.from({ length: 20_000 }, (_, i) => [random.uuid(), i]));
+    let tree = Tree.empty<number>();
+    for (const [id, i] of model) tree = tree.set(id, i);
+    const [whole, all] = [tree, new Map(model)];
+    for (const [id, i] of all) {
+      assert.equal(tree.get(id), i);
+      tree = tree.delete(id);
+      model.delete(id);
+      if (i % 4_000 === 3_990) assertEqual(tree, model);
+    }
+    assertEqual(whole, all);
   });
 
   test('an array that was handed out does not change within the same edit', () => {

@@ -1,0 +1,53 @@
+// SPDX-License-Identifier: MPL-2.0
+// The object that the tables keep of an allocation. Written out field by field: V8 lays that out in one piece, two thirds of
+// the size of a copy by `...`, and there may be a million.
+
+import type { Allocation } from '@serai/api';
+
+export type AllocStamps = Pick<
+  Allocation,
+  'CreateIndex' | 'ModifyIndex' | 'AllocModifyIndex' | 'CreateTime' | 'ModifyTime'
+>;
+
+export function allocRow(from: Allocation, stamps: AllocStamps): Allocation {
+  // Only imported ones have them.
+  if (from.SignedIdentities !== undefined) return { ...from, ...stamps };
+  return {
+    ID: from.ID,
+    Namespace: from.Namespace,
+    EvalID: from.EvalID,
+    Name: from.Name,
+    NodeID: from.NodeID,
+    NodeName: from.NodeName,
+    JobID: from.JobID,
+    Job: from.Job,
+    TaskGroup: from.TaskGroup,
+    Resources: from.Resources,
+    SharedResources: from.SharedResources,
+    TaskResources: from.TaskResources,
+    AllocatedResources: from.AllocatedResources,
+    Metrics: from.Metrics,
+    DesiredStatus: from.DesiredStatus,
+    DesiredDescription: from.DesiredDescription,
+    DesiredTransition: from.DesiredTransition,
+    ClientStatus: from.ClientStatus,
+    ClientDescription: from.ClientDescription,
+    TaskStates: from.TaskStates,
+    AllocStates: from.AllocStates,
+    PreviousAllocation: from.PreviousAllocation,
+    NextAllocation: from.NextAllocation,
+    DeploymentID: from.DeploymentID,
+    DeploymentStatus: from.DeploymentStatus,
+    RescheduleTracker: from.RescheduleTracker,
+    NetworkStatus: from.NetworkStatus,
+    FollowupEvalID: from.FollowupEvalID,
+    PreemptedAllocations: from.PreemptedAllocations,
+    PreemptedByAllocation: from.PreemptedByAllocation,
+    SigningKeyID: from.SigningKeyID,
+    CreateIndex: stamps.CreateIndex,
+    ModifyIndex: stamps.ModifyIndex,
+    AllocModifyIndex: stamps.AllocModifyIndex,
+    CreateTime: stamps.CreateTime,
+    ModifyTime: stamps.ModifyTime,
+  } satisfies Required<Omit<Allocation, 'SignedIdentities'>>;
+}

@@ -1,0 +1,25 @@
+// SPDX-License-Identifier: MPL-2.0
+// What is made of small objects that stand in many rows: made once, and forgotten when many others came.
+
+/** Objects remembered: those of some hundred groups that are being placed or reported at one time. */
+const rememberedObjects = 1024;
+
+export class Recent<T extends object, Made> {
+  readonly #known = new Map<T, Made>();
+  readonly #make: (of: T) => Made;
+
+  /** The objects must not change. */
+  constructor(make: (of: T) => Made) {
+    this.#make = make;
+  }
+
+  of(object: T): Made {
+    let made = this.#known.get(object);
+    if (made === undefined) {
+      if (this.#known.size >= rememberedObjects) this.#known.clear();
+      made = this.#make(object);
+      this.#known.set(object, made);
+    }
+    return made;
+  }
+}

@@ -1,0 +1,29 @@
+// SPDX-License-Identifier: MPL-2.0
+// The beginning of a key as a small number. Among a million ids each comparison of two texts waits for memory; their ranks lie
+// side by side, and tell nearly all ids apart.
+
+/** Characters that count: 19 to this power is still a small integer to V8. */
+const rankedChars = 7;
+/** The hexadecimal digits, and what lies below, between and above them. */
+const base = 19;
+const [below, between, above] = [0, 11, 18];
+const weights = Int32Array.from({ length: rankedChars }, (_, at) => base ** (rankedChars - 1 - at));
+
+/** A key with a smaller rank is the smaller one. Equal ranks say nothing. */
+export function keyRank(key: string): number {
+  const length = Math.min(key.length, rankedChars);
+  let rank = 0;
+  for (let at = 0; at < length; at++) {
+    const digit = digitOf(key.charCodeAt(at));
+    rank += digit * (weights[at] as number);
+    // Many characters share these digits: what follows them must not decide.
+    if (digit === below || digit === between || digit === above) break;
+  }
+  return rank;
+}
+
+function digitOf(code: number): number {
+  if (code <= 0x39) return code < 0x30 ? below : code - 0x30 + 1;
+  if (code < 0x61) return between;
+  return code <= 0x66 ? code - 0x61 + 12 : above;
+}

@@ -1,0 +1,166 @@
+// SPDX-License-Identifier: MPL-2.0
+// The nodes of the tree, and how a key is found in one.
+//
+// A leaf takes a new key at the end of its lists and is put in order when somebody reads it in order. So its next version can
+// share the lists: each version knows how much of them is its own. Copying them for each key was a third of the garbage of a
+// large region.
+
+/** Owner of nodes that may be changed in place. A new object per edit. */
+export type Edit = { readonly open: true };
+
+export function newEdit(): Edit {
+  return { open: true };
+}
+
+export interface Keys {
+  keys: string[];
+  /** see `keyRank` */
+  ranks: number[];
+}
+
+/** Its lists may be longer than `size`: the rest belongs to later versions. Nothing in `keys` and `ranks` is ever replaced. */
+export interface Leaf<T> extends Keys {
+  /** owner of this object; undefined: shared */
+  readonly edit: Edit | undefined;
+  size: number;
+  /** so many keys from the beginning are in order */
+  sorted: number;
+  values: T[];
+  /** no other version has these values: its edit may replace them */
+  ownsValues: boolean;
+  readonly children: undefined;
+  flat: readonly T[] | undefined;
+}
+
+/** Child i holds the keys from `keys[i - 1]` on, below `keys[i]`. The lists of keys are shared, and replaced as a whole. */
+export interface Inner<T> extends Keys {
+  readonly edit: Edit | undefined;
+  children: Node<T>[];
+  /** all values below in order, made on first request */
+  flat: readonly T[] | undefined;
+}
+
+export type Node<T> = Leaf<T> | Inner<T>;
+
+/** Of lists that are in order, and nobody else's. */
+export function leaf<T>(edit: Edit | undefined, { keys, ranks }: Keys, values: T[]): Leaf<T> {
+  const size = keys.length;
+  return {
+    edit,
+    keys,
+    ranks,
+    size,
+    sorted: size,
+    values,
+    ownsValues: true,
+    children: undefined,
+    flat: undefined,
+  };
+}
+
+export function inner<T>(edit: Edit | undefined, { keys, ranks }: Keys, children: Node<T>[]): Inner<T> {
+  return { edit, keys, ranks, children, flat: undefined };
+}
+
+/** The version of the leaf that this edit may change. */
+export function ownLeaf<T>(node: Leaf<T>, edit: Edit | undefined): Leaf<T> {
+  if (edit && node.edit === edit) {
+    node.flat = undefined;
+    return node;
+  }
+  const { keys, ranks, size, sorted, values } = node;
+  return { edit, keys, ranks, size, sorted, values, ownsValues: false, children: undefined, flat: undefined };
+}
+
+export function ownInner<T>(node: Inner<T>, edit: Edit | undefined): Inner<T> {
+  if (!edit || node.edit !== edit) return inner(edit, node, node.children.slice());
+  node.flat = undefined;
+  return node;
+}
+
+/** Position of the key among the first ones, which are in order; where it is missing, `~` that of the first larger one. */
+export function search({ keys, ranks }: Keys, count: number, key: string, rank: number): number {
+  let low = 0;
+  let high = count;
+  while (low < high) {
+    const mid = (low + high) >>> 1;
+    const other = ranks[mid] as number;
+    if (other === rank && keys[mid] === key) return mid;
+    if (other === rank ? (keys[mid] as string) < key : other < rank) low = mid + 1;
+    else high = mid;
+  }
+  return ~low;
+}
+
+export function childFor<T>(node: Inner<T>, key: string, rank: number): number {
+  const at = search(node, node.ranks.length, key, rank);
+  return at < 0 ? ~at : at + 1;
+}
+
+/** Negative: it is not there. */
+export function positionIn<T>(node: Leaf<T>, key: string, rank: number): number {
+  const { keys, ranks, size, sorted } = node;
+  for (let at = sorted; at < size; at++) if (ranks[at] === rank && keys[at] === key) return at;
+  return search(node, sorted, key, rank);
+}
+
+export function replaceValue<T>(own: Leaf<T>, at: number, value: T): void {
+  if (!own.ownsValues) own.values = own.values.slice(0, own.size);
+  own.ownsValues = true;
+  own.values[at] = value;
+}
+
+/** Of a key that it does not have. */
+export function append<T>(own: Leaf<T>, key: string, rank: number, value: T): void {
+  const { size } = own;
+  // Another version has gone on from here: a write that was taken back, or one on an older tree.
+  if (own.keys.length > size) {
+    own.keys = own.keys.slice(0, size);
+    own.ranks = own.ranks.slice(0, size);
+  }
+  if (own.values.length > size) own.values = own.values.slice(0, size);
+  own.keys.push(key);
+  own.ranks.push(rank);
+  own.values.push(value);
+  if (own.sorted === size && isBefore(own, size - 1, size)) own.sorted = size + 1;
+  own.size = size + 1;
+}
+
+function isBefore({ keys, ranks }: Keys, a: number, b: number): boolean {
+  const [first, second] = [ranks[a] as number, ranks[b] as number];
+  return first === second ? (keys[a] as string) < (keys[b] as string) : first < second;
+}
+
+/** The same leaf, in order. Nobody can tell, so this is done to shared ones as well. */
+export function inOrder<T>(node: Leaf<T>): Leaf<T> {
+  const { size, sorted } = node;
+  if (sorted === size) return node;
+  const keys = node.keys.slice(0, size);
+  const ranks = node.ranks.slice(0, size);
+  const values = node.values.slice(0, size);
+  for (let next = sorted; next < size; next++) {
+    const key = keys[next] as string;
+    const rank = ranks[next] as number;
+    const value = values[next] as T;
+    let at = next;
+    for (; at > 0; at--) {
+      const other = ranks[at - 1] as number;
+      if (other === rank ? (keys[at - 1] as string) < key : other < rank) break;
+      keys[at] = keys[at - 1] as string;
+      ranks[at] = other;
+      values[at] = values[at - 1] as T;
+    }
+    keys[at] = key;
+    ranks[at] = rank;
+    values[at] = value;
+  }
+  node.keys = keys;
+  node.ranks = ranks;
+  node.values = values;
+  node.sorted = size;
+  return node;
+}
+
+export function keysBetween({ keys, ranks }: Keys, from: number, to: number): Keys {
+  return { keys: keys.slice(from, to), ranks: ranks.slice(from, to) };
+}

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // The only place that touches randomness. Everything else takes a Random.
 
-import { randomBytes, randomInt, randomUUID } from 'node:crypto';
+import { randomBytes, randomFillSync, randomInt } from 'node:crypto';
 
 export interface Random {
   /** UUID v4 text. */
@@ -13,15 +13,42 @@ export interface Random {
   bytes(count: number): Uint8Array;
 }
 
+const uuidBytes = 16;
+/** Drawn at once: a call into the library costs more than an id. */
+const entropy = new Uint8Array(256 * uuidBytes);
+let entropyAt = entropy.length;
+
+function systemByte(): number {
+  if (entropyAt === entropy.length) {
+    randomFillSync(entropy);
+    entropyAt = 0;
+  }
+  return entropy[entropyAt++] as number;
+}
+
+const hexDigits = Buffer.from('0123456789abcdef', 'latin1');
+const uuidText = Buffer.alloc(36, '-');
+
+/** In one piece. Node's own is a chain of twenty texts, ten times as large until somebody reads it. */
+function uuidOf(nextByte: () => number): string {
+  let at = 0;
+  for (let i = 0; i < uuidBytes; i++) {
+    let byte = nextByte() & 0xff;
+    if (i === 6) byte = (byte & 0x0f) | 0x40;
+    else if (i === 8) byte = (byte & 0x3f) | 0x80;
+    if (i === 4 || i === 6 || i === 8 || i === 10) at += 1;
+    uuidText[at++] = hexDigits[byte >> 4] as number;
+    uuidText[at++] = hexDigits[byte & 0x0f] as number;
+  }
+  return uuidText.toString('latin1');
+}
+
 export const systemRandom: Random = {
-  uuid: () => randomUUID(),
+  uuid: () => uuidOf(systemByte),
   float: () => Math.random(),
   int: (bound) => (bound <= 1 ? 0 : randomInt(bound)),
   bytes: (count) => randomBytes(count),
 };
-
-/** `00` to `ff` */
-const hexBytes = Array.from({ length: 256 }, (_, byte) => byte.toString(16).padStart(2, '0'));
 
 /** Same seed, same numbers: for tests, simulation and the scheduler's shuffles. Not for secrets. */
 export function seededRandom(seed: number | string): Random {
@@ -43,17 +70,7 @@ export function seededRandom(seed: number | string): Random {
     float: () => next() / 2 ** 32,
     int: (bound) => (bound <= 1 ? 0 : Math.floor((next() / 2 ** 32) * bound)),
     bytes,
-    uuid: () => {
-      let text = '';
-      for (let i = 0; i < 16; i++) {
-        let byte = next() & 0xff;
-        if (i === 6) byte = (byte & 0x0f) | 0x40;
-        else if (i === 8) byte = (byte & 0x3f) | 0x80;
-        if (i === 4 || i === 6 || i === 8 || i === 10) text += '-';
-        text += hexBytes[byte];
-      }
-      return text;
-    },
+    uuid: () => uuidOf(next),
   };
 }
 

@@ -90,9 +90,17 @@ export function allocatedResourcesTotal(
   return { ...addResources(peak, phases.sidecar), diskMb: resources.Shared.DiskMB };
 }
 
+/** The allocations of a group come one after another, and share their resources. */
+let lastTotal: { readonly of: AllocatedResources | null; readonly total: ComparableResources } = {
+  of: null,
+  total: noResources,
+};
+
 /** What an allocation takes from its node, without ports and devices. */
 export function allocResourcesTotal(alloc: Pick<Allocation, 'AllocatedResources'>): ComparableResources {
-  return allocatedResourcesTotal(alloc.AllocatedResources);
+  const { AllocatedResources: of } = alloc;
+  if (of !== lastTotal.of) lastTotal = { of, total: allocatedResourcesTotal(of) };
+  return lastTotal.total;
 }
 
 /** Of rows, which never change: each plan asks for every node that it places something on. */

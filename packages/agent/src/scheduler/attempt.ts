@@ -11,8 +11,8 @@ export interface AttemptInput {
   readonly deps: SchedulerDeps;
 }
 
-/** Placements between two breathers: some 20 ms of work. */
-export const placementsPerBreath = 1000;
+/** Placements between two breathers: some 5 ms of work. */
+export const placementsPerBreath = 250;
 
 /** What a placement costs for which others have to go, in plain placements: every full node is looked at. */
 export const preemptionCost = 50;

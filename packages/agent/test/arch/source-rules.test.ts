@@ -79,7 +79,7 @@ const bans: readonly Ban[] = [
   { what: 'setTimeout', pattern: /(?<![.\w])set(Timeout|Interval)\(/g, except: ['base/clock.ts'] },
   { what: 'node:timers', pattern: /['"]node:timers/g, except: ['base/clock.ts'] },
   { what: 'Math.random', pattern: /\bMath\.random\(/g, except: ['base/random.ts'] },
-  { what: 'crypto randomness', pattern: /\brandom(UUID|Bytes|Int)\b/g, except: ['base/random.ts'] },
+  { what: 'crypto randomness', pattern: /\brandom(UUID|Bytes|FillSync|Int)\b/g, except: ['base/random.ts'] },
   { what: 'eval', pattern: /\beval\(|\bnew Function\(/g, except: [] },
   { what: 'global fetch', pattern: /(?<![.\w])fetch\(/g, except: [] },
   { what: 'TypeScript enum', pattern: /\benum\s+\w+\s*\{/g, except: [] },

@@ -88,6 +88,8 @@ export class Labels {
 
 export class Fleet {
   readonly rows: (FleetRow | undefined)[] = [];
+  /** by row, as the operator named it */
+  readonly nodeClass: string[] = [];
   classes = new Labels();
   datacenters = new Labels();
   pools = new Labels();
@@ -202,6 +204,7 @@ export class Fleet {
     this.datacenterId[index] = this.datacenters.idOf(node.Datacenter);
     this.poolId[index] = this.pools.idOf(node.NodePool);
     this.idHash[index] = hash32(node.ID);
+    this.nodeClass[index] = node.NodeClass;
     const available = nodeAvailableResources(node);
     this.cpuTotal[index] = available.cpuShares;
     this.memoryTotal[index] = available.memoryMb;

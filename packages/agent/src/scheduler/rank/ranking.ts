@@ -14,6 +14,7 @@ import { affinityScorer } from './affinity.ts';
 import { JobCounts, type PropertyValues } from './job-counts.ts';
 import { MetricCounts } from './metric-counts.ts';
 import { RowHeap } from './row-heap.ts';
+import { SharedScores } from './shared-scores.ts';
 
 /** Nodes whose scores are recorded with a placement. */
 const scoredNodesMax = 5;
@@ -72,7 +73,9 @@ export class Ranking implements ProposalListener {
   readonly #metrics: MetricCounts;
   readonly #buckets: Bucket[] = [];
   readonly #bucketIds = new Map<string, number>();
-  readonly #dimensions = new Map<number, string>();
+  /** what each exhausted row lacks */
+  readonly #dimensions: string[];
+  readonly #scores = new SharedScores();
   readonly #meta = new Map<number, NodeScoreMeta>();
   readonly #dirty = new Set<number>();
   readonly #penalised = new Set<number>();
@@ -94,6 +97,7 @@ export class Ranking implements ProposalListener {
     this.#counts = new JobCounts(options.job, options.group, length);
     this.#metrics = new MetricCounts(options.candidates.available, options.candidates.inPool);
     this.#standing = new Uint8Array(length);
+    this.#dimensions = new Array<string>(length);
     this.#bucketOf = new Int32Array(length);
     this.#position = new Int32Array(length).fill(-1);
     this.#sum = new Float64Array(length);
@@ -161,7 +165,7 @@ export class Ranking implements ProposalListener {
   }
 
   #nodeClass(row: number): string {
-    return this.#node(row)?.NodeClass ?? '';
+    return this.#options.proposal.fleet.nodeClass[row] ?? '';
   }
 
   /** Equal scores: by a hash of node and evaluation, so the same for every fleet that holds these nodes. */
@@ -216,7 +220,7 @@ export class Ranking implements ProposalListener {
         this.#metrics.filter(node.NodeClass, reason);
         continue;
       }
-      this.#stand(row, (heap) => heap.append(row));
+      this.#stand(row)?.append(row);
     }
     for (const bucket of this.#buckets) for (const heap of bucket.heaps) heap?.order();
   }
@@ -250,39 +254,36 @@ export class Ranking implements ProposalListener {
   #refresh(row: number): void {
     const standing = this.#standing[row];
     if (standing === out) return;
-    if (standing === exhausted)
-      this.#metrics.exhaust(this.#nodeClass(row), this.#dimensions.get(row) ?? '', -1);
+    if (standing === exhausted) this.#metrics.exhaust(this.#nodeClass(row), this.#dimensions[row] ?? '', -1);
     else if (standing === takenHost) this.#metrics.filter(this.#nodeClass(row), 'distinct_hosts', -1);
     const before = standing === ranked ? this.#heap(row) : undefined;
     this.#meta.delete(row);
-    this.#stand(row, (heap) => {
-      if (heap === before) {
-        heap.moved(row);
-        return;
-      }
-      before?.remove(row);
-      heap.add(row);
-    });
-    if (this.#standing[row] !== ranked) before?.remove(row);
+    const heap = this.#stand(row);
+    if (heap === before) {
+      heap?.moved(row);
+      return;
+    }
+    before?.remove(row);
+    heap?.add(row);
   }
 
-  /** Decides where the row stands now and scores it. */
-  #stand(row: number, enter: (heap: RowHeap) => void): void {
+  /** Decides where the row stands now and scores it. Returns the heap that it belongs into. */
+  #stand(row: number): RowHeap | undefined {
     if (this.#counts.isTakenHost(row)) {
       this.#standing[row] = takenHost;
       this.#metrics.filter(this.#nodeClass(row), 'distinct_hosts');
-      return;
+      return undefined;
     }
     const dimension = this.#options.fit.exhausted(row);
     if (dimension !== undefined) {
       this.#standing[row] = exhausted;
-      this.#dimensions.set(row, dimension);
+      this.#dimensions[row] = dimension;
       this.#metrics.exhaust(this.#nodeClass(row), dimension);
-      return;
+      return undefined;
     }
     this.#standing[row] = ranked;
     this.#score(row);
-    enter(this.#heap(row));
+    return this.#heap(row);
   }
 
   #score(row: number): void {
@@ -400,13 +401,13 @@ export class Ranking implements ProposalListener {
     const cached = place.boost === 0 ? this.#meta.get(place.row) : undefined;
     if (cached) return cached;
     const { row } = place;
-    const scores: Record<string, number> = {
-      binpack: this.#fitScores[row] ?? 0,
-      'job-anti-affinity': this.#antiAffinity(row),
-      'node-affinity': this.#affinity?.[row] ?? 0,
-      'node-reschedule-penalty': this.#penalised.has(row) ? -1 : 0,
-    };
-    if (this.#counts.spreads.length > 0) scores['allocation-spread'] = place.boost;
+    const scores = this.#scores.of({
+      fit: this.#fitScores[row] ?? 0,
+      antiAffinity: this.#antiAffinity(row),
+      affinity: this.#affinity?.[row] ?? 0,
+      penalty: this.#penalised.has(row) ? -1 : 0,
+      spread: this.#counts.spreads.length > 0 ? place.boost : undefined,
+    });
     const meta = { NodeID: this.#node(row)?.ID ?? '', Scores: scores, NormScore: place.score };
     if (place.boost === 0 && !this.#penalised.has(row)) this.#meta.set(row, meta);
     return meta;

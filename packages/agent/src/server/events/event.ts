@@ -38,6 +38,12 @@ export function eventsOf(operations: Iterable<CommittedOperation>, state: StateR
   const events: Event[] = [];
   for (const { name, changes } of operations) {
     for (const change of changes.values()) {
+      if (change.table === 'allocs') {
+        const type = eventType(name, change);
+        if (type !== undefined)
+          events.push(new AllocationEvent(type, (change.after ?? change.before) as Allocation));
+        continue;
+      }
       const described = describe(change);
       const type = described && eventType(name, change);
       if (type !== undefined && described) events.push({ ...described, type });
@@ -54,8 +60,6 @@ function describe(change: RowChange): Described | undefined {
       return ofJob(row as Job);
     case 'evals':
       return ofEvaluation(row as Evaluation);
-    case 'allocs':
-      return ofAllocation(row as Allocation);
     case 'deployments':
       return ofDeployment(row as Deployment);
     case 'nodes':
@@ -89,18 +93,32 @@ function ofEvaluation(evaluation: Evaluation): Described {
   };
 }
 
-/** Without its job, which would be in every one of a thousand events, and without the tokens of its tasks. */
-function ofAllocation(alloc: Allocation): Described {
-  return {
-    topic: 'Allocation',
-    key: alloc.ID,
-    namespace: alloc.Namespace,
-    filterKeys: [alloc.JobID, alloc.DeploymentID],
-    payload: () => {
-      const { SignedIdentities: _, ...shown } = alloc;
-      return { Allocation: { ...shown, Job: null } };
-    },
-  };
+/** Holds nothing but its row: there are thousands in a second, and each is kept for a while. */
+class AllocationEvent implements Event {
+  readonly topic = 'Allocation';
+  readonly type: string;
+  readonly #alloc: Allocation;
+
+  constructor(type: string, alloc: Allocation) {
+    this.type = type;
+    this.#alloc = alloc;
+  }
+
+  get key(): string {
+    return this.#alloc.ID;
+  }
+  get namespace(): string {
+    return this.#alloc.Namespace;
+  }
+  get filterKeys(): readonly string[] {
+    return [this.#alloc.JobID, this.#alloc.DeploymentID];
+  }
+
+  /** Without its job, which would be in every one of a thousand events, and without the tokens of its tasks. */
+  payload(): Readonly<Record<string, object>> {
+    const { SignedIdentities: _, ...shown } = this.#alloc;
+    return { Allocation: { ...shown, Job: null } };
+  }
 }
 
 function ofDeployment(deployment: Deployment): Described {

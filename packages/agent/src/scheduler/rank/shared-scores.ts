@@ -1,0 +1,38 @@
+// SPDX-License-Identifier: MPL-2.0
+// The scores of a node under Nomad's names. Every allocation keeps those of five nodes for good, and nodes that are ranked one
+// after another mostly have the same: they share one object.
+
+export interface ScoreParts {
+  readonly fit: number;
+  readonly antiAffinity: number;
+  readonly affinity: number;
+  readonly penalty: number;
+  /** undefined: the job asks for none */
+  readonly spread: number | undefined;
+}
+
+type Scores = Readonly<Record<string, number>>;
+
+export class SharedScores {
+  #last: Scores = {};
+
+  of({ fit, antiAffinity, affinity, penalty, spread }: ScoreParts): Scores {
+    const last = this.#last;
+    if (
+      last['binpack'] === fit &&
+      last['job-anti-affinity'] === antiAffinity &&
+      last['node-affinity'] === affinity &&
+      last['node-reschedule-penalty'] === penalty &&
+      last['allocation-spread'] === spread
+    )
+      return last;
+    const scores = {
+      binpack: fit,
+      'job-anti-affinity': antiAffinity,
+      'node-affinity': affinity,
+      'node-reschedule-penalty': penalty,
+    };
+    this.#last = spread === undefined ? scores : { ...scores, 'allocation-spread': spread };
+    return this.#last;
+  }
+}

@@ -47,14 +47,20 @@ export function agentInfo(parts: AgentParts): AgentInfo {
     },
     metrics: () => {
       runtime.tell(metrics);
-      const read = parts.server?.gauges({ children: options.telemetry.childJobs }) ?? [];
+      const read = parts.server?.gauges({ children: options.telemetry.childJobs });
       const withRead = (known: MetricsSnapshot): MetricsSnapshot => ({
         ...withNomadNames(known),
-        gauges: [...known.gauges, ...read],
+        gauges: [...known.gauges, ...(read?.gauges ?? [])],
+        table: read?.table,
       });
       return {
-        interval: withRead(metrics.interval()),
-        totals: withRead(metrics.totals()),
+        // Who asks wants one of them.
+        get interval() {
+          return withRead(metrics.interval());
+        },
+        get totals() {
+          return withRead(metrics.totals());
+        },
         labels: options.telemetry.hostLabel === '' ? {} : { host: options.telemetry.hostLabel },
       };
     },

@@ -30,12 +30,31 @@ export interface Quantile {
   readonly rank: number;
   readonly value: number;
 }
+/** Gauges that each of many things has. Never changes, so what is made of it may be kept. */
+export interface GaugeTable {
+  /** in order, and no other gauge's name lies between them */
+  readonly names: readonly string[];
+  /** a value for each name */
+  readonly rows: readonly { readonly labels: Labels; readonly values: readonly number[] }[];
+}
 export interface MetricsSnapshot {
   /** start of the interval, Unix milliseconds */
   readonly timestampMs: number;
   readonly gauges: readonly (Series & { readonly value: number })[];
+  readonly table?: GaugeTable | undefined;
   readonly counters: readonly SampleSummary[];
   readonly samples: readonly SampleSummary[];
+}
+
+/** Those of its table as well. */
+export function allGauges({
+  gauges,
+  table,
+}: Pick<MetricsSnapshot, 'gauges' | 'table'>): MetricsSnapshot['gauges'] {
+  const ofTable = table?.names.flatMap((name, at) =>
+    table.rows.map(({ labels, values }) => ({ name, labels, value: values[at] ?? 0 })),
+  );
+  return ofTable ? gauges.concat(ofTable) : gauges;
 }
 
 /** Different series kept of each kind; later ones are dropped, so that a label can't eat the memory. */

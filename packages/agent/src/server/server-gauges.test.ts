@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { allGauges } from '#base';
 import { mockJob, mockTaskGroup, TestCluster } from '#testing';
 
 test('jobs, queues and what waits for room are told by the leader, and only while they are there', async (t) => {
@@ -16,13 +17,11 @@ test('jobs, queues and what waits for room are told by the leader, and only whil
   await cluster.run(mockJob({ ID: 'etl/dispatch-1700000000-ab', TaskGroups: [large] }));
 
   const value = (name: string, labels: object = {}, children = true): number | undefined =>
-    cluster.server
-      .gauges({ children })
-      .find(
-        (gauge) =>
-          gauge.name === `nomad.${name}` &&
-          Object.entries(labels).every(([key, text]) => gauge.labels[key] === text),
-      )?.value;
+    allGauges(cluster.server.gauges({ children })).find(
+      (gauge) =>
+        gauge.name === `nomad.${name}` &&
+        Object.entries(labels).every(([key, text]) => gauge.labels[key] === text),
+    )?.value;
   assert.equal(
     value('nomad.job_summary.running', { job: 'web', namespace: 'default', task_group: group.Name }),
     2,

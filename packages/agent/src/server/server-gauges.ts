@@ -3,12 +3,14 @@
 // so nothing is kept for jobs that are gone.
 
 import type { Evaluation } from '@serai/api';
-import type { Labels, Series } from '#base';
+import type { GaugeTable, Labels, MetricsSnapshot, Series } from '#base';
 import { jobLabels } from '#model';
 import type { StateSnapshot } from '#state';
 import type { ServerContext } from './context.ts';
+import { ReplyCache } from './endpoints/query.ts';
 
-export type Gauge = Series & { readonly value: number };
+type Gauge = Series & { readonly value: number };
+export type ServerGauges = Pick<MetricsSnapshot, 'gauges' | 'table'>;
 
 /** Job summaries that are told, a group each; the rest is left out. */
 export const maxSummaryGauges = 20_000;
@@ -22,24 +24,30 @@ export interface GaugeOptions {
   readonly revoking: number;
 }
 
+const ofJobs = new ReplyCache(['jobs', 'jobSummaries']);
+
 export function serverGauges(
   { store, broker, vaults, clock }: Pick<ServerContext, 'store' | 'broker' | 'vaults' | 'clock'>,
   options: GaugeOptions,
-): readonly Gauge[] {
+): ServerGauges {
   const found: Gauge[] = [];
   const gauge: Tell = (name, value, labels = {}) => found.push({ name, value, labels });
   const snapshot = store.snapshot();
   gauge('nomad.raft.appliedIndex', snapshot.index);
   for (const [time, ms] of vaultTimes(vaults, clock.nowMs())) gauge(`nomad.nomad.vault.token_${time}`, ms);
-  if (!options.leads) return found;
+  if (!options.leads) return { gauges: found };
   gauge('nomad.nomad.vault.distributed_tokens_revoking', options.revoking);
   for (const [queue, { ready, unacked }] of broker.queues()) {
     gauge(`nomad.nomad.broker.${queue}.ready`, ready);
     gauge(`nomad.nomad.broker.${queue}.unacked`, unacked);
   }
-  jobGauges(snapshot, options, gauge);
+  const jobs = ofJobs.get(snapshot, String(options.children), () => ({
+    statuses: jobStatuses(snapshot),
+    table: summaryTable(snapshot, options),
+  }));
+  for (const [status, count] of jobs.statuses) gauge(`nomad.nomad.job_status.${status}`, count);
   blockedGauges(snapshot.openEvals('blocked'), gauge);
-  return found;
+  return { gauges: found, table: jobs.table };
 }
 
 /** Milliseconds from now, or since then; 0 where there is no such moment. */
@@ -55,22 +63,26 @@ function vaultTimes(vaults: ServerContext['vaults'], nowMs: number): readonly (r
 
 type Tell = (name: string, value: number, labels?: Labels) => void;
 
-function jobGauges(snapshot: StateSnapshot, { children }: GaugeOptions, gauge: Tell): void {
+function jobStatuses(snapshot: StateSnapshot): readonly (readonly [string, number])[] {
   const statuses: Record<string, number> = { pending: 0, running: 0, dead: 0 };
-  for (const { Status } of snapshot.list('jobs')) statuses[Status] = (statuses[Status] ?? 0) + 1;
-  for (const [status, count] of Object.entries(statuses)) gauge(`nomad.nomad.job_status.${status}`, count);
-  let told = 0;
-  for (const { Namespace, JobID, Summary } of snapshot.list('jobSummaries')) {
-    const labels = jobLabels({ Namespace, JobID });
+  for (const { Status } of snapshot.tables.jobs.rows.values()) statuses[Status] = (statuses[Status] ?? 0) + 1;
+  return Object.entries(statuses);
+}
+
+const counters = ['Complete', 'Failed', 'Lost', 'Queued', 'Running', 'Starting', 'Unknown'] as const;
+const names = counters.map((counter) => `nomad.nomad.job_summary.${counter.toLowerCase()}`);
+
+function summaryTable(snapshot: StateSnapshot, { children }: GaugeOptions): GaugeTable {
+  const rows: GaugeTable['rows'][number][] = [];
+  for (const summary of snapshot.tables.jobSummaries.rows.values()) {
+    const labels = jobLabels(summary);
     if (!children && 'parent_id' in labels) continue;
-    for (const [group, counts] of Object.entries(Summary ?? {})) {
-      if (++told > maxSummaryGauges) return;
-      // One object for all of them: whoever writes them out makes its text once.
-      const ofGroup = { ...labels, task_group: group };
-      for (const [state, count] of Object.entries(counts))
-        gauge(`nomad.nomad.job_summary.${state.toLowerCase()}`, count, ofGroup);
+    for (const [task_group, counts] of Object.entries(summary.Summary ?? {})) {
+      if (rows.length >= maxSummaryGauges) return { names, rows };
+      rows.push({ labels: { ...labels, task_group }, values: counters.map((counter) => counts[counter]) });
     }
   }
+  return { names, rows };
 }
 
 interface Room {

@@ -41,7 +41,7 @@ import type { ServerDependencies, ServerOptions } from './options.ts';
 import type { OwnRequest } from './pki/options.ts';
 import { Pki } from './pki/pki.ts';
 import { registerEndpoints, registerJoin } from './register.ts';
-import { type Gauge, serverGauges } from './server-gauges.ts';
+import { type ServerGauges, serverGauges } from './server-gauges.ts';
 import { Fitness } from './servers/leadership/fitness.ts';
 import { Leadership } from './servers/leadership/leadership.ts';
 import { gossipPeers, noPeers } from './servers/peers.ts';
@@ -120,7 +120,7 @@ export class Server {
   }
 
   /** What is told about jobs and queues: by the leader alone, so that sums over all servers are right. */
-  gauges(options: { readonly children: boolean }): readonly Gauge[] {
+  gauges(options: { readonly children: boolean }): ServerGauges {
     const { leading: leads, revoking } = this.#leader;
     return serverGauges(this.#context, { ...options, leads, revoking });
   }

@@ -87,6 +87,9 @@ function metricsInCode(): Set<string> {
     )) {
       found.add(`${kind} ${name?.replaceAll(/\$\{[^}]*\}/g, '<>')}`);
     }
+    // Those of a table of gauges.
+    for (const [, name] of code.matchAll(/const names = [^;]*`(nomad\.[^`]+)`/g))
+      found.add(`gauge ${name?.replaceAll(/\$\{[^}]*\}/g, '<>')}`);
     // Names that are put together before the call.
     for (const [, name] of code.matchAll(/return `(nomad\.[^`]+)`/g)) {
       found.add(`sample ${name?.replaceAll(/\$\{(?:[^{}]|\{[^}]*\})*\}/g, '<>')}`);

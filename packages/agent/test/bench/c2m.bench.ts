@@ -2,7 +2,8 @@
 // The million-container challenge: 1,000 jobs of 1,000 tasks on 5,000 simulated clients. The server is the built program with its
 // state on a real disk; the clients are a process of their own, each with its connection; this one submits and watches, as a user does.
 //   npm run bench -- c2m            SERAI_BENCH_SCALE=0.1 for a tenth, SERAI_BENCH_CHART=file.svg for the curve,
-//                                   SERAI_BENCH_ETCD=1 for a state in an etcd of three members
+//                                   SERAI_BENCH_ETCD=1 for a state in an etcd of three members,
+//                                   SERAI_BENCH_PROGRAM=path for another build
 
 import { writeFile } from 'node:fs/promises';
 import type { NodeListStub } from '@serai/api';

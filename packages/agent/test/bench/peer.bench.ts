@@ -86,6 +86,8 @@ async function measure(program: string, tls: Certificates): Promise<Figures> {
     try {
       await fill(secured);
       await rates(secured, figures, ', mTLS');
+      const { wall } = await secured.rate('/v1/status/leader', seconds, true);
+      figures.set('new connections, mTLS', { value: wall, unit: '/s', less: false });
     } finally {
       await world();
     }

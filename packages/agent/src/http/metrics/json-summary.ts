@@ -2,16 +2,18 @@
 // A metrics snapshot as Nomad prints it in JSON.
 
 import type { MetricsSummary, Static } from '@serai/api';
-import type { Labels, MetricsSnapshot, SampleSummary, Series } from '#base';
+import { allGauges, type Labels, type MetricsSnapshot, type SampleSummary, type Series } from '#base';
+import { tableWriter } from './table-bytes.ts';
 
 /** Seconds of an interval: the base of `Rate`. */
 const intervalSeconds = 10;
+const comma = 0x2c;
 
 /** `labels` (host) are added to every series. Sorted by name, then labels. */
 export function metricsSummary(snapshot: MetricsSnapshot, labels: Labels): Static<typeof MetricsSummary> {
   return {
     Timestamp: timestamp(snapshot.timestampMs),
-    Gauges: sorted(snapshot.gauges, labels, ({ name, value }, all) => ({
+    Gauges: sorted(allGauges(snapshot), labels, ({ name, value }, all) => ({
       Name: name,
       Value: value,
       Labels: all,
@@ -22,7 +24,38 @@ export function metricsSummary(snapshot: MetricsSnapshot, labels: Labels): Stati
   };
 }
 
-/** There may be seven gauges of each of ten thousand jobs: those of one job share their labels, whose text is made once. */
+/** Each gauge ends with a comma. */
+const tableBytes = tableWriter({
+  labels: (own, added) => JSON.stringify({ ...own, ...added }),
+  family: (name, rows, column) => {
+    const start = `{"Name":${JSON.stringify(name)},"Value":`;
+    let text = '';
+    for (const { labels, values } of rows) text += `${start}${values[column]},"Labels":${labels}},`;
+    return text;
+  },
+});
+
+/** The JSON of `metricsSummary`, without an object for each of the seven gauges of ten thousand jobs. */
+export function metricsSummaryBytes(snapshot: MetricsSnapshot, labels: Labels): Buffer {
+  const { table, ...others } = snapshot;
+  const { Timestamp, Gauges, ...rest } = metricsSummary(others, labels);
+  const first = table?.names[0] ?? '';
+  const listed = (isBefore: boolean): string[] =>
+    (Gauges ?? [])
+      .filter(({ Name }) => Name < first === isBefore)
+      .map((gauge) => `${JSON.stringify(gauge)},`);
+  const start = Buffer.from(`{"Timestamp":${JSON.stringify(Timestamp)},"Gauges":[${listed(true).join('')}`);
+  const parts = [
+    start,
+    ...(table ? tableBytes(table, labels) : []),
+    Buffer.from(listed(false).join('')),
+  ].filter((part) => part.length > 0);
+  const last = parts.pop() ?? start;
+  const end = Buffer.from(`],${JSON.stringify(rest).slice(1)}`);
+  return Buffer.concat([...parts, last.at(-1) === comma ? last.subarray(0, -1) : last, end]);
+}
+
+/** Series that share their labels share their text. */
 function sorted<S extends Series, T>(
   series: readonly S[],
   added: Labels,

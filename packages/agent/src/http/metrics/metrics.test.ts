@@ -2,9 +2,12 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { MetricsRegistry } from '#base';
-import { metricsSummary } from './json-summary.ts';
-import { prometheusText } from './prometheus.ts';
+import { allGauges, type Labels, MetricsRegistry, type MetricsSnapshot } from '#base';
+import { metricsSummary, metricsSummaryBytes } from './json-summary.ts';
+import { prometheusBytes } from './prometheus.ts';
+
+const prometheusText = (snapshot: MetricsSnapshot, labels: Labels): string =>
+  String(prometheusBytes(snapshot, labels));
 
 function registry(): MetricsRegistry {
   const metrics = new MetricsRegistry({ nowMs: () => Date.UTC(2026, 10, 22, 1, 32, 5) });
@@ -103,4 +106,23 @@ test('quantiles are those of the last seconds, right to a few percent', () => {
   nowMs = 60_000;
   assert.equal(metrics.totals().samples[0]?.quantiles, undefined, 'nothing was seen lately');
   assert.equal(metrics.totals().samples[0]?.count, 1_005);
+});
+
+test('a table is written as its gauges would be, in both formats, for whoever asks next as well', () => {
+  const jobs = ['web', 'a "b"\n\\', 'äpi'].map((job, i) => ({ labels: { job }, values: [i, 7] }));
+  const empty = new MetricsRegistry({ nowMs: () => 0 }).interval();
+  const lines = (text: string): string[] => text.split('\n').sort();
+  for (const others of [registry().interval(), empty])
+    for (const start of ['a', 'nomad.c', 'z'])
+      for (const rows of [jobs, []]) {
+        const snapshot = { ...others, table: { names: [`${start}.a`, `${start}.b`], rows } };
+        const flat = { ...others, gauges: allGauges(snapshot) };
+        for (const added of [{ host: 'h1' }, { host: 'h1' }, {}]) {
+          assert.equal(
+            String(metricsSummaryBytes(snapshot, added)),
+            JSON.stringify(metricsSummary(flat, added)),
+          );
+          assert.deepEqual(lines(prometheusText(snapshot, added)), lines(prometheusText(flat, added)));
+        }
+      }
 });

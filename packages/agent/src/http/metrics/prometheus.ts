@@ -2,18 +2,37 @@
 // A metrics snapshot in Prometheus' text format. Samples are summaries; their quantiles are those of the last seconds.
 
 import type { Labels, MetricsSnapshot } from '#base';
+import { tableWriter } from './table-bytes.ts';
 
 export const prometheusType = 'text/plain; version=0.0.4; charset=utf-8';
 
-export function prometheusText(snapshot: MetricsSnapshot, labels: Labels): string {
+const heading = (name: string, kind: string): string => `# HELP ${name} ${name}\n# TYPE ${name} ${kind}`;
+
+const tableBytes = tableWriter({
+  labels: labelText,
+  family: (given, rows, column) => {
+    const name = nameText(given);
+    let text = `${heading(name, 'gauge')}\n`;
+    for (const { labels, values } of rows) text += `${name}${labels} ${values[column]}\n`;
+    return text;
+  },
+});
+
+/** Families in the order of their names; those of the table come last. */
+export function prometheusBytes(snapshot: MetricsSnapshot, labels: Labels): Buffer {
+  const ofTable = snapshot.table ? tableBytes(snapshot.table, labels) : [];
+  return Buffer.concat([Buffer.from(seriesText(snapshot, labels)), ...ofTable]);
+}
+
+function seriesText(snapshot: MetricsSnapshot, labels: Labels): string {
   const families = new Map<string, string[]>();
   const add = (name: string, kind: string, ...lines: readonly string[]): void => {
     const family = families.get(name);
     if (family) family.push(...lines);
-    else families.set(name, [`# HELP ${name} ${name}`, `# TYPE ${name} ${kind}`, ...lines]);
+    else families.set(name, [heading(name, kind), ...lines]);
   };
   const metricName = remembering(nameText);
-  // The series of one job share their labels.
+  // The series of one task share their labels.
   const ownLabels = remembering((own: Labels) => labelText(own, labels));
   for (const gauge of snapshot.gauges) {
     const name = metricName(gauge.name);
@@ -61,13 +80,18 @@ function nameText(name: string): string {
 }
 
 function labelText(own: Labels, added: Labels): string {
-  const pairs = Object.entries({ ...own, ...added })
-    .sort(([a], [b]) => (a < b ? -1 : 1))
-    .map(([name, value]) => `${name.replace(/[^a-zA-Z0-9_]/g, '_')}="${escapeValue(value)}"`);
-  return pairs.length === 0 ? '' : `{${pairs.join(',')}}`;
+  const all: Labels = { ...own, ...added };
+  let text = '';
+  for (const name of Object.keys(all).sort())
+    text += `,${plainName.test(name) ? name : name.replace(/\W/g, '_')}="${escapeValue(all[name] ?? '')}"`;
+  return text === '' ? '' : `{${text.slice(1)}}`;
 }
 
+const plainName = /^\w*$/;
+const needsEscape = /["\\\n]/;
+
 function escapeValue(value: string): string {
+  if (!needsEscape.test(value)) return value;
   return value.replaceAll('\\', '\\\\').replaceAll('"', '\\"').replaceAll('\n', '\\n');
 }
 

@@ -19,8 +19,8 @@ import {
 import { AppError } from '#base';
 import { logLevelOf, monitorFrames, payloads, profileRequest, serveHost, serveProfile } from '#rpc';
 import type { AgentInfo, AgentPool, AgentWorkers } from '../doors.ts';
-import { metricsSummary } from '../metrics/json-summary.ts';
-import { prometheusText, prometheusType } from '../metrics/prometheus.ts';
+import { metricsSummary, metricsSummaryBytes } from '../metrics/json-summary.ts';
+import { prometheusBytes, prometheusType } from '../metrics/prometheus.ts';
 import type { HandlersOf } from '../request/call.ts';
 import { jsonType, textType } from '../response/headers.ts';
 import { empty, json } from '../response/outcome.ts';
@@ -197,10 +197,23 @@ export const agentHandlers: HandlersOf<typeof routes.agent> = {
 
   metrics: (call) => {
     const { agent } = call.services;
-    const { interval, totals, labels } = agent.metrics();
-    if (call.query.format !== 'prometheus') return json(metricsSummary(interval, labels));
+    const now = agent.metrics();
+    if (call.query.format !== 'prometheus') {
+      if (call.search.has('pretty')) return json(metricsSummary(now.interval, now.labels));
+      return {
+        kind: 'bytes',
+        body: metricsSummaryBytes(now.interval, now.labels),
+        contentType: jsonType,
+        headers: {},
+      };
+    }
     if (!agent.prometheus) throw new AppError('unsupported', 'Prometheus is not enabled', { status: 415 });
-    return { kind: 'text', text: prometheusText(totals, labels), contentType: prometheusType };
+    return {
+      kind: 'bytes',
+      body: prometheusBytes(now.totals, now.labels),
+      contentType: prometheusType,
+      headers: {},
+    };
   },
 };
 

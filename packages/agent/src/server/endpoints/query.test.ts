@@ -27,7 +27,15 @@ import {
 } from '@serai/api';
 import { AppError } from '#base';
 import { type StateSnapshot, upsertJob } from '#state';
-import { mockBatchJob, mockJob, mockTaskGroup, mockUpdate, TestCluster, TestState } from '#testing';
+import {
+  heapInUse,
+  mockBatchJob,
+  mockJob,
+  mockTaskGroup,
+  mockUpdate,
+  TestCluster,
+  TestState,
+} from '#testing';
 import { checkIdPrefix, maxBlockMs, namespaceOf, ReplyCache } from './query.ts';
 
 const second = 1_000;
@@ -270,6 +278,22 @@ describe('the cache of replies', () => {
     state.write((tx) => upsertJob(tx, { job: mockBatchJob() }));
     assert.notEqual(get('a'), first);
     assert.equal(built, 3);
+  });
+
+  test('keeps neither a reply nor the rows of a table that is gone', async () => {
+    const state = new TestState();
+    const cache = new ReplyCache(['nodes', 'jobs']);
+    const gone = [
+      new WeakRef(cache.get(state.snapshot, 'a', () => ({}))),
+      new WeakRef(state.snapshot.tables.jobs),
+    ];
+    state.write((tx) => upsertJob(tx, { job: mockBatchJob() }));
+    await heapInUse();
+    assert.deepEqual(
+      gone.map((each) => each.deref()),
+      [undefined, undefined],
+    );
+    assert.ok(cache.get(state.snapshot, 'a', () => ({})));
   });
 
   test('keeps of a large table only pages', () => {

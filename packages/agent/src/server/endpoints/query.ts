@@ -111,13 +111,19 @@ const maxCachedRows = 10_000;
 /** … and pages of this many rows at most. */
 const maxCachedPage = 1_000;
 
+/** One level for each table. What was built of a table goes with it, and does not keep its rows. */
+interface Kept {
+  byTable?: WeakMap<object, Kept>;
+  replies?: Map<string, object>;
+}
+
 /**
  * Keeps what an endpoint answered as long as the tables it read are the same, so that the HTTP layer can recognise the
  * answer and send the bytes it encoded before.
  */
 export class ReplyCache {
   readonly #tables: readonly TableName[];
-  readonly #replies = new Map<string, { readonly tables: readonly unknown[]; readonly reply: object }>();
+  readonly #root: Kept = {};
 
   constructor(tables: readonly TableName[]) {
     this.#tables = tables;
@@ -135,18 +141,28 @@ export class ReplyCache {
   }
 
   get<T extends object>(snapshot: StateSnapshot, key: string, build: () => T): T {
-    const tables = this.#tables.map((name) => snapshot.tables[name]);
-    const known = this.#replies.get(key);
-    if (known?.tables.every((table, i) => table === tables[i])) return known.reply as T;
+    const replies = this.#repliesOf(snapshot);
+    const known = replies.get(key);
+    if (known) return known as T;
     const reply = build();
-    // What was built of other tables never comes back, and would keep all their rows.
-    for (const [old, { tables: of }] of this.#replies)
-      if (!of.every((table, i) => table === tables[i])) this.#replies.delete(old);
-    this.#replies.set(key, { tables, reply });
-    if (this.#replies.size > maxCachedReplies) {
-      const oldest = this.#replies.keys().next().value;
-      if (oldest !== undefined) this.#replies.delete(oldest);
-    }
+    replies.set(key, reply);
+    if (replies.size > maxCachedReplies) replies.delete(replies.keys().next().value as string);
     return reply;
+  }
+
+  #repliesOf(snapshot: StateSnapshot): Map<string, object> {
+    let level = this.#root;
+    for (const name of this.#tables) {
+      const table = snapshot.tables[name];
+      let next = level.byTable?.get(table);
+      if (!next) {
+        next = {};
+        // What was built of other tables never comes back.
+        level.byTable = new WeakMap([[table, next]]);
+      }
+      level = next;
+    }
+    level.replies ??= new Map();
+    return level.replies;
   }
 }

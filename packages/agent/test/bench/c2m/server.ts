@@ -43,6 +43,7 @@ export class BenchServer {
 bind_addr = ${host}
 log_level = "error"
 advertise {\nhttp = ${host}\nrpc = ${host}\nserf = ${host}\n}
+telemetry { prometheus_metrics = true }
 limits { rpc_max_conns_per_client = 0 }
 server {\nenabled = true\nbootstrap_expect = 1\n${state}\n}`,
     );
@@ -102,7 +103,15 @@ max_request_size = "${limits.bytes / 1024}KiB"
   }
 
   get peakBytes(): number {
-    return Number(/^VmHWM:\s+(\d+)/m.exec(this.#told('status'))?.[1]) * 1024;
+    return this.#memory('VmHWM');
+  }
+
+  get residentBytes(): number {
+    return this.#memory('VmRSS');
+  }
+
+  #memory(name: string): number {
+    return Number(new RegExp(`^${name}:\\s+(\\d+)`, 'm').exec(this.#told('status'))?.[1]) * 1024;
   }
 
   #told(file: string): string {

@@ -92,13 +92,17 @@ export class Contender {
     });
   }
 
-  /** Requests per second, and per second of its processor. */
-  async rate(path: string, seconds: number): Promise<{ readonly wall: number; readonly cpu: number }> {
+  /** Requests per second, and per second of its processor. `fresh`: a new connection for each. */
+  async rate(
+    path: string,
+    seconds: number,
+    fresh = false,
+  ): Promise<{ readonly wall: number; readonly cpu: number }> {
     const load = spawn(process.execPath, [fileURLToPath(new URL('../tls/load.ts', import.meta.url))]);
     load.stderr.pipe(process.stderr);
     const { ca, user } = this.#tls ?? {};
     const tls = user ? { ca, ...user } : undefined;
-    load.stdin.end(JSON.stringify({ port: 4646, path, connections: 8, seconds, fresh: false, tls }));
+    load.stdin.end(JSON.stringify({ port: 4646, path, connections: 8, seconds, fresh, tls }));
     const before = { cpuS: this.#cpuSeconds(), ms: performance.now() };
     const wall = Number(await text(load.stdout));
     const part = (this.#cpuSeconds() - before.cpuS) / ((performance.now() - before.ms) / 1_000);

@@ -12,7 +12,7 @@ import { allows, demand } from '#catalog';
 import { logLevelOf } from '#rpc';
 import type { AgentPool } from '../../../doors.ts';
 import { metricsSummary } from '../../../metrics/json-summary.ts';
-import { prometheusText, prometheusType } from '../../../metrics/prometheus.ts';
+import { prometheusBytes, prometheusType } from '../../../metrics/prometheus.ts';
 import type { Call, Entry } from '../../../request/call.ts';
 import { textType } from '../../../response/headers.ts';
 import type { Outcome } from '../../../response/outcome.ts';
@@ -190,7 +190,7 @@ async function metrics(call: Call): Promise<Outcome> {
     throw new AppError('invalid', 'Prometheus is not enabled since its retention time is not positive', {
       status: 415,
     });
-  return { kind: 'text', text: prometheusText(totals, labels), contentType: prometheusType };
+  return { kind: 'bytes', body: prometheusBytes(totals, labels), contentType: prometheusType, headers: {} };
 }
 
 async function monitor(call: Call): Promise<Outcome> {

@@ -7,7 +7,7 @@
 import { spawnSync } from 'node:child_process';
 import { existsSync, lstatSync, readdirSync, readFileSync, realpathSync } from 'node:fs';
 import { cp, mkdir, mkdtemp, readdir, rename, rm, stat, writeFile } from 'node:fs/promises';
-import { basename, dirname, join } from 'node:path';
+import { basename, dirname, join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { gzipSync } from 'node:zlib';
 
@@ -93,19 +93,30 @@ function lazyLibraries(found) {
 }
 
 /**
- * An import of node:http makes Node look at all that it exports, and load the library of `fetch` for it: 8 MB of memory. What is
- * taken from the module itself loads nothing.
+ * An import of a module of Node's makes Node look at all that it exports, and load what is behind that: `fetch` for node:http, the
+ * root certificates for node:tls, streams for node:fs. So each file takes just the names that it uses from the module itself.
  */
-function plainHttp() {
+function plainBuiltins() {
   const setup = (building) => {
-    building.onResolve({ filter: /^(node:)?http$/ }, ({ kind }) =>
-      kind === 'import-statement' ? { path: 'http', namespace: 'builtin' } : undefined,
-    );
-    building.onLoad({ filter: /./, namespace: 'builtin' }, () => ({
-      contents: "module.exports = process.getBuiltinModule('node:http')",
+    building.onResolve({ filter: /^node:/ }, ({ kind, path, importer }) => {
+      if (kind !== 'import-statement') return undefined;
+      const imports = new RegExp(`^import \\{([^}]*)\\} from '${path}'`, 'm');
+      const list = imports.exec(readFileSync(importer, 'utf8'))?.[1];
+      if (list === undefined) return undefined;
+      const names = [...list.matchAll(/(?:^|,)\s*(?!type \w)(\w+)/g)].map(([, name]) => name);
+      const id = `${relative(root, importer)} ${path}`;
+      return { path: id, namespace: 'builtin', pluginData: { path, names }, sideEffects: false };
+    });
+    building.onLoad({ filter: /./, namespace: 'builtin' }, ({ pluginData: { path, names } }) => ({
+      contents: [...new Set(names)]
+        .map(
+          (name) =>
+            `export const ${name} = /* @__PURE__ */ (() => process.getBuiltinModule('${path}').${name})();`,
+        )
+        .join('\n'),
     }));
   };
-  return { name: 'plain http', setup };
+  return { name: 'plain builtins', setup };
 }
 
 async function bundle(outdir) {
@@ -130,11 +141,24 @@ async function bundle(outdir) {
     legalComments: 'none',
     chunkNames: 'chunks/[name]-[hash]',
     banner: {
-      js: "import { createRequire as __createRequire } from 'node:module'; const require = __createRequire(import.meta.url);",
+      js: "const require = (id) => process.getBuiltinModule('node:module').createRequire(import.meta.url)(id);",
     },
     logLevel: 'warning',
     metafile: true,
-    plugins: [lazyLibraries(lazy), plainHttp()],
+    plugins: [lazyLibraries(lazy), plainBuiltins()],
+  });
+  await build({
+    entryPoints: [join(root, 'packages/agent/src/cli/output/print-version.ts')],
+    outfile: join(outdir, 'version.cjs'),
+    bundle: true,
+    format: 'cjs',
+    platform: 'node',
+    target: 'node24',
+    minify: true,
+    define: { 'import.meta.url': 'ownUrl' },
+    banner: { js: "const ownUrl = require('node:url').pathToFileURL(__filename);" },
+    logLevel: 'warning',
+    plugins: [plainBuiltins()],
   });
   const libraries = await build({
     entryPoints: Object.fromEntries([...lazy].map((name) => [name, name])),

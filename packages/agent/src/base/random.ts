@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
 // The only place that touches randomness. Everything else takes a Random.
 
-import { randomBytes, randomFillSync, randomInt } from 'node:crypto';
+/** Taken when it is needed: loading it costs a command that draws nothing 5 ms. */
+const crypto = (): typeof import('node:crypto') => process.getBuiltinModule('node:crypto');
 
 export interface Random {
   /** UUID v4 text. */
@@ -20,7 +21,7 @@ let entropyAt = entropy.length;
 
 function systemByte(): number {
   if (entropyAt === entropy.length) {
-    randomFillSync(entropy);
+    crypto().randomFillSync(entropy);
     entropyAt = 0;
   }
   return entropy[entropyAt++] as number;
@@ -46,8 +47,8 @@ function uuidOf(nextByte: () => number): string {
 export const systemRandom: Random = {
   uuid: () => uuidOf(systemByte),
   float: () => Math.random(),
-  int: (bound) => (bound <= 1 ? 0 : randomInt(bound)),
-  bytes: (count) => randomBytes(count),
+  int: (bound) => (bound <= 1 ? 0 : crypto().randomInt(bound)),
+  bytes: (count) => crypto().randomBytes(count),
 };
 
 /** Same seed, same numbers: for tests, simulation and the scheduler's shuffles. Not for secrets. */

@@ -1,15 +1,11 @@
 // SPDX-License-Identifier: MPL-2.0
-// Entry of the program. Finds the command and loads its module, nothing else: `version` must not pay for the rest.
-
-import { versionText } from './version.ts';
+// Entry of the program. Finds the command and loads its module, nothing else.
 
 async function main(argv: readonly string[]): Promise<number> {
   const [first] = argv;
-  if (first === 'version' || first === '-v' || first === '-version' || first === '--version') {
-    if (argv.length === 1) {
-      process.stdout.write(`${versionText()}\n`);
-      return 0;
-    }
+  if (argv.length === 1 && ['version', '-v', '-version', '--version'].includes(first ?? '')) {
+    await import('./output/print-version.ts');
+    return 0;
   }
   if (process.env['COMP_LINE']) {
     const { candidates } = await import('./completion/complete.ts');
@@ -22,3 +18,5 @@ async function main(argv: readonly string[]): Promise<number> {
 }
 
 process.exitCode = await main(process.argv.slice(2));
+
+export {};

@@ -1,7 +1,7 @@
 #!/bin/sh
 # SPDX-License-Identifier: MPL-2.0
-# Builds the native task supervisor for the architectures that are committed. Needs Debian's gcc and, for arm64,
-# gcc-aarch64-linux-gnu. The same compiler gives the same bytes: prebuilt/BUILD names it.
+# Builds the native task supervisor, and the agent's addon beside it, for the architectures that are committed. Needs
+# Debian's gcc and, for arm64, gcc-aarch64-linux-gnu. The same compiler gives the same bytes: prebuilt/BUILD names it.
 #
 # usage: build-supervisor.sh [directory to write to] [architecture ...]
 set -eu
@@ -29,4 +29,6 @@ for arch in "$@"; do
     echo "build-supervisor.sh: serai-supervisor-$arch needs relocation: no pointers in initialised data" >&2
     exit 1
   fi
+  $compiler -Os -Wall -Wextra -Werror -fPIC -shared -nostdlib -s -Wl,--build-id=none -Wl,-z,noexecstack -Wl,-z,now \
+    -Wl,-z,max-page-size=65536 -Wl,-z,noseparate-code -Wl,-z,norelro -o "$out/serai-allocator-$arch.node" allocator.c
 done

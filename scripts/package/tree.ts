@@ -57,7 +57,8 @@ export function programTree(release: Release, of: { to: string; arch: Arch; inst
   for (const name of ['serai', 'LICENSE']) cpSync(join(root, name), join(to, name));
   cpSync(join(release.work, 'bundle'), join(to, 'dist'), { recursive: true });
   const other = arch === 'x64' ? 'arm64' : 'x64';
-  rmSync(join(to, 'dist/native/prebuilt', `serai-supervisor-${other}`), { force: true });
+  for (const name of [`serai-supervisor-${other}`, `serai-allocator-${other}.node`])
+    rmSync(join(to, 'dist/native/prebuilt', name), { force: true });
   const build = JSON.parse(readFileSync(join(to, 'dist/build.json'), 'utf8'));
   writeFileSync(join(to, 'dist/build.json'), JSON.stringify({ ...build, installed }));
 }

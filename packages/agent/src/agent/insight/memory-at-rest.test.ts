@@ -19,14 +19,19 @@ test('memory counts more than speed while the agent rests, and only then', async
     },
     setFlag: (flag) => flags.push(flag),
     collect: () => flags.push('collect'),
+    trim: () => flags.push('trim'),
   });
-  await clock.advance(20_000);
-  assert.deepEqual(flags, [], 'it is busy');
+  await clock.advance(30_000);
+  assert.deepEqual(flags.splice(0), ['trim'], 'a busy one only gives back what is free');
   part = 0.02;
-  await clock.advance(20_000);
-  assert.deepEqual(flags, ['--optimize-for-size', 'collect']);
+  await clock.advance(10_000);
+  assert.deepEqual(flags.splice(0), ['--optimize-for-size', 'collect', 'trim']);
+  await clock.advance(600_000);
+  assert.equal(flags.splice(0).filter((done) => done === 'collect').length, 4);
+  await clock.advance(600_000);
+  assert.ok(!flags.splice(0).includes('collect'), 'after a long rest there is nothing left to collect');
   part = 0.3;
-  await clock.advance(20_000);
-  assert.deepEqual(flags, ['--optimize-for-size', 'collect', '--no-optimize-for-size']);
+  await clock.advance(5_000);
+  assert.deepEqual(flags, ['--no-optimize-for-size']);
   timer.cancel();
 });

@@ -1,17 +1,22 @@
 // SPDX-License-Identifier: MPL-2.0
 // Gives memory back after a busy time. V8 does that in small steps, but only after a collection, which one that rests never
-// needs, and if it is told that memory counts more than speed.
+// needs, and if it is told that memory counts more than speed. glibc keeps what is free between other things until it is asked.
 
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import type { Clock, Timer } from '#base';
+import { loadTrim } from './allocator.ts';
 
 /** Between two looks at what the agent does, in milliseconds. */
 const lookMs = 5_000;
 /** An agent that needs less than this part of a processor rests. */
 const restingPart = 0.1;
-/** Bytes of heap that are looked through within some 100 ms. Where there is more, collections come by themselves. */
-const maxCollected = 64 * 2 ** 20;
+/** Bytes of heap that are looked through within some 200 ms. Where there is more, collections come by themselves. */
+const maxCollected = 128 * 2 ** 20;
+/** Looks between two times that a busy agent gives back what is free. */
+const looksPerTrim = 6;
+/** Looks into a rest at which garbage is collected: what was kept for latecomers goes within minutes, and code that is not used. */
+const collectingLooks: ReadonlySet<number> = new Set([1, 4, 12, 26, 60]);
 
 export interface MemoryAtRestDependencies {
   readonly clock: Pick<Clock, 'every' | 'monotonicMs'>;
@@ -19,6 +24,7 @@ export interface MemoryAtRestDependencies {
   readonly cpuMs?: () => number;
   readonly setFlag?: (flag: string) => void;
   readonly collect?: () => void;
+  readonly trim?: (() => void) | undefined;
 }
 
 /** Until the timer that it returns is cancelled. */
@@ -27,17 +33,21 @@ export function giveMemoryBackAtRest({
   cpuMs = usedMs,
   setFlag = setFlagsFromString,
   collect = collectSmall,
+  trim = loadTrim(),
 }: MemoryAtRestDependencies): Timer {
-  let rests = false;
+  let looks = 0;
+  /** in a row */
+  let restingLooks = 0;
   let since = { atMs: clock.monotonicMs(), cpuMs: cpuMs() };
   const look = (): void => {
-    const now = { atMs: clock.monotonicMs(), cpuMs: cpuMs() };
-    const isResting = now.cpuMs - since.cpuMs < restingPart * (now.atMs - since.atMs);
-    since = now;
-    if (isResting === rests) return;
-    rests = isResting;
-    setFlag(rests ? '--optimize-for-size' : '--no-optimize-for-size');
-    if (rests) collect();
+    const rests = cpuMs() - since.cpuMs < restingPart * (clock.monotonicMs() - since.atMs);
+    if (rests !== restingLooks > 0) setFlag(rests ? '--optimize-for-size' : '--no-optimize-for-size');
+    restingLooks = rests ? restingLooks + 1 : 0;
+    const collects = collectingLooks.has(restingLooks);
+    if (collects) collect();
+    if (++looks % looksPerTrim === 0 || collects) trim?.();
+    // Only now: collecting is no work of the agent's.
+    since = { atMs: clock.monotonicMs(), cpuMs: cpuMs() };
   };
   return clock.every(lookMs, look, { unref: true });
 }

@@ -80,10 +80,12 @@ for (const [arch, compiler] of Object.entries(compilers)) {
   }, async (t) => {
     const directory = temporary(t);
     execFileSync(script, [directory, arch], { stdio: 'pipe' });
-    const built = readFileSync(join(directory, `serai-supervisor-${arch}`));
-    const committed = readFileSync(join(native, 'prebuilt', `serai-supervisor-${arch}`));
     if (toolVersions(compiler) === readFileSync(join(native, 'prebuilt', 'BUILD'), 'utf8'))
-      assert.ok(built.equals(committed));
+      for (const name of [`serai-supervisor-${arch}`, `serai-allocator-${arch}.node`])
+        assert.ok(
+          readFileSync(join(directory, name)).equals(readFileSync(join(native, 'prebuilt', name))),
+          name,
+        );
     else t.diagnostic('another compiler than that of the committed helper: only behaviour is compared');
     if (arch === process.arch) await behaves(t, join(directory, `serai-supervisor-${arch}`));
   });

@@ -20,7 +20,7 @@ const users = 4;
 /** Blocking queries that wait all the time. */
 const watched = ['/v1/jobs', '/v1/allocations', '/v1/evaluations', '/v1/nodes'];
 /** How much more the agent may cost after the week than when it is fresh. */
-const allowed = { memoryMb: 150, series: 400, factor: 3 };
+const allowed = { memoryMb: 50, series: 400, factor: 3 };
 
 const base = 'http://127.0.0.1:4646';
 const directory = mkdtempSync(join(tmpdir(), 'serai-week-'));

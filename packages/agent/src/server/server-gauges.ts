@@ -2,7 +2,7 @@
 // What is told about jobs, queues and what waits for room. Read from state when somebody looks at the metrics:
 // so nothing is kept for jobs that are gone.
 
-import type { Evaluation } from '@serai/api';
+import type { Evaluation, JobSummary } from '@serai/api';
 import type { GaugeTable, Labels, MetricsSnapshot, Series } from '#base';
 import { jobLabels } from '#model';
 import type { StateSnapshot } from '#state';
@@ -72,17 +72,30 @@ function jobStatuses(snapshot: StateSnapshot): readonly (readonly [string, numbe
 const counters = ['Complete', 'Failed', 'Lost', 'Queued', 'Running', 'Starting', 'Unknown'] as const;
 const names = counters.map((counter) => `nomad.nomad.job_summary.${counter.toLowerCase()}`);
 
+type Row = GaugeTable['rows'][number];
+
+/** From one look to the next most summaries stay as they are. */
+const knownRows = new WeakMap<JobSummary, readonly Row[]>();
+
 function summaryTable(snapshot: StateSnapshot, { children }: GaugeOptions): GaugeTable {
-  const rows: GaugeTable['rows'][number][] = [];
+  const rows: Row[] = [];
   for (const summary of snapshot.tables.jobSummaries.rows.values()) {
-    const labels = jobLabels(summary);
-    if (!children && 'parent_id' in labels) continue;
-    for (const [task_group, counts] of Object.entries(summary.Summary ?? {})) {
+    for (const row of knownRows.get(summary) ?? rowsOf(summary)) {
       if (rows.length >= maxSummaryGauges) return { names, rows };
-      rows.push({ labels: { ...labels, task_group }, values: counters.map((counter) => counts[counter]) });
+      if (children || !('parent_id' in row.labels)) rows.push(row);
     }
   }
   return { names, rows };
+}
+
+function rowsOf(summary: JobSummary): readonly Row[] {
+  const labels = jobLabels(summary);
+  const rows = Object.entries(summary.Summary ?? {}).map(([task_group, counts]) => ({
+    labels: { ...labels, task_group },
+    values: counters.map((counter) => counts[counter]),
+  }));
+  knownRows.set(summary, rows);
+  return rows;
 }
 
 interface Room {

@@ -26,13 +26,8 @@ export function metricsSummary(snapshot: MetricsSnapshot, labels: Labels): Stati
 
 /** Each gauge ends with a comma. */
 const tableBytes = tableWriter({
-  labels: (own, added) => JSON.stringify({ ...own, ...added }),
-  family: (name, rows, column) => {
-    const start = `{"Name":${JSON.stringify(name)},"Value":`;
-    let text = '';
-    for (const { labels, values } of rows) text += `${start}${values[column]},"Labels":${labels}},`;
-    return text;
-  },
+  name: (name) => ({ heading: '', start: `{"Name":${JSON.stringify(name)},"Value":` }),
+  row: (own, added) => ({ before: '', after: `,"Labels":${JSON.stringify({ ...own, ...added })}},` }),
 });
 
 /** The JSON of `metricsSummary`, without an object for each of the seven gauges of ten thousand jobs. */

@@ -9,13 +9,8 @@ export const prometheusType = 'text/plain; version=0.0.4; charset=utf-8';
 const heading = (name: string, kind: string): string => `# HELP ${name} ${name}\n# TYPE ${name} ${kind}`;
 
 const tableBytes = tableWriter({
-  labels: labelText,
-  family: (given, rows, column) => {
-    const name = nameText(given);
-    let text = `${heading(name, 'gauge')}\n`;
-    for (const { labels, values } of rows) text += `${name}${labels} ${values[column]}\n`;
-    return text;
-  },
+  name: (name) => ({ heading: `${heading(nameText(name), 'gauge')}\n`, start: nameText(name) }),
+  row: (own, added) => ({ before: `${labelText(own, added)} `, after: '\n' }),
 });
 
 /** Families in the order of their names; those of the table come last. */

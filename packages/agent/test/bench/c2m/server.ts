@@ -6,7 +6,6 @@ import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { request } from 'node:http';
 import { join } from 'node:path';
-import { buffer } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { programFiles } from '#base';
 import { managedRequestLimits as limits } from '../../../src/engine/etcd/request-limits.ts';
@@ -92,7 +91,7 @@ max_request_size = "${limits.bytes / 1024}KiB"
   async bytes(path: string, body?: object): Promise<Buffer> {
     const sent = request({ host: this.#host, port: 4646, path, method: body ? 'PUT' : 'GET' });
     const [answer] = await once(sent.end(body && JSON.stringify(body)), 'response');
-    const content = await buffer(answer);
+    const content = Buffer.concat(await answer.toArray());
     if (answer.statusCode !== 200) throw new Error(`${path}: ${answer.statusCode} ${content}`);
     return content;
   }

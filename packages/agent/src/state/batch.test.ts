@@ -28,6 +28,21 @@ function run(batch: OpenBatch, operation: (tx: Tx) => unknown): 'taken' | 'full'
   return batch.run({ name: 'test', operation, resolve: () => {}, reject: () => {} });
 }
 
+test('it has grown by the rows that it adds, less those that it deletes', () => {
+  const [first = assert.fail(), second = assert.fail()] = rows;
+  const adding = batchOn(emptyTables());
+  run(adding, (tx) => tx.put('allocs', first));
+  const bytes = adding.stored()[0]?.value?.length ?? 0;
+  assert.equal(adding.grownBytes(), bytes);
+  const changing = batchOn(adding.tables);
+  run(changing, (tx) => tx.put('allocs', { ...first, ClientStatus: 'running' }));
+  run(changing, (tx) => tx.put('allocs', second));
+  run(changing, (tx) => tx.delete('allocs', second.ID));
+  assert.equal(changing.grownBytes(), 0);
+  run(changing, (tx) => tx.delete('allocs', first.ID));
+  assert.equal(changing.grownBytes(), -bytes);
+});
+
 function content(tables: TableSet): unknown {
   const listed = (tree: Tree<unknown>): unknown =>
     [...tree.entries()].map(([key, value]) => [key, isTree(value) ? [value.size, listed(value)] : value]);

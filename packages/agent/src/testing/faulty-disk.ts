@@ -32,9 +32,9 @@ export class FaultyDisk implements Disk {
     this.#faults.length = 0;
   }
 
-  async open(path: string, mode: 'read' | 'write' | 'create'): Promise<DiskFile> {
+  async open(path: string, mode: 'read' | 'write' | 'create', how?: 'through'): Promise<DiskFile> {
     this.#check('open', path);
-    const file = await this.#disk.open(path, mode);
+    const file = await this.#disk.open(path, mode, how);
     return {
       read: (into, position) => file.read(into, position),
       write: async (bytes, position) => {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // The file operations the embedded engine needs, as an interface, so that tests can fill the disk or break a flush.
 
+import { constants } from 'node:fs';
 import { chmod, type FileHandle, mkdir, open, readdir, readFile, rename, rm } from 'node:fs/promises';
 
 export interface DiskFile {
@@ -16,8 +17,11 @@ export interface DiskFile {
 }
 
 export interface Disk {
-  /** `create` fails when the file exists. New files are 0600. */
-  open(path: string, mode: 'read' | 'write' | 'create'): Promise<DiskFile>;
+  /**
+   * `create` fails when the file exists. New files are 0600. `through`: each write is flushed by itself, so the `sync` after it has
+   * nothing to do. That saves a turn of the event loop, which on a busy server takes longer than the disk.
+   */
+  open(path: string, mode: 'read' | 'write' | 'create', how?: 'through'): Promise<DiskFile>;
   /** Names in the directory. */
   list(directory: string): Promise<string[]>;
   /** Creates it with its parents; 0700 whatever it was before. */
@@ -36,9 +40,13 @@ const directoryMode = 0o700;
 
 class NodeFile implements DiskFile {
   readonly #handle: FileHandle;
+  readonly #writesThrough: boolean;
+  /** its creation, or a new length */
+  #isUnflushed = true;
 
-  constructor(handle: FileHandle) {
+  constructor(handle: FileHandle, writesThrough: boolean) {
     this.#handle = handle;
+    this.#writesThrough = writesThrough;
   }
 
   async read(into: Buffer, position: number): Promise<number> {
@@ -57,11 +65,15 @@ class NodeFile implements DiskFile {
       done += bytesWritten;
     }
   }
-  sync(): Promise<void> {
-    return this.#handle.datasync();
+  async sync(): Promise<void> {
+    if (this.#writesThrough && !this.#isUnflushed) return;
+    await this.#handle.datasync();
+    this.#isUnflushed = false;
   }
-  truncate(length: number): Promise<void> {
-    return this.#handle.truncate(length);
+  async truncate(length: number): Promise<void> {
+    await this.#handle.truncate(length).finally(() => {
+      this.#isUnflushed = true;
+    });
   }
   async size(): Promise<number> {
     return (await this.#handle.stat()).size;
@@ -71,10 +83,12 @@ class NodeFile implements DiskFile {
   }
 }
 
-const flags = { read: 'r', write: 'r+', create: 'wx+' } as const;
+const { O_CREAT, O_DSYNC, O_EXCL, O_RDONLY, O_RDWR } = constants;
+const flags = { read: O_RDONLY, write: O_RDWR, create: O_RDWR | O_CREAT | O_EXCL } as const;
 
 export const nodeDisk: Disk = {
-  open: async (path, mode) => new NodeFile(await open(path, flags[mode], fileMode)),
+  open: async (path, mode, how) =>
+    new NodeFile(await open(path, flags[mode] | (how ? O_DSYNC : 0), fileMode), how !== undefined),
   list: (directory) => readdir(directory),
   makeDirectory: async (path) => {
     await mkdir(path, { recursive: true, mode: directoryMode });

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
 import assert from 'node:assert/strict';
+import { constants, readdirSync, readFileSync, readlinkSync } from 'node:fs';
 import { chmod, cp, mkdtemp, readdir, readFile, rm, stat, truncate, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { Readable } from 'node:stream';
@@ -350,4 +351,28 @@ test('a snapshot that nobody reads is given up without trace', async (t) => {
   await fill(engine, 1);
   engine.snapshot().destroy();
   await fill(engine, 1);
+});
+
+/** As the kernel has them. */
+function flagsOfLog(directory: string): number {
+  const isLog = (fd: string): boolean => {
+    try {
+      return readlinkSync(`/proc/self/fd/${fd}`).startsWith(`${directory}/log-`);
+    } catch {
+      return false;
+    }
+  };
+  const info = readFileSync(`/proc/self/fdinfo/${readdirSync('/proc/self/fd').find(isLog)}`, 'utf8');
+  return Number.parseInt(/^flags:\s+(\d+)/m.exec(info)?.[1] ?? '', 8);
+}
+
+test('the log is written through to the disk, new and opened again', async (t) => {
+  const directory = await tempDirectory(t);
+  for (const index of [1, 2]) {
+    const engine = await opened(t, directory);
+    await put(engine, 'key', `value ${index}`);
+    const flags = flagsOfLog(directory);
+    await engine.close();
+    assert.equal(flags & constants.O_DSYNC, constants.O_DSYNC);
+  }
 });

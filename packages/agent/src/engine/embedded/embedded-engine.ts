@@ -247,7 +247,7 @@ export class EmbeddedEngine implements Engine {
     const closedLogs: ClosedLog[] = [];
     for (const [at, from] of starts.entries()) {
       const path = this.#path(logName(from));
-      const file = await this.#disk.open(path, 'write');
+      const file = await this.#disk.open(path, 'write', 'through');
       try {
         const scan = await scanLog(file, { path, from });
         const next = starts[at + 1];
@@ -311,7 +311,7 @@ export class EmbeddedEngine implements Engine {
   async #createLog(from: number): Promise<LogFile> {
     const path = this.#path(logName(from));
     await this.#disk.remove(path);
-    const file = await this.#disk.open(path, 'create');
+    const file = await this.#disk.open(path, 'create', 'through');
     await file.sync();
     await this.#disk.syncDirectory(this.#directory);
     return new LogFile(file, { path, from, index: from, end: 0, size: 0 });

@@ -17,7 +17,7 @@ const lowBytes = 1024 * 1024;
 const largeBytes = 64 * 1024;
 /** Small batches after which the large ones are taken to be over. */
 const largeForBatches = 16;
-const zerosBytes = 256 * 1024;
+const zerosBytes = 1024 * 1024;
 
 export interface LogFileOptions {
   readonly path: string;

@@ -18,11 +18,16 @@ test('memory counts more than speed while the agent rests, and only then', async
       return usedMs;
     },
     setFlag: (flag) => flags.push(flag),
+    heapBytes: () => 0,
     collect: () => flags.push('collect'),
     trim: () => flags.push('trim'),
   });
   await clock.advance(30_000);
-  assert.deepEqual(flags.splice(0), ['trim'], 'a busy one only gives back what is free');
+  assert.deepEqual(
+    flags.splice(0),
+    ['--heap-growing-percent=75', 'trim'],
+    'a busy one only gives back what is free',
+  );
   part = 0.02;
   await clock.advance(10_000);
   assert.deepEqual(flags.splice(0), ['--optimize-for-size', 'collect', 'trim']);
@@ -33,5 +38,25 @@ test('memory counts more than speed while the agent rests, and only then', async
   part = 0.3;
   await clock.advance(5_000);
   assert.deepEqual(flags, ['--no-optimize-for-size']);
+  timer.cancel();
+});
+
+test('a large heap may grow further, and is not collected at one go', async () => {
+  const clock = new VirtualClock();
+  let bytes = 2 ** 30;
+  const flags: string[] = [];
+  const timer = giveMemoryBackAtRest({
+    clock,
+    cpuMs: () => 0,
+    heapBytes: () => bytes,
+    setFlag: (flag) => flags.push(flag),
+    collect: () => flags.push('collect'),
+    trim: () => {},
+  });
+  await clock.advance(10_000);
+  assert.deepEqual(flags.splice(0), ['--optimize-for-size', '--heap-growing-percent=200']);
+  bytes = 2 ** 20;
+  await clock.advance(10_000);
+  assert.deepEqual(flags, ['--heap-growing-percent=75', 'collect']);
   timer.cancel();
 });

@@ -2,7 +2,7 @@
 // Gives memory back after a busy time. V8 does that in small steps, but only after a collection, which one that rests never
 // needs, and if it is told that memory counts more than speed. glibc keeps what is free between other things until it is asked.
 
-import { setFlagsFromString } from 'node:v8';
+import { getHeapStatistics, setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import type { Clock, Timer } from '#base';
 import { loadTrim } from './allocator.ts';
@@ -18,10 +18,16 @@ const looksPerTrim = 6;
 /** Looks into a rest at which garbage is collected: what was kept for latecomers goes within minutes, and code that is not used. */
 const collectingLooks: ReadonlySet<number> = new Set([1, 4, 12, 26, 60]);
 
+/** A heap of more bytes is large: looking through it holds the agent up for a second or more, so that is done seldom. */
+const largeHeap = 256 * 2 ** 20;
+/** By how many percent a heap may grow until its next collection. V8's own choice is up to 300. */
+const growth = { small: 75, large: 200 } as const;
+
 export interface MemoryAtRestDependencies {
   readonly clock: Pick<Clock, 'every' | 'monotonicMs'>;
   /** processor time of this process so far, in milliseconds */
   readonly cpuMs?: () => number;
+  readonly heapBytes?: () => number;
   readonly setFlag?: (flag: string) => void;
   readonly collect?: () => void;
   readonly trim?: (() => void) | undefined;
@@ -31,11 +37,13 @@ export interface MemoryAtRestDependencies {
 export function giveMemoryBackAtRest({
   clock,
   cpuMs = usedMs,
+  heapBytes = () => getHeapStatistics().used_heap_size,
   setFlag = setFlagsFromString,
-  collect = collectSmall,
+  collect = collectAll,
   trim = loadTrim(),
 }: MemoryAtRestDependencies): Timer {
   let looks = 0;
+  let percent: number | undefined;
   /** in a row */
   let restingLooks = 0;
   let since = { atMs: clock.monotonicMs(), cpuMs: cpuMs() };
@@ -43,7 +51,10 @@ export function giveMemoryBackAtRest({
     const rests = cpuMs() - since.cpuMs < restingPart * (clock.monotonicMs() - since.atMs);
     if (rests !== restingLooks > 0) setFlag(rests ? '--optimize-for-size' : '--no-optimize-for-size');
     restingLooks = rests ? restingLooks + 1 : 0;
-    const collects = collectingLooks.has(restingLooks);
+    const wanted = heapBytes() > largeHeap ? growth.large : growth.small;
+    if (wanted !== percent) setFlag(`--heap-growing-percent=${wanted}`);
+    percent = wanted;
+    const collects = collectingLooks.has(restingLooks) && heapBytes() <= maxCollected;
     if (collects) collect();
     if (++looks % looksPerTrim === 0 || collects) trim?.();
     // Only now: collecting is no work of the agent's.
@@ -57,8 +68,7 @@ function usedMs(): number {
   return (user + system) / 1_000;
 }
 
-function collectSmall(): void {
-  if (process.memoryUsage().heapUsed > maxCollected) return;
+function collectAll(): void {
   setFlagsFromString('--expose-gc');
   const collect = runInNewContext('gc') as (how: { type: 'major'; flavor: 'last-resort' }) => void;
   // Any other kind keeps the pages that it has emptied.

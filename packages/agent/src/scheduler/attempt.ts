@@ -12,7 +12,7 @@ export interface AttemptInput {
 }
 
 /** Placements between two breathers: some 5 ms of work. */
-export const placementsPerBreath = 250;
+export const placementsPerBreath = 200;
 
 /** What a placement costs for which others have to go, in plain placements: every full node is looked at. */
 export const preemptionCost = 50;

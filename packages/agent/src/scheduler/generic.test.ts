@@ -67,5 +67,5 @@ test('a long evaluation lets others work, sooner when others have to go for it',
     ServiceSchedulerEnabled: true,
   };
   harness.configure({ PreemptionConfig });
-  assert.equal(breaths(harness, jobOf('high', 90, 60)), 12);
+  assert.equal(breaths(harness, jobOf('high', 90, 60)), 15);
 });

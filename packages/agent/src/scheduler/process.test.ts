@@ -300,7 +300,7 @@ test('a long evaluation lets others work', async () => {
     assert.equal(outcome.evaluation.Status, 'complete');
     breaths.push(count);
   }
-  assert.deepEqual(breaths, [10, 0]);
+  assert.deepEqual(breaths, [12, 0]);
   // without a function of its own it waits for a turn of the event loop
   const order: string[] = [];
   const stored = harness.job('default', 'web');

@@ -105,7 +105,7 @@ class StructDecoder {
   readonly #byName = new Map<string, Field>();
   readonly #template: Record<string, unknown>;
   /** Struct fields that are structs themselves: their zero must not be shared between objects. */
-  readonly #nested: readonly Field[];
+  readonly #nested: readonly { readonly name: string; readonly decoder: StructDecoder }[];
 
   constructor(shape: MsgpackShape) {
     this.#fields = Object.entries(shape.fields ?? {}).map(([name, field], position) => ({
@@ -118,7 +118,9 @@ class StructDecoder {
     for (const field of this.#fields) this.#byName.set(field.name, field);
     // Parsed JSON has fast properties; an object that grew by computed names is a hash table, and so are its copies.
     this.#template = JSON.parse(JSON.stringify(zeroValue(shape))) as Record<string, unknown>;
-    this.#nested = this.#fields.filter((field) => field.shape.kind === 'struct' && !field.shape.optional);
+    this.#nested = this.#fields
+      .filter((field) => field.shape.kind === 'struct' && !field.shape.optional)
+      .map(({ name, shape: nested }) => ({ name, decoder: new StructDecoder(nested) }));
   }
 
   read(reader: MsgpackReader): Record<string, unknown> {
@@ -130,9 +132,12 @@ class StructDecoder {
       else this.#readKeys(reader, out);
       reader.leave();
     }
-    for (const field of this.#nested) {
-      if (out[field.name] === this.#template[field.name]) out[field.name] = zeroValue(field.shape);
-    }
+    return this.#withOwnZeros(out);
+  }
+
+  #withOwnZeros(out: Record<string, unknown>): Record<string, unknown> {
+    for (const { name, decoder } of this.#nested)
+      if (out[name] === this.#template[name]) out[name] = decoder.#withOwnZeros({ ...decoder.#template });
     return out;
   }
 

@@ -5,6 +5,7 @@
 import { descriptor, MsgpackError } from './error.ts';
 import { readGoTime, timeBytes, timeBytesLong } from './go-time.ts';
 import { zeroTimeText } from './shape.ts';
+import { textOf } from './short-text.ts';
 
 export interface MsgpackLimits {
   /** Levels of arrays, maps and structs. Deeper is an error. */
@@ -119,8 +120,7 @@ export class MsgpackReader {
   str(): string {
     if (this.nil()) return '';
     const length = this.rawHeader('string');
-    const start = this.#take(length);
-    return this.#buffer.toString('utf8', start, start + length);
+    return textOf(this.#buffer, this.#take(length), length);
   }
 
   /** Steps over these bytes if they are next. */

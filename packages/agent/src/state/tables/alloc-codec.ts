@@ -50,11 +50,6 @@ const sharedResources = new Recent((resources: AllocatedResources) =>
   JSON.stringify(packed(AllocatedResources, resources)),
 );
 const sharedCounts = new Recent<object, string>(JSON.stringify);
-/** `values`: without the brackets of their list */
-const scoreTexts = new Recent((scores: object) => ({
-  names: JSON.stringify(Object.keys(scores)),
-  values: JSON.stringify(Object.values(scores)).slice(1, -1),
-}));
 
 /** The row as JSON. The job is left to a reference: (create index, version). */
 export function allocBytes(alloc: Allocation): Buffer {
@@ -268,26 +263,33 @@ function restOf(metrics: AllocMetric, scores: AllocMetric['ScoreMetaData']): obj
   return undefined;
 }
 
-/** The list of names as JSON, if all nodes have the same. */
-function sharedNames(scores: readonly NodeScoreMeta[]): string | undefined {
-  let names: string | undefined;
+/** The names of the scores, if all nodes have the same. */
+function sharedNames(scores: readonly NodeScoreMeta[]): readonly string[] | undefined {
+  const names = Object.keys(scores[0]?.Scores ?? {});
+  let checked: NodeScoreMeta['Scores'] = null;
   for (const { Scores } of scores) {
-    const own = Scores && scoreTexts.of(Scores).names;
-    if (own === null || (names !== undefined && own !== names)) return undefined;
-    names = own;
+    if (Scores === null || (Scores !== checked && !hasNames(Scores, names))) return undefined;
+    checked = Scores;
   }
-  return names ?? '[]';
+  return names;
 }
 
-function writeColumns(names: string, scores: readonly NodeScoreMeta[]): void {
-  out.encoded(names);
+function hasNames(scores: object, names: readonly string[]): boolean {
+  let count = 0;
+  for (const name in scores) if (names[count++] !== name) return false;
+  return count === names.length;
+}
+
+function writeColumns(names: readonly string[], scores: readonly NodeScoreMeta[]): void {
+  out.open();
+  for (const name of names) out.text(name);
+  out.close();
   out.open();
   for (const { NodeID, NormScore, Scores } of scores) {
     out.open();
     out.text(NodeID);
     out.number(NormScore);
-    const values = Scores && scoreTexts.of(Scores).values;
-    if (values) out.encoded(values);
+    for (const name in Scores) out.number(Scores[name] as number);
     out.close();
   }
   out.close();

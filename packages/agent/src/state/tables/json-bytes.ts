@@ -11,6 +11,8 @@ const [quote, backslash, comma] = [0x22, 0x5c, 0x2c];
 export class JsonBytes {
   #buffer = Buffer.allocUnsafeSlow(keptBytes);
   #at = 0;
+  #lastNumber = 0.5;
+  #lastText = '0.5';
 
   /** Forgets what was written, and begins a list. */
   begin(): void {
@@ -59,7 +61,28 @@ export class JsonBytes {
   }
 
   number(number: number): void {
-    this.encoded(number === 0 ? '0' : Number.isFinite(number) ? `${number}` : 'null');
+    if (number >>> 0 === number) {
+      this.#whole(number >>> 0);
+      return;
+    }
+    // Finding the digits of a fraction is slow, and scores come several times in a row.
+    if (number !== this.#lastNumber) this.#lastText = Number.isFinite(number) ? `${number}` : 'null';
+    this.#lastNumber = number;
+    this.encoded(this.#lastText);
+  }
+
+  #whole(number: number): void {
+    let digits = 1;
+    for (let power = 10; number >= power; power *= 10) digits += 1;
+    this.#room(digits + 1);
+    const buffer = this.#buffer;
+    let rest = number;
+    for (let at = this.#at + digits - 1; at >= this.#at; at--) {
+      buffer[at] = 0x30 + (rest % 10);
+      rest = (rest / 10) >>> 0;
+    }
+    this.#at += digits;
+    buffer[this.#at++] = comma;
   }
 
   /** Anything that `JSON.stringify` takes. */

@@ -1,0 +1,20 @@
+// SPDX-License-Identifier: MPL-2.0
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import fc from 'fast-check';
+import { textOf } from './short-text.ts';
+
+test('a text is what its bytes say, whatever was read before', () => {
+  const text = fc.oneof(
+    fc.string({ maxLength: 20 }),
+    fc.string({ unit: 'grapheme' }),
+    fc.constantFrom('Aa', 'BB', 'Ã©', 'é'),
+  );
+  fc.assert(
+    fc.property(text, (given) => {
+      const bytes = Buffer.from(`<${given}>`);
+      assert.equal(textOf(bytes, 1, bytes.length - 2), given);
+    }),
+    { numRuns: 5_000 },
+  );
+});

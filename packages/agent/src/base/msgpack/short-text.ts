@@ -1,0 +1,28 @@
+// SPDX-License-Identifier: MPL-2.0
+// Short texts come again and again: states, names of tasks, namespaces. The one that was made before is used again, which saves a
+// call into the runtime, and memory in each row that keeps it.
+
+/** Bytes of a text that is remembered. Tokens and keys are longer. */
+const shortBytes = 15;
+const places = 512;
+
+const known: string[] = new Array<string>(places).fill('');
+
+/** UTF-8. */
+export function textOf(buffer: Buffer, start: number, length: number): string {
+  if (length > shortBytes) return buffer.toString('utf8', start, start + length);
+  let hash = 0;
+  let bits = 0;
+  for (let i = 0; i < length; i++) {
+    const byte = buffer[start + i] as number;
+    hash = (Math.imul(hash, 31) + byte) | 0;
+    bits |= byte;
+  }
+  if (bits > 0x7f) return buffer.toString('utf8', start, start + length);
+  const place = hash & (places - 1);
+  const before = known[place] as string;
+  let isSame = before.length === length;
+  for (let i = 0; isSame && i < length; i++) isSame = before.charCodeAt(i) === buffer[start + i];
+  if (!isSame) known[place] = buffer.toString('latin1', start, start + length);
+  return known[place] as string;
+}

@@ -30,5 +30,5 @@ for arch in "$@"; do
     exit 1
   fi
   $compiler -Os -Wall -Wextra -Werror -fPIC -shared -nostdlib -s -Wl,--build-id=none -Wl,-z,noexecstack -Wl,-z,now \
-    -Wl,-z,max-page-size=65536 -Wl,-z,noseparate-code -Wl,-z,norelro -o "$out/serai-allocator-$arch.node" allocator.c
+    -Wl,-z,max-page-size=65536 -Wl,-z,noseparate-code -Wl,-z,relro -o "$out/serai-allocator-$arch.node" allocator.c
 done

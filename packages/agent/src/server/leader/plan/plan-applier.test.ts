@@ -5,6 +5,7 @@ import { describe, test } from 'node:test';
 import { type Allocation, Deployment, DeploymentState, type Evaluation, make, Resources } from '@serai/api';
 import type { Plan } from '#model';
 import {
+  stopAllocs,
   updateAllocsFromClient,
   updateDeploymentStatus,
   updateNodeStatus,
@@ -411,6 +412,17 @@ describe('a large plan', () => {
     assert.equal(world.apply(plan, { count: 2 }).refresh, false);
     assert.equal(world.apply(rest, { at: 1, count: 2 }).refresh, false);
     assert.deepEqual([world.desired('a'), world.desired('b')], ['run', 'run']);
+  });
+
+  test('does not take back a stop that came between its slices', () => {
+    const world = new World();
+    world.place(on('n2', 'b'));
+    const plan = world.plan({ place: { n1: [on('n1', 'a')] } });
+    const inPlace = world.state.snapshot.alloc('b') ?? assert.fail();
+    world.apply(plan, { count: 2 });
+    world.state.write((tx) => stopAllocs(tx, { ids: ['b'], description: 'by somebody', nowNs }));
+    const rest = world.apply({ ...plan, nodeAllocation: new Map([['n2', [inPlace]]]) }, { at: 1, count: 2 });
+    assert.deepEqual([rest.rejectedNodes, rest.refresh, world.desired('b')], [['n2'], true, 'stop']);
   });
 
   test('does not go on when its first slice is not there', () => {

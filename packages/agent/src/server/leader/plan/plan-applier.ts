@@ -102,6 +102,13 @@ function isStale(state: StateReader, plan: Plan): boolean {
     .some((alloc) => alloc.AllocModifyIndex > plan.snapshotIndex);
 }
 
+/** Since the first slice an allocation was stopped, evicted or told to move: its update in place would take that back. */
+function updatesChanged(state: StateReader, plan: Plan, nodeId: string): boolean {
+  return (plan.nodeAllocation.get(nodeId) ?? []).some(
+    ({ ID, CreateIndex }) => CreateIndex > 0 && (state.alloc(ID)?.AllocModifyIndex ?? 0) > plan.snapshotIndex,
+  );
+}
+
 /** The first slice was committed: its evaluation got a newer index than the scheduler saw. */
 function wasBegun(state: StateReader, plan: Plan): boolean {
   const evaluation = state.evaluation(plan.evalId);
@@ -132,6 +139,7 @@ function checkPlan(state: StateReader, plan: Plan): Applied {
   const part = acceptedPart(
     plan,
     (changes, nodeId) =>
+      !updatesChanged(state, plan, nodeId) &&
       evaluateNodePlan(state, changes, nodeId).fits &&
       volumesAreFree(state, changes, { nodeId, job: plan.job }),
   );

@@ -14,6 +14,8 @@ const key = 'serai-etcd/restarts';
 const turnSeconds = 60;
 /** After this time it starts again whoever's turn it is: a certificate may be about to end. Milliseconds. */
 const longestWaitMs = 600_000;
+/** While its leader starts again etcd refuses writes for a moment. After so many milliseconds of that it has no majority. */
+const electionMs = 15_000;
 /** Pause between two looks, in milliseconds. */
 const lookMs = 250;
 
@@ -61,14 +63,20 @@ async function takeTurn(
 ): Promise<Lease | undefined> {
   const { client, clock } = dependencies;
   const endMs = clock.monotonicMs() + longestWaitMs;
+  let answeredMs = clock.monotonicMs();
   while (clock.monotonicMs() < endMs) {
     signal.throwIfAborted();
     // A new one each time: it must last for all of the turn.
     const lease = new Lease(turnSeconds, dependencies);
-    await lease.grant();
-    const operations = [{ put: key, value: '', lease: lease.id }];
-    if ((await transact(client, { guards: [{ key, createRevision: 0 }], operations })).succeeded)
-      return lease;
+    try {
+      await lease.grant();
+      const operations = [{ put: key, value: '', lease: lease.id }];
+      if ((await transact(client, { guards: [{ key, createRevision: 0 }], operations })).succeeded)
+        return lease;
+      answeredMs = clock.monotonicMs();
+    } catch (error) {
+      if (clock.monotonicMs() - answeredMs >= electionMs) throw error;
+    }
     await lease.revoke();
     await clock.sleep(lookMs, signal);
   }

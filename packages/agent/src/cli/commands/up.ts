@@ -88,9 +88,9 @@ async function prepare(context: CommandContext, flags: Flags, layout: Layout): P
   return forget;
 }
 
-/** A server that does not know who signed a certificate ends the connection without a word. */
-const hintOf = (waitsFor: string): string =>
-  waitsFor.includes('EOF')
+/** A server that does not know who signed a certificate ends the connection without a word: by a reset, if it had not read all. */
+export const hintOf = (waitsFor: string): string =>
+  /EOF|ECONNRESET|EPIPE/.test(waitsFor)
     ? '\nA server that runs does so when the CA was replaced meanwhile: then let this machine join again, "serai join <token>@<host>"'
     : '';
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
 // Start-up of the command line: `./serai version` and commands against a running agent, beside a program that does
-// nothing. Medians of 20 runs. Wanted: version <= 35 ms, job status <= 60 ms.
+// nothing. Medians of 40 runs, each in turn.
 
 import { type SpawnSyncOptions, spawn } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
@@ -12,7 +12,7 @@ import { systemClock } from '#base';
 import { testAgentOptions } from '../../src/testing/agent-options.ts';
 
 const root = fileURLToPath(new URL('../../../../', import.meta.url));
-const runs = 20;
+const runs = 40;
 
 const directory = mkdtempSync(join(tmpdir(), 'serai-bench-'));
 const agent = new Agent(testAgentOptions(directory), () => {});
@@ -21,8 +21,13 @@ const port = agent.httpAddresses[0]?.port ?? 0;
 const env = { ...process.env, NOMAD_ADDR: `http://127.0.0.1:${port}`, NODE_OPTIONS: '' };
 // Ambient certificate bundles cost every start of Node 40 ms; the launcher unsets this, the bare one must as well.
 delete (env as NodeJS.ProcessEnv)['NODE_EXTRA_CA_CERTS'];
-const nothing = join(directory, 'nothing.mjs');
+const nothing = join(directory, 'nothing.cjs');
 writeFileSync(nothing, '');
+const oneRequest = join(directory, 'request.cjs');
+writeFileSync(
+  oneRequest,
+  `require('node:http').get('${env.NOMAD_ADDR}/v1/jobs', (answer) => answer.pipe(process.stdout));`,
+);
 
 /** Milliseconds from the start to the end of a process. The agent lives in this one, so nothing may block it. */
 function time(command: string, args: readonly string[]): Promise<number> {
@@ -38,23 +43,25 @@ function time(command: string, args: readonly string[]): Promise<number> {
   });
 }
 
-async function measure(name: string, command: string, args: readonly string[]): Promise<void> {
-  // The first run fills the compile cache.
-  await time(command, args);
-  const times: number[] = [];
-  for (let i = 0; i < runs; i++) times.push(await time(command, args));
-  times.sort((a, b) => a - b);
-  const show = (ms: number | undefined): string => (ms ?? 0).toFixed(1).padStart(6);
-  console.log(
-    `${name.padEnd(22)} median ${show(times[runs / 2])} ms, fastest ${show(times[0])} ms, slowest ${show(times.at(-1))} ms`,
-  );
-}
+const programs = [
+  { name: 'node, empty program', command: process.execPath, args: [nothing] },
+  { name: 'serai version', command: './serai', args: ['version'] },
+  { name: 'node, one HTTP request', command: process.execPath, args: [oneRequest] },
+  { name: 'serai job status', command: './serai', args: ['job', 'status'] },
+].map((program) => ({ ...program, times: [] as number[] }));
 
 try {
-  await measure('node, empty program', process.execPath, [nothing]);
-  await measure('serai version', './serai', ['version']);
-  await measure('serai job status', './serai', ['job', 'status']);
-  await measure('serai node status', './serai', ['node', 'status']);
+  // The first run fills the compile cache.
+  for (const { command, args } of programs) await time(command, args);
+  for (let i = 0; i < runs; i++)
+    for (const { command, args, times } of programs) times.push(await time(command, args));
+  const show = (ms: number | undefined): string => (ms ?? 0).toFixed(1).padStart(6);
+  for (const { name, times } of programs) {
+    times.sort((a, b) => a - b);
+    console.log(
+      `${name.padEnd(22)} median ${show(times[runs / 2])} ms, fastest ${show(times[0])} ms, slowest ${show(times.at(-1))} ms`,
+    );
+  }
 } finally {
   await agent.stop();
   rmSync(directory, { recursive: true, force: true, maxRetries: 10 });

@@ -7,17 +7,9 @@ const maxFitScore = 18;
 /** 'binpack' prefers full nodes, 'spread' empty ones. */
 export type Algorithm = 'binpack' | 'spread';
 
-/** Both free parts and the sum of their powers: neighbours in a large fleet are alike, and the powers are most of a ranking. */
-const last = Float64Array.of(0, 0, 2);
-
 /** Free parts of cpu and memory once the allocation is placed: 1 is an empty node, 0 a full one. */
 export function fitScore(algorithm: Algorithm, freeCpu: number, freeMemory: number): number {
-  if (freeCpu !== last[0] || freeMemory !== last[1]) {
-    last[0] = freeCpu;
-    last[1] = freeMemory;
-    last[2] = 10 ** freeCpu + 10 ** freeMemory;
-  }
-  const total = last[2] as number;
+  const total = 10 ** freeCpu + 10 ** freeMemory;
   const raw = algorithm === 'spread' ? total - 2 : 20 - total;
   return Math.min(Math.max(raw, 0), maxFitScore) / maxFitScore;
 }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // The only place that touches randomness. Everything else takes a Random.
 
-/** Taken when it is needed: loading it costs a command that draws nothing 5 ms. */
+/** Taken when it is needed: most commands draw nothing, and would only wait for it to load. */
 const crypto = (): typeof import('node:crypto') => process.getBuiltinModule('node:crypto');
 
 export interface Random {

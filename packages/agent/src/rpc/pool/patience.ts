@@ -23,6 +23,6 @@ export class Patience {
 
   answered(): void {
     this.#factor = 1;
-    if (this.#silent.size > 0) this.#silent.clear();
+    this.#silent.clear();
   }
 }

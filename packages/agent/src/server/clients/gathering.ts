@@ -10,7 +10,7 @@ import type { RowChange, StateStore } from '#state';
 
 /** Longest time for which new allocations of large jobs are kept from a client, in milliseconds. */
 export const maxGatherMs = 10_000;
-/** Below that, milliseconds for each evaluation that waits: half of what one of 1,000 tasks takes, so the queue outlasts the wait. */
+/** Below that, milliseconds for each evaluation that waits: less than one of 1,000 tasks takes, so the queue outlasts the wait. */
 export const gatherMsPerEval = 50;
 /** Evaluations that wait for a worker from which on news is gathered. */
 export const minGatherBacklog = 16;

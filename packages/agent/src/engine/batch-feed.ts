@@ -6,18 +6,20 @@ import type { Change, CommittedBatch } from './contract.ts';
 
 /** Batches and bytes kept for followers that lag. Larger: a follower may pause longer before it must reload. */
 const maxBatches = 4096;
-/** Bytes of memory that these batches hold. */
-const maxBytes = 4 * 1024 * 1024;
+/** Bytes of memory that these batches hold, unless the engine says less. */
+const defaultMaxBytes = 4 * 1024 * 1024;
 
 export class BatchFeed {
   readonly #recent: { readonly batch: CommittedBatch; readonly bytes: number }[] = [];
   readonly #waiting = new Set<() => void>();
+  readonly #maxBytes: number;
   #bytes = 0;
   #last: number;
   #closed = false;
 
   /** `index`: the newest index committed so far. */
-  constructor(index: number) {
+  constructor(index: number, maxBytes = defaultMaxBytes) {
+    this.#maxBytes = maxBytes;
     this.#last = index;
   }
 
@@ -32,7 +34,7 @@ export class BatchFeed {
     this.#recent.push({ batch, bytes });
     this.#bytes += bytes;
     this.#last = batch.index;
-    while (this.#recent.length > maxBatches || (this.#bytes > maxBytes && this.#recent.length > 1)) {
+    while (this.#recent.length > maxBatches || (this.#bytes > this.#maxBytes && this.#recent.length > 1)) {
       this.#bytes -= this.#recent.shift()?.bytes ?? 0;
     }
     this.#wake();

@@ -50,6 +50,8 @@ export interface EmbeddedEngineDependencies {
 const defaultCheckpointBytes = 64 * 1024 * 1024;
 /** Bytes to read from which on a checkpoint is written in a thread. Smaller: more threads, shorter pauses. */
 const threadBytes = 8 * 1024 * 1024;
+/** Bytes kept of the newest batches. No other server follows, and what is kept for long is garbage until the next full collection. */
+const feedBytes = 512 * 1024;
 
 interface ClosedLog {
   readonly path: string;
@@ -225,12 +227,12 @@ export class EmbeddedEngine implements Engine {
     if (files.isNew) {
       const log = await this.#createLog(0);
       await replaceFile(this.#disk, this.#directory, formatFile, formatText);
-      return { lock, feed: new BatchFeed(0), checkpoint: undefined, closedLogs: [], log };
+      return { lock, feed: new BatchFeed(0, feedBytes), checkpoint: undefined, closedLogs: [], log };
     }
     const { closedLogs, log } = await this.#openLogs(await this.#withoutEmpty(files.logs));
     for (const name of files.leftovers) await this.#disk.remove(this.#path(name));
     const checkpoint = files.checkpoint === undefined ? undefined : await this.#sizeOf(files.checkpoint);
-    return { lock, feed: new BatchFeed(log.index), checkpoint, closedLogs, log };
+    return { lock, feed: new BatchFeed(log.index, feedBytes), checkpoint, closedLogs, log };
   }
 
   async #sizeOf(index: number): Promise<{ index: number; bytes: number }> {

@@ -49,7 +49,8 @@ const out = new JsonBytes();
 const sharedResources = new Recent((resources: AllocatedResources) =>
   JSON.stringify(packed(AllocatedResources, resources)),
 );
-const sharedCounts = new Recent<object, string>(JSON.stringify);
+/** of the scores of the last row: the same list as long as they are the same */
+let lastNames: readonly string[] = [];
 
 /** The row as JSON. The job is left to a reference: (create index, version). */
 export function allocBytes(alloc: Allocation): Buffer {
@@ -67,7 +68,7 @@ export function allocBytes(alloc: Allocation): Buffer {
   out.number(alloc.AllocModifyIndex);
   out.number(alloc.CreateTime);
   out.number(alloc.ModifyTime);
-  if (alloc.AllocatedResources) out.encoded(sharedResources.of(alloc.AllocatedResources));
+  if (alloc.AllocatedResources) out.repeated(alloc.AllocatedResources, writeResources);
   else out.number(none);
   if (alloc.Metrics) writeMetrics(alloc.Metrics);
   else out.number(none);
@@ -78,6 +79,10 @@ export function allocBytes(alloc: Allocation): Buffer {
 function writeText(text: string): void {
   if (text) out.text(text);
   else out.number(none);
+}
+
+function writeResources(resources: AllocatedResources): void {
+  out.encoded(sharedResources.of(resources));
 }
 
 function writeValue(value: unknown): void {
@@ -236,7 +241,7 @@ function writeMetrics(metrics: AllocMetric): void {
   out.number(metrics.NodesExhausted);
   out.number(metrics.AllocationTime);
   out.number(metrics.CoalescedFailures);
-  if (metrics.NodesAvailable) out.encoded(sharedCounts.of(metrics.NodesAvailable));
+  if (metrics.NodesAvailable) out.repeated(metrics.NodesAvailable, writeValue);
   else out.number(none);
   if (scores && names) writeColumns(names, scores);
   else {
@@ -265,8 +270,9 @@ function restOf(metrics: AllocMetric, scores: AllocMetric['ScoreMetaData']): obj
 
 /** The names of the scores, if all nodes have the same. */
 function sharedNames(scores: readonly NodeScoreMeta[]): readonly string[] | undefined {
-  const names = Object.keys(scores[0]?.Scores ?? {});
-  let checked: NodeScoreMeta['Scores'] = null;
+  let checked = scores[0]?.Scores ?? {};
+  if (!hasNames(checked, lastNames)) lastNames = Object.keys(checked);
+  const names = lastNames;
   for (const { Scores } of scores) {
     if (Scores === null || (Scores !== checked && !hasNames(Scores, names))) return undefined;
     checked = Scores;
@@ -281,17 +287,17 @@ function hasNames(scores: object, names: readonly string[]): boolean {
 }
 
 function writeColumns(names: readonly string[], scores: readonly NodeScoreMeta[]): void {
+  out.repeated(names, writeValue);
   out.open();
-  for (const name of names) out.text(name);
+  for (const score of scores) out.repeated(score, writeScore);
   out.close();
+}
+
+function writeScore({ NodeID, NormScore, Scores }: NodeScoreMeta): void {
   out.open();
-  for (const { NodeID, NormScore, Scores } of scores) {
-    out.open();
-    out.text(NodeID);
-    out.number(NormScore);
-    for (const name in Scores) out.number(Scores[name] as number);
-    out.close();
-  }
+  out.text(NodeID);
+  out.number(NormScore);
+  for (const name in Scores) out.number(Scores[name] as number);
   out.close();
 }
 

@@ -28,3 +28,20 @@ test('writes what JSON.stringify writes, whatever came before', () => {
     ),
   );
 });
+
+test('rows stay as they were finished, and what is repeated is what was written of it', () => {
+  const out = new JsonBytes();
+  const objects = Array.from({ length: 50 }, (_, i) => ({ text: 'ü'.repeat(i * i) }));
+  const row = fc.record({ parts: fc.array(fc.constantFrom(...objects)), isFinished: fc.boolean() });
+  fc.assert(
+    fc.property(fc.array(row), (rows) => {
+      const finished = rows.flatMap(({ parts, isFinished }) => {
+        out.begin();
+        for (const part of parts) out.repeated(part, (object) => out.value(object));
+        return isFinished ? [{ parts, bytes: out.finish() }] : [];
+      });
+      for (const { parts, bytes } of finished)
+        assert.equal(String(bytes), JSON.stringify(parts));
+    }),
+  );
+});

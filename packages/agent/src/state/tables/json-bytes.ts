@@ -1,32 +1,61 @@
 // SPDX-License-Identifier: MPL-2.0
 // JSON written piece by piece as bytes, for rows that are stored a million times: no text is made that is thrown away at once.
 
-/** Bytes kept between two rows. */
-const keptBytes = 16 * 1024;
+/** Rows are written one behind the other into blocks of so many bytes, and stay there. */
+const blockBytes = 64 * 1024;
+/** Objects whose bytes are remembered: neighbouring rows have most of them in common. */
+const rememberedObjects = 32;
 /** Up to so many characters a loop is quicker than a call that copies. */
 const shortText = 32;
 const [quote, backslash, comma] = [0x22, 0x5c, 0x2c];
 
 /** Each value is followed by a comma, which the end of its list takes back. */
 export class JsonBytes {
-  #buffer = Buffer.allocUnsafeSlow(keptBytes);
+  #buffer = Buffer.alloc(0);
+  /** where the row begins */
+  #start = 0;
   #at = 0;
   #lastNumber = 0.5;
   #lastText = '0.5';
+  readonly #objects: object[] = [];
+  readonly #bytesOfObjects: Uint8Array[] = [];
+  #oldest = 0;
 
-  /** Forgets what was written, and begins a list. */
+  /** Forgets what was not finished, and begins a list. */
   begin(): void {
-    this.#at = 0;
+    // What was remembered of it stays as it is.
+    this.#start = this.#at;
     this.open();
   }
 
   /** Ends that list; the bytes are the caller's. */
   finish(): Buffer {
     this.close();
-    const bytes = Buffer.allocUnsafe(this.#at - 1);
-    this.#buffer.copy(bytes, 0, 0, bytes.length);
-    if (this.#buffer.length > keptBytes) this.#buffer = Buffer.allocUnsafeSlow(keptBytes);
-    return bytes;
+    return this.#buffer.subarray(this.#start, this.#at - 1);
+  }
+
+  /** One value, which `write` makes of an object that never changes. Of one that was here a moment ago the bytes are copied. */
+  repeated<T extends object>(object: T, write: (object: T) => void): void {
+    const bytes = this.#bytesOf(object);
+    if (bytes) {
+      this.#room(bytes.length + 1);
+      this.#buffer.set(bytes, this.#at);
+      this.#at += bytes.length;
+      this.#buffer[this.#at++] = comma;
+      return;
+    }
+    const before = this.#at - this.#start;
+    write(object);
+    const from = this.#start + before;
+    this.#objects[this.#oldest] = object;
+    this.#bytesOfObjects[this.#oldest] = new Uint8Array(this.#buffer.buffer, from, this.#at - 1 - from);
+    this.#oldest = (this.#oldest + 1) % rememberedObjects;
+  }
+
+  #bytesOf(object: object): Uint8Array | undefined {
+    const objects = this.#objects;
+    for (let at = 0; at < objects.length; at++) if (objects[at] === object) return this.#bytesOfObjects[at];
+    return undefined;
   }
 
   open(): void {
@@ -106,8 +135,11 @@ export class JsonBytes {
 
   #room(bytes: number): void {
     if (this.#at + bytes <= this.#buffer.length) return;
-    const larger = Buffer.allocUnsafeSlow(2 * (this.#at + bytes));
-    this.#buffer.copy(larger, 0, 0, this.#at);
-    this.#buffer = larger;
+    const written = this.#at - this.#start;
+    const next = Buffer.allocUnsafeSlow(Math.max(blockBytes, 2 * (written + bytes)));
+    this.#buffer.copy(next, 0, this.#start, this.#at);
+    this.#buffer = next;
+    this.#start = 0;
+    this.#at = written;
   }
 }

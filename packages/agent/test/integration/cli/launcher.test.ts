@@ -55,7 +55,7 @@ test('so may one that runs in the foreground, as under systemd', (t) => {
 });
 
 test('an agent gives free memory back to the system, unless the environment says otherwise', (t) => {
-  assert.equal(run(t, ['agent']).malloc, '131072 131072 2');
+  assert.equal(run(t, ['agent']).malloc, '1048576 8388608 2');
   const others = { MALLOC_MMAP_THRESHOLD_: '4096', MALLOC_TRIM_THRESHOLD_: '8192', MALLOC_ARENA_MAX: '8' };
   assert.equal(run(t, ['agent'], others).malloc, '4096 8192 8');
   assert.equal(run(t, ['job', 'status']).malloc, '  ');

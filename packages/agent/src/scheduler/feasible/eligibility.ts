@@ -92,6 +92,15 @@ export class NodeFilter {
     this.#names = names;
   }
 
+  /** Every node of the class is known to do: nobody has to look at it. */
+  takesAll(classId: number): boolean {
+    return (
+      this.#unique.length === 0 &&
+      this.#job.get(classId) === eligible &&
+      this.#group.get(classId) === eligible
+    );
+  }
+
   /** The reason for which the node is refused; undefined when it will do. */
   refuse(node: Node, classId: number): string | undefined {
     let state = this.#job.get(classId);

@@ -14,7 +14,7 @@ export interface ProposalListener {
 /** Most rows have only one of the two. */
 interface RowChanges {
   stopped?: Set<string>;
-  placed?: Map<string, Allocation>;
+  placed?: Allocation[];
 }
 
 export class Proposal {
@@ -65,8 +65,8 @@ export class Proposal {
 
   place(row: number, alloc: Allocation): void {
     const changes = this.#changesOf(row);
-    changes.placed ??= new Map();
-    changes.placed.set(alloc.ID, alloc);
+    if (changes.placed) changes.placed.push(alloc);
+    else changes.placed = [alloc];
     this.#count(row, alloc, 1);
     const use = this.#ports.get(row);
     const node = this.fleet.rows[row];
@@ -82,7 +82,7 @@ export class Proposal {
   /** Every new allocation so far. */
   *placed(): Iterable<[row: number, alloc: Allocation]> {
     for (const [row, changes] of this.#changes) {
-      for (const alloc of changes.placed?.values() ?? []) yield [row, alloc];
+      for (const alloc of changes.placed ?? []) yield [row, alloc];
     }
   }
 
@@ -106,7 +106,7 @@ export class Proposal {
     if (changes.stopped?.size) use = portUseOf(node.node, addresses, allocsWith(node.active, changes));
     else {
       use = portsOf(node).over();
-      for (const alloc of changes.placed?.values() ?? [])
+      for (const alloc of changes.placed ?? [])
         forEachPort(alloc, addresses, (address, port) => use.take(address, port));
     }
     this.#ports.set(row, use);
@@ -147,9 +147,9 @@ export class Proposal {
 }
 
 function allocsWith(active: readonly Allocation[], changes: RowChanges): Allocation[] {
-  const { stopped, placed } = changes;
-  const kept = active.filter((alloc) => !stopped?.has(alloc.ID) && !placed?.has(alloc.ID));
-  return placed ? [...kept, ...placed.values()] : kept;
+  const { stopped, placed = [] } = changes;
+  const replaced = new Set(placed.map(({ ID }) => ID));
+  return [...active.filter(({ ID }) => !stopped?.has(ID) && !replaced.has(ID)), ...placed];
 }
 
 function hasPorts(alloc: Allocation): boolean {

@@ -4,6 +4,7 @@
 // whole bucket, not the order within it.
 
 import type { Allocation, AllocMetric, Job, Node, NodeScoreMeta, TaskGroup } from '@serai/api';
+import { must } from '#base';
 import { missingProperty } from '../feasible/distinct.ts';
 import type { NodeFilter } from '../feasible/eligibility.ts';
 import type { Candidates } from '../place/candidates.ts';
@@ -89,6 +90,8 @@ export class Ranking implements ProposalListener {
   readonly #fitScores: Float64Array;
   readonly #affinity: Float64Array | undefined;
   readonly #desired: number;
+  /** neighbouring nodes are often alike, and powers are slow */
+  #lastFit = { cpu: Number.NaN, memory: Number.NaN, score: 0 };
   readonly #columns: ConstructorParameters<typeof RowHeap>[0];
 
   constructor(options: RankingOptions) {
@@ -210,27 +213,29 @@ export class Ranking implements ProposalListener {
   }
 
   #build(): void {
-    const { candidates, filter, proposal } = this.#options;
+    const { candidates } = this.#options;
     this.#metrics.evaluate(candidates.rows.length);
+    if (!this.#counts.hasProperties) this.#buckets.push({ values: [], heaps: [] });
     for (const row of candidates.rows) {
-      const node = this.#node(row);
-      if (!node) continue;
-      const reason = filter.refuse(node, proposal.fleet.classId[row] ?? 0) ?? this.#assignBucket(row, node);
-      if (reason !== undefined) {
-        this.#metrics.filter(node.NodeClass, reason);
-        continue;
-      }
-      this.#stand(row)?.append(row);
+      const reason = this.#refusalOf(row);
+      if (reason === undefined) this.#stand(row)?.append(row);
+      else this.#metrics.filter(this.#nodeClass(row), reason);
     }
     for (const bucket of this.#buckets) for (const heap of bucket.heaps) heap?.order();
   }
 
+  /** Mostly from the columns alone: thousands of nodes lie all over the memory. */
+  #refusalOf(row: number): string | undefined {
+    const { filter, proposal } = this.#options;
+    const classId = proposal.fleet.classId[row] ?? 0;
+    if (!this.#counts.hasProperties && filter.takesAll(classId)) return undefined;
+    const node = must(this.#node(row), 'node of a candidate');
+    return filter.refuse(node, classId) ?? this.#assignBucket(row, node);
+  }
+
   /** The reason for which no bucket will do: a distinct property is missing. */
   #assignBucket(row: number, node: Node): string | undefined {
-    if (!this.#counts.hasProperties) {
-      if (this.#buckets.length === 0) this.#buckets.push({ values: [], heaps: [] });
-      return undefined;
-    }
+    if (!this.#counts.hasProperties) return undefined;
     const values = this.#counts.valuesOf(node);
     const missing = this.#counts.missingProperty(values);
     if (missing !== undefined) return missingProperty(missing);
@@ -291,7 +296,10 @@ export class Ranking implements ProposalListener {
     const { fleet } = proposal;
     const cpu = freePart((proposal.cpuUsed[row] ?? 0) + fit.cpuOn(row), fleet.cpuTotal[row] ?? 0);
     const memory = freePart((proposal.memoryUsed[row] ?? 0) + fit.memory, fleet.memoryTotal[row] ?? 0);
-    let sum = fitScore(algorithm, cpu, memory);
+    const last = this.#lastFit;
+    if (cpu !== last.cpu || memory !== last.memory)
+      this.#lastFit = { cpu, memory, score: fitScore(algorithm, cpu, memory) };
+    let sum = this.#lastFit.score;
     let parts = 1;
     this.#fitScores[row] = sum;
     const antiAffinity = this.#antiAffinity(row);

@@ -5,10 +5,12 @@
 import { type Evaluation, formatDuration, type SchedulerWorkers, zeroTime } from '@serai/api';
 import { AppError, type TaskSet } from '#base';
 import { isTerminalEval } from '#model';
-import { type Fleet, newFleet, processEval } from '#scheduler';
-import { type StateSnapshot, upsertEvals } from '#state';
+import { type Fleet, newFleet, type Outcome, processEval } from '#scheduler';
+import { upsertEvals } from '#state';
 import type { ServerContext } from '../context.ts';
 import { type Delivery, failedQueue } from './eval-broker.ts';
+import { isQuickEval } from './lanes/eval-size.ts';
+import type { Turns } from './lanes/turns.ts';
 import { submitPlan } from './plan/plan-applier.ts';
 
 /** Pause after an unexpected failure, before the next evaluation is taken. Milliseconds. */
@@ -21,13 +23,15 @@ export type WorkerStatus = NonNullable<SchedulerWorkers['schedulers']>[number];
 export class Worker {
   readonly #context: ServerContext;
   readonly #schedulers: readonly string[];
+  readonly #turns: Turns;
   readonly #fleet: Fleet = newFleet();
   readonly #retired = new AbortController();
   readonly #id: string;
   readonly #started: string;
   #workload = 'WaitingToDequeue';
 
-  constructor(context: ServerContext, schedulers: readonly string[]) {
+  constructor(context: ServerContext, schedulers: readonly string[], turns: Turns) {
+    this.#turns = turns;
     this.#context = context;
     this.#schedulers = schedulers;
     this.#id = context.random.uuid();
@@ -106,35 +110,19 @@ export class Worker {
   async #work(delivery: Delivery, signal: AbortSignal): Promise<Evaluation | undefined> {
     const { evaluation, queue } = delivery;
     this.#workload = 'WaitingForRaft';
-    const snapshot = await this.#context.store.snapshotAt(evaluation.ModifyIndex, { signal });
-    const stored = snapshot.evaluation(evaluation.ID);
+    const { store } = this.#context;
+    const stored = (await store.snapshotAt(evaluation.ModifyIndex, { signal })).evaluation(evaluation.ID);
     // Another evaluation of the job made it needless, or an operator deleted it, while it was queued.
     if (!stored || isTerminalEval(stored)) return undefined;
-    if (queue !== failedQueue) return this.#schedule(stored, snapshot, signal);
+    if (queue !== failedQueue) return this.#schedule(stored, signal);
     await this.#giveUp(stored);
     return undefined;
   }
 
-  async #schedule(
-    evaluation: Evaluation,
-    snapshot: StateSnapshot,
-    signal: AbortSignal,
-  ): Promise<Evaluation | undefined> {
-    const { store, random, clock, writes } = this.#context;
-    this.#workload = 'Scheduling';
-    const outcome = await processEval(evaluation, {
-      state: snapshot,
-      random,
-      nowNs: () => clock.nowNs(),
-      fleet: this.#fleet,
-      submit: async (plan) => {
-        this.#workload = 'Submitting';
-        const result = await submitPlan(this.#context, plan);
-        const state = await store.snapshotAt(result.refreshIndex, { signal });
-        this.#workload = 'Scheduling';
-        return { result, state };
-      },
-    });
+  async #schedule(evaluation: Evaluation, signal: AbortSignal): Promise<Evaluation | undefined> {
+    const { store, clock, writes } = this.#context;
+    const plan = (): Promise<Outcome> => this.#plan(evaluation, signal);
+    const outcome = await (isQuickEval(store.snapshot(), evaluation) ? plan() : this.#turns.take(plan));
     const nowNs = clock.nowNs();
     const stored = [outcome.evaluation, ...outcome.created].map((e) => ({ ...e, ModifyTime: nowNs }));
     await writes.write('store evaluations', (tx) => {
@@ -142,6 +130,26 @@ export class Worker {
       if (tx.evaluation(evaluation.ID)) upsertEvals(tx, stored);
     });
     return outcome.reblocked ? outcome.evaluation : undefined;
+  }
+
+  #plan(evaluation: Evaluation, signal: AbortSignal): Promise<Outcome> {
+    const { store, random, clock } = this.#context;
+    signal.throwIfAborted();
+    this.#workload = 'Scheduling';
+    return processEval(evaluation, {
+      state: store.snapshot(),
+      random,
+      nowNs: () => clock.nowNs(),
+      fleet: this.#fleet,
+      submit: async (plan) => {
+        this.#workload = 'Submitting';
+        const result = await submitPlan(this.#context, plan);
+        if (result.rejectedNodes.length > 0) this.#turns.planWasRefused();
+        const state = await store.snapshotAt(result.refreshIndex, { signal });
+        this.#workload = 'Scheduling';
+        return { result, state };
+      },
+    });
   }
 
   /** The evaluation failed too often: it ends, and a new one is made for later. */

@@ -1,0 +1,54 @@
+// SPDX-License-Identifier: MPL-2.0
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { VirtualClock } from '#testing';
+import { maxTurnWaitMs, Turns, takingTurnsMs } from './turns.ts';
+
+function setUp() {
+  const clock = new VirtualClock();
+  const turns = new Turns(clock);
+  const begun: string[] = [];
+  const plan = (name: string) => {
+    const work = Promise.withResolvers<void>();
+    const done = turns.take(() => {
+      begun.push(name);
+      return work.promise;
+    });
+    done.catch(() => {});
+    return work;
+  };
+  return { clock, turns, begun, plan };
+}
+
+test('workers plan side by side until a plan is refused, and again after a while', async () => {
+  const { clock, turns, begun, plan } = setUp();
+  plan('a');
+  plan('b');
+  turns.planWasRefused();
+  await clock.advance(takingTurnsMs);
+  plan('c');
+  assert.deepEqual(begun, ['a', 'b', 'c']);
+});
+
+test('after a refusal they plan one after another, also behind one that fails', async () => {
+  const { clock, turns, begun, plan } = setUp();
+  turns.planWasRefused();
+  const [a, b] = [plan('a'), plan('b'), plan('c')];
+  await clock.advance(1);
+  assert.deepEqual(begun, ['a']);
+  a.resolve();
+  await clock.advance(1);
+  assert.deepEqual(begun, ['a', 'b']);
+  b.reject(new Error('no'));
+  await clock.advance(1);
+  assert.deepEqual([begun, clock.pendingTimers], [['a', 'b', 'c'], 0]);
+});
+
+test('nobody waits for long behind one that takes long', async () => {
+  const { clock, turns, begun, plan } = setUp();
+  turns.planWasRefused();
+  plan('slow');
+  plan('next');
+  await clock.advance(maxTurnWaitMs);
+  assert.deepEqual(begun, ['slow', 'next']);
+});

@@ -118,6 +118,11 @@ export class WriteLoop {
     return this.#waiting + (this.#filling?.members.length ?? 0) + (this.#inFlight?.members.length ?? 0);
   }
 
+  /** A small write would have to wait for others to run. */
+  get isBehind(): boolean {
+    return this.#queue.length > 1;
+  }
+
   get #waiting(): number {
     return this.#bulk.length + this.#queue.length;
   }

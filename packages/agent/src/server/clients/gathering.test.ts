@@ -8,7 +8,8 @@ import { Gathering, gatherMsPerEval, maxGatherMs, minGatherBacklog } from './gat
 function setUp(backlog = minGatherBacklog) {
   const state = new TestState();
   const clock = new VirtualClock();
-  const gathering = new Gathering({ store: state.store, clock, random: seededRandom(1) });
+  const writes = { isBehind: false };
+  const gathering = new Gathering({ store: state.store, clock, writes, random: seededRandom(1) });
   state.write((tx) => {
     for (let i = 0; i < backlog; i++) tx.put('evals', mockEval({ ID: `eval-${i}`, Status: 'pending' }));
   });
@@ -25,7 +26,7 @@ function setUp(backlog = minGatherBacklog) {
     void pause?.then(() => Object.assign(client, { isTold: true }));
     return client;
   };
-  return { state, clock, put, ask };
+  return { state, clock, writes, put, ask };
 }
 
 test('behind a queue of large jobs their allocations are gathered, and never for long', async () => {
@@ -45,6 +46,17 @@ test('behind a short queue the wait is short', async () => {
   assert.equal(client.isTold, false);
   await clock.advance(minGatherBacklog * gatherMsPerEval);
   assert.equal(client.isTold, true);
+});
+
+test('while writes are behind, what was gathered waits for them, but a small job does not', async () => {
+  const { clock, writes, put, ask } = setUp();
+  writes.isBehind = true;
+  const client = ask();
+  await clock.advance(minGatherBacklog * gatherMsPerEval + 100);
+  assert.equal(client.isTold, false);
+  put('small', 1);
+  await clock.advance(100);
+  assert.deepEqual([client.isTold, clock.pendingTimers], [true, 0]);
 });
 
 for (const [news, id, count, more] of [

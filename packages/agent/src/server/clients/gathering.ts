@@ -4,11 +4,12 @@
 // news, a small job or a stop, goes out at once and takes the rest along.
 
 import type { Allocation } from '@serai/api';
-import type { Clock, Random } from '#base';
+import type { Random } from '#base';
 import { findTaskGroup } from '#model';
 import type { RowChange, StateStore } from '#state';
+import { Pacing, type PacingDependencies } from './pacing.ts';
 
-/** Longest time for which new allocations of large jobs are kept from a client, in milliseconds. */
+/** Longest time for which new allocations of large jobs are gathered for a client, in milliseconds. */
 export const maxGatherMs = 10_000;
 /** Below that, milliseconds for each evaluation that waits: less than one of 1,000 tasks takes, so the queue outlasts the wait. */
 export const gatherMsPerEval = 50;
@@ -21,16 +22,23 @@ const smallCount = 100;
 /** Waits are whole multiples of it, in milliseconds: timers of one length are cheaper. */
 const stepMs = 100;
 
+interface GatheringDependencies extends PacingDependencies {
+  readonly store: StateStore;
+  readonly random: Random;
+}
+
 export class Gathering {
-  readonly #with: { readonly store: StateStore; readonly clock: Clock; readonly random: Random };
+  readonly #with: GatheringDependencies;
+  readonly #pacing: Pacing;
   /** by node: index of the last news that must not wait */
   readonly #urgent = new Map<string, number>();
-  readonly #waiting = new Map<string, () => void>();
+  readonly #waiting = new Map<string, { allocs: number; readonly tell: () => void }>();
   /** of the newest placement of a large group, on the monotonic clock */
   #placedMs = Number.NEGATIVE_INFINITY;
 
-  constructor(dependencies: { readonly store: StateStore; readonly clock: Clock; readonly random: Random }) {
+  constructor(dependencies: GatheringDependencies) {
     this.#with = dependencies;
+    this.#pacing = new Pacing(dependencies);
     dependencies.store.onCommit(({ index, changes, reset }) => {
       if (reset) this.#urgent.clear();
       let hasLarge = false;
@@ -39,10 +47,13 @@ export class Gathering {
         if (change.table !== 'allocs') continue;
         const { before, after } = change as RowChange<'allocs'>;
         if (!after || before?.AllocModifyIndex === after.AllocModifyIndex) continue;
-        if (!before && isOfLargeGroup(after)) hasLarge = true;
-        else {
+        const waiting = this.#waiting.get(after.NodeID);
+        if (!before && isOfLargeGroup(after)) {
+          hasLarge = true;
+          if (waiting) waiting.allocs += 1;
+        } else {
           this.#urgent.set(after.NodeID, index);
-          this.#waiting.get(after.NodeID)?.();
+          waiting?.tell();
         }
       }
       if (hasLarge) this.#placedMs = dependencies.clock.monotonicMs();
@@ -57,16 +68,18 @@ export class Gathering {
     // From the state, not from the leader's queues: followers answer clients, too.
     const backlog = store.snapshot().countByIndex('evals', 'open', 'pending');
     if (backlog < minGatherBacklog) return undefined;
-    this.#waiting.get(nodeId)?.();
+    this.#waiting.get(nodeId)?.tell();
     return new Promise((resolve) => {
-      const end = (): void => {
+      const tell = (): void => {
         timer.cancel();
+        this.#pacing.remove(client);
         this.#waiting.delete(nodeId);
         resolve();
       };
+      const client = { allocs: 0, tell };
       const waitMs = (Math.min(maxGatherMs, backlog * gatherMsPerEval) * (1 + random.float())) / 2;
-      const timer = clock.after(waitMs - (waitMs % stepMs), end);
-      this.#waiting.set(nodeId, end);
+      const timer = clock.after(waitMs - (waitMs % stepMs), () => this.#pacing.add(client));
+      this.#waiting.set(nodeId, client);
     });
   }
 }

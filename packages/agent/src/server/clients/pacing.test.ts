@@ -1,0 +1,42 @@
+// SPDX-License-Identifier: MPL-2.0
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { VirtualClock } from '#testing';
+import { allocsPerPace, maxPacedMs, Pacing, paceMs } from './pacing.ts';
+
+function setUp(isBehind: boolean) {
+  const clock = new VirtualClock();
+  const writes = { isBehind };
+  const pacing = new Pacing({ clock, writes });
+  const told: string[] = [];
+  const add = (name: string, allocs: number) => {
+    const client = { allocs, tell: () => void told.push(name) };
+    pacing.add(client);
+    return client;
+  };
+  return { clock, writes, pacing, told, add };
+}
+
+test('clients are told in their order, as many at a time as there is room for', async () => {
+  const { clock, told, add } = setUp(false);
+  for (const name of ['a', 'b', 'c', 'd']) add(name, allocsPerPace / 2);
+  assert.deepEqual(told, ['a']);
+  await clock.advance(paceMs);
+  assert.deepEqual(told, ['a', 'b', 'c']);
+  await clock.advance(2 * paceMs);
+  assert.deepEqual([told.length, clock.pendingTimers], [4, 0]);
+});
+
+test('nobody is told while writes are behind, but not for ever', async () => {
+  const { clock, writes, pacing, told, add } = setUp(true);
+  add('a', 1);
+  pacing.remove(add('gone', 1));
+  await clock.advance(maxPacedMs - paceMs);
+  add('b', 1);
+  assert.deepEqual(told, []);
+  await clock.advance(paceMs);
+  assert.deepEqual(told, ['a']);
+  writes.isBehind = false;
+  await clock.advance(paceMs);
+  assert.deepEqual(told, ['a', 'b']);
+});

@@ -7,7 +7,7 @@ import { noUse, takesAmountsOnly, usesSame, withUse } from './node-use.ts';
 test('what is added and taken away again leaves nothing', () => {
   const alloc = mockAlloc();
   const use = withUse(noUse, alloc, 1);
-  assert.deepEqual(use, { cpuShares: 500, memoryMb: 256, diskMb: 150 });
+  assert.deepEqual(use, { cpuShares: 500, memoryMb: 256, diskMb: 150, allocs: 1 });
   assert.deepEqual(withUse(use, alloc, -1), noUse);
 });
 

@@ -11,9 +11,11 @@ export interface NodeUse {
   readonly cpuShares: number;
   readonly memoryMb: number;
   readonly diskMb: number;
+  /** those that take something: their client has not said that they ended */
+  readonly allocs: number;
 }
 
-export const noUse: NodeUse = { cpuShares: 0, memoryMb: 0, diskMb: 0 };
+export const noUse: NodeUse = { cpuShares: 0, memoryMb: 0, diskMb: 0, allocs: 0 };
 
 /** The use once this allocation is there (sign 1) or gone (sign -1). One whose client says it ended takes nothing. */
 export function withUse(use: NodeUse, alloc: Allocation, sign: 1 | -1): NodeUse {
@@ -23,6 +25,7 @@ export function withUse(use: NodeUse, alloc: Allocation, sign: 1 | -1): NodeUse 
     cpuShares: use.cpuShares + sign * total.cpuShares,
     memoryMb: use.memoryMb + sign * total.memoryMb,
     diskMb: use.diskMb + sign * total.diskMb,
+    allocs: use.allocs + sign,
   };
 }
 

@@ -18,7 +18,7 @@ import type { Random } from '#base';
 import type { CsiClaimRow, CsiVolumeRow, NodeUse, Plan, PlanResult, QuotaUse } from '#model';
 import type { Fleet } from './fleet/fleet.ts';
 
-/** Read-only view of the state at one index. Rows are immutable: an unchanged row is the same object. */
+/** Read-only view of the state at one index. Rows are immutable: an unchanged node or job is the same object. */
 export interface StateView {
   readonly index: number;
   nodes(): Iterable<Node>;
@@ -27,10 +27,10 @@ export interface StateView {
   allocsByNode(nodeId: string): readonly Allocation[];
   alloc?(id: string): Allocation | undefined;
   /**
-   * The same, and what they take together, without walking through them. `rows` is the same object as long as none of
-   * them changes. Optional: without it they are walked through.
+   * What they take together, without a walk through them. `version` is the same object as long as none of them changes.
+   * Optional: without it they are walked through.
    */
-  nodeAllocs?(nodeId: string): { readonly use: NodeUse; readonly rows: NodeRows };
+  nodeAllocs?(nodeId: string): { readonly use: NodeUse; readonly version: object };
   allocsByJob(namespace: string, jobId: string): readonly Allocation[];
   job(namespace: string, id: string): Job | undefined;
   jobVersion(namespace: string, id: string, version: number): Job | undefined;
@@ -58,11 +58,6 @@ export interface StateView {
 export interface QuotaState {
   readonly spec: QuotaSpec;
   readonly use: QuotaUse;
-}
-
-/** A list of allocations that is made when it is read. */
-export interface NodeRows {
-  values(): readonly Allocation[];
 }
 
 export interface SchedulerDeps {

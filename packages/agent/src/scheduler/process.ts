@@ -27,6 +27,14 @@ const kinds: ReadonlyMap<string, SchedulerKind> = new Map([
 
 /** Processes one evaluation, starting from this snapshot. */
 export function* schedule(evaluation: Evaluation, start: StateView, deps: SchedulerDeps): Schedule {
+  try {
+    return yield* attempts(evaluation, start, deps);
+  } finally {
+    deps.fleet?.rest();
+  }
+}
+
+function* attempts(evaluation: Evaluation, start: StateView, deps: SchedulerDeps): Schedule {
   const kind = kinds.get(evaluation.Type);
   if (!kind) return refusal(evaluation, deps);
   const plans: Plan[] = [];

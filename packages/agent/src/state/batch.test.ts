@@ -4,9 +4,8 @@ import { test } from 'node:test';
 import fc from 'fast-check';
 import { mockAlloc, mockJob } from '#testing';
 import { OpenBatch } from './batch.ts';
-import { type TableName, tableNames } from './tables/rows.ts';
+import { indexesOf } from './tables/definitions.ts';
 import { emptyTables, type TableSet } from './tables/table.ts';
-import type { Tree } from './tree/tree.ts';
 import type { Tx } from './tx.ts';
 
 const job = mockJob({ ID: 'web' });
@@ -43,18 +42,15 @@ test('it has grown by the rows that it adds, less those that it deletes', () => 
   assert.equal(changing.grownBytes(), -bytes);
 });
 
-function content(tables: TableSet): unknown {
-  const listed = (tree: Tree<unknown>): unknown =>
-    [...tree.entries()].map(([key, value]) => [key, isTree(value) ? [value.size, listed(value)] : value]);
-  return tableNames.map((name: TableName) => {
-    const { rows: own, indexes, use } = tables[name];
-    const lists = Object.entries(indexes).map(([index, tree]) => [index, tree.size, listed(tree)]);
-    return [name, own.size, listed(own), lists, listed(use)];
-  });
-}
-
-function isTree(value: unknown): value is Tree<unknown> {
-  return typeof value === 'object' && value !== null && 'entries' in value;
+function content({ allocs }: TableSet): unknown {
+  const whole = { from: undefined, reverse: false };
+  const lists = indexesOf('allocs').map(({ name }) => [...allocs.alongIndex(name, whole)]);
+  return [
+    allocs.size,
+    allocs.values(),
+    lists,
+    rows.slice(0, 7).map(({ NodeID }) => allocs.onNode(NodeID).use),
+  ];
 }
 
 interface Step {

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { Readable } from 'node:stream';
 import { type TestContext, test } from 'node:test';
 import { AppError, nullLogger, nullMetrics } from '#base';
-import { GatedEngine, mockEval, VirtualClock } from '#testing';
+import { GatedEngine, mockEval, rowsOf, VirtualClock } from '#testing';
 import { StateFollower } from './follower.ts';
 import { StateStore } from './store.ts';
 import { encodeJson, encodeRow, storedKey } from './tables/codec.ts';
@@ -36,7 +36,7 @@ test('a follower has what the leader wrote', async (t) => {
   const { leader, follower, put } = await pair(t);
   for (const id of ['a', 'b', 'c']) await put(id);
   await follower.snapshotAt(3);
-  assert.deepEqual(follower.snapshot().tables, leader.snapshot().tables);
+  assert.deepEqual(rowsOf(follower.snapshot()), rowsOf(leader.snapshot()));
   assert.deepEqual(follower.snapshot().tableIndexes, leader.snapshot().tableIndexes);
 });
 

@@ -15,7 +15,7 @@ import {
   tableIndexesKey,
 } from './tables/codec.ts';
 import { type JobVersion, type Rows, type TableName, tableNames } from './tables/rows.ts';
-import { changed, emptyTables, type MutableTableSet, type Table, type TableSet } from './tables/table.ts';
+import { changeRow, emptyTables, type MutableTableSet, type TableSet } from './tables/table.ts';
 import { type Edit, newEdit } from './tree/tree.ts';
 
 export interface LoadedTables {
@@ -68,7 +68,6 @@ class Loader {
   readonly #version = (key: string): JobVersion | undefined => this.#tables.jobVersions.rows.get(key);
 
   #put<N extends TableName>(table: N, key: string, row: Rows[N]): void {
-    const tables = this.#tables as Record<TableName, unknown>;
     // A key comes once.
     const change = {
       key,
@@ -76,7 +75,7 @@ class Loader {
       row: this.#freezeRows ? deepFreeze(row) : row,
       edit: this.#edit,
     };
-    tables[table] = changed(table, tables[table] as Table<Rows[N]>, change);
+    changeRow(this.#tables, table, change);
   }
 }
 

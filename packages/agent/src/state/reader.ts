@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Everything that can be read from the tables; the same for a snapshot and for an operation in the write loop.
-// Arrays are in id order; those by node and by job stay the same object while their rows do, so callers may cache by
-// identity.
+// Arrays are in id order. Those of an index stay the same object while their rows do, so callers may cache by identity; not so
+// those of allocations.
 
 import type {
   Allocation,
@@ -21,18 +21,10 @@ import type {
   ServiceRegistration,
   TaskGroupHostVolumeClaim,
 } from '@serai/api';
-import { must } from '#base';
-import {
-  type CsiClaimRow,
-  type CsiVolumeRow,
-  hasCsiController,
-  type NodeUse,
-  noQuotaUse,
-  noUse,
-  type QuotaUse,
-} from '#model';
+import { type CsiClaimRow, type CsiVolumeRow, hasCsiController, noQuotaUse, type QuotaUse } from '#model';
+import type { OnNode } from './allocs/alloc-table.ts';
 import { defaultAutopilotConfig, defaultSchedulerConfig } from './defaults.ts';
-import { holdsKeys, type IndexName } from './tables/definitions.ts';
+import type { IndexName } from './tables/definitions.ts';
 import {
   csiVolumeKey,
   dispatchKey,
@@ -47,8 +39,7 @@ import {
   submissionsPrefix,
 } from './tables/keys.ts';
 import type { JobScalingEvents, JobVersion, PeriodicLaunch, Rows, TableName } from './tables/rows.ts';
-import type { Indexed, TableSet } from './tables/table.ts';
-import type { Tree } from './tree/tree.ts';
+import { type TableSet, tableOf } from './tables/table.ts';
 
 /** Where a list by creation starts: at this row, inclusive. */
 export interface CreationRange {
@@ -56,9 +47,6 @@ export interface CreationRange {
   /** newest first */
   readonly reverse?: boolean;
 }
-
-const nothing: readonly never[] = Object.freeze([]);
-const noRows = { values: () => nothing };
 
 /** Index at which each table last changed; 0: never. */
 export type TableIndexes = Readonly<Partial<Record<TableName, number>>>;
@@ -84,13 +72,13 @@ export abstract class StateReader {
   }
 
   get<N extends TableName>(table: N, key: string): Rows[N] | undefined {
-    return this.tables[table].rows.get(key) as Rows[N] | undefined;
+    return tableOf(this.tables, table).rows.get(key);
   }
 
   /** Rows whose primary key starts with the prefix; from this key on (inclusive) when given. */
   *list<N extends TableName>(table: N, options: { prefix?: string; from?: string } = {}): Generator<Rows[N]> {
     const { prefix = '', from = '' } = options;
-    const rows = this.tables[table].rows as Tree<Rows[N]>;
+    const { rows } = tableOf(this.tables, table);
     const start = from > prefix ? from : undefined;
     for (const [key, row] of rows.entries(start ?? prefix)) {
       if (!key.startsWith(prefix)) return;
@@ -100,20 +88,12 @@ export abstract class StateReader {
 
   /** Rows with this value in the index, in key order. */
   byIndex<N extends TableName>(table: N, index: IndexName<N>, value: string): readonly Rows[N][] {
-    const bucket = this.#bucket(table, index, value);
-    if (!bucket) return nothing;
-    if (holdsKeys(index)) return [...this.eachByIndex(table, index, value)];
-    return bucket.values() as readonly Rows[N][];
+    return tableOf(this.tables, table).inIndex(index, value);
   }
 
-  /** The same one by one, for a reader that stops early. */
-  *eachByIndex<N extends TableName>(table: N, index: IndexName<N>, value: string): Generator<Rows[N]> {
-    const bucket = this.#bucket(table, index, value);
-    if (bucket) for (const entry of bucket.entries()) yield this.#rowOf(table, entry);
-  }
-
-  #rowOf<N extends TableName>(table: N, [key, entry]: readonly [string, Indexed<Rows[N]>]): Rows[N] {
-    return entry === true ? must(this.get(table, key), `row "${key}" of an index`) : entry;
+  /** The same one by one and in no particular order, for a reader that stops early. */
+  eachByIndex<N extends TableName>(table: N, index: IndexName<N>, value: string): Iterable<Rows[N]> {
+    return tableOf(this.tables, table).eachInIndex(index, value);
   }
 
   count(table: TableName): number {
@@ -121,11 +101,7 @@ export abstract class StateReader {
   }
 
   countByIndex<N extends TableName>(table: N, index: IndexName<N>, value: string): number {
-    return this.#bucket(table, index, value)?.size ?? 0;
-  }
-
-  #bucket<N extends TableName>(table: N, index: string, value: string): Tree<Indexed<Rows[N]>> | undefined {
-    return (this.tables[table].indexes[index] as Tree<Tree<Indexed<Rows[N]>>> | undefined)?.get(value);
+    return this.tables[table].countInIndex(index, value);
   }
 
   // nodes
@@ -235,7 +211,11 @@ export abstract class StateReader {
   // allocations
 
   alloc(id: string): Allocation | undefined {
-    return this.get('allocs', id);
+    return this.tables.allocs.get(id);
+  }
+  /** In no particular order: the quickest way through all of them. */
+  allocs(): Iterable<Allocation> {
+    return this.tables.allocs.each();
   }
   allocsByPrefix(prefix: string, from = ''): Iterable<Allocation> {
     return this.list('allocs', { prefix, from });
@@ -243,14 +223,8 @@ export abstract class StateReader {
   allocsByNode(nodeId: string): readonly Allocation[] {
     return this.byIndex('allocs', 'node', nodeId);
   }
-  /** The same without walking through them: what they take together, and a list that is made when it is read. */
-  nodeAllocs(nodeId: string): {
-    readonly use: NodeUse;
-    /** the same object as long as no allocation of the node changes */
-    readonly rows: { values(): readonly Allocation[] };
-  } {
-    const rows = this.#bucket('allocs', 'node', nodeId) as Tree<Allocation> | undefined;
-    return { use: this.tables.allocs.use.get(nodeId) ?? noUse, rows: rows ?? noRows };
+  nodeAllocs(nodeId: string): OnNode {
+    return this.tables.allocs.onNode(nodeId);
   }
   /** Of every incarnation of the job. */
   allocsByJob(namespace: string, jobId: string): readonly Allocation[] {
@@ -377,17 +351,11 @@ export abstract class StateReader {
     return this.get('scalingEvents', jobKey(namespace, jobId));
   }
 
-  *#byCreation<N extends 'evals' | 'allocs' | 'deployments'>(
+  #byCreation<N extends 'evals' | 'allocs' | 'deployments'>(
     table: N,
     { from, reverse = false }: CreationRange,
-  ): Generator<Rows[N]> {
-    const buckets = this.tables[table].indexes['created'] as Tree<Tree<Indexed<Rows[N]>>>;
-    const first = from && numberKey(from.createIndex);
-    for (const [created, bucket] of reverse ? buckets.reversed(first) : buckets.entries(first)) {
-      const start = created === first ? from?.id : undefined;
-      for (const entry of reverse ? bucket.reversed(start) : bucket.entries(start)) {
-        yield this.#rowOf(table, entry);
-      }
-    }
+  ): Iterable<Rows[N]> {
+    const first = from && { value: numberKey(from.createIndex), key: from.id };
+    return tableOf(this.tables, table).alongIndex('created', { from: first, reverse });
   }
 }

@@ -17,7 +17,7 @@ import type { StateSnapshot } from './store.ts';
 import { encodeJson, encodeRow, storedKey, tableIndexesKey } from './tables/codec.ts';
 import { definitionOf } from './tables/definitions.ts';
 import { type TableName, tableNames } from './tables/rows.ts';
-import type { Tree } from './tree/tree.ts';
+import type { RowsByKey, Table } from './tree/table.ts';
 
 const jobIds = ['web', 'web-admin', 'db'] as const;
 const groups = ['web', 'api'] as const;
@@ -243,10 +243,8 @@ const deploymentState = {
 
 function assertIndexes(snapshot: StateSnapshot): void {
   for (const table of tableNames) {
-    const { rows, indexes } = snapshot.tables[table] as {
-      rows: Tree<unknown>;
-      indexes: Record<string, Tree<Tree<unknown>>>;
-    };
+    const own = snapshot.tables[table] as Table<unknown>;
+    const { rows } = own;
     const definition = definitionOf(table) as {
       key: (row: unknown) => string;
       indexes: Record<string, (row: unknown) => string | undefined>;
@@ -259,11 +257,10 @@ function assertIndexes(snapshot: StateSnapshot): void {
           return value === undefined ? [] : [`${value} ${key}`];
         })
         .sort();
-      const found = [...(indexes[index]?.entries() ?? [])].flatMap(([value, bucket]) => {
-        assert.ok(bucket.size > 0, 'no empty buckets');
-        for (const [key, row] of bucket.entries())
-          assert.equal(row === true ? rows.has(key) : row, row === true || rows.get(key));
-        return [...bucket.keys()].map((key) => `${value} ${key}`);
+      const found = [...own.alongIndex(index, { from: undefined, reverse: false })].map((row) => {
+        assert.equal(row, rows.get(definition.key(row)));
+        assert.ok(own.inIndex(index, valueIn(row) ?? '').includes(row));
+        return `${valueIn(row)} ${definition.key(row)}`;
       });
       assert.deepEqual(found.sort(), expected, `${table} by ${index}`);
     }
@@ -276,9 +273,7 @@ function assertUse(snapshot: StateSnapshot): void {
   for (const node of snapshot.nodes()) {
     let expected = noUse;
     for (const alloc of snapshot.allocsByNode(node.ID)) expected = withUse(expected, alloc, 1);
-    const { use, rows } = snapshot.nodeAllocs(node.ID);
-    assert.deepEqual(use, expected);
-    assert.deepEqual(rows.values(), snapshot.allocsByNode(node.ID));
+    assert.deepEqual(snapshot.nodeAllocs(node.ID).use, expected);
   }
 }
 
@@ -333,7 +328,7 @@ async function* stored(
     { key: tableIndexesKey, value: encodeJson(snapshot.tableIndexes) },
   ];
   for (const table of tableNames) {
-    const rows = snapshot.tables[table].rows as Tree<never>;
+    const rows = snapshot.tables[table].rows as RowsByKey<never>;
     for (const [key, row] of rows.entries())
       all.push({ key: storedKey(table, key), value: encodeRow(table as TableName, row) });
   }
@@ -341,7 +336,7 @@ async function* stored(
 }
 
 function content(snapshot: StateSnapshot): unknown {
-  return tableNames.map((table) => [table, [...(snapshot.tables[table].rows as Tree<unknown>).entries()]]);
+  return tableNames.map((table) => [table, [...snapshot.tables[table].rows.entries()]]);
 }
 
 test('after any operations indexes, summaries, statuses and versions are right, and a restore equals', async () => {

@@ -11,7 +11,7 @@ import { StateReader, type TableIndexes } from './reader.ts';
 import type { StoredBatch, StoredRows } from './state-engine.ts';
 import { decodeRow, parseJson, parseStoredKey, tableIndexesKey } from './tables/codec.ts';
 import { type Rows, type TableName, tableNames } from './tables/rows.ts';
-import { changed, emptyTables, type MutableTableSet, type Table, type TableSet } from './tables/table.ts';
+import { changeRow, emptyTables, type MutableTableSet, type TableSet } from './tables/table.ts';
 import { newEdit } from './tree/tree.ts';
 import type { RowChange, RowChanges } from './tx.ts';
 import { WatchHub, WatchSet } from './watch.ts';
@@ -150,7 +150,7 @@ export class StateStore {
       const after = change.value === null ? undefined : this.#decode(table, change.value, tables);
       const before = tables[table].rows.get(key) as Rows[TableName] | undefined;
       changes.set(change.key, { table, key, before, after });
-      put(tables, table, { key, before, row: after, edit });
+      changeRow(tables, table, { key, before, row: after, edit });
     }
     this.#advance(
       batch.index,
@@ -267,15 +267,6 @@ export class StateStore {
 
 function canceled(): AppError {
   return new AppError('canceled', 'the caller gave up waiting');
-}
-
-function put<N extends TableName>(
-  tables: MutableTableSet,
-  table: N,
-  change: Parameters<typeof changed<N>>[2],
-): void {
-  const set = tables as Record<TableName, unknown>;
-  set[table] = changed(table, set[table] as Table<Rows[N]>, change);
 }
 
 /** Job versions before the allocations that refer to them; deletions of versions after those of allocations is no matter. */

@@ -6,7 +6,7 @@ import { StateReader, type TableIndexes } from './reader.ts';
 import { storedKey } from './tables/codec.ts';
 import { definitionOf } from './tables/definitions.ts';
 import type { Rows, TableName } from './tables/rows.ts';
-import { changed, type MutableTableSet, type Table, type TableSet } from './tables/table.ts';
+import { changeRow, type MutableTableSet, type TableSet } from './tables/table.ts';
 import { type Edit, newEdit } from './tree/tree.ts';
 
 /** One row before and after. */
@@ -81,11 +81,8 @@ export class Tx extends StateReader {
    * tables from before it are gone: go on with these.
    */
   undo(): TableSet {
-    const tables = this.#tables as Record<TableName, unknown>;
-    for (const { table, key, before, after } of [...this.changes.values()].reverse()) {
-      const move = { key, before: after, row: before, edit: this.#edit };
-      tables[table] = changed(table, tables[table] as Table<Rows[TableName]>, move);
-    }
+    for (const { table, key, before, after } of [...this.changes.values()].reverse())
+      changeRow(this.#tables, table, { key, before: after, row: before, edit: this.#edit });
     return this.#tables;
   }
 
@@ -94,12 +91,6 @@ export class Tx extends StateReader {
     const known = this.changes.get(stored);
     const current = this.get(table, key);
     this.changes.set(stored, { table, key, before: known ? known.before : current, after });
-    const tables = this.#tables as Record<TableName, unknown>;
-    tables[table] = changed(table, tables[table] as Table<Rows[N]>, {
-      key,
-      before: current,
-      row: after,
-      edit: this.#edit,
-    });
+    changeRow(this.#tables, table, { key, before: current, row: after, edit: this.#edit });
   }
 }

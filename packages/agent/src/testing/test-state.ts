@@ -4,6 +4,11 @@
 import { type RowChange, type StateSnapshot, StateStore, type TableName, Tx } from '#state';
 import { VirtualClock } from './virtual-clock.ts';
 
+/** To compare states by: `deepEqual` does not see into their tables. */
+export function rowsOf({ tables }: StateSnapshot): unknown {
+  return Object.entries(tables).map(([name, { rows }]) => [name, [...rows.entries()]]);
+}
+
 export class TestState {
   readonly store: StateStore;
 

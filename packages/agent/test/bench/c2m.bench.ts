@@ -3,6 +3,7 @@
 // state on a real disk; the clients are a process of their own, each with its connection; this one submits and watches, as a user does.
 //   npm run bench -- c2m            SERAI_BENCH_SCALE=0.1 for a tenth, SERAI_BENCH_CHART=file.svg for the curve,
 //                                   SERAI_BENCH_ETCD=1 for a state in an etcd of three members,
+//                                   SERAI_BENCH_UNTIL=200000 to end after so many allocations,
 //                                   SERAI_BENCH_PROGRAM=path for another build
 
 import { writeFile } from 'node:fs/promises';
@@ -15,7 +16,8 @@ import { BenchServer } from './c2m/server.ts';
 import { challengeJob, scaleOf } from './c2m/world.ts';
 
 const scale = scaleOf(Number(process.env['SERAI_BENCH_SCALE'] ?? 1));
-const total = scale.jobs * scale.perJob;
+/** Allocations after which it ends: a part of the way, with the whole queue behind it. */
+const total = Number(process.env['SERAI_BENCH_UNTIL'] ?? scale.jobs * scale.perJob);
 /** Jobs that are being submitted at the same time. */
 const submitters = 4;
 

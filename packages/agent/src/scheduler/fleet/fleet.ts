@@ -3,7 +3,7 @@
 // evaluation to evaluation; only nodes that changed are read again.
 
 import type { Allocation, Node } from '@serai/api';
-import { hash32 } from '#base';
+import { hash32, must } from '#base';
 import {
   allocResourcesTotal,
   isClientTerminal,
@@ -12,7 +12,7 @@ import {
   noUse,
   withUse,
 } from '#model';
-import type { NodeRows, StateView } from '../contract.ts';
+import type { StateView } from '../contract.ts';
 import { type HostAddresses, hostAddresses, type PortUse, portUseOf } from './port-use.ts';
 
 /** Names kept per column before they are thrown away: a few per node, since classes change with attributes. */
@@ -23,30 +23,37 @@ function labelsMax(nodes: number): number {
 /** Rows are added in steps of at least this many. */
 const minCapacity = 64;
 
+/** Where rows find their allocations, when somebody asks for them. */
+interface Source {
+  state: Pick<StateView, 'allocsByNode'> | undefined;
+}
+
 /** One node. Cached parts are dropped when the node or its allocations change. */
 export class FleetRow {
   node: Node;
   addresses: HostAddresses | undefined;
   ports: PortUse | undefined;
   cores: readonly number[] | undefined;
-  #rows: NodeRows;
+  readonly #source: Source;
+  #version: object;
   #active: readonly Allocation[] | undefined;
 
-  constructor(node: Node, rows: NodeRows) {
+  constructor(node: Node, version: object, source: Source) {
     this.node = node;
-    this.#rows = rows;
+    this.#version = version;
+    this.#source = source;
   }
 
   /** Those that hold resources. */
   get active(): readonly Allocation[] {
-    this.#active ??= activeOf(this.#rows.values());
+    this.#active ??= activeOf(must(this.#source.state, 'state of a fleet').allocsByNode(this.node.ID));
     return this.#active;
   }
 
-  /** False when these are the ones it has. */
-  replace(rows: NodeRows): boolean {
-    if (rows === this.#rows || sameAllocs(this.#rows, rows)) return false;
-    this.#rows = rows;
+  /** False when its allocations are the ones it has. */
+  replace(version: object): boolean {
+    if (version === this.#version || sameAllocs(this.#version, version)) return false;
+    this.#version = version;
     this.#active = undefined;
     this.ports = undefined;
     this.cores = undefined;
@@ -54,21 +61,10 @@ export class FleetRow {
   }
 }
 
-/** All allocations of a node, terminal ones included. */
+/** Of all allocations of a node. Where a state keeps no sums, the version is their list. */
 interface OnNode {
-  readonly rows: NodeRows;
+  readonly version: object;
   readonly use: NodeUse;
-}
-
-/** A list that was walked through: of states that don't keep the sums. */
-class WalkedRows {
-  readonly #allocs: readonly Allocation[];
-  constructor(allocs: readonly Allocation[]) {
-    this.#allocs = allocs;
-  }
-  values(): readonly Allocation[] {
-    return this.#allocs;
-  }
 }
 
 /** Numbers given to texts, so that columns can hold them. */
@@ -95,6 +91,7 @@ export class Fleet {
   pools = new Labels();
   readonly #rowOf = new Map<string, number>();
   readonly #free: number[] = [];
+  readonly #source: Source = { state: undefined };
   #index = -1;
   #capacity = 0;
 
@@ -123,6 +120,7 @@ export class Fleet {
 
   /** Makes the columns equal to the snapshot. Any snapshot, older ones as well. */
   sync(state: StateView): void {
+    this.#source.state = state;
     if (state.index === this.#index && this.#index > 0) return;
     if (this.classes.names.length > labelsMax(this.#rowOf.size)) this.forget();
     const changed =
@@ -130,6 +128,11 @@ export class Fleet {
     if (changed) for (const id of changed) this.#read(id, state.node(id), state);
     else this.#readAll(state);
     this.#index = state.index;
+  }
+
+  /** Until the next `sync`: lets go of the snapshot, which would keep all rows of its time. */
+  rest(): void {
+    this.#source.state = undefined;
   }
 
   /**
@@ -175,13 +178,13 @@ export class Fleet {
       this.#writeNode(index, node);
     }
     const allocs = allocsOn(state, id);
-    if (row.replace(allocs.rows)) this.#writeUsage(index, allocs.use);
+    if (row.replace(allocs.version)) this.#writeUsage(index, allocs.use);
   }
 
   #add(node: Node, allocs: OnNode): void {
     const index = this.#free.pop() ?? this.rows.length;
     if (index >= this.#capacity) this.#grow(index + 1);
-    this.rows[index] = new FleetRow(node, allocs.rows);
+    this.rows[index] = new FleetRow(node, allocs.version, this.#source);
     this.#rowOf.set(node.ID, index);
     this.#writeNode(index, node);
     this.#writeUsage(index, allocs.use);
@@ -273,16 +276,10 @@ function allocsOn(state: StateView, nodeId: string): OnNode {
   const allocs = state.allocsByNode(nodeId);
   let use = noUse;
   for (const alloc of allocs) use = withUse(use, alloc, 1);
-  return { rows: new WalkedRows(allocs), use };
+  return { version: allocs, use };
 }
 
-/** A state that keeps its lists says by their identity whether they changed; others are compared row by row. */
-function sameAllocs(before: NodeRows, after: NodeRows): boolean {
-  if (!(before instanceof WalkedRows && after instanceof WalkedRows)) return false;
-  const a = before.values();
-  const b = after.values();
-  if (a === b) return true;
-  if (a.length !== b.length) return false;
-  for (let i = 0; i < a.length; i++) if (a[i] !== b[i]) return false;
-  return true;
+/** Lists that were walked through are compared row by row. */
+function sameAllocs(a: object, b: object): boolean {
+  return Array.isArray(a) && Array.isArray(b) && a.length === b.length && a.every((row, at) => row === b[at]);
 }

@@ -10,7 +10,7 @@ import {
   type NodeListStub,
 } from '@serai/api';
 import { AppError } from '#base';
-import { idToken, isClientTerminal, isNomadNode, paginate, sortedPage } from '#model';
+import { idToken, isNomadNode, paginate, sortedPage } from '#model';
 import { migrateToken } from '#secrets';
 import type { StateReader, StateSnapshot } from '#state';
 import { AssignedIndex } from '../clients/assigned-index.ts';
@@ -103,9 +103,8 @@ export function listNodes(
 }
 
 function allocatedOn(state: StateSnapshot, nodeId: string): NonNullable<NodeListStub['Allocated']> {
-  const { use, rows } = state.nodeAllocs(nodeId);
-  const Allocations = rows.values().filter((alloc) => !isClientTerminal(alloc)).length;
-  return { CPU: use.cpuShares, MemoryMB: use.memoryMb, DiskMB: use.diskMb, Allocations };
+  const { use } = state.nodeAllocs(nodeId);
+  return { CPU: use.cpuShares, MemoryMB: use.memoryMb, DiskMB: use.diskMb, Allocations: use.allocs };
 }
 
 function nodeListStub(node: Node, fields: { resources: boolean; os: boolean }): NodeListStub {

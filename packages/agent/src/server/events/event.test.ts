@@ -123,7 +123,7 @@ describe('events of a commit', () => {
       tx.delete('nodePools', 'gpu');
       tx.delete('evals', 'e');
       tx.delete('allocs', 'a');
-      tx.delete('jobs', [...tx.tables.jobs.rows.keys()][0] ?? '');
+      tx.delete('jobs', [...tx.tables.jobs.rows.entries()][0]?.[0] ?? '');
     });
     assert.deepEqual(shown(list).sort(), [
       'Job JobDeregistered web',

@@ -152,7 +152,7 @@ function* collectEvals(state: StateReader, cutoffs: Cutoffs, found: Found): Slic
 
 /** Allocations whose evaluation is gone: an operator deleted it, or a round was cut short. */
 function* collectOrphans(state: StateReader, cutoffs: Cutoffs, found: Found): Slices<void> {
-  for (const alloc of state.allocsByCreation()) {
+  for (const alloc of state.allocs()) {
     if (found.isFull) return;
     if (found.look()) yield;
     if (found.gone.has(alloc.ID) || state.evaluation(alloc.EvalID)) continue;
@@ -219,7 +219,7 @@ function* goneNodes(state: StateReader, cutoff: number, found: Found): Slices<st
 function* strays(state: StateReader, looked: Found): Slices<Allocation[]> {
   const found: Allocation[] = [];
   const checked = new Set<string>();
-  for (const alloc of state.allocsByCreation()) {
+  for (const alloc of state.allocs()) {
     if (found.length >= maxCollected) break;
     if (looked.look()) yield;
     if (checked.has(alloc.NodeID)) continue;

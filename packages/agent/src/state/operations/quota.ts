@@ -39,7 +39,7 @@ export function recountQuota(tx: Tx, name: string): void {
   const namespaces = namespacesOf(tx, name);
   let use = noQuotaUse;
   if (namespaces.size > 0) {
-    for (const alloc of tx.list('allocs'))
+    for (const alloc of tx.allocs())
       if (namespaces.has(alloc.Namespace)) use = addQuotaUse(use, allocQuotaUse(alloc));
   }
   putUse(tx, name, use);

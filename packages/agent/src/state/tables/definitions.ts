@@ -22,6 +22,7 @@ import {
   zeroTime,
 } from '@serai/api';
 import { type CsiClaimRow, type CsiVolumeRow, hasCsiPlugin, runsCsiPlugins } from '#model';
+import type { IndexDefinition } from '../tree/table.ts';
 import type { AclTokenRow, OneTimeTokenRow, SessionRow } from './acl-rows.ts';
 import type { CatalogGrantRow, CatalogTokenRow } from './catalog-acl-rows.ts';
 import type {
@@ -61,16 +62,6 @@ export interface TableDefinition<R> {
   readonly key: (row: R) => string;
   /** Value under which the row is found; undefined: not in this index. */
   readonly indexes: Readonly<Record<string, (row: R) => string | undefined>>;
-}
-
-/**
- * Indexes that hold primary keys instead of rows. A row that changes leaves them alone, which makes writing cheaper
- * and reading them dearer (one look-up per row): for indexes that are read seldom.
- */
-const keyIndexes: ReadonlySet<string> = new Set(['created', 'eval', 'deployment']);
-
-export function holdsKeys(index: string): boolean {
-  return keyIndexes.has(index);
 }
 
 const named = { key: (row: { Name: string }) => row.Name, indexes: {} };
@@ -334,10 +325,7 @@ export function definitionOf<N extends TableName>(table: N): TableDefinition<Row
   return definitions[table] as unknown as TableDefinition<Rows[N]>;
 }
 
-export interface IndexEntry<R> {
-  readonly name: string;
-  readonly valueIn: (row: R) => string | undefined;
-  readonly keysOnly: boolean;
+export interface IndexEntry<R> extends IndexDefinition<R> {
   /** names the waiters for values of this index */
   readonly watchGroup: string;
 }
@@ -352,7 +340,6 @@ const indexLists: { readonly [table: string]: readonly IndexEntry<never>[] } = O
     Object.entries(indexes).map(([name, valueIn]) => ({
       name,
       valueIn,
-      keysOnly: holdsKeys(name),
       watchGroup: watchGroupOf(table, name),
     })),
   ]),

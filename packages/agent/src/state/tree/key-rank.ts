@@ -8,6 +8,8 @@ const rankedChars = 7;
 const base = 19;
 const [below, between, above] = [0, 11, 18];
 const weights = Int32Array.from({ length: rankedChars }, (_, at) => base ** (rankedChars - 1 - at));
+/** Keys with the same two characters at their beginning lie within so many ranks. */
+export const ranksOfTwoChars = base ** (rankedChars - 2);
 
 /** A key with a smaller rank is the smaller one. Equal ranks say nothing. */
 export function keyRank(key: string): number {

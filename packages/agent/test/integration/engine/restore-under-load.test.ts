@@ -65,10 +65,10 @@ async function check(t: TestContext, engine: Engine, other: Engine | undefined):
   const again = new StateStore({}, base);
   await again.load(await engine.open());
   assert.equal(again.index, index);
-  assert.deepEqual([...again.snapshot().tables.evals.rows.keys()], [...tables.evals.rows.keys()]);
+  assert.deepEqual(again.snapshot().tables.evals.rows.values(), tables.evals.rows.values());
   if (!other) return;
   await mirror.snapshotAt(index);
-  assert.deepEqual([...mirror.snapshot().tables.evals.rows.keys()], [...tables.evals.rows.keys()]);
+  assert.deepEqual(mirror.snapshot().tables.evals.rows.values(), tables.evals.rows.values());
 }
 
 test('restore under load: embedded', async (t) => {

@@ -52,11 +52,7 @@ async function tempDirectory(t: TestContext): Promise<string> {
 }
 
 const content = (snapshot: StateSnapshot): unknown =>
-  tableNames.map((name) => [
-    name,
-    [...snapshot.tables[name].rows.keys()],
-    snapshot.tables[name].rows.values(),
-  ]);
+  tableNames.map((name) => [name, [...snapshot.tables[name].rows.entries()]]);
 
 /** Registers, places, reports and stops; several at a time. */
 async function work({ writes, store }: Region, steps: number): Promise<void> {

@@ -60,6 +60,7 @@ export class Reasons {
     const { clock, random } = this.#context;
     const deps = { random, nowNs: () => clock.nowNs(), fleet: this.#fleet };
     const room = atOnce(findRoom({ state, deps, job, group, most: 0 }));
+    this.#fleet.rest();
     const [way] = room.ways;
     return {
       why: whyText(room) || 'there is room by now: it is placed in a moment',

@@ -2,7 +2,7 @@
 // Overview.NodeMap: all nodes as columns, or those that changed since an index.
 
 import { type Node, type NodeMap, nodeMapStates, Overview_NodeMap } from '@serai/api';
-import { isClientTerminal, nodeAvailableResources } from '#model';
+import { nodeAvailableResources } from '#model';
 import type { StateSnapshot } from '#state';
 import type { ServerContext } from '../../context.ts';
 import { type Endpoint, endpoint } from '../../endpoints/endpoint.ts';
@@ -71,18 +71,13 @@ function usage(
   state: StateSnapshot,
   nodes: readonly Node[],
 ): Pick<NodeMap, 'Memory' | 'CPU' | 'Disk' | 'MemoryMB' | 'Allocations'> {
-  const of = nodes.map((node) => {
-    const { use, rows } = state.nodeAllocs(node.ID);
-    return { use, rows: rows.values(), has: nodeAvailableResources(node) };
-  });
+  const of = nodes.map((node) => ({ use: state.nodeAllocs(node.ID).use, has: nodeAvailableResources(node) }));
   return {
     Memory: of.map(({ use, has }) => thousandths(use.memoryMb, has.memoryMb)),
     CPU: of.map(({ use, has }) => thousandths(use.cpuShares, has.cpuShares)),
     Disk: of.map(({ use, has }) => thousandths(use.diskMb, has.diskMb)),
     MemoryMB: of.map(({ has }) => has.memoryMb),
-    Allocations: of.map(({ rows }) =>
-      rows.reduce((sum, alloc) => sum + (isClientTerminal(alloc) ? 0 : 1), 0),
-    ),
+    Allocations: of.map(({ use }) => use.allocs),
   };
 }
 

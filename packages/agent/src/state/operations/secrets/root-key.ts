@@ -82,7 +82,7 @@ export function rewrapRootKey(tx: Tx, id: string, wrapped: Readonly<Record<strin
 
 /** A task may still have a token that this key has signed: it was started before the key was retired, and runs. */
 export function mayHaveSignedFor(state: StateReader, key: Pick<RootKeyRow, 'RetiredTime'>): boolean {
-  for (const alloc of state.tables.allocs.rows.values()) {
+  for (const alloc of state.allocs()) {
     if (alloc.CreateTime <= key.RetiredTime && !isClientTerminal(alloc)) return true;
   }
   return false;

@@ -1,0 +1,199 @@
+// SPDX-License-Identifier: MPL-2.0
+// The table of allocations, of which there may be a million. Each gets a number, its slot, and the row is in one place: the
+// indexes hold slots. So a row that changes costs one short path, and a new one a few pushes.
+
+import type { Allocation } from '@serai/api';
+import { must } from '#base';
+import { type NodeUse, noUse, usesSame, withUse } from '#model';
+import {
+  type IndexDefinition,
+  type IndexRange,
+  noRows,
+  type RowMove,
+  type RowsByKey,
+  type Table,
+} from '../tree/table.ts';
+import { type Edit, Tree } from '../tree/tree.ts';
+import { type IdIndex, inIdOrder, noIds, slotOf, withId } from './id-index.ts';
+import { type MemberAt, Members } from './members.ts';
+import { Slots } from './slots.ts';
+
+type Definition = IndexDefinition<Allocation>;
+
+/** What all versions of a table share. */
+interface Family {
+  readonly definitions: readonly Definition[];
+  lastSlot: number;
+}
+
+/** What is known of a node's allocations without a walk through them. */
+export interface OnNode {
+  /** what they take together */
+  readonly use: NodeUse;
+  /** the same object as long as none of them changes; it keeps no rows */
+  readonly version: object;
+}
+
+const emptyNode: OnNode = { use: noUse, version: {} };
+
+export class AllocTable implements Table<Allocation>, RowsByKey<Allocation> {
+  #size: number;
+  #slots: Slots<Allocation>;
+  #ids: IdIndex;
+  /** in the order of the definitions */
+  readonly #indexes: Tree<Members>[];
+  readonly #family: Family;
+  /** owner of this object: within its edit it is changed in place */
+  readonly #edit: Edit | undefined;
+  /** a write asks for its row three times in a row */
+  #lastId: string | undefined;
+  #slotOfLast = 0;
+
+  /** An empty one, or the next version of another. One of the indexes is `node`. */
+  constructor(definitions: readonly Definition[], next?: { of: AllocTable; edit: Edit | undefined }) {
+    this.#size = next ? next.of.#size : 0;
+    this.#slots = next ? next.of.#slots : new Slots();
+    this.#ids = next ? next.of.#ids : noIds;
+    this.#indexes = next ? next.of.#indexes.slice() : definitions.map(() => Tree.empty());
+    this.#family = next ? next.of.#family : { definitions, lastSlot: 0 };
+    this.#edit = next?.edit;
+  }
+
+  get rows(): RowsByKey<Allocation> {
+    return this;
+  }
+
+  get size(): number {
+    return this.#size;
+  }
+
+  get(id: string): Allocation | undefined {
+    const slot = this.#slotOf(id);
+    return slot === 0 ? undefined : this.#slots.get(slot);
+  }
+
+  values(): readonly Allocation[] {
+    return [...inIdOrder(this.#ids, this.#slots, '')];
+  }
+
+  *entries(from = ''): Generator<[string, Allocation]> {
+    for (const row of inIdOrder(this.#ids, this.#slots, from)) yield [row.ID, row];
+  }
+
+  /** All, in no particular order: the quickest way through them. */
+  each(): Iterable<Allocation> {
+    return this.#slots.values();
+  }
+
+  onNode(nodeId: string): OnNode {
+    const members = this.#members('node', nodeId);
+    return members ? { use: members.use, version: members } : emptyNode;
+  }
+
+  inIndex(index: string, value: string): readonly Allocation[] {
+    const slots = this.#members(index, value)?.inOrder(this.#memberAt(this.#placeOf(index), value));
+    return slots?.map((slot) => this.#slots.get(slot) as Allocation) ?? noRows;
+  }
+
+  eachInIndex(index: string, value: string): Iterable<Allocation> {
+    return this.#members(index, value)?.each(this.#memberAt(this.#placeOf(index), value)) ?? noRows;
+  }
+
+  countInIndex(index: string, value: string): number {
+    return this.#members(index, value)?.size ?? 0;
+  }
+
+  *alongIndex(index: string, { from, reverse }: IndexRange): Generator<Allocation> {
+    const values = must(this.#indexes[this.#placeOf(index)], `index "${index}"`);
+    for (const [value] of reverse ? values.reversed(from?.value) : values.entries(from?.value)) {
+      const rows = reverse ? this.inIndex(index, value).toReversed() : this.inIndex(index, value);
+      yield* value === from?.value
+        ? rows.filter(({ ID }) => (reverse ? ID <= from.key : ID >= from.key))
+        : rows;
+    }
+  }
+
+  changed(move: RowMove<Allocation>): AllocTable {
+    const { edit } = move;
+    const next =
+      edit && this.#edit === edit ? this : new AllocTable(this.#family.definitions, { of: this, edit });
+    next.#change(move);
+    return next;
+  }
+
+  #slotOf(id: string): number {
+    if (id !== this.#lastId) this.#slotOfLast = slotOf(this.#ids, this.#slots, id);
+    this.#lastId = id;
+    return this.#slotOfLast;
+  }
+
+  #change(move: RowMove<Allocation>): void {
+    const { key: id, before, row, edit } = move;
+    if (!before && !row) return;
+    const slot = before ? this.#slotOf(id) : ++this.#family.lastSlot;
+    if (!before) this.#ids = withId(this.#ids, this.#slots, id, slot);
+    this.#slots = this.#slots.set(slot, row, edit);
+    this.#lastId = undefined;
+    this.#size += (row ? 1 : 0) - (before ? 1 : 0);
+    const { definitions } = this.#family;
+    for (let place = 0; place < definitions.length; place++) {
+      const { name, valueIn } = definitions[place] as Definition;
+      const from = before && valueIn(before);
+      const to = row && valueIn(row);
+      if (name === 'node') this.#moveOnNodes(place, slot, { from, to, move });
+      else if (from !== to) {
+        if (from !== undefined) this.#leave(place, from, edit);
+        if (to !== undefined) this.#own(place, to, edit).join(slot);
+      }
+    }
+  }
+
+  /** A node gets a new version with every change, and keeps the sum. */
+  #moveOnNodes(
+    place: number,
+    slot: number,
+    { from, to, move }: { from: string | undefined; to: string | undefined; move: RowMove<Allocation> },
+  ): void {
+    const { before, row, edit } = move;
+    const isSame = before && row && usesSame(before, row);
+    if (before && from !== undefined && !isSame) {
+      const members = this.#own(place, from, edit);
+      members.use = withUse(members.use, before, -1);
+      if (from !== to) this.#leave(place, from, edit);
+    }
+    if (!row || to === undefined) return;
+    const members = this.#own(place, to, edit);
+    if (from !== to) members.join(slot);
+    if (!isSame) members.use = withUse(members.use, row, 1);
+  }
+
+  #leave(place: number, value: string, edit: Edit | undefined): void {
+    const members = this.#own(place, value, edit);
+    if (members.size > 1) members.leave(this.#memberAt(place, value));
+    else this.#indexes[place] = (this.#indexes[place] as Tree<Members>).delete(value, edit);
+  }
+
+  #own(place: number, value: string, edit: Edit | undefined): Members {
+    const index = this.#indexes[place] as Tree<Members>;
+    const known = index.get(value);
+    const own = known?.own(edit) ?? new Members(edit);
+    if (own !== known) this.#indexes[place] = index.set(value, own, edit);
+    return own;
+  }
+
+  #placeOf(index: string): number {
+    return this.#family.definitions.findIndex(({ name }) => name === index);
+  }
+
+  #members(index: string, value: string): Members | undefined {
+    return this.#indexes[this.#placeOf(index)]?.get(value);
+  }
+
+  #memberAt(place: number, value: string): MemberAt<Allocation> {
+    const { valueIn } = this.#family.definitions[place] as Definition;
+    return (slot) => {
+      const row = this.#slots.get(slot);
+      return row && valueIn(row) === value ? row : undefined;
+    };
+  }
+}

@@ -1,0 +1,33 @@
+// SPDX-License-Identifier: MPL-2.0
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { hash32 } from '#base';
+import { noIds, slotOf, withId } from './id-index.ts';
+
+test('ids with the same hash are told apart', () => {
+  const seen = new Map<number, string>();
+  let second = '';
+  for (let i = 0; !seen.has(hash32(second)); i++) {
+    seen.set(hash32(second), second);
+    second = `ab${hash32(String(i)).toString(36)}${i}`;
+  }
+  const first = seen.get(hash32(second)) ?? assert.fail();
+  const rows = new Map([[1, { ID: first }]]);
+  const one = withId(noIds, rows, first, 1);
+  assert.equal(slotOf(one, rows, second), 0);
+  const both = withId(one, rows, second, 2);
+  rows.set(2, { ID: second });
+  assert.deepEqual([slotOf(both, rows, first), slotOf(both, rows, second)], [1, 2]);
+});
+
+test('ids that come and go leave nothing behind', () => {
+  const rows = new Map<number, { ID: string }>();
+  let index = noIds;
+  for (let slot = 1; slot <= 5_000; slot++) {
+    index = withId(index, rows, `ab${slot}`, slot);
+    rows.set(slot, { ID: `ab${slot}` });
+    rows.delete(slot - 10);
+  }
+  assert.ok(index.every((shard) => !shard || shard.pairs.length <= 64));
+  assert.equal(slotOf(index, rows, 'ab4995'), 4_995);
+});

@@ -1,0 +1,93 @@
+// SPDX-License-Identifier: MPL-2.0
+// The slots of the allocations that have one value in an index. Joining is a push on a list that the versions share; who has
+// left, and the order by id, are seen to when somebody reads.
+
+import { type NodeUse, noUse } from '#model';
+import type { Edit } from '../tree/tree.ts';
+import { byId } from './id-index.ts';
+
+/** The row in a slot, if it has the value. */
+export type MemberAt<R> = (slot: number) => R | undefined;
+
+/** Entries of those that have left that are borne beyond as many as there are members. */
+const spareEntries = 8;
+
+export class Members {
+  size = 0;
+  /** of a node: what they take together */
+  use: NodeUse = noUse;
+  /** May be longer than `#length`: the rest belongs to later versions. Nothing in it is ever replaced. */
+  #slots: number[];
+  #length = 0;
+  /** it holds the members alone, by id */
+  #isTidy = true;
+  readonly #edit: Edit | undefined;
+
+  constructor(edit: Edit | undefined, slots: number[] = []) {
+    this.#edit = edit;
+    this.#slots = slots;
+  }
+
+  /** The version that this edit may change. */
+  own(edit: Edit | undefined): Members {
+    if (edit && this.#edit === edit) return this;
+    const own = new Members(edit, this.#slots);
+    own.size = this.size;
+    own.use = this.use;
+    own.#length = this.#length;
+    own.#isTidy = this.#isTidy;
+    return own;
+  }
+
+  join(slot: number): void {
+    // Another version has gone on from here: a write that was taken back, or one on an older table.
+    if (this.#slots.length > this.#length) this.#slots = this.#slots.slice(0, this.#length);
+    // As long as it is: a list that has grown keeps room for 16 more, and most hold one.
+    if (this.#length === 0) this.#slots = [slot];
+    else this.#slots.push(slot);
+    this.#length += 1;
+    this.size += 1;
+    this.#isTidy = this.#length === 1;
+  }
+
+  /** After one has gone, or got another value. */
+  leave(memberAt: MemberAt<{ readonly ID: string }>): void {
+    this.size -= 1;
+    this.#isTidy = false;
+    if (this.#length > 2 * this.size + spareEntries) this.#tidy(memberAt);
+  }
+
+  /** Their slots, in the order of their ids. */
+  inOrder(memberAt: MemberAt<{ readonly ID: string }>): readonly number[] {
+    if (!this.#isTidy) this.#tidy(memberAt);
+    return this.#slots.slice(0, this.#length);
+  }
+
+  /** Mostly the newest first, which are those that still run. */
+  *each<R extends { readonly ID: string }>(memberAt: MemberAt<R>): Generator<R> {
+    // One that left and came back is listed twice.
+    const seen = this.#length > this.size ? new Set<number>() : undefined;
+    const slots = this.#slots;
+    for (let at = this.#length - 1; at >= 0; at--) {
+      const slot = slots[at] as number;
+      const row = seen?.has(slot) ? undefined : memberAt(slot);
+      seen?.add(slot);
+      if (row) yield row;
+    }
+  }
+
+  /** Nobody can tell, so this is done to shared ones as well. */
+  #tidy(memberAt: MemberAt<{ readonly ID: string }>): void {
+    const found: { readonly ID: string; readonly slot: number }[] = [];
+    for (const slot of this.#slots.slice(0, this.#length)) {
+      const row = memberAt(slot);
+      if (row) found.push({ ID: row.ID, slot });
+    }
+    this.#slots = found
+      .sort(byId)
+      .map(({ slot }) => slot)
+      .filter((slot, at, all) => at === 0 || slot !== all[at - 1]);
+    this.#length = this.#slots.length;
+    this.#isTidy = true;
+  }
+}

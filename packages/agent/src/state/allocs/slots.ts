@@ -1,0 +1,81 @@
+// SPDX-License-Identifier: MPL-2.0
+// Persistent array from whole numbers to values. Neighbouring numbers share their nodes, so values that come one after another
+// are written and read without a search. What is empty takes no memory.
+
+import type { Edit } from '../tree/tree.ts';
+
+/** Entries of a node. Larger: fewer levels, more copying per change. */
+const width = 16;
+
+/** `width` children or values, then the edit that may change it in place. */
+type Node = unknown[];
+
+const emptyNode: Node = Array.from({ length: width + 1 }, () => undefined);
+
+export class Slots<T> {
+  #root: Node | undefined;
+  /** slots below one entry of the root */
+  #span = 1;
+  /** owner of this object: within its edit it is changed in place as well */
+  #edit: Edit | undefined;
+
+  get(slot: number): T | undefined {
+    if (slot >= this.#span * width) return undefined;
+    let node: unknown = this.#root;
+    for (let span = this.#span; node !== undefined && span >= 1; span /= width)
+      node = (node as Node)[entryOf(slot, span)];
+    return node as T | undefined;
+  }
+
+  /** With undefined the slot is emptied. The same object when it was made in this edit. */
+  set(slot: number, value: T | undefined, edit: Edit | undefined): Slots<T> {
+    const next = edit && this.#edit === edit ? this : this.#copy(edit);
+    for (; slot >= next.#span * width; next.#span *= width) next.#root &&= emptyNode.with(0, next.#root);
+    next.#root = withValue(next.#root, next.#span, { slot, value, edit });
+    return next;
+  }
+
+  /** By slot. */
+  *values(): Generator<T> {
+    for (const leaf of leavesOf(this.#root, this.#span))
+      for (let at = 0; at < width; at++) if (leaf[at] !== undefined) yield leaf[at] as T;
+  }
+
+  #copy(edit: Edit | undefined): Slots<T> {
+    const copy = new Slots<T>();
+    copy.#root = this.#root;
+    copy.#span = this.#span;
+    copy.#edit = edit;
+    return copy;
+  }
+}
+
+/** Divided, not shifted: a server that runs for years counts beyond 32 bits. */
+function entryOf(slot: number, span: number): number {
+  return (slot / span) & (width - 1);
+}
+
+interface Change {
+  readonly slot: number;
+  readonly value: unknown;
+  readonly edit: Edit | undefined;
+}
+
+/** undefined: nothing is left in it. */
+function withValue(node: Node | undefined, span: number, change: Change): Node | undefined {
+  const { slot, value, edit } = change;
+  const own = edit && node?.[width] === edit ? node : (node ?? emptyNode).slice();
+  const at = entryOf(slot, span);
+  const entry = span === 1 ? value : withValue(own[at] as Node | undefined, span / width, change);
+  own[at] = entry;
+  own[width] = edit;
+  return entry !== undefined || own.some((other, place) => place < width && other !== undefined)
+    ? own
+    : undefined;
+}
+
+function* leavesOf(node: Node | undefined, span: number): Generator<Node> {
+  if (!node) return;
+  if (span === 1) yield node;
+  else for (let at = 0; at < width; at++) yield* leavesOf(node[at] as Node | undefined, span / width);
+}

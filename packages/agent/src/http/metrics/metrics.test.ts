@@ -126,3 +126,17 @@ test('a table is written as its gauges would be, in both formats, for whoever as
         }
       }
 });
+
+test('of a large table whose rows change, come and go, each version is written as it is', () => {
+  const row = (job: number, value: number) => ({ labels: { job: `job-${job}` }, values: [value, job] });
+  const rows = new Map(Array.from({ length: 400 }, (_, job) => [job, row(job, 0)]));
+  const empty = new MetricsRegistry({ nowMs: () => 0 }).interval();
+  for (let step = 1; step <= 60; step++) {
+    const job = (step * 37) % 450;
+    if (step % 3 === 0) rows.delete(job);
+    else rows.set(job, row(job, step));
+    const snapshot = { ...empty, table: { names: ['a', 'b'], rows: [...rows.values()] } };
+    const flat = { ...empty, gauges: allGauges(snapshot) };
+    assert.equal(String(metricsSummaryBytes(snapshot, {})), JSON.stringify(metricsSummary(flat, {})));
+  }
+});

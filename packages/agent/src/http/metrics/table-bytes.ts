@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
-// The text of a table of gauges, made once for all who ask before the table changes. Rows that the next table has as well keep the
-// text of their labels.
+// The text of a table of gauges, made once for all who ask before the table changes. It is made in blocks of rows, and those that
+// the next table has as well are not made again.
 
-import type { GaugeTable, Labels } from '#base';
+import { type GaugeTable, hash32, type Labels, ownBytes } from '#base';
 
 /** A series is: the start of its name, what its row has before the value, the value, what its row has after it. */
 export interface TableFormat {
@@ -18,27 +18,45 @@ interface RowText {
   readonly before: string;
   readonly after: string;
   readonly values: readonly number[];
+  /** By its text, not by its place: so a row that comes or goes changes one block. */
+  readonly endsBlock: boolean;
 }
+
+interface Block {
+  readonly rows: readonly RowText[];
+  /** by column */
+  readonly bytes: readonly Buffer[];
+}
+
+/** Rows of a block, on average. */
+const blockRows = 64;
 
 interface Known {
-  readonly added: string;
+  /** the names and the added labels that all this was made for */
+  readonly of: string;
   readonly tables: WeakMap<GaugeTable, readonly Buffer[]>;
   readonly rows: WeakMap<Row, RowText>;
+  /** by their first row */
+  readonly blocks: WeakMap<RowText, Block>;
 }
 
-/** A buffer for each name, its rows in the order of their text. */
+/** Name by name, the rows of each in the order of their text. */
 export function tableWriter(format: TableFormat): (table: GaugeTable, added: Labels) => readonly Buffer[] {
   let known: Known | undefined;
   return (table, added) => {
-    const addedText = JSON.stringify(added);
-    if (known?.added !== addedText) known = { added: addedText, tables: new WeakMap(), rows: new WeakMap() };
-    const { tables, rows } = known;
+    const of = JSON.stringify([table.names, added]);
+    if (known?.of !== of)
+      known = { of, tables: new WeakMap(), rows: new WeakMap(), blocks: new WeakMap() };
+    const { tables, rows, blocks } = known;
     const textOf = (row: Row): RowText => {
-      const text = rows.get(row) ?? { ...format.row(row.labels, added), values: row.values };
+      const { before, after } = format.row(row.labels, added);
+      const text = { before, after, values: row.values, endsBlock: hash32(before + after) < 2 ** 32 / blockRows };
       rows.set(row, text);
       return text;
     };
-    const bytes = tables.get(table) ?? families(format, table.names, table.rows.map(textOf).sort(byText));
+    const bytes =
+      tables.get(table) ??
+      families(table.names.map(format.name), table.rows.map((row) => rows.get(row) ?? textOf(row)).sort(byText), blocks);
     tables.set(table, bytes);
     return bytes;
   };
@@ -48,24 +66,32 @@ function byText(a: RowText, b: RowText): number {
   return (a.before === b.before ? a.after < b.after : a.before < b.before) ? -1 : 1;
 }
 
-function families(
-  format: TableFormat,
-  names: readonly string[],
-  rows: readonly RowText[],
-): readonly Buffer[] {
+type Name = ReturnType<TableFormat['name']>;
+
+function families(names: readonly Name[], rows: readonly RowText[], known: Known['blocks']): readonly Buffer[] {
   if (rows.length === 0) return [];
-  // Joined from one list: adding texts up makes an object for each piece.
-  const pieces = new Array<string | number>(1 + 4 * rows.length);
-  return names.map((name, column) => {
-    const { heading, start } = format.name(name);
-    let at = 0;
-    pieces[at++] = heading;
-    for (const { before, values, after } of rows) {
-      pieces[at++] = start;
-      pieces[at++] = before;
-      pieces[at++] = values[column] ?? 0;
-      pieces[at++] = after;
-    }
-    return Buffer.from(pieces.join(''));
-  });
+  const blocks: Block[] = [];
+  let from = 0;
+  for (const [at, { endsBlock }] of rows.entries()) {
+    if (!endsBlock && at < rows.length - 1) continue;
+    blocks.push(blockOf(names, rows.slice(from, at + 1), known));
+    from = at + 1;
+  }
+  return names.flatMap(({ heading }, column) => [
+    Buffer.from(heading),
+    ...blocks.map(({ bytes }) => bytes[column] as Buffer),
+  ]);
+}
+
+function blockOf(names: readonly Name[], rows: readonly RowText[], known: Known['blocks']): Block {
+  const first = rows[0] as RowText;
+  const kept = known.get(first);
+  if (kept?.rows.length === rows.length && kept.rows.every((row, at) => row === rows[at])) return kept;
+  // What began with one of the others would stay as long as that row.
+  for (const row of rows) known.delete(row);
+  const bytes = names.map(({ start }, column) =>
+    ownBytes(rows.map(({ before, values, after }) => `${start}${before}${values[column] ?? 0}${after}`).join('')),
+  );
+  known.set(first, { rows, bytes });
+  return { rows, bytes };
 }

@@ -45,18 +45,26 @@ export function tableWriter(format: TableFormat): (table: GaugeTable, added: Lab
   let known: Known | undefined;
   return (table, added) => {
     const of = JSON.stringify([table.names, added]);
-    if (known?.of !== of)
-      known = { of, tables: new WeakMap(), rows: new WeakMap(), blocks: new WeakMap() };
+    if (known?.of !== of) known = { of, tables: new WeakMap(), rows: new WeakMap(), blocks: new WeakMap() };
     const { tables, rows, blocks } = known;
     const textOf = (row: Row): RowText => {
       const { before, after } = format.row(row.labels, added);
-      const text = { before, after, values: row.values, endsBlock: hash32(before + after) < 2 ** 32 / blockRows };
+      const text = {
+        before,
+        after,
+        values: row.values,
+        endsBlock: hash32(before + after) < 2 ** 32 / blockRows,
+      };
       rows.set(row, text);
       return text;
     };
     const bytes =
       tables.get(table) ??
-      families(table.names.map(format.name), table.rows.map((row) => rows.get(row) ?? textOf(row)).sort(byText), blocks);
+      families(
+        table.names.map(format.name),
+        table.rows.map((row) => rows.get(row) ?? textOf(row)).sort(byText),
+        blocks,
+      );
     tables.set(table, bytes);
     return bytes;
   };
@@ -68,7 +76,11 @@ function byText(a: RowText, b: RowText): number {
 
 type Name = ReturnType<TableFormat['name']>;
 
-function families(names: readonly Name[], rows: readonly RowText[], known: Known['blocks']): readonly Buffer[] {
+function families(
+  names: readonly Name[],
+  rows: readonly RowText[],
+  known: Known['blocks'],
+): readonly Buffer[] {
   if (rows.length === 0) return [];
   const blocks: Block[] = [];
   let from = 0;
@@ -90,7 +102,9 @@ function blockOf(names: readonly Name[], rows: readonly RowText[], known: Known[
   // What began with one of the others would stay as long as that row.
   for (const row of rows) known.delete(row);
   const bytes = names.map(({ start }, column) =>
-    ownBytes(rows.map(({ before, values, after }) => `${start}${before}${values[column] ?? 0}${after}`).join('')),
+    ownBytes(
+      rows.map(({ before, values, after }) => `${start}${before}${values[column] ?? 0}${after}`).join(''),
+    ),
   );
   known.set(first, { rows, bytes });
   return { rows, bytes };

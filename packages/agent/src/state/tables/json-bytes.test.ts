@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import fc from 'fast-check';
 import { JsonBytes } from './json-bytes.ts';
 
-test('writes what JSON.stringify writes, whatever came before', () => {
+test('writes what is read as that of JSON.stringify, whatever came before', () => {
   const out = new JsonBytes();
   const text = fc.oneof(
     fc.string(),
@@ -23,7 +23,10 @@ test('writes what JSON.stringify writes, whatever came before', () => {
         for (const each of numbers) out.number(each);
         out.close();
         out.value(value);
-        assert.equal(String(out.finish()), JSON.stringify([...texts, numbers, value]));
+        assert.equal(
+          JSON.stringify(JSON.parse(String(out.finish()))),
+          JSON.stringify([...texts, numbers, value]),
+        );
       },
     ),
   );
@@ -40,8 +43,21 @@ test('rows stay as they were finished, and what is repeated is what was written 
         for (const part of parts) out.repeated(part, (object) => out.value(object));
         return isFinished ? [{ parts, bytes: out.finish() }] : [];
       });
-      for (const { parts, bytes } of finished)
-        assert.equal(String(bytes), JSON.stringify(parts));
+      for (const { parts, bytes } of finished) assert.equal(String(bytes), JSON.stringify(parts));
     }),
+  );
+});
+
+test('times in nanoseconds come back exactly', () => {
+  const out = new JsonBytes();
+  const billions = fc.oneof(fc.nat(2 ** 31 - 1), fc.constantFrom(4, 5, 2 ** 32 - 1, 2 ** 32, 2 ** 33));
+  const rest = fc.oneof(fc.nat(1e9), fc.integer({ min: -600, max: 600 }));
+  fc.assert(
+    fc.property(billions, rest, (high, low) => {
+      out.begin();
+      out.number(high * 1e9 + low);
+      assert.deepEqual(JSON.parse(String(out.finish())), [high * 1e9 + low]);
+    }),
+    { numRuns: 5_000 },
   );
 });

@@ -7,6 +7,10 @@ const blockBytes = 64 * 1024;
 const rememberedObjects = 32;
 /** Up to so many characters a loop is quicker than a call that copies. */
 const shortText = 32;
+const rememberedFractions = 1024;
+const billion = 1e9;
+/** Below it the billions of a number fit into 32 bits, and times a billion they are exact. */
+const maxSplit = 2 ** 32 * billion;
 const [quote, backslash, comma] = [0x22, 0x5c, 0x2c];
 
 /** Each value is followed by a comma, which the end of its list takes back. */
@@ -15,8 +19,8 @@ export class JsonBytes {
   /** where the row begins */
   #start = 0;
   #at = 0;
-  #lastNumber = 0.5;
-  #lastText = '0.5';
+  readonly #fractions = new Float64Array(rememberedFractions).fill(Number.NaN);
+  readonly #textsOfFractions = new Array<string>(rememberedFractions).fill('');
   readonly #objects: object[] = [];
   readonly #bytesOfObjects: Uint8Array[] = [];
   #oldest = 0;
@@ -89,29 +93,47 @@ export class JsonBytes {
     this.#at = at;
   }
 
+  /** Large whole numbers with all their digits, where `JSON.stringify` may end them with zeros: they are read as the same. */
   number(number: number): void {
-    if (number >>> 0 === number) {
-      this.#whole(number >>> 0);
+    if (number >>> 0 === number) this.#digits(number >>> 0, 1);
+    else if (Number.isInteger(number) && number > 0 && number < maxSplit) this.#large(number);
+    else {
+      this.encoded(this.#fractionText(number));
       return;
     }
-    // Finding the digits of a fraction is slow, and scores come several times in a row.
-    if (number !== this.#lastNumber) this.#lastText = Number.isFinite(number) ? `${number}` : 'null';
-    this.#lastNumber = number;
-    this.encoded(this.#lastText);
+    this.#buffer[this.#at++] = comma;
   }
 
-  #whole(number: number): void {
+  /** Times in nanoseconds: each is another one. */
+  #large(number: number): void {
+    let high = Math.floor(number / billion);
+    if (high * billion > number) high -= 1;
+    this.#digits(high, 1);
+    this.#digits(number - high * billion, 9);
+  }
+
+  /** Finding the digits of a fraction is slow, and the same scores come again and again. */
+  #fractionText(number: number): string {
+    const place = (number * billion) & (rememberedFractions - 1);
+    if (this.#fractions[place] !== number) {
+      this.#fractions[place] = number;
+      this.#textsOfFractions[place] = Number.isFinite(number) ? `${number}` : 'null';
+    }
+    return this.#textsOfFractions[place] as string;
+  }
+
+  /** Leaves room for a comma. */
+  #digits(number: number, least: number): void {
     let digits = 1;
-    for (let power = 10; number >= power; power *= 10) digits += 1;
+    for (let power = 10; number >= power || digits < least; power *= 10) digits += 1;
     this.#room(digits + 1);
     const buffer = this.#buffer;
-    let rest = number;
+    let rest = number >>> 0;
     for (let at = this.#at + digits - 1; at >= this.#at; at--) {
       buffer[at] = 0x30 + (rest % 10);
       rest = (rest / 10) >>> 0;
     }
     this.#at += digits;
-    buffer[this.#at++] = comma;
   }
 
   /** Anything that `JSON.stringify` takes. */

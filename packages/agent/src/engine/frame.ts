@@ -126,8 +126,12 @@ export class FrameReader {
   #peek(size: number): Buffer {
     const first = this.#chunks[0];
     if (first && first.length >= size) return first.subarray(0, size);
-    this.#chunks = [Buffer.concat(this.#chunks, this.#have)];
-    return (this.#chunks[0] ?? Buffer.alloc(0)).subarray(0, size);
+    // No more than is needed is copied: the last chunk goes beyond it.
+    const last = this.#chunks.at(-1) ?? Buffer.alloc(0);
+    const whole = Buffer.concat(this.#chunks, size);
+    const rest = last.subarray(last.length - (this.#have - size));
+    this.#chunks = rest.length > 0 ? [whole, rest] : [whole];
+    return whole;
   }
 
   #take(size: number): Buffer {

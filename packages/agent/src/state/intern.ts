@@ -1,19 +1,26 @@
 // SPDX-License-Identifier: MPL-2.0
-// Sharing of equal values while rows are loaded: a million parsed allocations repeat the ids of a few thousand nodes
-// and the resources of a few groups. Rows that this process wrote share them by themselves.
+// Sharing of equal values among rows that were read: a million parsed allocations repeat the ids of a few thousand nodes, the
+// resources of a few groups and some hundred scores. Rows that this process wrote share them by themselves.
 
-import type { Allocation } from '@serai/api';
+import type { Allocation, AllocMetric, NodeScoreMeta } from '@serai/api';
 
-/** Distinct values remembered; more are not shared. */
-const maxValues = 200_000;
+type Counts = Readonly<Record<string, number>>;
 
-/** Use one per load and drop it. */
 export class Interner {
   readonly #texts = new Map<string, string>();
   readonly #objects = new Map<string, unknown>();
+  /** the last ones with this sum */
+  readonly #counts = new Map<number, Counts>();
+  readonly #maxValues: number;
+
+  /** `maxValues`: distinct values of a kind that are remembered; then all are forgotten. */
+  constructor(maxValues: number) {
+    this.#maxValues = maxValues;
+  }
 
   /** The row was just parsed and nobody has seen it: it is changed in place. */
   alloc(alloc: Allocation): Allocation {
+    if (alloc.Metrics) this.#metrics(alloc.Metrics);
     return Object.assign(alloc, {
       Namespace: this.#text(alloc.Namespace),
       NodeID: this.#text(alloc.NodeID),
@@ -25,24 +32,54 @@ export class Interner {
       DesiredStatus: this.#text(alloc.DesiredStatus),
       ClientStatus: this.#text(alloc.ClientStatus),
       AllocatedResources: this.#object(alloc.AllocatedResources),
-      Metrics: this.#object(alloc.Metrics),
       DesiredTransition: this.#object(alloc.DesiredTransition),
     });
   }
 
+  /** As a whole no two are equal: each has the time that its placement took. */
+  #metrics(metrics: { -readonly [K in keyof AllocMetric]: AllocMetric[K] }): void {
+    metrics.NodesAvailable &&= this.#same(metrics.NodesAvailable);
+    metrics.ClassFiltered &&= this.#same(metrics.ClassFiltered);
+    metrics.ConstraintFiltered &&= this.#same(metrics.ConstraintFiltered);
+    metrics.ClassExhausted &&= this.#same(metrics.ClassExhausted);
+    metrics.DimensionExhausted &&= this.#same(metrics.DimensionExhausted);
+    metrics.ScoreMetaData &&= metrics.ScoreMetaData.map(
+      ({ NodeID, Scores, NormScore }): NodeScoreMeta => ({
+        NodeID: this.#text(NodeID),
+        Scores: Scores && this.#same(Scores),
+        NormScore,
+      }),
+    );
+  }
+
   #text(text: string): string {
-    const known = this.#texts.get(text);
-    if (known !== undefined) return known;
-    if (this.#texts.size < maxValues) this.#texts.set(text, text);
-    return text;
+    return this.#texts.get(text) ?? this.#remember(this.#texts, text, text);
   }
 
   #object<T>(value: T): T {
     if (value === null) return value;
     const text = JSON.stringify(value);
-    const known = this.#objects.get(text);
-    if (known !== undefined) return known as T;
-    if (this.#objects.size < maxValues) this.#objects.set(text, value);
+    return (this.#objects.get(text) ?? this.#remember(this.#objects, text, value)) as T;
+  }
+
+  #same(counts: Counts): Counts {
+    let sum = 0;
+    for (const name in counts) sum += counts[name] as number;
+    const known = this.#counts.get(sum);
+    return known && areEqual(known, counts) ? known : this.#remember(this.#counts, sum, counts);
+  }
+
+  #remember<K, V>(values: Map<K, V>, key: K, value: V): V {
+    if (values.size >= this.#maxValues) values.clear();
+    values.set(key, value);
     return value;
   }
+}
+
+/** In their order, too: answers are printed in it. */
+function areEqual(a: Counts, b: Counts): boolean {
+  const names = Object.keys(a);
+  let at = 0;
+  for (const name in b) if (names[at++] !== name || a[name] !== b[name]) return false;
+  return at === names.length;
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { AllocMetric, make } from '@serai/api';
 import { mockAlloc, mockJob, mockNode } from '#testing';
 import { loadTables } from './load.ts';
 import {
@@ -82,4 +83,17 @@ test('names that are not ASCII survive', async () => {
   const node = mockNode({ ID: 'n', Name: 'Müller €𝄞', Meta: { ключ: '値' } });
   const { tables } = await load({ key: storedKey('nodes', 'n'), value: encodeRow('nodes', node) });
   assert.deepEqual(tables.nodes.rows.get('n'), node);
+});
+
+test('equal scores are shared, and others with the same sum are not', async () => {
+  const all = [{ a: 1, b: 2 }, { a: 1, b: 2 }, { b: 2, a: 1 }, { a: 2, b: 1 }, { a: 2, b: 1, c: 0 }];
+  const rows = all.map((Scores, at) => {
+    const Metrics = make(AllocMetric, { ScoreMetaData: [{ NodeID: 'n1', Scores, NormScore: 1 }] });
+    const row = mockAlloc({ ID: `a${at}`, Job: job, Metrics });
+    return { key: storedKey('allocs', row.ID), value: encodeRow('allocs', row) };
+  });
+  const { tables } = await load(version, ...rows);
+  const scores = tables.allocs.values().map(({ Metrics }) => Metrics?.ScoreMetaData?.[0]?.Scores);
+  assert.equal(JSON.stringify(scores), JSON.stringify(all));
+  assert.equal(scores[0], scores[1]);
 });

@@ -18,6 +18,9 @@ import { type JobVersion, type Rows, type TableName, tableNames } from './tables
 import { changeRow, emptyTables, type MutableTableSet, type TableSet } from './tables/table.ts';
 import { type Edit, newEdit } from './tree/tree.ts';
 
+/** Distinct values that rows can share: they come in any order, so those of all nodes and jobs. */
+const sharedValues = 200_000;
+
 export interface LoadedTables {
   readonly tables: TableSet;
   readonly tableIndexes: TableIndexes;
@@ -36,7 +39,7 @@ export async function loadTables(
 class Loader {
   readonly #tables: MutableTableSet = { ...emptyTables() };
   readonly #edit: Edit = newEdit();
-  readonly #interner = new Interner();
+  readonly #interner = new Interner(sharedValues);
   readonly #waiting: Rows['allocs'][] = [];
   readonly #freezeRows: boolean;
   #tableIndexes: TableIndexes = {};

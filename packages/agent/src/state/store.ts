@@ -5,6 +5,7 @@
 import { AppError, type Clock } from '#base';
 import type { CommittedOperation } from './batch.ts';
 import { deepFreeze } from './freeze.ts';
+import { Interner } from './intern.ts';
 import { loadTables } from './load.ts';
 import { NodeChanges } from './node-changes.ts';
 import { StateReader, type TableIndexes } from './reader.ts';
@@ -15,6 +16,9 @@ import { changeRow, emptyTables, type MutableTableSet, type TableSet } from './t
 import { newEdit } from './tree/tree.ts';
 import type { RowChange, RowChanges } from './tx.ts';
 import { WatchHub, WatchSet } from './watch.ts';
+
+/** Distinct values that the rows of a follower can share: those of the nodes and jobs that are at work. */
+const sharedValues = 16_384;
 
 /** The tables at one index; never changes. Taking one costs nothing, so don't keep it longer than needed. */
 export class StateSnapshot extends StateReader {
@@ -82,6 +86,7 @@ export class StateStore {
   readonly #indexWaiters = new Set<{ index: number; wake: () => void }>();
   readonly #listeners = new Set<CommitListener>();
   readonly #nodeChanges = new NodeChanges();
+  readonly #interner = new Interner(sharedValues);
   #current = new StateSnapshot(0, { tables: emptyTables(), tableIndexes: {} }, this.#nodeChanges);
   /** counts restores: a query that started before one answers at once */
   #generation = 0;
@@ -229,6 +234,7 @@ export class StateStore {
 
   #decode<N extends TableName>(table: N, value: Uint8Array, tables: TableSet): Rows[N] {
     const row = decodeRow(table, value, (key) => tables.jobVersions.rows.get(key));
+    if (table === 'allocs') this.#interner.alloc(row as Rows['allocs']);
     return this.freezeRows ? deepFreeze(row) : row;
   }
 

@@ -232,9 +232,10 @@ function* strays(state: StateReader, looked: Found): Slices<Allocation[]> {
 
 /** When which index was current, as far as rows tell: to fill the time table after a restart. */
 export function* timesOf(state: StateReader): Generator<IndexAtTime> {
-  const known = function* (rows: Iterable<Evaluation | Allocation>): Generator<IndexAtTime> {
-    for (const { CreateIndex, CreateTime } of rows) yield { index: CreateIndex, timeMs: CreateTime / 1e6 };
-  };
-  yield* known(state.evalsByCreation());
-  yield* known(state.allocsByCreation());
+  // Of rows with one index the last one is enough, and there may be a million.
+  const times = new Map<number, number>();
+  for (const rows of [state.evalsByCreation(), state.allocs()])
+    for (const { CreateIndex, CreateTime } of rows)
+      if (CreateTime > (times.get(CreateIndex) ?? -1)) times.set(CreateIndex, CreateTime);
+  for (const [index, timeNs] of times) yield { index, timeMs: timeNs / 1e6 };
 }

@@ -25,12 +25,31 @@ export class BenchServer {
   static async start({ etcd }: { readonly etcd: boolean }): Promise<BenchServer> {
     const server = new BenchServer();
     server.#startAgent(etcd ? server.#startEtcd(await freePorts(6)) : '');
-    for (let i = 0; i < 600; i++) {
-      if (await server.ask('/v1/status/leader').catch(() => false)) return server;
+    try {
+      await server.#untilItLeads();
+      return server;
+    } catch (error) {
+      await server[Symbol.asyncDispose]();
+      throw error;
+    }
+  }
+
+  /** Kills the agent and starts it on what it has left. Seconds until it leads again. */
+  async restart(): Promise<number> {
+    const agent = this.#processes.shift() as ChildProcess;
+    if (agent.kill('SIGKILL')) await once(agent, 'exit');
+    const sinceMs = performance.now();
+    this.#run(agent.spawnfile, agent.spawnargs.slice(1));
+    await this.#untilItLeads();
+    return (performance.now() - sinceMs) / 1000;
+  }
+
+  async #untilItLeads(): Promise<void> {
+    while (!(await this.ask('/v1/status/leader').catch(() => false))) {
+      const { exitCode, signalCode } = this.#processes[0] as ChildProcess;
+      if (exitCode !== null || signalCode !== null) throw new Error('the agent has ended');
       await sleep(50);
     }
-    await server[Symbol.asyncDispose]();
-    throw new Error('no leader after 30 s');
   }
 
   #startAgent(state: string): void {

@@ -18,7 +18,7 @@ import type { RowChange, RowChanges } from './tx.ts';
 import { WatchHub, WatchSet } from './watch.ts';
 
 /** Distinct values that the rows of a follower can share: those of the nodes and jobs that are at work. */
-const sharedValues = 16_384;
+const sharedValues = 4096;
 
 /** The tables at one index; never changes. Taking one costs nothing, so don't keep it longer than needed. */
 export class StateSnapshot extends StateReader {

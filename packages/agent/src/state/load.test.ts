@@ -86,7 +86,13 @@ test('names that are not ASCII survive', async () => {
 });
 
 test('equal scores are shared, and others with the same sum are not', async () => {
-  const all = [{ a: 1, b: 2 }, { a: 1, b: 2 }, { b: 2, a: 1 }, { a: 2, b: 1 }, { a: 2, b: 1, c: 0 }];
+  const all = [
+    { a: 1, b: 2 },
+    { a: 1, b: 2 },
+    { b: 2, a: 1 },
+    { a: 2, b: 1 },
+    { a: 2, b: 1, c: 0 },
+  ];
   const rows = all.map((Scores, at) => {
     const Metrics = make(AllocMetric, { ScoreMetaData: [{ NodeID: 'n1', Scores, NormScore: 1 }] });
     const row = mockAlloc({ ID: `a${at}`, Job: job, Metrics });

@@ -63,4 +63,6 @@ try {
   await clients.stop();
 }
 const seconds = await server.restart();
-console.log(`killed, and leading again after ${seconds.toFixed(1)} s with ${Math.round(server.peakBytes / 1e6)} MB`);
+console.log(
+  `killed, and leading again after ${seconds.toFixed(1)} s with ${Math.round(server.peakBytes / 1e6)} MB`,
+);

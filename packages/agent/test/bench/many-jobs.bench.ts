@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// A server with many jobs, as the built program: its memory with 1,000 jobs and 10,000 allocations, and `/v1/metrics` with 10,000 jobs.
+// A server with many jobs, as the built program: its memory with 1,000 jobs and 10,000 allocations, and `/v1/jobs` and `/v1/metrics` with 10,000 jobs.
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { clientsApart } from './c2m/clients.ts';
@@ -49,7 +49,7 @@ try {
     `1,000 jobs, 10,000 allocations: ${megabytes(server.residentBytes)}, at most ${megabytes(server.peakBytes)}`,
   );
   await submit(10_000, 1);
-  for (const path of ['/v1/metrics', '/v1/metrics?format=prometheus'])
+  for (const path of ['/v1/jobs', '/v1/metrics', '/v1/metrics?format=prometheus'])
     for (const changes of [true, false]) await scrape(path, changes);
 } finally {
   await clients.stop();

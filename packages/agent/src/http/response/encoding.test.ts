@@ -49,6 +49,18 @@ test('long lists are written in slices, with the same text', () => {
   assert.ok(slices > 3, 'others have their turn meanwhile');
 });
 
+test('frozen elements of a long list are encoded once, others each time', () => {
+  let encoded = 0;
+  const element = (id: number) => ({ toJSON: () => ({ id, at: ++encoded }) });
+  const lasting = Array.from({ length: 200 }, (_, id) => Object.freeze(element(id)));
+  const first = encodeJson(lasting, 'plain');
+  assert.deepEqual(JSON.parse(first).at(-1), { id: 199, at: 200 });
+  assert.equal(encodeJson([...lasting], 'plain'), first);
+  const longer = [...lasting, element(200)];
+  assert.deepEqual(JSON.parse(encodeJson(longer, 'plain')).at(-1), { id: 200, at: 201 });
+  assert.deepEqual(JSON.parse(encodeJson(longer, 'plain')).at(-1), { id: 200, at: 202 });
+});
+
 test('times that nobody set are null where Nomad says so, and texts of users stay', () => {
   const zero = '0001-01-01T00:00:00Z';
   const value = {

@@ -54,7 +54,8 @@ function* pieces(value: unknown, place: Place, depth: number): Generator<string>
   let comma = '';
   if (isList && value.length > elementsAtOnce) {
     for (let i = 0; i < value.length; i += elementsAtOnce) {
-      yield comma + inside(value.slice(i, i + elementsAtOnce), place);
+      const some = value.slice(i, i + elementsAtOnce);
+      yield comma + (!isPretty && some.every(isLasting) ? some.map(lastingText).join() : inside(some, place));
       comma = ',';
     }
   } else
@@ -71,6 +72,22 @@ function* pieces(value: unknown, place: Place, depth: number): Generator<string>
       comma = ',';
     }
   yield (isPretty && comma !== '' ? `\n${place.indent}` : '') + (isList ? ']' : '}');
+}
+
+/** Frozen elements of long lists never change, nor what they hold, and come again in the next answer. */
+const lastingTexts = new WeakMap<object, string>();
+
+function isLasting(element: unknown): element is object {
+  return typeof element === 'object' && element !== null && Object.isFrozen(element);
+}
+
+function lastingText(element: object): string {
+  let text = lastingTexts.get(element);
+  if (text === undefined) {
+    text = JSON.stringify(element);
+    lastingTexts.set(element, text);
+  }
+  return text;
 }
 
 function isLarge(value: unknown, depth: number): value is object {

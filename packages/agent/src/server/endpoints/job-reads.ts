@@ -19,9 +19,10 @@ import {
   Job as JobSchema,
 } from '@serai/api';
 import { AppError } from '#base';
-import { diffJobs, jobListStub, namespaceIdToken, paginate, sortedPage, withChildren } from '#model';
+import { diffJobs, namespaceIdToken, paginate, sortedPage, withChildren } from '#model';
 import { jobKey, type StateSnapshot } from '#state';
 import type { ServerContext } from '../context.ts';
+import { lastingJobStub } from '../lists/job-stubs.ts';
 import { jobKeyOf, jobOrders } from '../lists/orders.ts';
 import { allocListStub } from './alloc-stub.ts';
 import { type Args, type Endpoint, endpoint } from './endpoint.ts';
@@ -79,7 +80,7 @@ export function listJobs(
       ? paginate<Job>(jobs, { ...options, tokenizer: namespaceIdToken })
       : sortedPage<Job>(jobs, { ...options, sort, orders: jobOrders, keyOf: jobKeyOf });
   const stubs = page.items.map((job) => {
-    const stub = jobListStub(job, snapshot.jobSummary(job.Namespace, job.ID) ?? null);
+    const stub = lastingJobStub(job, snapshot.jobSummary(job.Namespace, job.ID) ?? null);
     return args.Fields?.Meta ? { ...stub, Meta: job.Meta } : stub;
   });
   return { Jobs: stubs, NextToken: page.nextToken, ...totalOf(page) };

@@ -2,7 +2,7 @@
 // What may be collected: pure, from a snapshot and the indexes up to which things are old enough. Looking takes as long
 // as there are rows, so it goes in slices: a generator that yields when others should have their turn.
 
-import type { Allocation, Deployment, Evaluation, Job } from '@serai/api';
+import type { Allocation, Deployment, Job } from '@serai/api';
 import { atOnce, type Slices } from '#base';
 import {
   findTaskGroup,

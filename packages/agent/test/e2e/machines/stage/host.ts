@@ -147,7 +147,16 @@ export class Host {
     assert.ok(!this.isOn && !this.disk, `${this.name} is on, or has a disk of its own`);
     const own = `${this.#data}.own`;
     renameSync(this.#data, own);
-    execFileSync('cp', ['-a', other.#data, this.#data]);
+    for (let triesLeft = 5; ; triesLeft--) {
+      try {
+        execFileSync('cp', ['-a', other.#data, this.#data], { stdio: 'pipe' });
+        break;
+      } catch (error) {
+        // A file of the one that runs was renamed between being listed and being read.
+        if (triesLeft === 0) throw error;
+        rmSync(this.#data, { recursive: true, force: true });
+      }
+    }
     return () => {
       rmSync(this.#data, { recursive: true });
       renameSync(own, this.#data);

@@ -18,7 +18,7 @@ import type { Random } from '#base';
 import type { CsiClaimRow, CsiVolumeRow, NodeUse, Plan, PlanResult, QuotaUse } from '#model';
 import type { Fleet } from './fleet/fleet.ts';
 
-/** Read-only view of the state at one index. Rows are immutable: an unchanged node or job is the same object. */
+/** Read-only view of the state at one index. Rows are immutable: an unchanged row is the same object. */
 export interface StateView {
   readonly index: number;
   nodes(): Iterable<Node>;

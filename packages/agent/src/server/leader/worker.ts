@@ -10,7 +10,7 @@ import { upsertEvals } from '#state';
 import type { ServerContext } from '../context.ts';
 import { type Delivery, failedQueue } from './eval-broker.ts';
 import { isQuickEval } from './lanes/eval-size.ts';
-import type { Turns } from './lanes/turns.ts';
+import type { PlanningOrder } from './lanes/planning-order.ts';
 import { submitPlan } from './plan/plan-applier.ts';
 
 /** Pause after an unexpected failure, before the next evaluation is taken. Milliseconds. */
@@ -23,15 +23,15 @@ export type WorkerStatus = NonNullable<SchedulerWorkers['schedulers']>[number];
 export class Worker {
   readonly #context: ServerContext;
   readonly #schedulers: readonly string[];
-  readonly #turns: Turns;
+  readonly #order: PlanningOrder;
   readonly #fleet: Fleet = newFleet();
   readonly #retired = new AbortController();
   readonly #id: string;
   readonly #started: string;
   #workload = 'WaitingToDequeue';
 
-  constructor(context: ServerContext, schedulers: readonly string[], turns: Turns) {
-    this.#turns = turns;
+  constructor(context: ServerContext, schedulers: readonly string[], order: PlanningOrder) {
+    this.#order = order;
     this.#context = context;
     this.#schedulers = schedulers;
     this.#id = context.random.uuid();
@@ -122,7 +122,7 @@ export class Worker {
   async #schedule(evaluation: Evaluation, signal: AbortSignal): Promise<Evaluation | undefined> {
     const { store, clock, writes } = this.#context;
     const plan = (): Promise<Outcome> => this.#plan(evaluation, signal);
-    const outcome = await (isQuickEval(store.snapshot(), evaluation) ? plan() : this.#turns.take(plan));
+    const outcome = await (isQuickEval(store.snapshot(), evaluation) ? plan() : this.#order.take(plan));
     const nowNs = clock.nowNs();
     const stored = [outcome.evaluation, ...outcome.created].map((e) => ({ ...e, ModifyTime: nowNs }));
     await writes.write('store evaluations', (tx) => {
@@ -144,7 +144,7 @@ export class Worker {
       submit: async (plan) => {
         this.#workload = 'Submitting';
         const result = await submitPlan(this.#context, plan);
-        if (result.rejectedNodes.length > 0) this.#turns.planWasRefused();
+        if (result.rejectedNodes.length > 0) this.#order.planWasRefused();
         const state = await store.snapshotAt(result.refreshIndex, { signal });
         this.#workload = 'Scheduling';
         return { result, state };

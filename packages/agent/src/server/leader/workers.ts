@@ -5,7 +5,7 @@
 import type { SchedulerWorkers, SchedulerWorkersConfig } from '@serai/api';
 import { AppError, type TaskSet } from '#base';
 import type { ServerContext } from '../context.ts';
-import { Turns } from './lanes/turns.ts';
+import { PlanningOrder } from './lanes/planning-order.ts';
 import { Worker } from './worker.ts';
 
 /** Each holds a snapshot while it works; they share one thread, so that many bring nothing. */
@@ -15,7 +15,7 @@ const knownSchedulers: readonly string[] = ['service', 'batch', 'system', 'sysba
 
 export class Workers {
   readonly #context: ServerContext;
-  readonly #turns: Turns;
+  readonly #order: PlanningOrder;
   #count: number;
   #schedulers: readonly string[];
   #workers: readonly Worker[] = [];
@@ -26,7 +26,7 @@ export class Workers {
 
   constructor(context: ServerContext) {
     this.#context = context;
-    this.#turns = new Turns(context.clock);
+    this.#order = new PlanningOrder(context.clock);
     this.#count = context.options.numSchedulers;
     this.#schedulers = withCore(context.options.enabledSchedulers);
   }
@@ -35,11 +35,11 @@ export class Workers {
   start(tasks: TaskSet): void {
     this.#tasks = tasks;
     this.#workers = Array.from({ length: this.#count }, (_, number) => {
-      const worker = new Worker(this.#context, this.#schedulers, this.#turns);
+      const worker = new Worker(this.#context, this.#schedulers, this.#order);
       worker.start(tasks, `${number}`);
       return worker;
     });
-    this.#quick = this.#count > 0 ? new Worker(this.#context, this.#schedulers, this.#turns) : undefined;
+    this.#quick = this.#count > 0 ? new Worker(this.#context, this.#schedulers, this.#order) : undefined;
     this.#quick?.start(tasks, 'quick', 'quick');
   }
 

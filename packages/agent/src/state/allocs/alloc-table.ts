@@ -14,8 +14,8 @@ import {
   type Table,
 } from '../tree/table.ts';
 import { type Edit, Tree } from '../tree/tree.ts';
+import { Bucket, type RowAt } from './bucket.ts';
 import { type IdIndex, inIdOrder, noIds, slotOf, withId } from './id-index.ts';
-import { type MemberAt, Members } from './members.ts';
 import { Slots } from './slots.ts';
 
 type Definition = IndexDefinition<Allocation>;
@@ -41,7 +41,7 @@ export class AllocTable implements Table<Allocation>, RowsByKey<Allocation> {
   #slots: Slots<Allocation>;
   #ids: IdIndex;
   /** in the order of the definitions */
-  readonly #indexes: Tree<Members>[];
+  readonly #indexes: Tree<Bucket>[];
   readonly #family: Family;
   /** owner of this object: within its edit it is changed in place */
   readonly #edit: Edit | undefined;
@@ -86,21 +86,21 @@ export class AllocTable implements Table<Allocation>, RowsByKey<Allocation> {
   }
 
   onNode(nodeId: string): OnNode {
-    const members = this.#members('node', nodeId);
-    return members ? { use: members.use, version: members } : emptyNode;
+    const bucket = this.#bucket('node', nodeId);
+    return bucket ? { use: bucket.use, version: bucket } : emptyNode;
   }
 
   inIndex(index: string, value: string): readonly Allocation[] {
-    const slots = this.#members(index, value)?.inOrder(this.#memberAt(this.#placeOf(index), value));
+    const slots = this.#bucket(index, value)?.inOrder(this.#rowAt(this.#placeOf(index), value));
     return slots?.map((slot) => this.#slots.get(slot) as Allocation) ?? noRows;
   }
 
   eachInIndex(index: string, value: string): Iterable<Allocation> {
-    return this.#members(index, value)?.each(this.#memberAt(this.#placeOf(index), value)) ?? noRows;
+    return this.#bucket(index, value)?.each(this.#rowAt(this.#placeOf(index), value)) ?? noRows;
   }
 
   countInIndex(index: string, value: string): number {
-    return this.#members(index, value)?.size ?? 0;
+    return this.#bucket(index, value)?.size ?? 0;
   }
 
   *alongIndex(index: string, { from, reverse }: IndexRange): Generator<Allocation> {
@@ -157,26 +157,26 @@ export class AllocTable implements Table<Allocation>, RowsByKey<Allocation> {
     const { before, row, edit } = move;
     const isSame = before && row && usesSame(before, row);
     if (before && from !== undefined && !isSame) {
-      const members = this.#own(place, from, edit);
-      members.use = withUse(members.use, before, -1);
+      const bucket = this.#own(place, from, edit);
+      bucket.use = withUse(bucket.use, before, -1);
       if (from !== to) this.#leave(place, from, edit);
     }
     if (!row || to === undefined) return;
-    const members = this.#own(place, to, edit);
-    if (from !== to) members.join(slot);
-    if (!isSame) members.use = withUse(members.use, row, 1);
+    const bucket = this.#own(place, to, edit);
+    if (from !== to) bucket.join(slot);
+    if (!isSame) bucket.use = withUse(bucket.use, row, 1);
   }
 
   #leave(place: number, value: string, edit: Edit | undefined): void {
-    const members = this.#own(place, value, edit);
-    if (members.size > 1) members.leave(this.#memberAt(place, value));
-    else this.#indexes[place] = (this.#indexes[place] as Tree<Members>).delete(value, edit);
+    const bucket = this.#own(place, value, edit);
+    if (bucket.size > 1) bucket.leave(this.#rowAt(place, value));
+    else this.#indexes[place] = (this.#indexes[place] as Tree<Bucket>).delete(value, edit);
   }
 
-  #own(place: number, value: string, edit: Edit | undefined): Members {
-    const index = this.#indexes[place] as Tree<Members>;
+  #own(place: number, value: string, edit: Edit | undefined): Bucket {
+    const index = this.#indexes[place] as Tree<Bucket>;
     const known = index.get(value);
-    const own = known?.own(edit) ?? new Members(edit);
+    const own = known?.own(edit) ?? new Bucket(edit);
     if (own !== known) this.#indexes[place] = index.set(value, own, edit);
     return own;
   }
@@ -185,11 +185,11 @@ export class AllocTable implements Table<Allocation>, RowsByKey<Allocation> {
     return this.#family.definitions.findIndex(({ name }) => name === index);
   }
 
-  #members(index: string, value: string): Members | undefined {
+  #bucket(index: string, value: string): Bucket | undefined {
     return this.#indexes[this.#placeOf(index)]?.get(value);
   }
 
-  #memberAt(place: number, value: string): MemberAt<Allocation> {
+  #rowAt(place: number, value: string): RowAt<Allocation> {
     const { valueIn } = this.#family.definitions[place] as Definition;
     return (slot) => {
       const row = this.#slots.get(slot);

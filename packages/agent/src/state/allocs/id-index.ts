@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// From ids to slots, by hashing: one step where a tree of a million ids takes twenty through cold memory.
+// From ids to slots, by hashing: a tree of a million ids waits for cold memory at each of its levels.
 //
 // Versions of a table share its hash tables and only ever add to them. What an entry says counts for a version when that has a
 // row in the slot, and no slot is used twice. A full hash table is replaced, for one version and those that follow it, by one

@@ -7,19 +7,19 @@ import type { Edit } from '../tree/tree.ts';
 import { byId } from './id-index.ts';
 
 /** The row in a slot, if it has the value. */
-export type MemberAt<R> = (slot: number) => R | undefined;
+export type RowAt<R> = (slot: number) => R | undefined;
 
-/** Entries of those that have left that are borne beyond as many as there are members. */
+/** Slots of those that have left may be as many as the others, and so many more; then the list is made anew. */
 const spareEntries = 8;
 
-export class Members {
+export class Bucket {
   size = 0;
   /** of a node: what they take together */
   use: NodeUse = noUse;
   /** May be longer than `#length`: the rest belongs to later versions. Nothing in it is ever replaced. */
   #slots: number[];
   #length = 0;
-  /** it holds the members alone, by id */
+  /** it is by id, and without those that have left */
   #isTidy = true;
   readonly #edit: Edit | undefined;
 
@@ -29,9 +29,9 @@ export class Members {
   }
 
   /** The version that this edit may change. */
-  own(edit: Edit | undefined): Members {
+  own(edit: Edit | undefined): Bucket {
     if (edit && this.#edit === edit) return this;
-    const own = new Members(edit, this.#slots);
+    const own = new Bucket(edit, this.#slots);
     own.size = this.size;
     own.use = this.use;
     own.#length = this.#length;
@@ -51,36 +51,36 @@ export class Members {
   }
 
   /** After one has gone, or got another value. */
-  leave(memberAt: MemberAt<{ readonly ID: string }>): void {
+  leave(rowAt: RowAt<{ readonly ID: string }>): void {
     this.size -= 1;
     this.#isTidy = false;
-    if (this.#length > 2 * this.size + spareEntries) this.#tidy(memberAt);
+    if (this.#length > 2 * this.size + spareEntries) this.#tidy(rowAt);
   }
 
   /** Their slots, in the order of their ids. */
-  inOrder(memberAt: MemberAt<{ readonly ID: string }>): readonly number[] {
-    if (!this.#isTidy) this.#tidy(memberAt);
+  inOrder(rowAt: RowAt<{ readonly ID: string }>): readonly number[] {
+    if (!this.#isTidy) this.#tidy(rowAt);
     return this.#slots.slice(0, this.#length);
   }
 
   /** Mostly the newest first, which are those that still run. */
-  *each<R extends { readonly ID: string }>(memberAt: MemberAt<R>): Generator<R> {
+  *each<R extends { readonly ID: string }>(rowAt: RowAt<R>): Generator<R> {
     // One that left and came back is listed twice.
     const seen = this.#length > this.size ? new Set<number>() : undefined;
     const slots = this.#slots;
     for (let at = this.#length - 1; at >= 0; at--) {
       const slot = slots[at] as number;
-      const row = seen?.has(slot) ? undefined : memberAt(slot);
+      const row = seen?.has(slot) ? undefined : rowAt(slot);
       seen?.add(slot);
       if (row) yield row;
     }
   }
 
   /** Nobody can tell, so this is done to shared ones as well. */
-  #tidy(memberAt: MemberAt<{ readonly ID: string }>): void {
+  #tidy(rowAt: RowAt<{ readonly ID: string }>): void {
     const found: { readonly ID: string; readonly slot: number }[] = [];
     for (const slot of this.#slots.slice(0, this.#length)) {
-      const row = memberAt(slot);
+      const row = rowAt(slot);
       if (row) found.push({ ID: row.ID, slot });
     }
     this.#slots = found

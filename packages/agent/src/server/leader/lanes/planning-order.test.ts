@@ -2,37 +2,37 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { VirtualClock } from '#testing';
-import { maxTurnWaitMs, Turns, takingTurnsMs } from './turns.ts';
+import { maxPlanningWaitMs, oneByOneMs, PlanningOrder } from './planning-order.ts';
 
 function setUp() {
   const clock = new VirtualClock();
-  const turns = new Turns(clock);
+  const order = new PlanningOrder(clock);
   const begun: string[] = [];
   const plan = (name: string) => {
     const work = Promise.withResolvers<void>();
-    const done = turns.take(() => {
+    const done = order.take(() => {
       begun.push(name);
       return work.promise;
     });
     done.catch(() => {});
     return work;
   };
-  return { clock, turns, begun, plan };
+  return { clock, order, begun, plan };
 }
 
 test('workers plan side by side until a plan is refused, and again after a while', async () => {
-  const { clock, turns, begun, plan } = setUp();
+  const { clock, order, begun, plan } = setUp();
   plan('a');
   plan('b');
-  turns.planWasRefused();
-  await clock.advance(takingTurnsMs);
+  order.planWasRefused();
+  await clock.advance(oneByOneMs);
   plan('c');
   assert.deepEqual(begun, ['a', 'b', 'c']);
 });
 
 test('after a refusal they plan one after another, also behind one that fails', async () => {
-  const { clock, turns, begun, plan } = setUp();
-  turns.planWasRefused();
+  const { clock, order, begun, plan } = setUp();
+  order.planWasRefused();
   const [a, b] = [plan('a'), plan('b'), plan('c')];
   await clock.advance(1);
   assert.deepEqual(begun, ['a']);
@@ -45,10 +45,10 @@ test('after a refusal they plan one after another, also behind one that fails', 
 });
 
 test('nobody waits for long behind one that takes long', async () => {
-  const { clock, turns, begun, plan } = setUp();
-  turns.planWasRefused();
+  const { clock, order, begun, plan } = setUp();
+  order.planWasRefused();
   plan('slow');
   plan('next');
-  await clock.advance(maxTurnWaitMs);
+  await clock.advance(maxPlanningWaitMs);
   assert.deepEqual(begun, ['slow', 'next']);
 });

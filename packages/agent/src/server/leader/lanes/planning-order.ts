@@ -1,15 +1,15 @@
 // SPDX-License-Identifier: MPL-2.0
 // Workers that plan at the same time all want the fullest nodes, and all plans but the first are then refused there and made
-// again. They share one thread, so nothing is lost when they take turns instead; they do, for a while after a refusal.
+// again. They share one thread, so nothing is lost when they plan one by one instead; they do, for a while after a refusal.
 
 import type { Clock } from '#base';
 
-/** Turns are taken for so long after a plan was refused in part, in milliseconds. */
-export const takingTurnsMs = 30_000;
-/** Longest wait for a turn, in milliseconds: then a worker plans beside the one that takes so long. */
-export const maxTurnWaitMs = 1_000;
+/** Workers plan one by one for so long after a plan was refused in part, in milliseconds. */
+export const oneByOneMs = 30_000;
+/** Longest wait for the others, in milliseconds: then a worker plans beside the one that takes so long. */
+export const maxPlanningWaitMs = 1_000;
 
-export class Turns {
+export class PlanningOrder {
   readonly #clock: Clock;
   /** those that wait, the first one first */
   readonly #waiting = new Set<() => void>();
@@ -24,10 +24,10 @@ export class Turns {
     this.#refusedMs = this.#clock.monotonicMs();
   }
 
-  /** Runs the work: at once, or when it is its turn. */
+  /** Runs the work: at once, or after those before it. */
   async take<T>(work: () => Promise<T>): Promise<T> {
-    const mustWait = this.#planning > 0 && this.#clock.monotonicMs() - this.#refusedMs < takingTurnsMs;
-    if (mustWait) await this.#turn();
+    const mustWait = this.#planning > 0 && this.#clock.monotonicMs() - this.#refusedMs < oneByOneMs;
+    if (mustWait) await this.#wait();
     else this.#planning += 1;
     try {
       return await work();
@@ -38,7 +38,7 @@ export class Turns {
     }
   }
 
-  #turn(): Promise<void> {
+  #wait(): Promise<void> {
     return new Promise((resolve) => {
       const begin = (): void => {
         timer.cancel();
@@ -46,7 +46,7 @@ export class Turns {
         this.#planning += 1;
         resolve();
       };
-      const timer = this.#clock.after(maxTurnWaitMs, begin);
+      const timer = this.#clock.after(maxPlanningWaitMs, begin);
       this.#waiting.add(begin);
     });
   }

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { mockAlloc, mockJob } from '#testing';
+import { mockAlloc, mockEval, mockJob } from '#testing';
 import { OpenBatch } from './batch.ts';
 import { indexesOf } from './tables/definitions.ts';
 import { emptyTables, type TableSet } from './tables/table.ts';
@@ -42,13 +42,18 @@ test('it has grown by the rows that it adds, less those that it deletes', () => 
   assert.equal(changing.grownBytes(), -bytes);
 });
 
-function content({ allocs }: TableSet): unknown {
+const evaluation = mockEval();
+
+/** Of both kinds of table. */
+function content({ allocs, evals }: TableSet): unknown {
   const whole = { from: undefined, reverse: false };
   const lists = indexesOf('allocs').map(({ name }) => [...allocs.alongIndex(name, whole)]);
   return [
     allocs.size,
     allocs.values(),
     lists,
+    evals.rows.values(),
+    indexesOf('evals').map(({ name }) => [...evals.alongIndex(name, whole)]),
     rows.slice(0, 7).map(({ NodeID }) => allocs.onNode(NodeID).use),
   ];
 }
@@ -80,6 +85,8 @@ function write(tx: Tx, { at, status }: Step): void {
   const copy = [...read];
   if (status === undefined) tx.delete('allocs', row.ID);
   else tx.put('allocs', { ...row, ClientStatus: status });
+  if (status === undefined) tx.delete('evals', row.ID);
+  else tx.put('evals', { ...evaluation, ID: row.ID, Status: status, CreateIndex: row.CreateIndex });
   assert.deepEqual(read, copy);
 }
 

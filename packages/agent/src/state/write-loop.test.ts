@@ -59,6 +59,16 @@ describe('write loop', () => {
     assert.equal(store.snapshot().evaluation('a')?.ModifyIndex, 1);
   });
 
+  test('it is behind while small writes wait, whatever bulk writes do', async () => {
+    const { loop } = await harness();
+    const writes = ['a', 'b'].map((id) => loop.write('large', putEval(id), { bulk: true }));
+    assert.equal(loop.isBehind, false);
+    writes.push(...['c', 'd'].map((id) => loop.write('small', putEval(id))));
+    assert.equal(loop.isBehind, true);
+    await Promise.all(writes);
+    assert.equal(loop.isBehind, false);
+  });
+
   test('nothing is visible before the commit', async () => {
     const { store, loop, engine } = await harness();
     engine.hold();

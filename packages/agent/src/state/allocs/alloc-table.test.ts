@@ -7,7 +7,7 @@ import { seededRandom } from '#base';
 import { noUse, withUse } from '#model';
 import { mockAlloc } from '#testing';
 import { indexesOf } from '../tables/definitions.ts';
-import type { Table } from '../tree/table.ts';
+import { noRows, type Table } from '../tree/table.ts';
 import { type Edit, newEdit } from '../tree/tree.ts';
 import { TreeTable } from '../tree/tree-table.ts';
 import { AllocTable } from './alloc-table.ts';
@@ -117,4 +117,14 @@ test('one that left an index and came back is there once', () => {
   assert.equal([...table.eachInIndex('eval', 'e1')].length, 2);
   assert.equal(table.inIndex('eval', 'e1').length, 2);
   assert.deepEqual(table.inIndex('eval', 'e2'), []);
+});
+
+test('a value that no row has any more leaves no bucket behind, in either kind of table', () => {
+  const row = { ...base, ID: 'a', NodeID: 'n1', EvalID: 'e1', DeploymentID: 'd1' };
+  for (const empty of [new AllocTable(indexes), new TreeTable(indexes)]) {
+    const table = changed(changed(empty, 'a', row), 'a');
+    // An empty bucket would give a list of its own.
+    for (const { name, valueIn } of indexes)
+      assert.equal(table.inIndex(name, valueIn(row) ?? ''), noRows, name);
+  }
 });

@@ -13,6 +13,8 @@ import { freePorts } from '../../../src/testing/free-ports.ts';
 
 /** Ticks per second of the times in /proc/<pid>/stat. */
 const ticks = 100;
+/** For a start, also with a million allocations on the disk. Milliseconds. */
+const startTimeoutMs = 300_000;
 
 export class BenchServer {
   /** Nobody else listens there. */
@@ -45,9 +47,12 @@ export class BenchServer {
   }
 
   async #untilItLeads(): Promise<void> {
+    const sinceMs = performance.now();
     while (!(await this.ask('/v1/status/leader').catch(() => false))) {
       const { exitCode, signalCode } = this.#processes[0] as ChildProcess;
       if (exitCode !== null || signalCode !== null) throw new Error('the agent has ended');
+      if (performance.now() - sinceMs > startTimeoutMs)
+        throw new Error(`no leader after ${startTimeoutMs / 1000} s`);
       await sleep(50);
     }
   }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
 // Workers that plan at the same time all want the fullest nodes, and all plans but the first are then refused there and made
-// again. They share one thread, so nothing is lost when they plan one by one instead; they do, for a while after a refusal.
+// again. They share one thread, so they plan one by one for a while after a refusal: that costs only the waits for commits.
 
 import type { Clock } from '#base';
 

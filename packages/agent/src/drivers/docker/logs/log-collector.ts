@@ -123,8 +123,10 @@ export class LogCollector {
     const { signal } = this.#stop;
     while (!signal.aborted) {
       try {
+        // a stream that was open while the container ended may lack the last pieces, although the daemon has them
+        const isLast = this.#isLast;
         await this.#read();
-        if (this.#isLast) return;
+        if (isLast) return;
         // most likely the container has ended, which is told in a moment; or the daemon has only closed the stream, and
         // there is more to come: so it is asked once again
         await Promise.race([this.#last.promise, this.#pause()]);

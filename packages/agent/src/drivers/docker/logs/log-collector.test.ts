@@ -1,0 +1,48 @@
+// SPDX-License-Identifier: MPL-2.0
+
+import assert from 'node:assert/strict';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { PassThrough, Readable } from 'node:stream';
+import { test } from 'node:test';
+import { LogConfig, make } from '@serai/api';
+import { nullLogger } from '#base';
+import { VirtualClock } from '#testing';
+import type { TaskPaths } from '../../contract.ts';
+import type { EngineClient } from '../engine/engine-client.ts';
+import { LogCollector } from './log-collector.ts';
+
+function frame(line: string): Buffer {
+  const head = Buffer.from([1, 0, 0, 0, 0, 0, 0, line.length]);
+  return Buffer.concat([head, Buffer.from(line)]);
+}
+
+const first = frame('2026-01-02T03:04:05.000000001Z first\n');
+const last = frame('2026-01-02T03:04:05.000000002Z last');
+
+for (const [name, sent] of Object.entries({ nothing: [], 'a part': [first], all: [first, last] }))
+  test(`a container ends while its output is followed, of which ${name} has come: all is there once`, async (t) => {
+    const directory = mkdtempSync(join(tmpdir(), 'serai-output-'));
+    t.after(() => rmSync(directory, { recursive: true }));
+    const followed = new PassThrough();
+    const opened = Promise.withResolvers<void>();
+    const answers: Readable[] = [followed, Readable.from([first, last])];
+    const open = async (): Promise<unknown> => {
+      opened.resolve();
+      return answers.shift();
+    };
+    const paths = { logDir: directory, stateDir: directory } as TaskPaths;
+    const logs = make(LogConfig, { MaxFiles: 1, MaxFileSizeMB: 1 });
+    const collector = new LogCollector(
+      { containerId: 'c', tty: false, task: { taskName: 'web', paths, logs } },
+      { engine: { open } as unknown as EngineClient, clock: new VirtualClock(), log: nullLogger },
+    );
+    await collector.prepare();
+    collector.start();
+    await opened.promise;
+    const finished = collector.finish();
+    followed.end(Buffer.concat(sent));
+    await finished;
+    assert.equal(readFileSync(join(directory, 'web.stdout.0'), 'utf8'), 'first\nlast');
+  });

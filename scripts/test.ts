@@ -66,13 +66,27 @@ const phases: readonly Phase[] = [
 /** What runs so long never ends; a busy machine may need much of it. Milliseconds for one test. */
 const testMs = 600_000;
 
+/** Lines of a failure's message that are repeated at the end. */
+const maxRepeatedLines = 20;
+
 const totals = { passed: 0, failed: 0, skipped: 0 };
+/** Told once more at the end, which is all that many readers of a long log get. */
+const failures: string[] = [];
+
+function noteFailure(name: string, error: unknown): void {
+  const text = error instanceof Error ? (error.stack ?? error.message) : String(error);
+  failures.push([`✖ ${name}`, ...text.split('\n').slice(0, maxRepeatedLines)].join('\n  '));
+}
 
 function step(name: string, command: string, args: readonly string[]): void {
   console.log(`\n# ${name}`);
   const result = spawnSync(command, args, { stdio: 'inherit' });
-  if (result.status === 0) totals.passed += 1;
-  else totals.failed += 1;
+  if (result.status === 0) {
+    totals.passed += 1;
+    return;
+  }
+  totals.failed += 1;
+  noteFailure(name, `ended with ${result.signal ?? result.status}: its output is above`);
 }
 
 async function runPhase(phase: Phase, files: readonly string[]): Promise<void> {
@@ -113,6 +127,9 @@ async function runFiles(
       summary.counts.tests - summary.counts.passed - summary.counts.skipped - summary.counts.todo;
     totals.skipped += summary.counts.skipped;
   });
+  stream.on('test:fail', ({ name, details: { error }, todo }) => {
+    if (!todo) noteFailure(name, error.cause ?? error);
+  });
   const output = stream.compose(new spec());
   for await (const chunk of output) process.stdout.write(chunk as Uint8Array);
 }
@@ -138,5 +155,6 @@ if (found.some(({ files }) => files.some((file) => /\/test\/(e2e|integration)\//
   installPrograms(root);
 for (const { phase, files } of found) if (files.length > 0) await runPhase(phase, files);
 
+if (failures.length > 0) console.log(`\n# what failed\n${failures.join('\n')}`);
 console.log(`\n${totals.passed} passed, ${totals.failed} failed, ${totals.skipped} skipped`);
 process.exit(totals.failed > 0 ? 1 : 0);

@@ -29,6 +29,7 @@ for arch in "$@"; do
     echo "build-supervisor.sh: serai-supervisor-$arch needs relocation: no pointers in initialised data" >&2
     exit 1
   fi
-  $compiler -Os -Wall -Wextra -Werror -fPIC -shared -nostdlib -s -Wl,--build-id=none -Wl,-z,noexecstack -Wl,-z,now \
+  # shellcheck disable=SC2086
+  $compiler $extra -Os -Wall -Wextra -Werror -fPIC -shared -nostdlib -s -Wl,--build-id=none -Wl,-z,noexecstack -Wl,-z,now \
     -Wl,-z,max-page-size=65536 -Wl,-z,noseparate-code -Wl,-z,relro -o "$out/serai-allocator-$arch.node" allocator.c
 done

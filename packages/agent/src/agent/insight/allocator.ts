@@ -1,16 +1,23 @@
 // SPDX-License-Identifier: MPL-2.0
-// The C library's allocator, as far as `supervisor/native/allocator.c` reaches it.
+// The allocators of the C library and of V8, as far as `supervisor/native/allocator.c` reaches them.
 
 import { join } from 'node:path';
 import { programFiles } from '#base';
 
-/** Gives free pages back to the kernel. undefined: not on this processor, or with this C library. */
-export function loadTrim(nativeDir: string = programFiles.native): (() => void) | undefined {
-  const addon: { exports: { trim?: () => void } } = { exports: {} };
+export interface Allocator {
+  /** Gives free pages back to the kernel. Missing with another C library than glibc. */
+  readonly trim?: () => void;
+  /** From now on the heap grows in large blocks. False: not with this Node. */
+  readonly useBlocks?: () => boolean;
+}
+
+/** Empty on a processor for which there is no addon. */
+export function loadAllocator(nativeDir: string = programFiles.native): Allocator {
+  const addon = { exports: {} };
   try {
     process.dlopen(addon, join(nativeDir, 'prebuilt', `serai-allocator-${process.arch}.node`));
   } catch {
-    return undefined;
+    return {};
   }
-  return addon.exports.trim;
+  return addon.exports;
 }

@@ -25,7 +25,7 @@ test('memory counts more than speed while the agent rests, and only then', async
   await clock.advance(30_000);
   assert.deepEqual(
     flags.splice(0),
-    ['--heap-growing-percent=75', 'trim'],
+    ['trim'],
     'a busy one only gives back what is free',
   );
   part = 0.02;
@@ -41,7 +41,7 @@ test('memory counts more than speed while the agent rests, and only then', async
   timer.cancel();
 });
 
-test('a large heap may grow further, and is not collected at one go', async () => {
+test('a large heap is not collected at one go', async () => {
   const clock = new VirtualClock();
   let bytes = 2 ** 30;
   const flags: string[] = [];
@@ -54,9 +54,9 @@ test('a large heap may grow further, and is not collected at one go', async () =
     trim: () => {},
   });
   await clock.advance(10_000);
-  assert.deepEqual(flags.splice(0), ['--optimize-for-size', '--heap-growing-percent=200']);
+  assert.deepEqual(flags.splice(0), ['--optimize-for-size']);
   bytes = 2 ** 20;
   await clock.advance(10_000);
-  assert.deepEqual(flags, ['--heap-growing-percent=75', 'collect']);
+  assert.deepEqual(flags, ['collect']);
   timer.cancel();
 });

@@ -5,7 +5,7 @@
 import { getHeapStatistics, setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import type { Clock, Timer } from '#base';
-import { loadTrim } from './allocator.ts';
+import { loadAllocator } from './allocator.ts';
 
 /** Between two looks at what the agent does, in milliseconds. */
 const lookMs = 5_000;
@@ -17,11 +17,6 @@ const maxCollected = 128 * 2 ** 20;
 const looksPerTrim = 6;
 /** Looks into a rest at which garbage is collected: what was kept for latecomers goes within minutes, and code that is not used. */
 const collectingLooks: ReadonlySet<number> = new Set([1, 4, 12, 26, 60]);
-
-/** A heap of more bytes is large: looking through it holds the agent up for a second or more, so that is done seldom. */
-const largeHeap = 256 * 2 ** 20;
-/** By how many percent a heap may grow until its next collection. V8's own choice is up to 300. */
-const growth = { small: 75, large: 200 } as const;
 
 export interface MemoryAtRestDependencies {
   readonly clock: Pick<Clock, 'every' | 'monotonicMs'>;
@@ -40,10 +35,9 @@ export function giveMemoryBackAtRest({
   heapBytes = () => getHeapStatistics().used_heap_size,
   setFlag = setFlagsFromString,
   collect = collectAll,
-  trim = loadTrim(),
+  trim = loadAllocator().trim,
 }: MemoryAtRestDependencies): Timer {
   let looks = 0;
-  let percent: number | undefined;
   /** in a row */
   let restingLooks = 0;
   let since = { atMs: clock.monotonicMs(), cpuMs: cpuMs() };
@@ -51,9 +45,6 @@ export function giveMemoryBackAtRest({
     const rests = cpuMs() - since.cpuMs < restingPart * (clock.monotonicMs() - since.atMs);
     if (rests !== restingLooks > 0) setFlag(rests ? '--optimize-for-size' : '--no-optimize-for-size');
     restingLooks = rests ? restingLooks + 1 : 0;
-    const wanted = heapBytes() > largeHeap ? growth.large : growth.small;
-    if (wanted !== percent) setFlag(`--heap-growing-percent=${wanted}`);
-    percent = wanted;
     const collects = collectingLooks.has(restingLooks) && heapBytes() <= maxCollected;
     if (collects) collect();
     if (++looks % looksPerTrim === 0 || collects) trim?.();

@@ -3,6 +3,7 @@
 
 import { type ChildProcess, fork } from 'node:child_process';
 import { once } from 'node:events';
+import { steerHeapGrowth } from '#agent';
 import { nullLogger, nullMetrics, systemClock, systemRandom, TaskSet } from '#base';
 import { ConnectionPool, clientPool, Router, type RpcCaller, ServersCaller, tcpDial } from '#rpc';
 import { SimulatedClient } from './simulated-client.ts';
@@ -12,6 +13,14 @@ import { simulatedNode } from './world.ts';
 const registering = 64;
 /** What runs is told in one message for so many milliseconds. */
 const tellMs = 10;
+
+/** Buffers are counted as in an agent. One thread collects the garbage: helpers of it would take the server's core as well. */
+const clientFlags = [
+  '--min-semi-space-size=64',
+  '--max-semi-space-size=64',
+  '--external-memory-accounted-in-global-limit',
+  '--single-threaded-gc',
+];
 
 export interface Clients {
   /** processor time of their own process so far, in seconds */
@@ -28,7 +37,7 @@ type Message =
 /** Resolves when all nodes are ready. `address`: the server's, for RPC; it must take a connection of each. */
 export async function clientsApart(nodes: number, address: string, onRunning: OnRunning): Promise<Clients> {
   const child: ChildProcess = fork(import.meta.filename, [String(nodes), address], {
-    execArgv: ['--min-semi-space-size=64', '--max-semi-space-size=64'],
+    execArgv: clientFlags,
   });
   let cpuSeconds = 0;
   const ready = Promise.withResolvers<void>();
@@ -65,6 +74,7 @@ if (process.argv[1] === import.meta.filename && process.send) {
   const [nodes = '0', address = ''] = process.argv.slice(2);
   const tell = (message: Message): void => void process.send?.(message);
   process.once('disconnect', () => process.exit());
+  steerHeapGrowth({ clock: systemClock });
   const running: string[] = [];
   setInterval(() => {
     const { user, system } = process.cpuUsage();

@@ -2,8 +2,9 @@
 import assert from 'node:assert/strict';
 import { Readable } from 'node:stream';
 import { type TestContext, test } from 'node:test';
+import { AllocMetric, make } from '@serai/api';
 import { AppError, nullLogger, nullMetrics } from '#base';
-import { GatedEngine, mockEval, rowsOf, VirtualClock } from '#testing';
+import { GatedEngine, mockAlloc, mockEval, rowsOf, VirtualClock } from '#testing';
 import { StateFollower } from './follower.ts';
 import { StateStore } from './store.ts';
 import { encodeJson, encodeRow, storedKey } from './tables/codec.ts';
@@ -29,7 +30,7 @@ async function pair(t: TestContext, engine = new GatedEngine()) {
     await engine.close();
   });
   const put = (id: string) => writes.write('put', (tx) => tx.put('evals', mockEval({ ID: id })));
-  return { engine, leader, follower, following, put };
+  return { engine, leader, follower, following, writes, put };
 }
 
 test('a follower has what the leader wrote', async (t) => {
@@ -146,4 +147,19 @@ test('an allocation whose job version is missing is an error that says so', asyn
     store.load({ index: 1, rows }),
     /allocation "a" refers to version 3 of job "web", which is not stored/,
   );
+});
+
+test('allocations of different batches share their equal parts on a follower', async (t) => {
+  const { leader, follower, writes } = await pair(t);
+  for (const ID of ['a', 'b']) {
+    const ScoreMetaData = [{ NodeID: 'n', NormScore: 0.5, Scores: { binpack: 0.5 } }];
+    const alloc = { ...mockAlloc({ ID, Metrics: make(AllocMetric, { ScoreMetaData }) }), Job: null };
+    await writes.write('put', (tx) => tx.put('allocs', alloc));
+  }
+  const state = await follower.snapshotAt(2);
+  assert.deepEqual(rowsOf(state), rowsOf(leader.snapshot()));
+  const [a, b] = [state.alloc('a'), state.alloc('b')];
+  assert.ok(a?.AllocatedResources && b);
+  assert.equal(a.AllocatedResources, b.AllocatedResources);
+  assert.equal(a.Metrics?.ScoreMetaData?.[0]?.Scores, b.Metrics?.ScoreMetaData?.[0]?.Scores);
 });

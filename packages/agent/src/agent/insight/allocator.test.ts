@@ -40,19 +40,23 @@ const withBlocks = { skip: process.arch === 'x64' ? false : 'only the Node for x
 /** Some 160 MB of small objects. */
 const fill = `Array.from({ length: 4000 }, (_, a) => Array.from({ length: 1000 }, (_, b) => ({ a, b })))`;
 
-test('a heap in blocks takes few mappings, and its pages go back to the kernel as others do', withBlocks, () => {
-  const measure = (first: string) =>
-    printedBy(`${first};
+test(
+  'a heap in blocks takes few mappings, and its pages go back to the kernel as others do',
+  withBlocks,
+  () => {
+    const measure = (first: string) =>
+      printedBy(`${first};
       const before = maps().length;
       globalThis.rows = ${fill};
       const [mappings, full] = [maps().length - before, megabytes()];
       globalThis.rows = undefined;
       gc({ type: 'major', flavor: 'last-resort' });
       print({ mappings, freed: full - megabytes() });`);
-  const [scattered, blocks] = [measure(''), measure('useBlocks()')];
-  assert.ok(blocks.mappings * 5 < scattered.mappings, `${blocks.mappings} beside ${scattered.mappings}`);
-  assert.ok(blocks.freed > 140, `${blocks.freed} MB`);
-});
+    const [scattered, blocks] = [measure(''), measure('useBlocks()')];
+    assert.ok(blocks.mappings * 5 < scattered.mappings, `${blocks.mappings} beside ${scattered.mappings}`);
+    assert.ok(blocks.freed > 140, `${blocks.freed} MB`);
+  },
+);
 
 test('asking for blocks, also twice, leaves no page of the program writable that was not', withBlocks, () => {
   const { told, before, after } = printedBy(`

@@ -23,11 +23,7 @@ test('memory counts more than speed while the agent rests, and only then', async
     trim: () => flags.push('trim'),
   });
   await clock.advance(30_000);
-  assert.deepEqual(
-    flags.splice(0),
-    ['trim'],
-    'a busy one only gives back what is free',
-  );
+  assert.deepEqual(flags.splice(0), ['trim'], 'a busy one only gives back what is free');
   part = 0.02;
   await clock.advance(10_000);
   assert.deepEqual(flags.splice(0), ['--optimize-for-size', 'collect', 'trim']);

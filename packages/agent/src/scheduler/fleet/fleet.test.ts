@@ -228,3 +228,16 @@ test('a fleet that was told to forget reads the same index anew', () => {
   assert.equal(fleet.rowOf('n3'), 0);
   assert.equal(fleet.length, 1);
 });
+
+test('a fleet that rests has let go of the state, and reads the one of its next sync', () => {
+  const harness = cluster('n1');
+  const alloc = mockAlloc({ NodeID: 'n1' });
+  harness.putAllocs(alloc);
+  const fleet = newFleet();
+  const active = () => fleet.rows[rowOf(fleet, 'n1')]?.active.map(({ ID }) => ID);
+  fleet.sync(harness);
+  fleet.rest();
+  assert.throws(active, /state of a fleet/);
+  fleet.sync(harness);
+  assert.deepEqual(active(), [alloc.ID]);
+});

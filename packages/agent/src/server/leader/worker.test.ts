@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Evaluation } from '@serai/api';
-import { AppError } from '#base';
+import { AppError, nullMetrics } from '#base';
 import { type Batch, type CommitOutcome, MemoryEngine } from '#engine';
 import { upsertEvals } from '#state';
 import { mockEvalOf, mockJob, mockTaskGroup, mockUpdate, TestCluster } from '#testing';
@@ -135,4 +135,26 @@ test('many workers on one job place it once', async (t) => {
   await cluster.advance(60 * second, second);
   assert.equal(cluster.allocs('web').length, 5);
   assert.equal(cluster.live('web').length, 5);
+});
+
+test('workers that have taken room from each other plan large jobs one by one', async (t) => {
+  let refusals = 0;
+  const incr = (name: string): void => {
+    if (name === 'nomad.nomad.plan.node_rejected') refusals += 1;
+  };
+  const cluster = await TestCluster.start(t, {
+    options: { numSchedulers: 4 },
+    dependencies: { metrics: { ...nullMetrics, incr } },
+  });
+  await cluster.addNodes(120);
+  const refusalsOf = async (round: string): Promise<number> => {
+    const before = refusals;
+    const ids = Array.from({ length: 12 }, (_, at) => `${round}-${at}`);
+    await Promise.all(ids.map((id) => cluster.register(web(25, id))));
+    await cluster.settle();
+    for (const id of ids) assert.equal(cluster.live(id).length, 25, id);
+    return refusals - before;
+  };
+  assert.ok((await refusalsOf('first')) > 0);
+  assert.equal(await refusalsOf('second'), 0);
 });

@@ -15,7 +15,7 @@ import {
 } from '../tree/table.ts';
 import { type Edit, Tree } from '../tree/tree.ts';
 import { Bucket, type RowAt } from './bucket.ts';
-import { type IdIndex, inIdOrder, noIds, slotOf, withId } from './id-index.ts';
+import { type IdIndex, inIdOrder, noIds, noteGone, slotOf, withId } from './id-index.ts';
 import { Slots } from './slots.ts';
 
 type Definition = IndexDefinition<Allocation>;
@@ -132,6 +132,7 @@ export class AllocTable implements Table<Allocation>, RowsByKey<Allocation> {
     if (!before && !row) return;
     const slot = before ? this.#slotOf(id) : ++this.#family.lastSlot;
     if (!before) this.#ids = withId(this.#ids, this.#slots, id, slot);
+    if (!row) noteGone(this.#ids, id);
     this.#slots = this.#slots.set(slot, row, edit);
     this.#lastId = undefined;
     this.#size += (row ? 1 : 0) - (before ? 1 : 0);

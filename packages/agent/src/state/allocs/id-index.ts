@@ -24,6 +24,8 @@ class Shard {
   /** places less one */
   readonly mask: number;
   taken = 0;
+  /** a row of one of its entries was deleted, in some version */
+  hasGaps = false;
 
   constructor(entries: number) {
     let places = minPlaces;
@@ -44,18 +46,19 @@ class Shard {
     this.taken += 1;
   }
 
-  /** Where the pairs begin that count for these rows. */
-  placesIn(rows: SlotsWithIds): number[] {
+  /** Where the pairs begin that count for these rows; without rows, all. */
+  placesIn(rows: SlotsWithIds | undefined): number[] {
     const places: number[] = [];
     for (let at = 0; at < this.pairs.length; at += 2) {
       const slot = this.pairs[at + 1] as number;
-      if (slot !== 0 && rows.get(slot)) places.push(at);
+      if (slot !== 0 && (!rows || rows.get(slot))) places.push(at);
     }
     return places;
   }
 
   renewed(rows: SlotsWithIds): Shard {
-    const places = this.placesIn(rows);
+    // Looking for each row waits for cold memory, and an entry too many does no harm.
+    const places = this.placesIn(this.hasGaps ? rows : undefined);
     const next = new Shard(places.length);
     for (const at of places) next.add(this.pairs[at] as number, this.pairs[at + 1] as number);
     return next;
@@ -93,6 +96,12 @@ export function withId(index: IdIndex, rows: SlotsWithIds, id: string, slot: num
   const next = index.slice();
   next[place] = shard;
   return next;
+}
+
+/** Its entry goes when the hash table is replaced. */
+export function noteGone(index: IdIndex, id: string): void {
+  const shard = index[placeOf(id)];
+  if (shard) shard.hasGaps = true;
 }
 
 /** The rows with an id >= from, in the order of their ids. */

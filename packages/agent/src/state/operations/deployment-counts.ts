@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // What a change of an allocation means for the counters and the progress deadline of its deployment.
 
-import { type Allocation, type Deployment, type DeploymentState, zeroTime } from '@serai/api';
+import { type Allocation, type DeploymentState, zeroTime } from '@serai/api';
 import type { Tx } from '../tx.ts';
 import { isAfter, isoOf, isoPlus } from './timestamp.ts';
 
@@ -13,8 +13,8 @@ function healthOf(alloc: Allocation | undefined): boolean | undefined {
 /** Collects what the allocations of one operation change, so that each deployment is written once. */
 export class DeploymentCounts {
   readonly #tx: Tx;
-  /** with the changes so far, by id */
-  readonly #changed = new Map<string, Deployment>();
+  /** states with the changes so far, by id and group */
+  readonly #changed = new Map<string, Map<string, DeploymentState>>();
 
   constructor(tx: Tx) {
     this.#tx = tx;
@@ -27,17 +27,22 @@ export class DeploymentCounts {
   }): void {
     const { DeploymentID: id, TaskGroup: group } = change.after;
     if (id === '') return;
-    const deployment = this.#changed.get(id) ?? this.#tx.deployment(id);
-    const state = deployment?.TaskGroups?.[group];
-    if (!deployment || !state) return;
+    const groups = this.#changed.get(id);
+    const state = groups?.get(group) ?? this.#tx.deployment(id)?.TaskGroups?.[group];
+    if (!state) return;
     const next = counted(state, change);
     if (next === state) return;
-    this.#changed.set(id, { ...deployment, TaskGroups: { ...deployment.TaskGroups, [group]: next } });
+    if (groups) groups.set(group, next);
+    else this.#changed.set(id, new Map([[group, next]]));
   }
 
   apply(): void {
-    for (const deployment of this.#changed.values())
-      this.#tx.put('deployments', { ...deployment, ModifyIndex: this.#tx.index });
+    for (const [id, groups] of this.#changed) {
+      const deployment = this.#tx.deployment(id);
+      if (!deployment) continue;
+      const TaskGroups = { ...deployment.TaskGroups, ...Object.fromEntries(groups) };
+      this.#tx.put('deployments', { ...deployment, TaskGroups, ModifyIndex: this.#tx.index });
+    }
     this.#changed.clear();
   }
 }

@@ -271,6 +271,24 @@ describe('promotion', () => {
   });
 });
 
+test('one write counts for each of its groups, and leaves the others as they are', () => {
+  const state = new TestState();
+  const TaskGroups = { web: group(), db: group(), idle: group() };
+  const deployment = make(Deployment, { ID: 'd', Namespace: 'default', JobID: 'web', TaskGroups });
+  const placed = ['web', 'db', 'web'].map((TaskGroup) => ({
+    ...mockAlloc({ DeploymentID: 'd', NodeID: 'n' }),
+    TaskGroup,
+  }));
+  const none = { nodeUpdate: new Map(), nodePreemptions: new Map(), deploymentUpdates: [] };
+  const result = { ...none, nodeAllocation: new Map([['n', placed]]), deployment };
+  state.write((tx) => upsertPlanResults(tx, { result, job: null, evalId: '', nowNs: startNs }));
+  const groups = Object.entries(state.snapshot.deployment('d')?.TaskGroups ?? {});
+  assert.deepEqual(
+    groups.map(([name, { PlacedAllocs }]) => `${name} ${PlacedAllocs}`),
+    ['web 2', 'db 1', 'idle 0'],
+  );
+});
+
 test('the latest deployment of a job is the newest one', () => {
   const state = deploying();
   const first = state.snapshot.deployment('d');

@@ -3,7 +3,7 @@
 // status follow it.
 
 import type { Allocation } from '@serai/api';
-import { isClientTerminal } from '#model';
+import { isClientTerminal, isTerminal } from '#model';
 import type { Tx } from '../../tx.ts';
 import { DeploymentCounts } from '../deployment-counts.ts';
 import { TouchedJobs } from '../job/job-status.ts';
@@ -44,7 +44,7 @@ export class AllocWriter {
     this.#deployments.add({ before, after: row, nowNs: this.#nowNs });
     this.#tx.put('allocs', row);
     if (isClientTerminal(row)) deleteServicesOfAlloc(this.#tx, row.ID);
-    this.#jobs.add(row);
+    if (!before || isTerminal(before) !== isTerminal(row)) this.#jobs.add(row);
     this.#quotas.add(before, row);
     return row;
   }

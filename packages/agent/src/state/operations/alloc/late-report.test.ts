@@ -2,12 +2,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type Allocation, make, TaskState } from '@serai/api';
-import { mockAlloc, TestState } from '#testing';
+import { mockAlloc, mockJob, TestState } from '#testing';
+import { upsertJob } from '../job/job.ts';
 import { upsertPlanResults } from '../plan.ts';
 import { updateAllocsFromClient } from './alloc.ts';
 
-function withAlloc(alloc: Allocation): TestState {
-  const state = new TestState();
+function withAlloc(alloc: Allocation, state = new TestState()): TestState {
   state.write((tx) =>
     upsertPlanResults(tx, {
       job: null,
@@ -57,4 +57,16 @@ test('a report that says nothing new changes nothing', () => {
   const first = report(2, 0);
   assert.equal(report(3, 0), first);
   assert.equal(report(4, 1)?.ModifyTime, 4);
+});
+
+test('a job ends with its last allocation, and runs again when that was only lost', () => {
+  const state = new TestState();
+  const job = state.write((tx) => upsertJob(tx, { job: mockJob() }));
+  const alloc = mockAlloc({ Job: job });
+  withAlloc(alloc, state);
+  const statuses = ['running', 'lost', 'running', 'complete', 'failed'].map((ClientStatus) => {
+    state.write((tx) => updateAllocsFromClient(tx, { allocs: [{ ...alloc, ClientStatus }], nowNs: 2 }));
+    return state.snapshot.job(job.Namespace, job.ID)?.Status;
+  });
+  assert.deepEqual(statuses, ['running', 'dead', 'running', 'dead', 'dead']);
 });

@@ -115,6 +115,11 @@ test('nil and empty lists and maps are told apart', () => {
   assert.deepEqual(read(list(str), '90'), []);
 });
 
+test('a Map is written as the object with its entries is', () => {
+  for (const record of [{}, { b: 1, a: 70_000 }])
+    assert.equal(hex<unknown>(map(uint), new Map(Object.entries(record))), hex(map(uint), record));
+});
+
 test('a struct writes all fields in order, zero ones too', () => {
   const shape = struct({ B: str, A: int, P: ptr(bool) });
   assert.equal(hex(shape, { A: 1, B: 'x', P: null }), '83a142a178a14101a150c0');

@@ -107,6 +107,7 @@ function compileMap(shape: MsgpackShape): Encode {
     if (value === null || value === undefined) return writer.nil();
     if (typeof value !== 'object') throw new MsgpackEncodeError(`cannot encode ${typeof value} as a map`);
     element ??= encoderFor(elementOf(shape));
+    if (value instanceof Map) return writeEntries(writer, value, element);
     const keys = Object.keys(value);
     writer.mapHeader(keys.length);
     for (const key of keys) {
@@ -114,6 +115,14 @@ function compileMap(shape: MsgpackShape): Encode {
       element(writer, (value as Record<string, unknown>)[key]);
     }
   };
+}
+
+function writeEntries(writer: MsgpackWriter, entries: ReadonlyMap<string, unknown>, element: Encode): void {
+  writer.mapHeader(entries.size);
+  entries.forEach((value, key) => {
+    writer.str(key);
+    element(writer, value);
+  });
 }
 
 type Fields = Readonly<Record<string, unknown>>;

@@ -42,7 +42,7 @@ test('a removal counts, also of an allocation that nobody asked about', () => {
 
 test('the list of a node follows what a server changes', () => {
   const { state, assigned } = setUp();
-  const listed = (): unknown => ({ ...assigned.listOf(node.ID) });
+  const listed = (): unknown => Object.fromEntries(assigned.listOf(node.ID));
   const placedAt = place(state);
   assert.deepEqual(listed(), { [alloc.ID]: placedAt });
   state.write((tx) =>

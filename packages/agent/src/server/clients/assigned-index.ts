@@ -19,7 +19,7 @@ export class AssignedIndex {
   readonly #changed = new Map<string, number>();
   readonly #removed = new Map<string, number>();
   /** of the nodes that were asked for: AllocModifyIndex by allocation id */
-  readonly #lists = new Map<string, Record<string, number>>();
+  readonly #lists = new Map<string, Map<string, number>>();
   /** … and which of them take over the disk of a predecessor */
   readonly #heirs = new Map<string, Set<string>>();
   #since: number | undefined;
@@ -59,14 +59,13 @@ export class AssignedIndex {
    * The allocations of a node at the newest index of the store: the list itself, to be read or encoded at once. Making one
    * for each answer was a fifth of the work of a server whose clients run hundreds of allocations each.
    */
-  listOf(nodeId: string): Readonly<Record<string, number>> {
+  listOf(nodeId: string): ReadonlyMap<string, number> {
     let list = this.#lists.get(nodeId);
     if (!list) {
-      // Without a prototype it is a hash table from the start: as a plain object it changed its shape with each id.
-      list = Object.create(null) as Record<string, number>;
+      list = new Map();
       const heirs = new Set<string>();
       for (const alloc of this.#store.snapshot().allocsByNode(nodeId)) {
-        list[alloc.ID] = alloc.AllocModifyIndex;
+        list.set(alloc.ID, alloc.AllocModifyIndex);
         if (takesDisk(alloc)) heirs.add(alloc.ID);
       }
       this.#lists.set(nodeId, list);
@@ -85,8 +84,7 @@ export class AssignedIndex {
     if (!after) {
       if (!before) return;
       this.#removed.set(before.NodeID, index);
-      const list = this.#lists.get(before.NodeID);
-      if (list) delete list[before.ID];
+      this.#lists.get(before.NodeID)?.delete(before.ID);
       this.#heirs.get(before.NodeID)?.delete(before.ID);
       return;
     }
@@ -96,8 +94,7 @@ export class AssignedIndex {
       else heirs?.delete(after.ID);
     }
     if (before?.AllocModifyIndex === after.AllocModifyIndex) return;
-    const list = this.#lists.get(after.NodeID);
-    if (list) list[after.ID] = after.AllocModifyIndex;
+    this.#lists.get(after.NodeID)?.set(after.ID, after.AllocModifyIndex);
     const known = this.#changed.get(after.NodeID);
     if (known !== undefined && known < after.AllocModifyIndex)
       this.#changed.set(after.NodeID, after.AllocModifyIndex);

@@ -14,7 +14,7 @@ export const maxGatherMs = 10_000;
 /** Below that, milliseconds for each evaluation that waits: less than one of 1,000 tasks takes, so the queue outlasts the wait. */
 export const gatherMsPerEval = 50;
 /** Evaluations that wait for a worker from which on news is gathered. */
-export const minGatherBacklog = 16;
+export const minGatherBacklog = 4;
 /** Large jobs are being placed for so long after the last one, in milliseconds. */
 const placingMs = 3_000;
 /** A group with more allocations is large. */

@@ -106,15 +106,16 @@ async function getAllocs(
     const found: Allocation[] = [];
     let newest = 0;
     for (const id of ids) {
-      if (args.MinQueryIndex > 0) watch.row('allocs', id);
       const alloc = snapshot.alloc(id);
-      if (!alloc) return { index: snapshot.tableIndex('allocs'), value: { Allocs: null } };
+      if (!alloc) break;
       found.push(alloc);
       newest = Math.max(newest, alloc.ModifyIndex);
     }
-    const ready = newest > args.MinQueryIndex || args.MinQueryIndex === 0;
+    const isWhole = found.length === ids.length;
+    const ready = isWhole && (newest > args.MinQueryIndex || args.MinQueryIndex === 0);
+    if (!ready) for (const id of ids) watch.row('allocs', id);
     return {
-      index: newest,
+      index: isWhole ? newest : snapshot.tableIndex('allocs'),
       get value() {
         return { Allocs: ready ? found.map((alloc) => allocForNode(context, alloc, node)) : null };
       },

@@ -11,6 +11,7 @@ import {
 } from '@serai/api';
 import { AppError } from '#base';
 import { idToken, isNomadNode, paginate, sortedPage } from '#model';
+import type { RpcContext } from '#rpc';
 import { migrateToken } from '#secrets';
 import type { StateReader, StateSnapshot } from '#state';
 import { AssignedIndex } from '../clients/assigned-index.ts';
@@ -147,6 +148,11 @@ function migrateTokens(state: StateReader, node: Node, heirs: Iterable<string>):
   return tokens;
 }
 
+/** The wire takes a Map as it is. As names of properties, a million ids would all be in V8's table of texts. */
+function recordFor<T>({ origin }: RpcContext, entries: ReadonlyMap<string, T>): Readonly<Record<string, T>> {
+  return origin === 'local' ? Object.fromEntries(entries) : (entries as unknown as Record<string, T>);
+}
+
 /** What a client should run: ids and the index at which each was last changed by a server. */
 function clientAllocsEndpoint(context: ServerContext): Endpoint {
   const assigned = new AssignedIndex(context);
@@ -169,7 +175,7 @@ function clientAllocsEndpoint(context: ServerContext): Endpoint {
         index: Math.max(1, node.CreateIndex, assigned.indexOf(args.NodeID)),
         get value() {
           return {
-            Allocs: assigned.listOf(node.ID),
+            Allocs: recordFor(rpc, assigned.listOf(node.ID)),
             MigrateTokens: migrateTokens(snapshot, node, assigned.heirsOf(node.ID)),
           };
         },

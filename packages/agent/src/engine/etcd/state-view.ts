@@ -6,6 +6,7 @@ import { GrpcError, grpcStatus } from '#grpc';
 import type { Row } from '../contract.ts';
 import type { CallOptions, EtcdClient } from './client/etcd-client.ts';
 import { isCompacted, isTooLong } from './client/etcd-errors.ts';
+import { type PageRange, pagesBelow } from './pages.ts';
 import { emptyHead, parseHead, type StateHead, type StateKeys } from './state-keys.ts';
 import {
   decodeRange,
@@ -62,39 +63,18 @@ export async function headAtIndex(
   }
 }
 
-/** Rows of the first page. */
-const firstPageRows = 200;
-/** Aim for the size of a page, in bytes. Larger: fewer calls, more memory at once and longer pauses of others. */
-const pageBytes = 4 * 1024 * 1024;
-/** Rows of a page, however small they are: large ones may follow. Larger: fewer calls, more memory of etcd. */
-const maxPageRows = 4_000;
-
 export async function* rowsAt(client: EtcdClient, keys: StateKeys, head: HeadAt): AsyncGenerator<Row> {
-  const { key, end } = keys.generation(head.generation);
-  let from = key;
-  let limit = firstPageRows;
-  for (;;) {
-    const page = await readPage(client, { key: from, end, limit, revision: head.revision });
-    if (!page) {
-      limit = Math.ceil(limit / 8);
-      continue;
-    }
-    let bytes = 0;
-    for (const row of page.rows) {
-      bytes += row.value.length;
-      yield { key: row.key.slice(key.length), value: row.value };
-    }
-    const last = page.rows.at(-1);
-    if (!page.more || !last) return;
-    from = `${last.key}\0`;
-    limit = Math.max(1, Math.min(maxPageRows, Math.floor((pageBytes * page.rows.length) / (bytes + 1))));
-  }
+  const prefix = keys.row(head.generation, '');
+  for await (const page of pagesBelow(prefix, (range) =>
+    readPage(client, { ...range, revision: head.revision }),
+  ))
+    for (const { key, value } of page) yield { key: key.slice(prefix.length), value };
 }
 
 /** undefined: so many rows are too long for a message */
 async function readPage(
   client: EtcdClient,
-  range: { key: string; end: string; limit: number; revision: number },
+  range: PageRange & { readonly revision: number },
 ): Promise<RangeResult | undefined> {
   try {
     return decodeRange(await client.call(rangeMethod, encodeRange(range)));

@@ -1,0 +1,48 @@
+// SPDX-License-Identifier: MPL-2.0
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import fc from 'fast-check';
+import { seededRandom } from '#base';
+import { pagesBelow } from './pages.ts';
+
+/** Reads as etcd answers: by the bytes of keys, and after a walk through the whole range. */
+async function read(keys: readonly string[], { prefix = 'p/', fitting = Number.POSITIVE_INFINITY } = {}) {
+  const value = Buffer.alloc(1);
+  const stored = keys
+    .map((key) => ({ key, value, bytes: Buffer.from(key).toString('latin1') }))
+    .sort((a, b) => (a.bytes < b.bytes ? -1 : 1));
+  let walked = 0;
+  const pages = pagesBelow(prefix, async ({ key, end, limit }) => {
+    const [from = '', to = ''] = [key, end].map((text) => Buffer.from(text).toString('latin1'));
+    const rows = stored.filter(({ bytes }) => bytes >= from && bytes < to);
+    walked += rows.length;
+    if (Math.min(limit, rows.length) > fitting) return undefined;
+    return { rows: rows.slice(0, limit), more: rows.length > limit };
+  });
+  const found = (await Array.fromAsync(pages)).flat().map(({ key }) => key);
+  return { found, walked, wanted: stored.map(({ key }) => key).filter((key) => key.startsWith(prefix)) };
+}
+
+test('each key below the prefix comes once and in order, whatever its characters', async () => {
+  const name = fc.string({ unit: fc.constantFrom(...'ab/\0~\x7fä\uffff😀'), maxLength: 5 });
+  const key = fc.tuple(fc.constantFrom('ü/', 'ü/a', 'ü/ab/', 'ü0', 'ü'), name).map((parts) => parts.join(''));
+  await fc.assert(
+    fc.asyncProperty(
+      fc.uniqueArray(key, { size: 'large' }),
+      fc.integer({ min: 1, max: 9 }),
+      async (keys, fitting) => {
+        const { found, wanted } = await read(keys, { prefix: 'ü/', fitting });
+        assert.deepEqual(found, wanted);
+      },
+    ),
+  );
+});
+
+test('etcd does not walk over all the keys that are left for every page', async () => {
+  const random = seededRandom(1);
+  const keys = Array.from({ length: 30_000 }, () => `p/allocs/${random.uuid()}`);
+  // Some 500 pages, as with two million rows.
+  const { found, wanted, walked } = await read(keys, { fitting: 63 });
+  assert.deepEqual(found, wanted);
+  assert.ok(walked < 100 * keys.length, `${walked / keys.length} times`);
+});

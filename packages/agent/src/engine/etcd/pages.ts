@@ -1,0 +1,54 @@
+// SPDX-License-Identifier: MPL-2.0
+// All keys below a prefix, page by page. For each page etcd walks to the end of the range that was asked for, to count its keys
+// (etcd-io/etcd#11057). So while the keys of full pages begin alike, the range is narrowed to those, one character at a time.
+
+import type { Row } from '../contract.ts';
+import { prefixEnd } from './wire/kv.ts';
+
+/** Rows of the first page. */
+const firstPageRows = 200;
+/** Aim for the size of a page, in bytes. Larger: fewer calls, more memory at once and longer pauses of others. */
+const pageBytes = 4 * 1024 * 1024;
+/** Rows of a page, however small they are: large ones may follow. Larger: fewer calls, more memory of etcd. */
+const maxPageRows = 4_000;
+/** The last character that a range may be narrowed to: it and the one after it are one byte each. */
+const lastPlain = 0x7e;
+
+export interface PageRange {
+  readonly key: string;
+  readonly end: string;
+  readonly limit: number;
+}
+
+/** undefined: so many rows are too long for a message */
+export type ReadPage = (
+  range: PageRange,
+) => Promise<{ readonly rows: readonly Row[]; readonly more: boolean } | undefined>;
+
+/** In the order of their keys. */
+export async function* pagesBelow(prefix: string, read: ReadPage): AsyncGenerator<readonly Row[]> {
+  let within = prefix;
+  let from = prefix;
+  let limit = firstPageRows;
+  while (within.length >= prefix.length) {
+    const end = prefixEnd(within);
+    const page = await read({ key: from, end, limit });
+    if (!page) {
+      limit = Math.ceil(limit / 8);
+      continue;
+    }
+    const { rows } = page;
+    yield rows;
+    const [first, last] = [rows[0], rows.at(-1)];
+    if (!page.more || !first || !last) {
+      from = end;
+      within = within.slice(0, -1);
+      continue;
+    }
+    from = `${last.key}\0`;
+    const bytes = rows.reduce((sum, { value }) => sum + value.length, 0);
+    limit = Math.max(1, Math.min(maxPageRows, Math.floor((pageBytes * rows.length) / (bytes + 1))));
+    const narrower = last.key.slice(0, within.length + 1);
+    if (last.key.charCodeAt(within.length) <= lastPlain && first.key.startsWith(narrower)) within = narrower;
+  }
+}

@@ -19,7 +19,8 @@ async function read(keys: readonly string[], { prefix = 'p/', fitting = Number.P
     if (Math.min(limit, rows.length) > fitting) return undefined;
     return { rows: rows.slice(0, limit), more: rows.length > limit };
   });
-  const found = (await Array.fromAsync(pages)).flat().map(({ key }) => key);
+  const found: string[] = [];
+  for await (const page of pages) found.push(...page.map(({ key }) => key));
   return { found, walked, wanted: stored.map(({ key }) => key).filter((key) => key.startsWith(prefix)) };
 }
 

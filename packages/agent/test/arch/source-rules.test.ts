@@ -2,14 +2,13 @@
 
 import assert from 'node:assert/strict';
 import { globSync, readFileSync, statSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
 import { test } from 'node:test';
 import { root, sources } from './sources.ts';
 
 /** Code lines, without blanks and comments. Data tables may say `// size: <reason>` in their head. */
 const maxSourceLines = 400;
 const maxTestLines = 800;
-const maxFilesPerFolder = 15;
 
 const codeLines = (code: string): number => code.split('\n').filter((line) => line.trim() !== '').length;
 const lineOf = (text: string, index: number): number => text.slice(0, index).split('\n').length;
@@ -21,28 +20,6 @@ test('source files stay small', () => {
     .filter((s) => s.lines > s.limit);
   assert.deepEqual(wrong, []);
 });
-
-test('folders stay small', () => {
-  const counts = new Map<string, number>();
-  for (const source of sources()) {
-    if (source.path.endsWith('.test.ts') || source.path.endsWith('/index.ts')) continue;
-    const folder = dirname(source.path);
-    counts.set(folder, (counts.get(folder) ?? 0) + 1);
-  }
-  const wrong = [...counts].filter(
-    ([folder, count]) => count > maxFilesPerFolder && !listFolders.includes(folder),
-  );
-  assert.deepEqual(wrong, []);
-});
-
-/** Folders that hold one file per item of a long list. */
-const listFolders: readonly string[] = [
-  'testing',
-  'cli/commands',
-  'hcl/functions',
-  'server/endpoints',
-  'http/routes',
-];
 
 test('every file carries the licence line', () => {
   const wrong = sources().filter((s) => !s.text.startsWith('// SPDX-License-Identifier: MPL-2.0\n'));

@@ -13,9 +13,11 @@ export interface Field<T> {
   /** Undefined when the value is not of this type. */
   readonly read: (value: unknown) => T | undefined;
   readonly fallback: T;
+  /** The schema of a nested block; absent for plain values. */
+  readonly fields?: Fields;
 }
 
-type Fields = Readonly<Record<string, Field<unknown>>>;
+export type Fields = Readonly<Record<string, Field<unknown>>>;
 type ValueOf<F> = F extends Field<infer T> ? T : never;
 export type ConfigOf<S> = { readonly [K in keyof S]: ValueOf<S[K]> };
 
@@ -108,6 +110,7 @@ export function blockField<S extends Fields>(what: string, fields: S): Field<Con
       return block && block.length <= 1 ? readConfig(what, fields, block[0] ?? {}) : undefined;
     },
     fallback: readConfig(what, withoutRequired(fields), {}) as ConfigOf<S>,
+    fields,
   };
 }
 
@@ -118,6 +121,7 @@ export function blockListField<S extends Fields>(what: string, fields: S): Field
     required: false,
     read: (value) => asBlocks(value)?.map((block) => readConfig(what, fields, block)),
     fallback: [],
+    fields,
   };
 }
 

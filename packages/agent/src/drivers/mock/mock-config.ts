@@ -16,7 +16,7 @@ import type { DriverCapabilities } from '../contract.ts';
 /** Most times a text is printed; each is a timer. */
 const maxRepeats = 1_000_000;
 
-const fields = {
+export const fields = {
   /** how long it runs; 0: it ends at once */
   run_for: durationField(),
   exit_code: intField({ min: 0, max: 255, fallback: 0 }),

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 
 import assert from 'node:assert/strict';
-import { mkdtemp, rm } from 'node:fs/promises';
+import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
@@ -15,4 +15,18 @@ test('an agent takes the ID that it is given, once', async (t) => {
   assert.equal(await giveNodeId({ dataDir, isServer: true }, first), first);
   assert.equal(await loadServerId(join(dataDir, 'server'), systemRandom), first);
   assert.equal(await giveNodeId({ dataDir, isServer: true }, second), first);
+});
+
+test('an id file that a power loss left empty is replaced, but other content is refused', async (t) => {
+  const dataDir = await mkdtemp(join(tmpdir(), 'serai-node-id-'));
+  t.after(() => rm(dataDir, { recursive: true, force: true }));
+  const serverDir = join(dataDir, 'server');
+  await mkdir(serverDir);
+  for (const lost of ['', '\0'.repeat(37)]) {
+    await writeFile(join(serverDir, 'node-id'), lost);
+    const id = await loadServerId(serverDir, systemRandom);
+    assert.equal(await loadServerId(serverDir, systemRandom), id);
+  }
+  await writeFile(join(serverDir, 'node-id'), 'something else');
+  await assert.rejects(loadServerId(serverDir, systemRandom), /restore the file or remove it/);
 });

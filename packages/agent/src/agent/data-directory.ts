@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: MPL-2.0
 // The agent's directory: who owns it, and the identity of the server that lives in it.
 
-import { chmod, mkdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
+import { chmod, readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { AppError, makeDirectory, type Random } from '#base';
+import { AppError, makeDurableDirectory, type Random, writeFileAtomic } from '#base';
 
 /**
  * Makes the directory. Others may pass through it (tasks of other users live below it) but not look around; what is
@@ -11,7 +11,7 @@ import { AppError, makeDirectory, type Random } from '#base';
  */
 export async function prepareDataDirectory(path: string): Promise<void> {
   try {
-    makeDirectory(path, 0o711);
+    await makeDurableDirectory(path, 0o711);
     await chmod(path, 0o711);
     await rm(join(path, leaveFile), { force: true });
   } catch (error) {
@@ -40,35 +40,34 @@ export async function giveNodeId(
   id: string,
 ): Promise<string> {
   const [directory, name] = isServer ? ['server', 'node-id'] : ['client', 'client-id'];
-  await mkdir(join(dataDir, directory), { recursive: true, mode: 0o700 });
   const path = join(dataDir, directory, name);
-  try {
-    await writeFile(path, `${id}\n`, { flag: 'wx', mode: 0o600 });
-    return id;
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code !== 'EEXIST') throw error;
-    return (await readFile(path, 'utf8')).trim();
-  }
+  const stored = await readId(path);
+  if (stored !== undefined) return stored;
+  await writeFileAtomic(path, `${id}\n`, { directoryMode: 0o700 });
+  return id;
+}
+
+/** Returns undefined if the file is missing or empty. Releases up to 0.2.0 could leave it empty after a power loss. */
+async function readId(path: string): Promise<string | undefined> {
+  const text = await readFile(path, 'utf8').catch((error: NodeJS.ErrnoException) => {
+    if (error.code === 'ENOENT') return '';
+    throw new AppError('internal', `can't read "${path}": ${error.message}`, { cause: error });
+  });
+  return text.replaceAll('\0', '').trim() || undefined;
 }
 
 /** The server's id, made at its first start. */
 export async function loadServerId(serverDir: string, random: Random): Promise<string> {
-  await mkdir(serverDir, { recursive: true, mode: 0o700 });
   const path = join(serverDir, 'node-id');
-  const stored = await readFile(path, 'utf8').catch((error: NodeJS.ErrnoException) => {
-    if (error.code === 'ENOENT') return undefined;
-    throw new AppError('internal', `can't read "${path}": ${error.message}`, { cause: error });
-  });
+  const stored = await readId(path);
   if (stored !== undefined) {
-    const id = stored.trim();
-    if (idPattern.test(id)) return id;
+    if (idPattern.test(stored)) return stored;
     throw new AppError(
       'invalid',
       `"${path}" does not hold a server id: restore the file or remove it to get a new id`,
     );
   }
   const id = random.uuid();
-  await writeFile(`${path}.tmp`, `${id}\n`, { mode: 0o600 });
-  await rename(`${path}.tmp`, path);
+  await writeFileAtomic(path, `${id}\n`, { directoryMode: 0o700 });
   return id;
 }

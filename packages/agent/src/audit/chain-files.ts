@@ -2,9 +2,9 @@
 // What a chain needs from the disk: the key that signs it, and where it stood when the agent last ran.
 
 import { generateKeyPairSync, type KeyObject } from 'node:crypto';
-import { chmod, mkdir, open, readFile, rename, writeFile } from 'node:fs/promises';
+import { open, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { AppError } from '#base';
+import { AppError, makeDurableDirectory, writeFileAtomic } from '#base';
 import { type ChainHead, emptyChain, readLink, readPrivateKey } from './chain.ts';
 
 export const keyFile = 'signing-key.pem';
@@ -16,25 +16,31 @@ const maxTailBytes = 64 * 1024;
 
 /** Makes the key when there is none. */
 export async function loadSigningKey(directory: string): Promise<KeyObject> {
-  await mkdir(directory, { recursive: true, mode: 0o700 });
+  await makeDurableDirectory(directory, 0o700);
   const path = join(directory, keyFile);
   const known = await readFile(path, 'utf8').catch((error: NodeJS.ErrnoException) => {
     if (error.code === 'ENOENT') return undefined;
     throw new AppError('internal', `the key of the audit log can't be read: ${error.message}`);
   });
+  if (known?.replaceAll('\0', '') === '') {
+    throw new AppError(
+      'invalid',
+      `the audit signing key "${path}" is empty, probably after a power loss: restore it from a backup, or move the directory "${directory}" and the audit log aside to start a new log with a new key`,
+    );
+  }
   if (known !== undefined) return readPrivateKey(known);
   const { privateKey, publicKey } = generateKeyPairSync('ed25519');
-  await replaceFile(
+  await writeFileAtomic(
     join(directory, publicKeyFile),
     String(publicKey.export({ type: 'spki', format: 'pem' })),
-    0o644,
+    { mode: 0o644 },
   );
-  await replaceFile(path, String(privateKey.export({ type: 'pkcs8', format: 'pem' })), 0o600);
+  await writeFileAtomic(path, String(privateKey.export({ type: 'pkcs8', format: 'pem' })));
   return privateKey;
 }
 
 export async function saveHead(directory: string, head: ChainHead): Promise<void> {
-  await replaceFile(join(directory, headFile), `${JSON.stringify(head)}\n`, 0o600);
+  await writeFileAtomic(join(directory, headFile), `${JSON.stringify(head)}\n`);
 }
 
 export async function loadHead(directory: string): Promise<ChainHead> {
@@ -77,11 +83,4 @@ export async function readTail(path: string): Promise<LogTail> {
   } finally {
     await file.close();
   }
-}
-
-async function replaceFile(path: string, text: string, mode: number): Promise<void> {
-  const temporary = `${path}.tmp`;
-  await writeFile(temporary, text, { mode });
-  await chmod(temporary, mode);
-  await rename(temporary, path);
 }

@@ -3,8 +3,9 @@
 
 export * from './clock.ts';
 export * from './errors.ts';
-export * from './files/make-directory.ts';
-export * from './files/mounts.ts';
+export * from './fs/atomic-write.ts';
+export * from './fs/make-directory.ts';
+export * from './fs/mounts.ts';
 export * from './lifecycle.ts';
 export * from './load/own-bytes.ts';
 export * from './load/slices.ts';

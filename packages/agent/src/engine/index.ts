@@ -5,7 +5,7 @@
 export * from './contract.ts';
 export { DirectoryLock } from './embedded/directory-lock.ts';
 export type { Disk, DiskFile } from './embedded/disk.ts';
-export { nodeDisk } from './embedded/disk.ts';
+export { atomicFileSystemOf, nodeDisk } from './embedded/disk.ts';
 export * from './embedded/embedded-engine.ts';
 export { BoltFile } from './etcd/database/bolt-file.ts';
 export { storedSnapshot, storedState } from './etcd/database/stored-state.ts';

@@ -2,10 +2,10 @@
 // What has to be known of an allocation's network to take it down, also after the agent was killed half-way or the
 // machine started anew: a folder for each allocation, with a file that is written before the first thing is made.
 
-import { mkdir, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
+import { readdir, readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { AllocNetworkStatus } from '@serai/api';
-import type { Logger } from '#base';
+import { type Logger, writeFileAtomic } from '#base';
 import type { NetworkNamespace } from '#drivers';
 import type { CniNetwork } from './cni/network-config.ts';
 import type { Attachment } from './cni/plugin-chain.ts';
@@ -80,11 +80,8 @@ export class NetworkRecords {
   }
 
   async save(record: NetworkRecord): Promise<void> {
-    const folder = this.folder(record.allocId);
-    await mkdir(folder, { recursive: true, mode: 0o700 });
-    const path = join(folder, fileName);
-    await writeFile(`${path}.tmp`, JSON.stringify(record), { mode: 0o600, flush: true });
-    await rename(`${path}.tmp`, path);
+    const path = join(this.folder(record.allocId), fileName);
+    await writeFileAtomic(path, JSON.stringify(record), { directoryMode: 0o700 });
   }
 
   async remove(id: string): Promise<void> {

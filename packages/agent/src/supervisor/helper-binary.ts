@@ -4,10 +4,10 @@
 import { execFile } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { constants } from 'node:fs';
-import { access, chmod, copyFile, mkdir, readFile, rename } from 'node:fs/promises';
+import { access, mkdir, mkdtempDisposable, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { AppError, programFiles } from '#base';
+import { AppError, programFiles, writeFileAtomic } from '#base';
 
 /** What a helper is made of; the first is compiled and takes in the others. */
 const sources = ['supervisor.c', 'session.h', 'container.h', 'datagrams.h', 'launcher.h', 'sys.h'] as const;
@@ -39,10 +39,8 @@ export async function locateHelper(options: HelperBinaryOptions): Promise<string
 }
 
 async function copyHelper(prebuilt: string, cacheDir: string, arch: string): Promise<string> {
-  return await intoCache(cacheDir, `${arch}-${hashOf(await readFile(prebuilt))}`, async (path) => {
-    await copyFile(prebuilt, path);
-    await chmod(path, 0o755);
-  });
+  const program = await readFile(prebuilt);
+  return await intoCache(cacheDir, `${arch}-${hashOf(program)}`, async () => program);
 }
 
 async function compileHelper(nativeDir: string, cacheDir: string, arch: string): Promise<string> {
@@ -58,7 +56,9 @@ async function compileHelper(nativeDir: string, cacheDir: string, arch: string):
       );
     },
   );
-  return await intoCache(cacheDir, `${arch}-${hashOf(...texts)}`, async (path) => {
+  return await intoCache(cacheDir, `${arch}-${hashOf(...texts)}`, async () => {
+    await using scratch = await mkdtempDisposable(join(cacheDir, 'build-'));
+    const path = join(scratch.path, 'supervisor');
     try {
       await promisify(execFile)('cc', ['-O2', '-DSERAI_USE_LIBC', '-o', path, source], {
         timeout: compileTimeoutMs,
@@ -70,21 +70,16 @@ async function compileHelper(nativeDir: string, cacheDir: string, arch: string):
         { cause: error },
       );
     }
+    return await readFile(path);
   });
 }
 
-/** Makes `serai-supervisor-<key>` unless it is there; under another name first, so that nobody runs half of it. */
-async function intoCache(
-  cacheDir: string,
-  key: string,
-  make: (path: string) => Promise<void>,
-): Promise<string> {
+/** Returns the cached `serai-supervisor-<key>`, creating it if needed. */
+async function intoCache(cacheDir: string, key: string, make: () => Promise<Buffer>): Promise<string> {
   const path = join(cacheDir, `serai-supervisor-${key}`);
   if (await can(path, constants.X_OK)) return path;
   await mkdir(cacheDir, { recursive: true, mode: 0o700 });
-  const temporary = `${path}.${process.pid}.tmp`;
-  await make(temporary);
-  await rename(temporary, path);
+  await writeFileAtomic(path, await make(), { mode: 0o755 });
   return path;
 }
 

@@ -78,6 +78,32 @@ test('banned calls stay out', () => {
   assert.deepEqual(wrong, []);
 });
 
+/** The files that may rename, each with its reason. Anything that replaces a file's content uses `writeFileAtomic`. */
+const renamers: Readonly<Record<string, string>> = {
+  'base/fs/atomic-write.ts': 'the atomic write itself',
+  'base/safe-dir/safe-dir.ts': 'works through directory descriptors, because a task can swap paths',
+  'base/safe-dir/remove.ts': 'moves deep trees up to remove them',
+  'engine/embedded/disk.ts': 'the disk interface of the embedded engine',
+  'engine/embedded/embedded-engine.ts': 'publishes a synced checkpoint only after its log exists',
+  'engine/etcd/managed/state-place.ts': 'moves a data directory aside',
+  'agent/state/migrate-state.ts': 'moves a data directory aside',
+  'agent/state/recover-state.ts': 'moves a data directory aside',
+  'agent/takeover/nomad-client.ts': "moves Nomad's database aside",
+  'agent/takeover/return.ts': "moves Nomad's database back",
+  'agent/log-file.ts': 'log rotation',
+  'audit/sinks/file-sink.ts': 'log rotation',
+  'client/store/alloc-store.ts': 'moves a corrupt record aside',
+  'artifact/fetch/fetch.ts': 'moves a download within its staging directory',
+  'client/artifacts/adopt.ts': 'moves a download into the task directory',
+  'client/task/alloc-dir.ts': "moves the previous allocation's data",
+};
+
+test('only the listed files rename; all others replace files with writeFileAtomic', () => {
+  const renames = /\brename(Sync)?\(|\brename(Sync)?\b[^;]*from 'node:fs/;
+  const found = sources().filter((source) => !source.isTest && renames.test(source.code));
+  assert.deepEqual(found.map((source) => source.path).sort(), Object.keys(renamers).sort());
+});
+
 test('file names are kebab-case nouns, none is a dumping ground', () => {
   const wrong = sources()
     .map((s) => s.path)

@@ -2,8 +2,8 @@
 // Where the gossip keys of a server come from: its keyring file, else the configuration, else a new one.
 
 import { existsSync } from 'node:fs';
-import { rm, writeFile } from 'node:fs/promises';
-import { AppError, type Logger, type Random } from '#base';
+import { rm } from 'node:fs/promises';
+import { AppError, type Logger, type Random, writeFileAtomic } from '#base';
 import { GossipKey, Keyring, KeyringFile } from '#gossip';
 import type { GossipSettings } from './settings.ts';
 
@@ -42,6 +42,6 @@ export async function openKeyring(
     keyring: path,
   });
   const made = await KeyringFile.create(path, new Keyring([GossipKey.generate(random)]));
-  await writeFile(ownMark, 'Nobody has configured a gossip key yet: "encrypt" counts when it comes.\n');
+  await writeFileAtomic(ownMark, 'Nobody has configured a gossip key yet: "encrypt" counts when it comes.\n');
   return made;
 }

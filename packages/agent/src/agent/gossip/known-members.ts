@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
 // What a server remembers of the others over a restart: whom to turn to, and which cluster it belongs to.
 
-import { open, readFile, rename } from 'node:fs/promises';
-import { AppError, type Logger } from '#base';
+import { readFile } from 'node:fs/promises';
+import { AppError, type Logger, writeFileAtomic } from '#base';
 
 /** Its name, in the directory of the server. */
 export const membersFile = 'members.json';
@@ -71,14 +71,7 @@ export class MembersFile {
   }
 
   async #write(known: KnownMembers): Promise<void> {
-    const aside = `${this.#path}.tmp`;
-    const file = await open(aside, 'w', 0o600);
-    try {
-      await file.writeFile(`${JSON.stringify(known, null, 2)}\n`);
-    } finally {
-      await file.close();
-    }
-    await rename(aside, this.#path);
+    await writeFileAtomic(this.#path, `${JSON.stringify(known, null, 2)}\n`);
   }
 }
 

@@ -4,9 +4,9 @@
 // first, because they believe the old certificate as well as the new one.
 
 import type { KeyObject, X509Certificate } from 'node:crypto';
-import { chmod, mkdir, open, readdir, readFile, rename, rm } from 'node:fs/promises';
+import { chmod, readdir, readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { AppError } from '#base';
+import { AppError, makeDurableDirectory, writeFileAtomic } from '#base';
 import {
   backdateMs,
   keyPem,
@@ -68,7 +68,7 @@ export class HeldFiles {
 
   /** Never fails for what the files hold: a damaged one is a problem to be named, and often to be mended. */
   async read(): Promise<Held> {
-    await mkdir(this.#directory, { recursive: true, mode: 0o700 });
+    await makeDurableDirectory(this.#directory, 0o700);
     await chmod(this.#directory, 0o700);
     await this.#removeLeftovers();
     const problems: string[] = [];
@@ -104,7 +104,7 @@ export class HeldFiles {
   /** The key of this machine, made once and kept. */
   async makeKey(): Promise<KeyObject> {
     const key = newKey();
-    await this.#write(this.paths.key, keyPem(key).reveal());
+    await writeFileAtomic(this.paths.key, keyPem(key).reveal());
     return key;
   }
 
@@ -117,31 +117,13 @@ export class HeldFiles {
     readCertificates(issued.caPem, 'the CA bundle of the servers');
     heldCertificate(issued.certificatePem, 'the certificate of the servers');
     await this.writeCa(issued.caPem);
-    await this.#write(this.paths.certificate, issued.certificatePem);
-    await this.#write(this.paths.root, `${issued.rootId}\n`);
+    await writeFileAtomic(this.paths.certificate, issued.certificatePem);
+    await writeFileAtomic(this.paths.root, `${issued.rootId}\n`);
   }
 
   async writeCa(caPem: string): Promise<void> {
     readCertificates(caPem, 'the CA bundle of the servers');
-    await this.#write(this.paths.ca, caPem);
-  }
-
-  /** On the disk before it has its name; the name is on the disk before anything that relies on it. */
-  async #write(path: string, text: string): Promise<void> {
-    const file = await open(path + writing, 'w', 0o600);
-    try {
-      await file.writeFile(text);
-      await file.sync();
-    } finally {
-      await file.close();
-    }
-    await rename(path + writing, path);
-    const directory = await open(this.#directory, 'r');
-    try {
-      await directory.sync();
-    } finally {
-      await directory.close();
-    }
+    await writeFileAtomic(this.paths.ca, caPem);
   }
 
   /** Of a write that a crash cut off. */

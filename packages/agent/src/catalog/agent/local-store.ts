@@ -2,9 +2,8 @@
 // What was registered at this agent, on its disk: it is offered again after a restart. Tokens stand in it, so nobody else
 // may read it.
 
-import { mkdir, readFile, rename, writeFile } from 'node:fs/promises';
-import { dirname } from 'node:path';
-import { AppError } from '#base';
+import { readFile } from 'node:fs/promises';
+import { AppError, writeFileAtomic } from '#base';
 import type { CheckDefinition, ServiceDefinition } from '../input/definitions.ts';
 
 export interface StoredCheck {
@@ -56,11 +55,7 @@ export class LocalStore {
     const text = JSON.stringify(registrations);
     this.#writing = this.#writing
       .catch(() => {})
-      .then(async () => {
-        await mkdir(dirname(this.#path), { recursive: true, mode: 0o700 });
-        await writeFile(`${this.#path}.tmp`, text, { mode: 0o600, flush: true });
-        await rename(`${this.#path}.tmp`, this.#path);
-      });
+      .then(() => writeFileAtomic(this.#path, text, { directoryMode: 0o700 }));
     return this.#writing;
   }
 }

@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
 // Tokens that an agent has itself: from its configuration, or given to it while it runs.
 
-import { mkdir, readFile, rename, writeFile } from 'node:fs/promises';
-import { dirname } from 'node:path';
-import { AppError, type Logger, Secret } from '#base';
+import { readFile } from 'node:fs/promises';
+import { AppError, type Logger, Secret, writeFileAtomic } from '#base';
 
 export const agentTokenKinds = [
   'default',
@@ -77,12 +76,9 @@ export class AgentTokens {
     if (known === undefined) throw new AppError('not-found', `Token ${JSON.stringify(kind)} is unknown`);
     this.#given = { ...this.#given, [known]: new Secret(token) };
     if (this.#path === undefined) return;
-    await mkdir(dirname(this.#path), { recursive: true, mode: 0o700 });
     const kept = Object.fromEntries(
       Object.entries(this.#given).map(([name, secret]) => [name, secret.reveal()]),
     );
-    const part = `${this.#path}.new`;
-    await writeFile(part, JSON.stringify(kept), { mode: 0o600 });
-    await rename(part, this.#path);
+    await writeFileAtomic(this.#path, JSON.stringify(kept), { directoryMode: 0o700 });
   }
 }

@@ -5,16 +5,10 @@ import { mkdtemp, rm, stat } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { Secret } from '#base';
+import { Secret, writeFileAtomic } from '#base';
 import type { NetworkInfo } from '#config';
 import { parseFlags } from '../flags.ts';
-import {
-  type AgentPlace,
-  clientFileText,
-  makeDataDirectory,
-  serverFileText,
-  writePrivateFile,
-} from './agent-file.ts';
+import { type AgentPlace, clientFileText, makeDataDirectory, serverFileText } from './agent-file.ts';
 import { agentEnvironment, readAgent, warningText } from './known-agent.ts';
 import { dataDirectory, type Layout, layoutOf, ownDataDirectory } from './layout.ts';
 import { givenPlaceFlags, placeFlags, placeOf } from './place-flags.ts';
@@ -42,7 +36,7 @@ test('the file of "up" is a configuration in which everything is on', async (t) 
   const at = await layout(t);
   await makeDataDirectory(at);
   const text = serverFileText({ ...place, client: true, gossipKey, uiAddress: '127.0.0.1:14649' }, at);
-  await writePrivateFile(at.configFile, text);
+  await writeFileAtomic(at.configFile, text);
   const agent = readAgent(at, {});
   const { config } = agent;
   assert.deepEqual(agent.warnings, []);
@@ -72,7 +66,7 @@ test('the file of "up" is a configuration in which everything is on', async (t) 
 test('the file of "join" names the server and the token’s file', async (t) => {
   const at = await layout(t);
   await makeDataDirectory(at);
-  await writePrivateFile(at.configFile, clientFileText({ ...place, server: '10.0.0.1:4647' }, at));
+  await writeFileAtomic(at.configFile, clientFileText({ ...place, server: '10.0.0.1:4647' }, at));
   const { config, role, serverName, files } = readAgent(at, {});
   assert.equal(role, 'client');
   assert.equal(serverName, 'client.eu.nomad');
@@ -86,7 +80,7 @@ test('without a client there is none, and text that HCL would read is not read',
   const at = layoutOf((await layout(t)).dataDir.replace(/data$/, '$' + '{odd} "%{dir}'));
   await makeDataDirectory(at);
   const bare = { ...place, name: '', nodePool: '', bind: '0.0.0.0', advertise: '10.1.2.3' };
-  await writePrivateFile(
+  await writeFileAtomic(
     at.configFile,
     serverFileText({ ...bare, client: false, gossipKey, uiAddress: '' }, at),
   );
@@ -101,7 +95,7 @@ test('who changed the file is told about what is not secure any more', async (t)
   const at = await layout(t);
   await makeDataDirectory(at);
   const text = serverFileText({ ...place, client: true, gossipKey, uiAddress: '' }, at);
-  await writePrivateFile(at.configFile, text.replace(/auto = true/, 'auto = false'));
+  await writeFileAtomic(at.configFile, text.replace(/auto = true/, 'auto = false'));
   const { address, files, ownCa } = readAgent(at, {});
   assert.deepEqual([address, files, ownCa], ['http://127.0.0.9:14646', undefined, false]);
 });
@@ -160,7 +154,7 @@ test('up and down mean the agent that commands go to, where one of them made it'
   const of = { cwd: '/w', env: {}, isRoot: true };
   assert.equal(ownDataDirectory('', of, dataDir), '/var/lib/serai', 'it is gone, or was started otherwise');
   await makeDataDirectory(layoutOf(dataDir));
-  await writePrivateFile(configFile, '');
+  await writeFileAtomic(configFile, '');
   assert.equal(ownDataDirectory('', of, dataDir), dataDir);
   assert.equal(ownDataDirectory('x', of, dataDir), '/w/x');
   assert.equal(ownDataDirectory('', of, ''), '/var/lib/serai');

@@ -1,9 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // The configuration file that "serai up" and "serai join" write: everything secure, nothing that has to be known.
 
-import { chmod, rename, writeFile } from 'node:fs/promises';
-import type { Secret } from '#base';
-import { makeDirectory } from '#base';
+import { makeDurableDirectory, type Secret } from '#base';
 import type { Layout } from './layout.ts';
 
 export interface AgentPlace {
@@ -218,15 +216,7 @@ function quoted(text: string): string {
   return JSON.stringify(text).replaceAll('${', '$${');
 }
 
-/** Complete or not at all; for its owner only, because it may hold keys. */
-export async function writePrivateFile(path: string, text: string): Promise<void> {
-  const temporary = `${path}.${process.pid}.tmp`;
-  await writeFile(temporary, text, { mode: 0o600 });
-  await chmod(temporary, 0o600);
-  await rename(temporary, path);
-}
-
 /** Mode as the agent makes it: others may pass, not look. */
 export async function makeDataDirectory({ dataDir }: Layout): Promise<void> {
-  makeDirectory(dataDir, 0o711);
+  await makeDurableDirectory(dataDir, 0o711);
 }

@@ -3,11 +3,10 @@
 // new token it comes back as who it was.
 
 import { readFile } from 'node:fs/promises';
-import { AppError } from '#base';
+import { AppError, writeFileAtomic } from '#base';
 import { isStranger, parseJoinToken } from '#pki';
 import { runningProcess } from '../background/pid-file.ts';
 import { type CommandContext, UsageError } from '../command.ts';
-import { writePrivateFile } from './agent-file.ts';
 import { type KnownAgent, readAgent } from './known-agent.ts';
 import type { Layout } from './layout.ts';
 
@@ -52,7 +51,7 @@ export async function joinAgain(
       `${dataDir} belongs to an agent that knows other servers (${agent.config.client.servers.join(', ')}): if ${invitation.server} is of the same region, add it to "servers" in ${layout.configFile}; to move to another cluster remove ${dataDir} first`,
     );
   }
-  await writePrivateFile(agent.config.tls.joinTokenFile, `${invitation.token}\n`);
+  await writeFileAtomic(agent.config.tls.joinTokenFile, `${invitation.token}\n`);
   if (!(await runningProcess(layout.pidFile))) return;
   const { clock, signal, ui } = context;
   ui.output('==> The agent runs, and joins again with this token');

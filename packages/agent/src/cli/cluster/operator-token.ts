@@ -5,9 +5,8 @@
 import { existsSync } from 'node:fs';
 import { readFile, rm } from 'node:fs/promises';
 import { ApiClient, ApiError, type ApiTransport, routes } from '@serai/api';
-import { AppError, Secret, systemRandom } from '#base';
+import { AppError, Secret, systemRandom, writeFileAtomic } from '#base';
 import { agentTransport } from '../connection/agent-transport.ts';
-import { writePrivateFile } from './agent-file.ts';
 import type { KnownAgent } from './known-agent.ts';
 import type { Layout } from './layout.ts';
 
@@ -29,7 +28,7 @@ export async function operatorToken(
   others: readonly Secret[],
 ): Promise<OperatorToken> {
   const known = existsSync(path);
-  if (!known) await writePrivateFile(path, `${systemRandom.uuid()}\n`);
+  if (!known) await writeFileAtomic(path, `${systemRandom.uuid()}\n`);
   const secret = new Secret((await readFile(path, 'utf8')).trim());
   const transport = agentTransport(agent);
   try {

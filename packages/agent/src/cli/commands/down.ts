@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: MPL-2.0
 
 import { existsSync, readFileSync } from 'node:fs';
-import { AppError, nullLogger } from '#base';
+import { AppError, nullLogger, writeFileAtomic } from '#base';
 import { type KnownProcess, removePidFile, runningProcess } from '../background/pid-file.ts';
 import { processIdentity } from '../background/process-identity.ts';
-import { writePrivateFile } from '../cluster/agent-file.ts';
 import { type Layout, layoutOf, ownDataDirectory } from '../cluster/layout.ts';
 import { dataDirFlag } from '../cluster/place-flags.ts';
 import { type Command, type CommandContext, UsageError } from '../command.ts';
@@ -44,7 +43,7 @@ others can go on without it, even the last one alone; its tasks are stopped, too
       if (tasks) await stopLeft(context, layout);
       return 0;
     }
-    if (leaves) await writePrivateFile(layout.leaveFile, '');
+    if (leaves) await writeFileAtomic(layout.leaveFile, '');
     await stop(context, running, tasks);
     await removePidFile(layout.pidFile, running);
     if (leaves && !hasLeft(layout)) {

@@ -3,14 +3,10 @@
 import { existsSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
+import { writeFileAtomic } from '#base';
 import { joinHostPort, splitHostPort, systemNetwork } from '#config';
 import { parseJoinToken } from '#pki';
-import {
-  clientFileText,
-  joinedServerFileText,
-  makeDataDirectory,
-  writePrivateFile,
-} from '../cluster/agent-file.ts';
+import { clientFileText, joinedServerFileText, makeDataDirectory } from '../cluster/agent-file.ts';
 import { beginAttempt } from '../cluster/attempt.ts';
 import { runInForeground } from '../cluster/foreground.ts';
 import { joinAgain } from '../cluster/join-again.ts';
@@ -66,13 +62,13 @@ A client that was away while its cluster replaced the CA comes back by a new tok
     const place = placeOf(flags, systemNetwork());
     const forget = await beginAttempt(layout);
     await makeDataDirectory(layout);
-    await writePrivateFile(layout.tokenFile, `${target.token}\n`);
+    await writeFileAtomic(layout.tokenFile, `${target.token}\n`);
     const file = { ...place, server: target.server, catalog: await hasRoomForCatalog(place) };
     const text =
       role === 'server'
         ? joinedServerFileText({ ...file, client: !flags.bool('no-client') }, layout)
         : clientFileText(file, layout);
-    await writePrivateFile(layout.configFile, text);
+    await writeFileAtomic(layout.configFile, text);
     return await start(context, flags, { layout, forget });
   },
 };

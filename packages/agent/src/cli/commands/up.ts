@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: MPL-2.0
 
 import { existsSync } from 'node:fs';
+import { writeFileAtomic } from '#base';
 import { systemNetwork } from '#config';
-import { makeDataDirectory, serverFileText, writePrivateFile } from '../cluster/agent-file.ts';
+import { makeDataDirectory, serverFileText } from '../cluster/agent-file.ts';
 import { beginAttempt } from '../cluster/attempt.ts';
 import { runInForeground } from '../cluster/foreground.ts';
 import { newGossipKey } from '../cluster/gossip-key.ts';
@@ -84,7 +85,7 @@ async function prepare(context: CommandContext, flags: Flags, layout: Layout): P
     uiAddress: uiAddressOf(flags, place),
     catalog: await hasRoomForCatalog(place),
   };
-  await writePrivateFile(layout.configFile, serverFileText(file, layout));
+  await writeFileAtomic(layout.configFile, serverFileText(file, layout));
   return forget;
 }
 

@@ -2,8 +2,9 @@
 // -autocomplete-install and -autocomplete-uninstall: a marked part in the start-up files of shells. What else is in them
 // stays as it is, byte for byte; a file is replaced as a whole or not at all.
 
-import { chmod, lstat, mkdir, readFile, realpath, rename, rm, stat, writeFile } from 'node:fs/promises';
-import { dirname, join } from 'node:path';
+import { lstat, readFile, realpath, rm, stat } from 'node:fs/promises';
+import { join } from 'node:path';
+import { writeFileAtomic } from '#base';
 import { completionScript, type Shell } from './script.ts';
 
 const begin = '# serai completion: begin';
@@ -101,21 +102,12 @@ async function exists(path: string): Promise<boolean> {
   );
 }
 
-/** Beside it, then renamed: never half a file. A link is followed, so that it stays one. */
+/** Replaces a file and keeps its mode. A symbolic link is followed, so that it stays a link. */
 async function replace(path: string, text: string): Promise<void> {
-  await mkdir(dirname(path), { recursive: true });
   const target = (await exists(path)) ? await realpath(path) : path;
   const mode = await stat(target).then(
     (found) => found.mode & 0o777,
     () => 0o644,
   );
-  const draft = `${target}.serai-${process.pid}`;
-  try {
-    await writeFile(draft, text, { mode, flag: 'wx' });
-    await chmod(draft, mode);
-    await rename(draft, target);
-  } catch (error) {
-    await rm(draft, { force: true });
-    throw error;
-  }
+  await writeFileAtomic(target, text, { mode, directoryMode: 0o777 });
 }

@@ -3,7 +3,8 @@
 // certificates are checked against the same CA and name, so a wrong address costs nothing but a failed attempt.
 
 import { join } from 'node:path';
-import { readOwn, replaceFile } from './saved-context.ts';
+import { writeFileAtomic } from '#base';
+import { readOwn } from './saved-context.ts';
 
 const fileName = 'servers.json';
 /** Addresses that are remembered. */
@@ -36,7 +37,7 @@ export function readServers(directory: string): KnownServers {
 
 export async function writeServers(directory: string, { others, atMs }: KnownServers): Promise<void> {
   const stored = { others, at: new Date(atMs).toISOString() };
-  await replaceFile(join(directory, fileName), `${JSON.stringify(stored, null, 2)}\n`);
+  await writeFileAtomic(join(directory, fileName), `${JSON.stringify(stored, null, 2)}\n`);
 }
 
 export function isStale({ others, atMs }: KnownServers, nowMs: number): boolean {

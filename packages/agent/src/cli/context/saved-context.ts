@@ -3,15 +3,13 @@
 // The context is one directory: context.json, and the PEM files that it names.
 
 import { closeSync, fstatSync, openSync, readSync } from 'node:fs';
-import { chmod, rename, rm, writeFile } from 'node:fs/promises';
 import { isAbsolute, join, resolve } from 'node:path';
-import { AppError, makeDirectory, Secret } from '#base';
+import { AppError, makeDurableDirectory, Secret, writeFileAtomic } from '#base';
 
 /** Bytes of context.json; it has some hundred. */
 const maxContextBytes = 16_384;
 const contextFile = 'context.json';
 const directoryMode = 0o700;
-const fileMode = 0o600;
 /** Write permission of group and others. */
 const othersWrite = 0o022;
 
@@ -151,12 +149,12 @@ export async function writeContext(
   texts: ContextTexts,
 ): Promise<SavedContext> {
   const { directory } = context;
-  makeDirectory(directory, directoryMode);
+  await makeDurableDirectory(directory, directoryMode);
   const names = { ca: 'ca.pem', certificate: 'cli.pem', key: 'cli-key.pem', token: 'token' } as const;
-  if (context.token) await replaceFile(join(directory, names.token), `${context.token.reveal()}\n`);
-  await replaceFile(join(directory, names.key), texts.key.reveal());
-  await replaceFile(join(directory, names.certificate), texts.certificate);
-  await replaceFile(join(directory, names.ca), texts.ca);
+  if (context.token) await writeFileAtomic(join(directory, names.token), `${context.token.reveal()}\n`);
+  await writeFileAtomic(join(directory, names.key), texts.key.reveal());
+  await writeFileAtomic(join(directory, names.certificate), texts.certificate);
+  await writeFileAtomic(join(directory, names.ca), texts.ca);
   const stored = {
     address: context.address,
     region: context.region,
@@ -170,15 +168,6 @@ export async function writeContext(
     expires: new Date(context.expiresMs).toISOString(),
   };
   const text = `${JSON.stringify(stored, null, 2)}\n`;
-  await replaceFile(join(directory, contextFile), text);
+  await writeFileAtomic(join(directory, contextFile), text);
   return parseContext(text, directory);
-}
-
-/** Complete or not at all, and never readable for others. */
-export async function replaceFile(path: string, text: string): Promise<void> {
-  const temporary = `${path}.${process.pid}.tmp`;
-  await rm(temporary, { force: true });
-  await writeFile(temporary, text, { mode: fileMode, flag: 'wx' });
-  await chmod(temporary, fileMode);
-  await rename(temporary, path);
 }

@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: MPL-2.0
 // Saved state files. The code that reads them is part of the agent, which other commands must not load.
 
-import { open, rename, rm } from 'node:fs/promises';
 import type { Readable } from 'node:stream';
 import { type ApiClient, routes } from '@serai/api';
 import type { ArchiveFacts } from '#agent';
-import { Secret } from '#base';
+import { Secret, writeFileAtomic } from '#base';
 import type { CommandContext } from '../command.ts';
 import { readDocument } from '../common-flags.ts';
 import type { FlagSpecs, Flags } from '../flags.ts';
@@ -56,20 +55,9 @@ export async function saveArchive(
   const { sealArchive } = await import('#agent');
   const response = await client.open(routes.operator.snapshotSave, { options: { stale } });
   const pieces = key ? sealArchive(response.chunks(), key) : response.chunks();
-  const partial = `${path}.unverified`;
-  try {
-    const file = await open(partial, 'wx', 0o600);
-    try {
-      for await (const piece of pieces) await file.write(piece);
-      await file.sync();
-    } finally {
-      await file.close();
-    }
-    const found = await inspectArchiveFile(partial, key);
-    await rename(partial, path);
-    return found;
-  } catch (error) {
-    await rm(partial, { force: true });
-    throw error;
-  }
+  const facts = Promise.withResolvers<ArchiveFacts>();
+  await writeFileAtomic(path, pieces, {
+    verify: async (written) => facts.resolve(await inspectArchiveFile(written, key)),
+  });
+  return facts.promise;
 }

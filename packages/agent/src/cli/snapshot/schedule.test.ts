@@ -11,7 +11,7 @@ test('the newest are kept, and what somebody else put there', () => {
   const names = ['nomad-1700000000003.snap', 'nomad-1700000000001.snap', 'nomad-1700000000002.snap'];
   const others = [
     'nomad-notes.txt',
-    'nomad-1700000000000.snap.unverified',
+    'nomad-1700000000000.snap.0a1b2c3d4e5f.tmp',
     'other-1600000000000.snap',
     'x.snap',
   ];

@@ -2,8 +2,7 @@
 // Metadata that is set while the node runs. It lies over that of the configuration and outlives the agent.
 
 import { readFile } from 'node:fs/promises';
-import { AppError } from '#base';
-import { writeFileAtomic } from '../store/atomic-file.ts';
+import { AppError, writeFileAtomic } from '#base';
 
 /** Keys set at run time; further ones are refused. */
 export const maxDynamicKeys = 256;
@@ -63,7 +62,7 @@ export class DynamicMeta {
     }
     this.#dynamic = Object.fromEntries(next);
     const text = JSON.stringify(this.#dynamic);
-    const write = this.#saving.then(() => writeFileAtomic(this.#path, text, 0o600));
+    const write = this.#saving.then(() => writeFileAtomic(this.#path, text));
     this.#saving = write.catch(() => {});
     await write;
     return JSON.stringify(this.merged) !== before;

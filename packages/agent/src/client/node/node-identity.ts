@@ -4,8 +4,7 @@
 
 import { chmod, readFile, stat } from 'node:fs/promises';
 import { join } from 'node:path';
-import { AppError, makeDirectory, type Random } from '#base';
-import { writeFileAtomic } from '../store/atomic-file.ts';
+import { AppError, makeDurableDirectory, type Random, writeFileAtomic } from '#base';
 
 export interface NodeIdentity {
   readonly nodeId: string;
@@ -16,7 +15,7 @@ const uuid = /^[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}$/;
 
 /** Reads the identity, or makes a new one. @throws AppError when a file holds something else than an id. */
 export async function loadNodeIdentity(stateDir: string, random: Random): Promise<NodeIdentity> {
-  makeDirectory(stateDir, 0o700);
+  await makeDurableDirectory(stateDir, 0o700);
   // a directory that existed before may be open to others
   if (((await stat(stateDir)).mode & 0o077) !== 0) await chmod(stateDir, 0o700);
   return {
@@ -37,7 +36,7 @@ async function loadId(path: string, random: Random): Promise<string> {
   });
   if (text === undefined) {
     const id = random.uuid();
-    await writeFileAtomic(path, id, 0o600);
+    await writeFileAtomic(path, id);
     return id;
   }
   const id = text.trim().toLowerCase();

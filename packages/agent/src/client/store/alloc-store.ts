@@ -5,11 +5,10 @@
 // A start doesn't wait for the disk: `<allocation>.<n>.note` is there for the next agent at once, and for the next start of the
 // machine, which no task outlives, `<allocation>.json` follows.
 
-import { mkdir, open, readdir, rename, rm, stat, writeFile } from 'node:fs/promises';
+import { open, readdir, rename, rm, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { AppError, isShortage, type Logger } from '#base';
+import { AppError, isShortage, type Logger, makeDurableDirectory, writeFileAtomic } from '#base';
 import { type AllocRecord, decodeRecord, encodeRecord } from './alloc-record.ts';
-import { writeFileAtomic } from './atomic-file.ts';
 
 /** Largest file read back, in bytes; a record has some 10 KiB. */
 const maxRecordBytes = 64 * 1024 * 1024;
@@ -50,7 +49,7 @@ export class AllocStore {
 
   /** Reads everything. A file that can't be used is put aside as `*.corrupt`; the others are not touched by that. */
   async load(): Promise<LoadedRecords> {
-    await mkdir(this.#dir, { recursive: true, mode: 0o700 });
+    await makeDurableDirectory(this.#dir, 0o700);
     await this.#takeNotes();
     const records: AllocRecord[] = [];
     const corrupt: { allocId: string; error: AppError }[] = [];
@@ -128,7 +127,7 @@ export class AllocStore {
     try {
       while (settling.notes.length > 0) {
         const { notes, text } = settling;
-        await writeFileAtomic(join(this.#dir, `${id}.json`), text, 0o600);
+        await writeFileAtomic(join(this.#dir, `${id}.json`), text);
         await Promise.all(notes.map((note) => rm(note, { force: true })));
         settling.notes = settling.notes.slice(notes.length);
       }

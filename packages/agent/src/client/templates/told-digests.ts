@@ -5,8 +5,7 @@
 import { createHmac } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { Random } from '#base';
-import { writeFileAtomic } from '../store/atomic-file.ts';
+import { type Random, writeFileAtomic } from '#base';
 
 const fileName = 'templates.json';
 const keyBytes = 32;
@@ -50,7 +49,7 @@ export class ToldDigests {
   async tell(digests: Readonly<Record<string, string>>): Promise<void> {
     this.#told = { ...this.#told, ...digests };
     const text = JSON.stringify({ key: this.#key.toString('base64'), told: this.#told });
-    await writeFileAtomic(this.#path, text, 0o600);
+    await writeFileAtomic(this.#path, text);
   }
 
   /** Bytes like random ones that are the same for the same name, as long as the allocation lives. */

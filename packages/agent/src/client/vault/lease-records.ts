@@ -5,8 +5,8 @@
 import { createHash } from 'node:crypto';
 import { readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
+import { writeFileAtomic } from '#base';
 import type { VaultAnswer } from '#secrets';
-import { writeFileAtomic } from '../store/atomic-file.ts';
 
 export interface LeaseRecord {
   /** without `auth` and `wrap`: those are not leased */
@@ -34,7 +34,7 @@ export function leaseFiles(directory: string): LeaseRecords {
     },
     store: async (key, { answer, sinceMs }) => {
       const kept = { answer: { ...answer, auth: undefined, wrap: undefined }, sinceMs };
-      await writeFileAtomic(pathOf(key), JSON.stringify(kept), 0o600);
+      await writeFileAtomic(pathOf(key), JSON.stringify(kept));
     },
     forget: async (key) => await rm(pathOf(key), { force: true }),
   };

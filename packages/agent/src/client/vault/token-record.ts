@@ -3,9 +3,8 @@
 
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { Secret } from '#base';
+import { Secret, writeFileAtomic } from '#base';
 import type { TaskPaths } from '#drivers';
-import { writeFileAtomic } from '../store/atomic-file.ts';
 import type { TokenLife } from './token-life.ts';
 
 export interface HeldToken extends TokenLife {
@@ -22,7 +21,7 @@ export interface TokenRecords {
 
 export const tokenFiles: TokenRecords = {
   store: (paths, { token, ...life }) =>
-    writeFileAtomic(pathOf(paths), JSON.stringify({ ...life, token: token.reveal() }), 0o600),
+    writeFileAtomic(pathOf(paths), JSON.stringify({ ...life, token: token.reveal() })),
   load: loadToken,
 };
 

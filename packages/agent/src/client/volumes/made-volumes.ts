@@ -2,8 +2,7 @@
 // Volumes that were made or registered on request, and the file by which the next agent knows them.
 
 import { readFile } from 'node:fs/promises';
-import { AppError, type Clock, type Logger } from '#base';
-import { writeFileAtomic } from '../store/atomic-file.ts';
+import { AppError, type Clock, type Logger, writeFileAtomic } from '#base';
 import type { MadeVolume, VolumeOrder, VolumePlugins } from './volume-plugins.ts';
 
 interface MadeRecord {
@@ -147,7 +146,7 @@ export class MadeVolumes {
   }
 
   async #save(): Promise<void> {
-    await writeFileAtomic(this.#path, JSON.stringify([...this.#records.values()]), 0o600);
+    await writeFileAtomic(this.#path, JSON.stringify([...this.#records.values()]));
   }
 
   #inTurn<T>(work: () => Promise<T>): Promise<T> {

@@ -2,7 +2,8 @@
 // The file operations the embedded engine needs, as an interface, so that tests can fill the disk or break a flush.
 
 import { constants } from 'node:fs';
-import { chmod, type FileHandle, mkdir, open, readdir, readFile, rename, rm } from 'node:fs/promises';
+import { chmod, type FileHandle, open, readdir, readFile, rename, rm } from 'node:fs/promises';
+import { type AtomicFileSystem, makeDurableDirectory, syncDirectory, writeFileAtomicOn } from '#base';
 
 export interface DiskFile {
   /** Reads into the buffer; returns the bytes read, fewer only at the end of the file. */
@@ -91,17 +92,10 @@ export const nodeDisk: Disk = {
     new NodeFile(await open(path, flags[mode] | (how ? O_DSYNC : 0), fileMode), how !== undefined),
   list: (directory) => readdir(directory),
   makeDirectory: async (path) => {
-    await mkdir(path, { recursive: true, mode: directoryMode });
+    await makeDurableDirectory(path, directoryMode);
     await chmod(path, directoryMode);
   },
-  syncDirectory: async (path) => {
-    const handle = await open(path, 'r');
-    try {
-      await handle.sync();
-    } finally {
-      await handle.close();
-    }
-  },
+  syncDirectory: (path) => syncDirectory(path),
   rename: (from, to) => rename(from, to),
   remove: (path) => rm(path, { force: true }),
   readText: async (path) => {
@@ -131,17 +125,28 @@ export async function* chunksOf(
 /** Bytes per read. Larger: fewer calls, more memory. */
 const readBytes = 1024 * 1024;
 
-/** Writes a small file so that it is there whole or not at all. */
-export async function replaceFile(disk: Disk, directory: string, name: string, text: string): Promise<void> {
-  const path = `${directory}/${name}`;
-  await disk.remove(`${path}.tmp`);
-  const file = await disk.open(`${path}.tmp`, 'create');
-  try {
-    await file.write(Buffer.from(text, 'utf8'), 0);
-    await file.sync();
-  } finally {
-    await file.close();
-  }
-  await disk.rename(`${path}.tmp`, path);
-  await disk.syncDirectory(directory);
+/** Replaces a small file atomically. */
+export function replaceFile(disk: Disk, directory: string, name: string, text: string): Promise<void> {
+  return writeFileAtomicOn(atomicFileSystemOf(disk), `${directory}/${name}`, text);
+}
+
+/** Adapts a disk for atomic writes. Temporary names are fixed: the directory has one writer, and simulations must repeat. */
+export function atomicFileSystemOf(disk: Disk): AtomicFileSystem {
+  return {
+    async createTemporary(target) {
+      const path = `${target}.tmp`;
+      await disk.remove(path);
+      const file = await disk.open(path, 'create');
+      return {
+        path,
+        append: async (bytes) => file.write(bytes, await file.size()),
+        sync: () => file.sync(),
+        close: () => file.close(),
+      };
+    },
+    makeDirectory: (path) => disk.makeDirectory(path).then(() => true),
+    syncDirectory: (path) => disk.syncDirectory(path),
+    rename: (from, to) => disk.rename(from, to),
+    remove: (path) => disk.remove(path),
+  };
 }

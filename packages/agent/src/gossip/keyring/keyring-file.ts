@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: MPL-2.0
 // The ring on disk: a JSON list of keys in base64, the one in use first, readable for the owner alone.
 
-import { mkdir, open, readFile, rename } from 'node:fs/promises';
+import { readFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import { AppError, userText } from '#base';
+import { AppError, makeDurableDirectory, userText, writeFileAtomic } from '#base';
 import { GossipKey } from './gossip-key.ts';
 import type { KeyringStore } from './key-manager.ts';
 import { Keyring } from './keyring.ts';
@@ -29,7 +29,7 @@ export class KeyringFile implements KeyringStore {
   }
 
   static async create(path: string, ring: Keyring): Promise<KeyringFile> {
-    await mkdir(dirname(path), { recursive: true, mode: 0o700 });
+    await makeDurableDirectory(dirname(path), 0o700);
     const file = new KeyringFile(path, ring);
     await file.replace(ring);
     return file;
@@ -41,16 +41,7 @@ export class KeyringFile implements KeyringStore {
 
   async replace(ring: Keyring): Promise<void> {
     const texts = ring.keys.map((key) => key.text.reveal());
-    const temporary = `${this.#path}.tmp`;
-    const file = await open(temporary, 'w', 0o600);
-    try {
-      await file.chmod(0o600);
-      await file.writeFile(JSON.stringify(texts, null, 2));
-      await file.sync();
-    } finally {
-      await file.close();
-    }
-    await rename(temporary, this.#path);
+    await writeFileAtomic(this.#path, JSON.stringify(texts, null, 2));
     this.#ring = ring;
   }
 }

@@ -4,10 +4,10 @@
 
 import { createHash } from 'node:crypto';
 import { dirname } from 'node:path';
-import { AppError, type Random, type Secret } from '#base';
+import { AppError, type Random, type Secret, writeFileAtomic } from '#base';
 import { dataKeyBytes, openBytes, sealBytes } from '../sealed-text.ts';
 import type { KeyWrapper, Wrapping, WrappingSource } from './key-wrapper.ts';
-import { privateDirectory, readPrivate, writePrivate } from './private-file.ts';
+import { privateDirectory, readPrivate } from './private-file.ts';
 
 /** More are a mistake: each is tried where none is known by its id. */
 const maxSealingKeys = 16;
@@ -79,7 +79,7 @@ export function sealingKeyFile(path: string, random: Pick<Random, 'bytes'>): Wra
       );
     }
     const key = random.bytes(dataKeyBytes);
-    await writePrivate(path, linesOf([key]));
+    await writeFileAtomic(path, linesOf([key]));
     return [key];
   };
   return { open: async ({ mayMake }) => wrappingOf(await read(mayMake), random) };
@@ -89,5 +89,5 @@ export function sealingKeyFile(path: string, random: Pick<Random, 'bytes'>): Wra
 export async function installSealingKeys(path: string, text: string): Promise<void> {
   const keys = readSealingKeys(text, 'what the other server sent');
   await privateDirectory(dirname(path));
-  await writePrivate(path, linesOf(keys));
+  await writeFileAtomic(path, linesOf(keys));
 }

@@ -4,7 +4,7 @@
 
 import { createPrivateKey, createPublicKey, type KeyObject } from 'node:crypto';
 import { join } from 'node:path';
-import { AppError, type TaskSet, type Timer } from '#base';
+import { AppError, type TaskSet, type Timer, writeFileAtomic } from '#base';
 import {
   altNames,
   certificateRequest,
@@ -21,7 +21,7 @@ import {
   type TlsStore,
   tlsMaterial,
 } from '#pki';
-import { readPrivate, writePrivate } from '#secrets';
+import { readPrivate } from '#secrets';
 import { activeAuthority, clusterOf, holderOf, trustedRoots } from '#state';
 import type { Issuing } from './issuing.ts';
 import type { PkiDependencies, PkiOptions, PkiPlace } from './options.ts';
@@ -206,7 +206,7 @@ export class OwnCertificate {
         lifetimeMs: statePeerLifetimeMs,
         forStateOnly: true,
       });
-      await writePrivate(join(this.#options.directory, statePeerFile), forPeers);
+      await writeFileAtomic(join(this.#options.directory, statePeerFile), forPeers);
     }
     await this.#use(certificatePem);
   }
@@ -216,8 +216,8 @@ export class OwnCertificate {
     const { directory, rules } = this.#options;
     const { rootId, caPem } = this.#trust();
     const material = this.#material(certificatePem, caPem);
-    await writePrivate(join(directory, ownFiles.ca), caPem);
-    await writePrivate(join(directory, ownFiles.certificate), certificatePem);
+    await writeFileAtomic(join(directory, ownFiles.ca), caPem);
+    await writeFileAtomic(join(directory, ownFiles.certificate), certificatePem);
     tls?.replace({ material, rules });
     this.#inUse = { rootId, caPem };
     const notAfterMs = material.leaf.validToDate.getTime();
@@ -256,7 +256,7 @@ export class OwnCertificate {
       }
     }
     const key = newKey();
-    await writePrivate(path, keyPem(key).reveal());
+    await writeFileAtomic(path, keyPem(key).reveal());
     return key;
   }
 

@@ -4,11 +4,11 @@
 
 import { execFile } from 'node:child_process';
 import { closeSync, constants, openSync, readFileSync } from 'node:fs';
-import { mkdir, rename, rm, writeFile } from 'node:fs/promises';
+import { mkdir, rm } from 'node:fs/promises';
 import { Socket } from 'node:net';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import type { Clock } from '#base';
+import { type Clock, writeFileAtomic } from '#base';
 import { descendantsOf, isRunning, processesOfSession, readBootId, readStat } from '../system/proc.ts';
 import { ExecutorClient } from './executor-client.ts';
 
@@ -103,9 +103,9 @@ const recordOf = ({ pid, startTicks, executor }: AdoptedTask): string =>
     '',
   ].join('\n');
 
-async function put(path: string, text: string): Promise<void> {
-  await writeFile(`${path}.tmp`, text, { mode: 0o600 });
-  await rename(`${path}.tmp`, path);
+/** Writes a state file of a running process, which a reboot makes obsolete. */
+function put(path: string, text: string): Promise<void> {
+  return writeFileAtomic(path, text, { durable: false });
 }
 
 /** Ends a process of Nomad's that nobody needs any more. */

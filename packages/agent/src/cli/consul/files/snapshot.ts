@@ -2,10 +2,9 @@
 // `consul snapshot …`
 
 import { createReadStream } from 'node:fs';
-import { open, rename, rm } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { createGunzip } from 'node:zlib';
-import { AppError, readTar } from '#base';
+import { AppError, readTar, writeFileAtomic } from '#base';
 import { UsageError } from '../../command.ts';
 import { attempting } from '../../failure.ts';
 import { inspectArchiveFile } from '../../snapshot/archive.ts';
@@ -25,21 +24,13 @@ export const save = consulCommand({
   run: async ({ api, args, say, context }) => {
     const path = fileOf(args, context.cwd);
     const response = await attempting('Error saving snapshot', api.send('GET', 'snapshot'));
-    const part = `${path}.unverified`;
-    const file = await open(part, 'w', 0o600);
-    try {
-      for await (const chunk of response.chunks()) await file.write(chunk);
-      await file.sync();
-    } finally {
-      await file.close();
-    }
-    try {
-      const { Index } = await attempting('Error verifying snapshot file', inspectFile(part));
-      await rename(part, path);
-      say(`Saved and verified snapshot to index ${Index}`);
-    } finally {
-      await rm(part, { force: true });
-    }
+    let index = 0;
+    await writeFileAtomic(path, response.chunks(), {
+      verify: async (written) => {
+        index = (await attempting('Error verifying snapshot file', inspectFile(written))).Index;
+      },
+    });
+    say(`Saved and verified snapshot to index ${index}`);
     return 0;
   },
 });

@@ -6,13 +6,12 @@ import { readFile } from 'node:fs/promises';
 import { join, posix } from 'node:path';
 import type { TaskArtifact } from '@serai/api';
 import { fetchedName, shownSource } from '#artifact';
-import { AppError, type Clock, SafeDir } from '#base';
+import { AppError, type Clock, SafeDir, writeFileAtomic } from '#base';
 import type { TaskSetup } from '#drivers';
 import { adopt } from '../../artifacts/adopt.ts';
 import { followProgress } from '../../artifacts/progress.ts';
 import type { TaskDownloads } from '../../artifacts/task-downloads.ts';
 import { Slots } from '../../checks/slots.ts';
-import { writeFileAtomic } from '../../store/atomic-file.ts';
 import { taskEnv } from '../../task/env-builder.ts';
 import { placeInAlloc } from '../../task/place-in-alloc.ts';
 import { taskEvents } from '../../task/task-events.ts';
@@ -105,7 +104,7 @@ export const artifactsHook = ({ artifacts, clock }: ArtifactNeeds): TaskHook => 
         context.emit(taskEvents.downloadFailed(AppError.from(error).message));
         throw error;
       } finally {
-        await writeFileAtomic(noted, JSON.stringify([...done]), 0o600);
+        await writeFileAtomic(noted, JSON.stringify([...done]));
         for (const { room } of missing) await dir.remove(room, { recursive: true });
       }
       return {};

@@ -3,8 +3,7 @@
 // to undo. No secrets: nothing that ends a mount needs them.
 
 import { readFile } from 'node:fs/promises';
-import { AppError } from '#base';
-import { writeFileAtomic } from '../../store/atomic-file.ts';
+import { AppError, writeFileAtomic } from '#base';
 
 export interface MountRecord {
   readonly allocId: string;
@@ -83,7 +82,7 @@ export class MountBook {
   async #save(): Promise<void> {
     const next = this.#saving
       .catch(() => {})
-      .then(() => writeFileAtomic(this.#path, JSON.stringify(this.all()), 0o600));
+      .then(() => writeFileAtomic(this.#path, JSON.stringify(this.all())));
     this.#saving = next;
     await next;
   }

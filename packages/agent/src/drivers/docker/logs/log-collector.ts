@@ -3,9 +3,9 @@
 // is noted every second; after a kill of the agent, what the files have beyond the note is counted off, so that nothing
 // is there twice.
 
-import { readFile, rename, writeFile } from 'node:fs/promises';
+import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { AppError, type Clock, type Logger } from '#base';
+import { AppError, type Clock, type Logger, writeFileAtomic } from '#base';
 import type { TaskStart } from '../../contract.ts';
 import type { EngineClient } from '../engine/engine-client.ts';
 import { isCode } from '../engine/engine-error.ts';
@@ -206,9 +206,8 @@ export class LogCollector {
 
   async #writeNote(): Promise<void> {
     const note: Note = { ...(this.#done ?? this.#progress), containerId: this.#source.containerId };
-    const path = this.#notePath;
-    await writeFile(`${path}.tmp`, JSON.stringify(note), { mode: 0o600 });
-    await rename(`${path}.tmp`, path);
+    // The log files that this position refers to are not synced either.
+    await writeFileAtomic(this.#notePath, JSON.stringify(note), { durable: false });
   }
 
   async #readNote(): Promise<Note | undefined> {

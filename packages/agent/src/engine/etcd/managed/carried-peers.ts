@@ -2,9 +2,9 @@
 // Members whose certificates are not for their addresses. etcd would refuse them; the agents know each other by role, and carry
 // what their etcds say: `unix://10.0.0.2:4650` is a socket of that name beside etcd, behind which the other member answers.
 
-import { readFile, rm, writeFile } from 'node:fs/promises';
+import { readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { Clock, Logger } from '#base';
+import { type Clock, type Logger, writeFileAtomic } from '#base';
 import { lonePeerUrl } from './etcd-arguments.ts';
 import type { EtcdMembers } from './etcd-members.ts';
 
@@ -76,7 +76,7 @@ export class PeerRoutes {
       listenUrl: carriedAddress(this.#own) === undefined ? undefined : listenUrl,
       others: others.flatMap((url) => carriedAddress(url) ?? []),
     });
-    if (others.length > 0) await writeFile(this.#path, others.join('\n'), { mode: 0o600 });
+    if (others.length > 0) await writeFileAtomic(this.#path, others.join('\n'));
     else await rm(this.#path, { force: true });
     this.#known = known;
   }

@@ -4,9 +4,19 @@
 
 import { spawnSync } from 'node:child_process';
 import { closeSync, openSync } from 'node:fs';
-import { chmod, mkdir, readFile, rename, stat, writeFile } from 'node:fs/promises';
+import { chmod, readFile, stat } from 'node:fs/promises';
 import { join } from 'node:path';
-import { AppError, type Clock, type Logger, type Metrics, type Random, type Secret, TaskSet } from '#base';
+import {
+  AppError,
+  type Clock,
+  type Logger,
+  type Metrics,
+  makeDurableDirectory,
+  type Random,
+  type Secret,
+  TaskSet,
+  writeFileAtomic,
+} from '#base';
 import { GrpcError } from '#grpc';
 import { EtcdClient } from '../client/etcd-client.ts';
 import { isPassing } from '../client/etcd-errors.ts';
@@ -136,7 +146,7 @@ export class ManagedEtcd {
   /** Resolves when it runs; whether it answers depends on its peers. */
   async start(first: FirstStart): Promise<void> {
     const { directory, binary } = this.#options;
-    await mkdir(directory, { recursive: true, mode: 0o700 });
+    await makeDurableDirectory(directory, 0o700);
     // Whoever may enter it may read and write all state.
     await chmod(directory, 0o700);
     this.#version = versionOf(binary);
@@ -433,9 +443,7 @@ export class ManagedEtcd {
   }
 
   async #write(name: string, text: string): Promise<void> {
-    const path = this.#path(name);
-    await writeFile(`${path}.tmp`, text, { mode: 0o600 });
-    await rename(`${path}.tmp`, path);
+    await writeFileAtomic(this.#path(name), text);
   }
 
   #path(name: string): string {

@@ -3,8 +3,9 @@
 // that is set aside, and the server joins as a new one.
 
 import { existsSync, readFileSync } from 'node:fs';
-import { rename, rm, writeFile } from 'node:fs/promises';
+import { rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
+import { writeFileAtomic } from '#base';
 import { lonePeerUrl, managedFiles, type PeerMember } from './etcd-arguments.ts';
 
 export interface StoredMember {
@@ -67,7 +68,5 @@ export async function setAside(directory: string): Promise<void> {
 }
 
 export async function writeStored(directory: string, stored: StoredMember | typeof lost): Promise<void> {
-  const path = join(directory, managedFiles.member);
-  await writeFile(`${path}.tmp`, `${JSON.stringify(stored)}\n`, { mode: 0o600 });
-  await rename(`${path}.tmp`, path);
+  await writeFileAtomic(join(directory, managedFiles.member), `${JSON.stringify(stored)}\n`);
 }

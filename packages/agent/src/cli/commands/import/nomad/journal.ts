@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
 // How far an import has come, in a file: so that it can go on after it was interrupted, and be taken back.
 
-import { readFile, rename, rm, writeFile } from 'node:fs/promises';
-import { AppError } from '#base';
+import { readFile, rm } from 'node:fs/promises';
+import { AppError, writeFileAtomic } from '#base';
 import type { Json } from './old-api.ts';
 
 export interface Progress {
@@ -62,9 +62,7 @@ export class Journal {
   /** Before what it tells of is done. */
   async note(change: Partial<Progress>): Promise<void> {
     this.#progress = { ...this.#progress, ...change };
-    const aside = `${this.path}.tmp`;
-    await writeFile(aside, `${JSON.stringify(this.#progress, null, 2)}\n`, { mode: 0o600 });
-    await rename(aside, this.path);
+    await writeFileAtomic(this.path, `${JSON.stringify(this.#progress, null, 2)}\n`);
   }
 
   async remove(): Promise<void> {

@@ -1,0 +1,151 @@
+// SPDX-License-Identifier: MPL-2.0
+// Atomic, durable file replacement: after a crash or power loss the file has its old or its new content.
+
+import { mkdir, open, rename, rm, stat } from 'node:fs/promises';
+import { dirname } from 'node:path';
+import { systemRandom } from '../random.ts';
+
+export type FileContent = string | Uint8Array | AsyncIterable<Uint8Array>;
+
+export interface AtomicWriteOptions {
+  /** Permissions of the file, regardless of the umask. Default: 0600. */
+  readonly mode?: number;
+  /** Creates missing parent directories with these permissions. Default: a missing directory is an error. */
+  readonly directoryMode?: number;
+  /** Inspects the complete temporary file before it replaces the target. Throwing abandons the write. */
+  readonly verify?: (temporaryPath: string) => Promise<void>;
+  /** `false` skips fsync. Only for files that may be lost or empty after a reboot. */
+  readonly durable?: boolean;
+}
+
+/** The operations an atomic write needs, so that it can run on a simulated disk. */
+export interface AtomicFileSystem {
+  /** Creates a new file next to `path`, never opening an existing one. Its name ends in `.tmp`. */
+  createTemporary(path: string, mode: number): Promise<TemporaryFile>;
+  /** Creates one directory. Returns false if it exists; fails with ENOENT if its parent is missing. */
+  makeDirectory(path: string, mode: number): Promise<boolean>;
+  syncDirectory(path: string): Promise<void>;
+  rename(from: string, to: string): Promise<void>;
+  remove(path: string): Promise<void>;
+}
+
+export interface TemporaryFile {
+  readonly path: string;
+  append(bytes: Uint8Array): Promise<void>;
+  sync(): Promise<void>;
+  close(): Promise<void>;
+}
+
+const privateMode = 0o600;
+
+/** The last unfinished write of each path. */
+const lastWrites = new Map<string, Promise<unknown>>();
+
+/**
+ * Replaces a file atomically. Once it resolves, the new content survives a power loss. Concurrent writes to one path are
+ * applied in call order. A symbolic link at `path` is replaced, not followed. In directories that a task can modify, use
+ * `SafeDir` instead.
+ */
+export async function writeFileAtomic(
+  path: string,
+  content: FileContent,
+  options: AtomicWriteOptions = {},
+): Promise<void> {
+  const write = (): Promise<void> => writeFileAtomicOn(nodeFileSystem, path, content, options);
+  const writing = lastWrites.get(path)?.then(write, write) ?? write();
+  lastWrites.set(path, writing);
+  try {
+    await writing;
+  } finally {
+    if (lastWrites.get(path) === writing) lastWrites.delete(path);
+  }
+}
+
+/** `writeFileAtomic` on another file system. The caller orders concurrent writes. */
+export async function writeFileAtomicOn(
+  system: AtomicFileSystem,
+  path: string,
+  content: FileContent,
+  { mode = privateMode, directoryMode, verify, durable = true }: AtomicWriteOptions = {},
+): Promise<void> {
+  if (directoryMode !== undefined) await makeDurableDirectory(dirname(path), directoryMode, system);
+  const file = await system.createTemporary(path, mode);
+  try {
+    try {
+      if (typeof content === 'string') await file.append(Buffer.from(content));
+      else if (content instanceof Uint8Array) await file.append(content);
+      else for await (const chunk of content) await file.append(chunk);
+      if (durable) await file.sync();
+    } finally {
+      await file.close();
+    }
+    await verify?.(file.path);
+    await system.rename(file.path, path);
+  } catch (error) {
+    await system.remove(file.path).catch(() => {});
+    throw error;
+  }
+  if (durable) await system.syncDirectory(dirname(path));
+}
+
+/** Like `mkdir -p`, but every directory it creates survives a power loss. */
+export async function makeDurableDirectory(
+  path: string,
+  mode: number,
+  system: AtomicFileSystem = nodeFileSystem,
+): Promise<void> {
+  const parent = dirname(path);
+  const created = await system.makeDirectory(path, mode).catch(async (error: NodeJS.ErrnoException) => {
+    if (error.code !== 'ENOENT' || parent === path) throw error;
+    await makeDurableDirectory(parent, mode, system);
+    return system.makeDirectory(path, mode);
+  });
+  if (created) await system.syncDirectory(parent);
+}
+
+/** Errors that mean a directory cannot be synced at all: it is write-only, or its file system has no such operation. */
+const cannotSync: ReadonlySet<string | undefined> = new Set(['EACCES', 'EINVAL', 'ENOTSUP']);
+
+/** Makes the creations, renames and removals in a directory durable. */
+export async function syncDirectory(path: string): Promise<void> {
+  try {
+    await using directory = await open(path, 'r');
+    await directory.sync();
+  } catch (error) {
+    if (!cannotSync.has((error as NodeJS.ErrnoException).code)) throw error;
+  }
+}
+
+const nodeFileSystem: AtomicFileSystem = {
+  async createTemporary(target, mode) {
+    const path = `${target}.${Buffer.from(systemRandom.bytes(6)).toString('hex')}.tmp`;
+    const file = await open(path, 'wx', mode);
+    try {
+      // The umask may have cleared bits.
+      if (mode !== privateMode) await file.chmod(mode);
+    } catch (error) {
+      await file.close();
+      await rm(path, { force: true });
+      throw error;
+    }
+    return {
+      path,
+      append: (bytes) => file.writeFile(bytes),
+      sync: () => file.sync(),
+      close: () => file.close(),
+    };
+  },
+  async makeDirectory(path, mode) {
+    try {
+      await mkdir(path, { mode });
+      return true;
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code === 'EEXIST' && (await stat(path)).isDirectory())
+        return false;
+      throw error;
+    }
+  },
+  syncDirectory,
+  rename,
+  remove: (path) => rm(path, { force: true }),
+};

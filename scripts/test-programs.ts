@@ -18,6 +18,7 @@ const programs: Readonly<Record<string, string>> = {
   socat: 'socat',
   busybox: 'busybox-static',
   'qemu-aarch64-static': 'qemu-user-static',
+  'x86_64-linux-gnu-gcc': process.arch === 'x64' ? 'gcc' : 'gcc-x86-64-linux-gnu',
   'aarch64-linux-gnu-gcc': 'gcc-aarch64-linux-gnu',
   dockerd: 'docker.io',
   'docker-registry': 'docker-registry',

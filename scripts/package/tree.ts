@@ -8,6 +8,7 @@ import {
   existsSync,
   linkSync,
   mkdirSync,
+  readdirSync,
   readFileSync,
   renameSync,
   rmSync,
@@ -57,8 +58,9 @@ export function programTree(release: Release, of: { to: string; arch: Arch; inst
   for (const name of ['serai', 'LICENSE']) cpSync(join(root, name), join(to, name));
   cpSync(join(release.work, 'bundle'), join(to, 'dist'), { recursive: true });
   const other = arch === 'x64' ? 'arm64' : 'x64';
-  for (const name of [`serai-supervisor-${other}`, `serai-allocator-${other}.node`])
-    rmSync(join(to, 'dist/native/prebuilt', name), { force: true });
+  const prebuilt = join(to, 'dist/native/prebuilt');
+  for (const name of readdirSync(prebuilt))
+    if (name.replace(/\.node$/, '').endsWith(`-${other}`)) rmSync(join(prebuilt, name));
   const build = JSON.parse(readFileSync(join(to, 'dist/build.json'), 'utf8'));
   writeFileSync(join(to, 'dist/build.json'), JSON.stringify({ ...build, installed }));
 }

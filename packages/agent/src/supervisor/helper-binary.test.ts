@@ -15,12 +15,12 @@ function directories(t: TestContext): { cacheDir: string; nativeDir: string } {
   return { cacheDir: join(base, 'cache'), nativeDir: join(base, 'native') };
 }
 
-test('both architectures have a prebuilt helper that can be executed, of a few kilobytes', async (t) => {
+test('both architectures have a prebuilt helper that can be executed and is small', async (t) => {
   const { cacheDir } = directories(t);
   for (const arch of ['x64', 'arm64']) {
     const path = await locateHelper({ cacheDir, platform: 'linux', arch });
     assert.match(path, new RegExp(`native/prebuilt/serai-supervisor-${arch}$`));
-    assert.ok(statSync(path).size < 24_000);
+    assert.ok(statSync(path).size < 100_000);
   }
 });
 

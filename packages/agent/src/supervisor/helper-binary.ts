@@ -4,13 +4,18 @@
 import { execFile } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { constants } from 'node:fs';
-import { access, mkdir, mkdtempDisposable, readFile } from 'node:fs/promises';
+import { access, mkdir, mkdtemp, readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { AppError, programFiles, writeFileAtomic } from '#base';
 
 /** What a helper is made of; the first is compiled and takes in the others. */
 const sources = ['supervisor.c', 'session.h', 'container.h', 'datagrams.h', 'launcher.h', 'sys.h'] as const;
+/** For a build against the machine's C library, with the hardening options that are not specific to a processor. */
+const compileFlags = [
+  ...['-O2', '-DSERAI_USE_LIBC', '-U_FORTIFY_SOURCE', '-D_FORTIFY_SOURCE=2', '-fPIE', '-pie'],
+  ...['-fstack-protector-strong', '-fstack-clash-protection', '-Wl,-z,relro,-z,now,-z,noexecstack'],
+];
 /** Longest time the C compiler gets; it takes about 0.2 s. */
 const compileTimeoutMs = 60_000;
 
@@ -57,20 +62,20 @@ async function compileHelper(nativeDir: string, cacheDir: string, arch: string):
     },
   );
   return await intoCache(cacheDir, `${arch}-${hashOf(...texts)}`, async () => {
-    await using scratch = await mkdtempDisposable(join(cacheDir, 'build-'));
-    const path = join(scratch.path, 'supervisor');
+    const scratch = await mkdtemp(join(cacheDir, 'build-'));
+    const path = join(scratch, 'supervisor');
     try {
-      await promisify(execFile)('cc', ['-O2', '-DSERAI_USE_LIBC', '-o', path, source], {
-        timeout: compileTimeoutMs,
-      });
+      await promisify(execFile)('cc', [...compileFlags, '-o', path, source], { timeout: compileTimeoutMs });
+      return await readFile(path);
     } catch (error) {
       throw new AppError(
         'unsupported',
         `there is no prebuilt supervisor for ${arch}, and compiling it with "cc" failed: install a C compiler (${String(error).split('\n')[0]})`,
         { cause: error },
       );
+    } finally {
+      await rm(scratch, { recursive: true, force: true });
     }
-    return await readFile(path);
   });
 }
 

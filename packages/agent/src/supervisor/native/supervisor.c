@@ -780,7 +780,7 @@ static void closeAgent(void) {
 #include "datagrams.h"
 #include "launcher.h"
 
-__attribute__((used, noreturn)) void supervisor_main(void) {
+void program_main(void) {
   readSpec();
   if (spec.socket) relayMessages();
   if (spec.launcher) launch();
@@ -802,7 +802,3 @@ __attribute__((used, noreturn)) void supervisor_main(void) {
   serve();
   leave(0);
 }
-
-#ifdef SERAI_USE_LIBC
-int main(void) { supervisor_main(); }
-#endif

@@ -63,7 +63,7 @@ static long call(long n, long a, long b, long c, long d, long e) {
   return r;
 }
 /* mmap has a sixth argument, always 0 here */
-static long call_mmap(u64 length) {
+__attribute__((unused)) static long call_mmap(u64 length) {
   long r;
   register long r10 __asm__("r10") = 0x22;
   register long r8 __asm__("r8") = -1;
@@ -74,7 +74,7 @@ static long call_mmap(u64 length) {
                    : "rcx", "r11", "memory");
   return r;
 }
-__asm__(".globl _start\n_start:\n xor %ebp,%ebp\n and $-16,%rsp\n call supervisor_main\n");
+__asm__(".globl _start\n_start:\n endbr64\n xor %ebp,%ebp\n mov %rsp,%rdi\n and $-16,%rsp\n call start_program\n");
 #elif defined(__aarch64__)
 #define O_DIRECTORY 040000
 #define O_NOFOLLOW 0100000
@@ -96,7 +96,7 @@ static long call(long n, long a, long b, long c, long d, long e) {
   __asm__ volatile("svc 0" : "+r"(x0) : "r"(x8), "r"(x1), "r"(x2), "r"(x3), "r"(x4) : "memory");
   return x0;
 }
-static long call_mmap(u64 length) {
+__attribute__((unused)) static long call_mmap(u64 length) {
   register long x8 __asm__("x8") = NR_mmap;
   register long x0 __asm__("x0") = 0;
   register long x1 __asm__("x1") = (long)length;
@@ -107,7 +107,7 @@ static long call_mmap(u64 length) {
   __asm__ volatile("svc 0" : "+r"(x0) : "r"(x8), "r"(x1), "r"(x2), "r"(x3), "r"(x4), "r"(x5) : "memory");
   return x0;
 }
-__asm__(".globl _start\n_start:\n mov x29,#0\n mov x30,#0\n bl supervisor_main\n");
+__asm__(".globl _start\n_start:\n bti c\n mov x29,#0\n mov x30,#0\n mov x0,sp\n bl start_program\n");
 #else
 #error "no system call table for this architecture: build with -DSERAI_USE_LIBC"
 #endif
@@ -174,9 +174,38 @@ struct dirent64_ { u64 ino, off; unsigned short length; u8 type; char name[]; };
 #include <sys/mman.h>
 /* the arguments of clone are not in the same order everywhere */
 #define FORK() fork()
-static long call_mmap(u64 length) {
+__attribute__((unused)) static long call_mmap(u64 length) {
   void *p = mmap(0, length, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
   return p == MAP_FAILED ? -errno : (long)p;
+}
+#endif
+
+/* The entry point, which each program defines. */
+__attribute__((noreturn, noinline)) void program_main(void);
+
+#ifdef SERAI_USE_LIBC
+int main(void) { program_main(); }
+#else
+/* What -fstack-protector expects from a C library. */
+__attribute__((used, visibility("hidden"))) u64 __stack_chk_guard;
+__attribute__((used, noreturn, visibility("hidden"))) void __stack_chk_fail(void) {
+  static const char message[] = "stack smashing detected\n";
+  C3(write, 2, message, sizeof message - 1);
+  __builtin_trap();
+}
+
+/* Seeds the canary from the kernel's random bytes. `stack` holds argc, argv, envp and the auxiliary vector. */
+__attribute__((used, noreturn, no_stack_protector)) void start_program(u64 *stack) {
+  enum { AT_RANDOM_ = 25 };
+  u64 *at = stack + stack[0] + 2;
+  while (*at++) {}
+  for (; at[0] != 0; at += 2)
+    /* As in glibc, the low byte is zero, so that string functions can neither read nor write past it. */
+    if (at[0] == AT_RANDOM_) __stack_chk_guard = *(const u64 *)at[1] & ~0xfful;
+#ifdef __aarch64__
+  __asm__ volatile("msr tpidr_el0, %0" : : "r"(&__stack_chk_guard) : "memory");
+#endif
+  program_main();
 }
 #endif
 

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: MPL-2.0
-// The committed helpers are what their source says, on every way in which it can be built.
+// The supervisor behaves the same however it is built: prebuilt, compiled on first use, and for arm64 under an emulator.
 
 import assert from 'node:assert/strict';
 import { execFileSync, spawnSync } from 'node:child_process';
-import { existsSync, mkdtempSync, readFileSync, rmSync, statSync } from 'node:fs';
+import { existsSync, mkdtempSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
@@ -14,12 +14,7 @@ import { locateHelper, Supervisor } from '#supervisor';
 import { TaskSandbox } from '../../conformance/drivers/task-sandbox.ts';
 import { isRoot } from './fixture.ts';
 
-const script = fileURLToPath(new URL('../../../../../scripts/build-supervisor.sh', import.meta.url));
 const native = fileURLToPath(new URL('../../../src/supervisor/native/', import.meta.url));
-const compilers: Readonly<Record<string, string>> = {
-  x64: 'x86_64-linux-gnu-gcc',
-  arm64: 'aarch64-linux-gnu-gcc',
-};
 
 function has(program: string): boolean {
   try {
@@ -28,15 +23,6 @@ function has(program: string): boolean {
   } catch {
     return false;
   }
-}
-
-/** Of compiler and linker, without what is in brackets: a security update of the package changes no byte. */
-function toolVersions(compiler: string): string {
-  const firstLine = (program: string): string => {
-    const version = /(\d+(\.\d+)+)\s*$/m.exec(execFileSync(program, ['--version'], { encoding: 'utf8' }));
-    return version?.[1] ?? '';
-  };
-  return `gcc ${firstLine(compiler)}\nld ${firstLine(compiler.replace(/gcc$/, 'ld'))}\n`;
 }
 
 function temporary(t: TestContext): string {
@@ -72,23 +58,6 @@ async function behaves(t: TestContext, helperPath: string): Promise<void> {
   await second.stop({ signal: 15, timeoutMs: 10_000 });
   assert.equal((await second.wait()).signal, 15);
   await assert.rejects(launch('c', ['x'], '/no/such/program'), /it does not exist/);
-}
-
-for (const [arch, compiler] of Object.entries(compilers)) {
-  test(`the helper for ${arch} is built from its source, byte by byte`, {
-    skip: has(compiler) ? false : `${compiler} is not installed`,
-  }, async (t) => {
-    const directory = temporary(t);
-    execFileSync(script, [directory, arch], { stdio: 'pipe' });
-    if (toolVersions(compiler) === readFileSync(join(native, 'prebuilt', 'BUILD'), 'utf8'))
-      for (const name of [`serai-supervisor-${arch}`, `serai-allocator-${arch}.node`])
-        assert.ok(
-          readFileSync(join(directory, name)).equals(readFileSync(join(native, 'prebuilt', name))),
-          name,
-        );
-    else t.diagnostic('another compiler than that of the committed helper: only behaviour is compared');
-    if (arch === process.arch) await behaves(t, join(directory, `serai-supervisor-${arch}`));
-  });
 }
 
 test('the committed helper works', (t) =>

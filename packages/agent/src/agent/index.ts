@@ -8,7 +8,6 @@ export { noTls, type TlsOptions } from './agent-tls.ts';
 export type { StartReason } from './build/build-agent.ts';
 export { giveNodeId } from './data-directory.ts';
 export { agentOptions } from './from-config.ts';
-export { steerHeapGrowth } from './insight/heap-growth.ts';
 export { giveMemoryBackAtRest } from './insight/memory-at-rest.ts';
 export * from './options.ts';
 export { checkStart, type StartCheck } from './start-check/start-check.ts';

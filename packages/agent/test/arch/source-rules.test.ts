@@ -57,6 +57,7 @@ const bans: readonly Ban[] = [
   { what: 'node:timers', pattern: /['"]node:timers/g, except: ['base/clock.ts'] },
   { what: 'Math.random', pattern: /\bMath\.random\(/g, except: ['base/random.ts'] },
   { what: 'crypto randomness', pattern: /\brandom(UUID|Bytes|FillSync|Int)\b/g, except: ['base/random.ts'] },
+  { what: 'V8 flags changed at run time', pattern: /\bsetFlagsFromString\b/g, except: [] },
   { what: 'eval', pattern: /\beval\(|\bnew Function\(/g, except: [] },
   { what: 'global fetch', pattern: /(?<![.\w])fetch\(/g, except: [] },
   { what: 'TypeScript enum', pattern: /\benum\s+\w+\s*\{/g, except: [] },

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The allocators of the C library and of V8, as far as `supervisor/native/allocator.c` reaches them.
+// Loads the addon `supervisor/native/allocator.c`, which exposes glibc's `malloc_trim`.
 
 import { join } from 'node:path';
 import { programFiles } from '#base';
@@ -7,8 +7,6 @@ import { programFiles } from '#base';
 export interface Allocator {
   /** Gives free pages back to the kernel. Missing with another C library than glibc. */
   readonly trim?: () => void;
-  /** From now on the heap grows in large blocks. False: not with this Node. */
-  readonly useBlocks?: () => boolean;
 }
 
 /** Empty on a processor for which there is no addon. */

@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
-// Gives memory back after a busy time. V8 does that in small steps, but only after a collection, which one that rests never
-// needs, and if it is told that memory counts more than speed. glibc keeps what is free between other things until it is asked.
+// Returns memory to the system after a busy period. V8 shrinks its heap only after a collection, which an idle process never
+// triggers, and glibc keeps free pages between live allocations until it is asked.
 
-import { getHeapStatistics, setFlagsFromString } from 'node:v8';
-import { runInNewContext } from 'node:vm';
+import { getHeapStatistics } from 'node:v8';
 import type { Clock, Timer } from '#base';
 import { loadAllocator } from './allocator.ts';
 
@@ -23,8 +22,7 @@ export interface MemoryAtRestDependencies {
   /** processor time of this process so far, in milliseconds */
   readonly cpuMs?: () => number;
   readonly heapBytes?: () => number;
-  readonly setFlag?: (flag: string) => void;
-  readonly collect?: () => void;
+  readonly collect?: () => Promise<void>;
   readonly trim?: (() => void) | undefined;
 }
 
@@ -33,8 +31,7 @@ export function giveMemoryBackAtRest({
   clock,
   cpuMs = usedMs,
   heapBytes = () => getHeapStatistics().used_heap_size,
-  setFlag = setFlagsFromString,
-  collect = collectAll,
+  collect = collectGarbage,
   trim = loadAllocator().trim,
 }: MemoryAtRestDependencies): Timer {
   let looks = 0;
@@ -43,13 +40,17 @@ export function giveMemoryBackAtRest({
   let since = { atMs: clock.monotonicMs(), cpuMs: cpuMs() };
   const look = (): void => {
     const rests = cpuMs() - since.cpuMs < restingPart * (clock.monotonicMs() - since.atMs);
-    if (rests !== restingLooks > 0) setFlag(rests ? '--optimize-for-size' : '--no-optimize-for-size');
     restingLooks = rests ? restingLooks + 1 : 0;
     const collects = collectingLooks.has(restingLooks) && heapBytes() <= maxCollected;
-    if (collects) collect();
-    if (++looks % looksPerTrim === 0 || collects) trim?.();
-    // Only now: collecting is no work of the agent's.
-    since = { atMs: clock.monotonicMs(), cpuMs: cpuMs() };
+    const finish = (): void => {
+      if (collects || looks % looksPerTrim === 0) trim?.();
+      // Measured afterwards, so that the collection does not count as load.
+      since = { atMs: clock.monotonicMs(), cpuMs: cpuMs() };
+    };
+    looks += 1;
+    // A Node built without the inspector cannot collect on request; trimming still helps.
+    if (collects) collect().then(finish, finish);
+    else finish();
   };
   return clock.every(lookMs, look, { unref: true });
 }
@@ -59,9 +60,14 @@ function usedMs(): number {
   return (user + system) / 1_000;
 }
 
-function collectAll(): void {
-  setFlagsFromString('--expose-gc');
-  const collect = runInNewContext('gc') as (how: { type: 'major'; flavor: 'last-resort' }) => void;
-  // Any other kind keeps the pages that it has emptied.
-  collect({ type: 'major', flavor: 'last-resort' });
+/** Runs a full collection through the inspector protocol, in process: no port is opened. */
+export async function collectGarbage(): Promise<void> {
+  const { Session } = process.getBuiltinModule('node:inspector/promises');
+  const session = new Session();
+  session.connect();
+  try {
+    await session.post('HeapProfiler.collectGarbage');
+  } finally {
+    session.disconnect();
+  }
 }

@@ -64,7 +64,7 @@ export const thisProgram = {
 const heldMs = 5_000;
 
 async function oneAgent(context: CommandContext, config: CompiledConfig, run: AgentRun): Promise<AgentEnd> {
-  const { Agent, agentOptions, checkStart, giveMemoryBackAtRest, steerHeapGrowth } = await import('#agent');
+  const { Agent, agentOptions, checkStart, giveMemoryBackAtRest } = await import('#agent');
   const options = agentOptions(config, thisProgram);
   const { errors, warnings } = await checkStart(options, systemClock);
   for (const warning of warnings) context.ui.warn(`==> WARNING: ${warning}`);
@@ -90,12 +90,9 @@ async function oneAgent(context: CommandContext, config: CompiledConfig, run: Ag
     held = undefined;
   };
   const late = systemClock.after(heldMs, release, { unref: true });
-  // Reading a large state is part of the start.
-  const growing = steerHeapGrowth({ clock: systemClock });
   try {
     await agent.start({ signal: context.signal, onWait: release });
   } catch (error) {
-    growing.cancel();
     for (const line of held ?? []) await context.ui.writeError(line);
     throw new Error(`Error starting agent: ${error instanceof Error ? error.message : String(error)}`);
   } finally {
@@ -119,7 +116,6 @@ async function oneAgent(context: CommandContext, config: CompiledConfig, run: Ag
   else if (end === 'left') context.ui.output('==> Told to leave, shutting down...');
   await agent.stop({ tasks: end === 'tasks', leaves: end === 'left', signal: process.lastSignal() });
   resting.cancel();
-  growing.cancel();
   process.forget();
   return end;
 }

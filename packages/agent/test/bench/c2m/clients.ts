@@ -3,7 +3,6 @@
 
 import { type ChildProcess, fork } from 'node:child_process';
 import { once } from 'node:events';
-import { steerHeapGrowth } from '#agent';
 import { nullLogger, nullMetrics, systemClock, systemRandom, TaskSet } from '#base';
 import { ConnectionPool, clientPool, Router, type RpcCaller, ServersCaller, tcpDial } from '#rpc';
 import { SimulatedClient } from './simulated-client.ts';
@@ -74,7 +73,6 @@ if (process.argv[1] === import.meta.filename && process.send) {
   const [nodes = '0', address = ''] = process.argv.slice(2);
   const tell = (message: Message): void => void process.send?.(message);
   process.once('disconnect', () => process.exit());
-  steerHeapGrowth({ clock: systemClock });
   const running: string[] = [];
   setInterval(() => {
     const { user, system } = process.cpuUsage();

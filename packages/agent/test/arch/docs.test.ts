@@ -20,6 +20,8 @@ import { root } from './sources.ts';
 const leastPages = 15;
 const leastCommands = 60;
 
+const indexPage = 'docs/README.md';
+
 const must = [
   'README.md',
   'ARCHITECTURE.md',
@@ -28,6 +30,7 @@ const must = [
   'CONTRIBUTING.md',
   'SECURITY.md',
   'LICENSE',
+  indexPage,
   'docs/compatibility.md',
   'docs/adr/README.md',
   'examples/README.md',
@@ -62,10 +65,22 @@ test('every page below docs is linked from another page', () => {
     pages().flatMap((page) => links(page).map(({ target }) => normalize(join(dirname(page.path), target)))),
   );
   const lonely = pages().filter(
-    ({ path }) => path.startsWith('docs/') && !linked.has(path) && !linked.has(`${dirname(path)}`),
+    ({ path }) =>
+      path.startsWith('docs/') && path !== indexPage && !linked.has(path) && !linked.has(`${dirname(path)}`),
   );
   assert.deepEqual(
     lonely.map(({ path }) => path),
+    [],
+  );
+});
+
+test('the index lists every guide', () => {
+  const index = pages().find(({ path }) => path === indexPage);
+  assert.ok(index);
+  const listed = new Set(links(index).map(({ target }) => join('docs', target)));
+  const guides = pages().filter(({ path }) => /^docs\/(guides|security)\//.test(path));
+  assert.deepEqual(
+    guides.map(({ path }) => path).filter((path) => !listed.has(path)),
     [],
   );
 });

@@ -28,7 +28,10 @@ export interface CommandLine {
 }
 
 export function pages(): Page[] {
-  const paths = globSync('{*.md,docs/**/*.md,examples/**/*.md}', { cwd: root }).sort();
+  const paths = globSync('{*.md,docs/**/*.md,examples/**/*.md}', {
+    cwd: root,
+    exclude: ['docs/site/**'],
+  }).sort();
   return paths.map((path) => {
     const text = readFileSync(join(root, path), 'utf8');
     return { path, text, lines: text.split('\n') };
@@ -54,10 +57,11 @@ export function commandLines(page: Page): CommandLine[] {
   const found: CommandLine[] = [];
   for (const block of codeBlocks(page)) {
     const shell = /^(hcl|json|ts)\b/.test(block.info) ? '' : block.text.replaceAll(/\\\n\s*/g, ' ');
+    // A shell block without prompts holds only commands. Elsewhere, a line without a prompt or a path may be output.
+    const onlyCommands = /^(sh|shell)$/.test(block.info) && !/^\s*\$ /m.test(shell);
     for (const [at, line] of shell.split('\n').entries()) {
-      // Without a prompt only what is written with its path is a command: the rest may be output.
       const call = /^(?:\$ |# )?(?:sudo )?(?:\w+=\S+ )*(\.\/)?serai (.+)$/.exec(line.trim());
-      if (!call || (call[1] === undefined && !/^[$#]|^sudo/.test(line.trim()))) continue;
+      if (!call || !(onlyCommands || call[1] !== undefined || /^[$#]|^sudo/.test(line.trim()))) continue;
       found.push({ place: `${page.path}:${block.line + at}`, words: wordsOf(call[2] ?? '') });
     }
   }
@@ -88,9 +92,12 @@ export function links(page: Page): { readonly target: string; readonly anchor: s
   }).filter(({ target }) => !/^[a-z]+:/.test(target));
 }
 
-/** As a heading is linked to. */
+/** The anchors of a page's headings. Comments in code blocks are not headings. */
 export function anchorsOf(page: Page): Set<string> {
-  const headings = page.lines.filter((line) => /^#{1,6} /.test(line));
+  const headings = page.text
+    .replaceAll(/^\s*```[\s\S]*?^\s*```/gm, '')
+    .split('\n')
+    .filter((line) => /^#{1,6} /.test(line));
   return new Set(
     headings.map((line) =>
       line

@@ -49,13 +49,24 @@ export interface AllocRecord {
 /** First line: format, version, SHA-256 of what follows. A torn or edited file is found out before it is believed. */
 const magic = 'serai-alloc 1 ';
 
-export function encodeRecord(record: AllocRecord): string {
-  const body = JSON.stringify(record);
+/** A record with its position among the writes of this client. Releases up to 0.2.0 wrote no sequence number. */
+export interface StoredRecord {
+  readonly record: AllocRecord;
+  readonly sequence: number | undefined;
+}
+
+export function encodeRecord(record: AllocRecord, sequence?: number): string {
+  const body = JSON.stringify({ ...record, sequence });
   return `${magic}${digest(body)}\n${body}\n`;
 }
 
 /** @throws AppError that says what is wrong with the text. */
 export function decodeRecord(text: string): AllocRecord {
+  return decodeStoredRecord(text).record;
+}
+
+/** @throws AppError that says what is wrong with the text. */
+export function decodeStoredRecord(text: string): StoredRecord {
   const end = text.indexOf('\n');
   const header = text.slice(0, Math.max(0, end));
   if (!header.startsWith(magic)) throw new AppError('invalid', 'it is not a file of allocation state');
@@ -67,13 +78,14 @@ export function decodeRecord(text: string): AllocRecord {
   for (const [name, task] of Object.entries(asObject(raw['tasks'], 'tasks')))
     tasks[name] = decodeTask(asObject(task, `tasks.${name}`));
   const status = raw['deploymentStatus'];
-  return {
+  const record = {
     alloc: decode(Allocation, raw['alloc']),
     tasks,
     deploymentStatus: status === null ? null : decode(AllocDeploymentStatus, status),
     // version 0.1.0 had none
     setup: { ...emptySetup, ...(raw['setup'] as Partial<AllocSetup> | undefined) },
   };
+  return { record, sequence: typeof raw['sequence'] === 'number' ? raw['sequence'] : undefined };
 }
 
 function decodeTask(raw: Record<string, unknown>): TaskRecord {

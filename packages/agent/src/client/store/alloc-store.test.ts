@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
 import assert from 'node:assert/strict';
+import { copyFileSync, readdirSync } from 'node:fs';
 import { mkdtemp, readdir, readFile, rm, stat, utimes, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -9,7 +10,7 @@ import fc from 'fast-check';
 import { nullLogger } from '#base';
 import { bareSetup } from '#drivers';
 import { mockAlloc } from '#testing';
-import { type AllocRecord, decodeRecord, encodeRecord } from './alloc-record.ts';
+import { type AllocRecord, decodeRecord, decodeStoredRecord, encodeRecord } from './alloc-record.ts';
 import { AllocStore } from './alloc-store.ts';
 
 const setup = {
@@ -47,6 +48,10 @@ async function open(t: TestContext): Promise<{ stateDir: string; store: AllocSto
   return { stateDir, store, allocs: join(stateDir, 'allocs') };
 }
 
+async function loadedIndex(stateDir: string): Promise<number | undefined> {
+  return (await new AllocStore({ stateDir }, { log: nullLogger }).load()).records[0]?.alloc.ModifyIndex;
+}
+
 test('what is written is read back as it was', async (t) => {
   const { store, stateDir, allocs } = await open(t);
   const one = record({
@@ -75,15 +80,24 @@ test('a record of 0.1.0 says nothing of what was set up for it and its tasks', (
 });
 
 test('of many saves at once the last one wins, and each resolves once the next agent would find it', async (t) => {
-  const { store, stateDir } = await open(t);
+  const { store, allocs } = await open(t);
   const base = record();
   const versions = Array.from({ length: 50 }, (_, i) => ({
     ...base,
     alloc: { ...base.alloc, ModifyIndex: i },
   }));
+  const next = await open(t);
   await Promise.all(versions.map((version) => store.save(version)));
-  const { records } = await new AllocStore({ stateDir }, { log: nullLogger }).load();
-  assert.equal(records[0]?.alloc.ModifyIndex, 49);
+  // The files as a kill at this moment would leave them. An operation in flight may still remove one.
+  for (const name of readdirSync(allocs)) {
+    try {
+      copyFileSync(join(allocs, name), join(next.allocs, name));
+    } catch (error) {
+      assert.equal((error as NodeJS.ErrnoException).code, 'ENOENT');
+    }
+  }
+  await store.settled();
+  assert.equal(await loadedIndex(next.stateDir), 49);
 });
 
 test('a removed allocation is gone, also when a save of it still waits', async (t) => {
@@ -140,23 +154,41 @@ test('leftovers of a crash in the middle of a write are cleared, other files sta
   assert.deepEqual((await readdir(allocs)).toSorted(), [`${one.alloc.ID}.json`, 'README'].toSorted());
 });
 
-test('an agent that is killed leaves a note, which counts unless the file is newer', async (t) => {
-  const { stateDir, store, allocs } = await open(t);
+test('the sequence number decides between a note and the file, whatever their modification times', async (t) => {
   const one = record();
-  const later = (index: number): string =>
-    encodeRecord({ ...one, alloc: { ...one.alloc, ModifyIndex: index } });
-  const indexNow = async (): Promise<number | undefined> =>
-    (await new AllocStore({ stateDir }, { log: nullLogger }).load()).records[0]?.alloc.ModifyIndex;
+  const cases = [
+    { file: 1, note: 2, winner: 'note' },
+    { file: 10, note: 9, winner: 'file' },
+    { file: undefined, note: 1, winner: 'note' },
+    { file: undefined, note: undefined, winner: 'note' },
+    { file: 5, note: undefined, winner: 'note' },
+  ] as const;
+  const indexes = { file: 100, note: 200 };
+  for (const each of cases) {
+    const { stateDir, allocs } = await open(t);
+    for (const kind of ['file', 'note'] as const) {
+      const path = join(allocs, `${one.alloc.ID}.${kind === 'file' ? 'json' : `${each.note ?? 1}.note`}`);
+      await writeFile(
+        path,
+        encodeRecord({ ...one, alloc: { ...one.alloc, ModifyIndex: indexes[kind] } }, each[kind]),
+      );
+      if (kind === each.winner) await utimes(path, 1, 1);
+    }
+    assert.equal(await loadedIndex(stateDir), indexes[each.winner], JSON.stringify(each));
+    assert.deepEqual(await readdir(allocs), [`${one.alloc.ID}.json`]);
+  }
+});
+
+test('sequence numbers continue after a restart', async (t) => {
+  const { stateDir, allocs } = await open(t);
+  const one = record();
+  const path = join(allocs, `${one.alloc.ID}.json`);
+  await writeFile(path, encodeRecord(one, 41));
+  const store = new AllocStore({ stateDir }, { log: nullLogger });
+  await store.load();
   await store.save(one);
   await store.settled();
-  for (const index of [11, 12]) await writeFile(join(allocs, `${one.alloc.ID}.${index}.note`), later(index));
-  assert.equal(await indexNow(), 12);
-  assert.deepEqual(await readdir(allocs), [`${one.alloc.ID}.json`]);
-  const old = join(allocs, `${one.alloc.ID}.3.note`);
-  await writeFile(old, later(3));
-  await utimes(old, 1, 1);
-  assert.equal(await indexNow(), 12);
-  assert.deepEqual(await readdir(allocs), [`${one.alloc.ID}.json`]);
+  assert.equal(decodeStoredRecord(await readFile(path, 'utf8')).sequence, 42);
 });
 
 test('a file under the name of another allocation is not believed', async (t) => {

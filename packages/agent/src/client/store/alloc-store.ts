@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: MPL-2.0
-// The client's memory over restarts: one file per allocation, each replaced as a whole. An allocation's writes happen
-// one after another; while one runs, only the newest of those that wait is kept.
+// Persists the client's allocations: one file each, replaced as a whole. Writes of one allocation are serialized, and only
+// the newest waiting one is kept.
 //
-// A start doesn't wait for the disk: `<allocation>.<n>.note` is there for the next agent at once, and for the next start of the
-// machine, which no task outlives, `<allocation>.json` follows.
+// A save does not wait for fsync. It writes `<allocation>.<sequence>.note`, which is enough to survive an agent crash, and
+// `<allocation>.json` is written durably in the background. On load, the highest sequence number wins.
 
-import { open, readdir, rename, rm, stat, writeFile } from 'node:fs/promises';
+import { open, readdir, rename, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { AppError, isShortage, type Logger, makeDurableDirectory, writeFileAtomic } from '#base';
-import { type AllocRecord, decodeRecord, encodeRecord } from './alloc-record.ts';
+import { type AllocRecord, decodeStoredRecord, encodeRecord, type StoredRecord } from './alloc-record.ts';
 
 /** Largest file read back, in bytes; a record has some 10 KiB. */
 const maxRecordBytes = 64 * 1024 * 1024;
@@ -40,7 +40,8 @@ export class AllocStore {
   readonly #log: Logger;
   readonly #writers = new Map<string, Writer>();
   readonly #settling = new Map<string, Settling>();
-  #notes = 0;
+  /** The highest sequence number loaded or written. */
+  #sequence = 0;
 
   constructor(options: { readonly stateDir: string }, dependencies: { readonly log: Logger }) {
     this.#dir = join(options.stateDir, 'allocs');
@@ -59,7 +60,8 @@ export class AllocStore {
       const allocId = fileName.exec(name)?.[1];
       if (allocId === undefined) continue;
       try {
-        const record = decodeRecord(await readBounded(path));
+        const { record, sequence = 0 } = decodeStoredRecord(await readBounded(path));
+        this.#sequence = Math.max(this.#sequence, sequence);
         if (record.alloc.ID !== allocId)
           throw new AppError('invalid', `it holds allocation "${record.alloc.ID}"`);
         records.push(record);
@@ -100,8 +102,9 @@ export class AllocStore {
     try {
       for (let record = writer.next; record && !writer.removed; record = writer.next) {
         writer.next = undefined;
-        const text = encodeRecord(record);
-        const note = join(this.#dir, `${id}.${++this.#notes}.note`);
+        const sequence = ++this.#sequence;
+        const text = encodeRecord(record, sequence);
+        const note = join(this.#dir, `${id}.${sequence}.note`);
         await writeFile(note, text, { mode: 0o600 });
         this.#settle(id, note, text);
       }
@@ -139,7 +142,7 @@ export class AllocStore {
     }
   }
 
-  /** What an agent that was killed had noted last becomes the file, unless it was cut short. */
+  /** Applies the notes that a killed agent left, unless they are incomplete or older than the file. */
   async #takeNotes(): Promise<void> {
     const found = (await readdir(this.#dir)).flatMap((name) => {
       const [, allocId = '', number] = noteName.exec(name) ?? [];
@@ -147,9 +150,11 @@ export class AllocStore {
     });
     for (const { allocId, path } of found.sort((a, b) => a.number - b.number)) {
       const file = join(this.#dir, `${allocId}.json`);
-      const [noted, written] = await Promise.all([stat(path), stat(file).catch(() => undefined)]);
-      if ((await isWhole(path)) && (written?.mtimeMs ?? 0) <= noted.mtimeMs) await rename(path, file);
-      else await rm(path, { force: true });
+      const [noted, written] = await Promise.all([readIntact(path), readIntact(file)]);
+      // A note without a sequence number is from 0.2.0, which removed notes as soon as the file had their content.
+      const isNewer = noted && (noted.sequence === undefined || noted.sequence > (written?.sequence ?? 0));
+      if (isNewer) await writeFileAtomic(file, noted.text);
+      await rm(path, { force: true });
     }
   }
 
@@ -183,14 +188,14 @@ function cannotRead(path: string, cause: unknown): AppError {
   );
 }
 
-/** False for one that was cut short. */
-async function isWhole(path: string): Promise<boolean> {
+/** Returns undefined for a file that is missing or damaged. */
+async function readIntact(path: string): Promise<(StoredRecord & { readonly text: string }) | undefined> {
   try {
-    decodeRecord(await readBounded(path));
-    return true;
+    const text = await readBounded(path);
+    return { ...decodeStoredRecord(text), text };
   } catch (error) {
     if (isShortage(error)) throw cannotRead(path, error);
-    return false;
+    return undefined;
   }
 }
 

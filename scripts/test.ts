@@ -1,160 +1,153 @@
 // SPDX-License-Identifier: MPL-2.0
-// Runs everything that must hold: types, lint, then the tests. `npm test -- <glob>…` runs only those files.
+// `npm test`: bundle, types, lint, then every test. With arguments it runs only the tests that they select.
 
 import { spawnSync } from 'node:child_process';
-import { existsSync, globSync, readFileSync } from 'node:fs';
-import { dirname, join, relative } from 'node:path';
+import { createWriteStream, globSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs';
+import { dirname, join, relative, resolve } from 'node:path';
+import { PassThrough } from 'node:stream';
+import { pipeline } from 'node:stream/promises';
 import { run } from 'node:test';
-import { spec } from 'node:test/reporters';
-import { fileURLToPath } from 'node:url';
+import { lcov, spec } from 'node:test/reporters';
+import { parseArgs } from 'node:util';
+import { coverageTable } from './test/coverage.ts';
+import { writeEntries } from './test/entries.ts';
+import { type Phase, phases, selects } from './test/phases.ts';
 import { installPrograms } from './test-programs.ts';
 
-const root = dirname(dirname(fileURLToPath(import.meta.url)));
-process.chdir(root);
-// Every test file is a process that loads much of the sources: compiled once, they load in half the time.
-process.env['NODE_COMPILE_CACHE'] ??= join(root, '.cache/compiled');
+const usage = `Usage: npm test -- [options] [file | directory | glob]...
 
-interface Phase {
-  readonly name: string;
-  readonly globs: readonly string[];
-  /** One process for all files is five times faster; only for suites without real processes and sockets. */
-  readonly isolation: 'none' | 'process';
-  readonly concurrency: number;
-}
+  --test-name-pattern REGEX  run only the tests whose names match
+  --phase NAME               run only this phase: ${phases.map(({ name }) => name).join(', ')}
+  --coverage                 print line coverage per module and write .cache/coverage/PHASE.lcov
+  --no-install               don't install missing system packages and peers (or SERAI_TEST_INSTALL=0)`;
 
-const phases: readonly Phase[] = [
-  {
-    name: 'architecture',
-    globs: ['packages/agent/test/arch/**/*.test.ts'],
-    isolation: 'process',
-    concurrency: 2,
-  },
-  {
-    name: 'unit',
-    globs: ['packages/*/src/**/*.test.ts', 'packages/agent/test/golden/**/*.test.ts'],
-    isolation: 'process',
-    concurrency: 2,
-  },
-  {
-    name: 'conformance and fuzz',
-    globs: ['packages/agent/test/conformance/**/*.test.ts', 'packages/agent/test/fuzz/**/*.test.ts'],
-    isolation: 'process',
-    concurrency: 2,
-  },
-  {
-    name: 'integration',
-    globs: ['packages/agent/test/integration/**/*.test.ts', 'packages/agent/test/sim/**/*.test.ts'],
-    isolation: 'process',
-    concurrency: 2,
-  },
-  // Whole agents, which wait as often as they work.
-  {
-    name: 'end to end',
-    globs: ['packages/agent/test/e2e/*.test.ts'],
-    isolation: 'process',
-    concurrency: 2,
-  },
-  // Clusters in namespaces of their own, that mostly wait.
-  {
-    name: 'several machines',
-    globs: ['packages/agent/test/e2e/machines/*.test.ts'],
-    isolation: 'process',
-    concurrency: 3,
-  },
-];
-
-/** What runs so long never ends; a busy machine may need much of it. Milliseconds for one test. */
-const testMs = 600_000;
-
-/** Lines of a failure's message that are repeated at the end. */
+/** Timeout of one test, in milliseconds. It only catches tests that hang: a busy machine may need much of it. */
+const testTimeoutMs = 600_000;
+/** Number of lines of a failure's message that are repeated at the end. */
 const maxRepeatedLines = 20;
 
+const root = dirname(import.meta.dirname);
+const { values: options, positionals } = parseArgs({
+  allowPositionals: true,
+  allowNegative: true,
+  options: {
+    'test-name-pattern': { type: 'string', multiple: true },
+    phase: { type: 'string', multiple: true },
+    coverage: { type: 'boolean', default: false },
+    install: { type: 'boolean', default: process.env['SERAI_TEST_INSTALL'] !== '0' },
+    help: { type: 'boolean', short: 'h' },
+  },
+});
+if (options.help) {
+  console.log(usage);
+  process.exit(0);
+}
+const namePatterns = options['test-name-pattern'];
+// npm runs scripts in the repository's root; paths are relative to where the user typed the command.
+const paths = positionals.map((path) => relative(root, resolve(process.env['INIT_CWD'] ?? '.', path)) || '.');
+process.chdir(root);
+// With compiled code cached, a test process loads the sources in half the time. V8's coverage is imprecise for cached code.
+if (!options.coverage) process.env['NODE_COMPILE_CACHE'] ??= join(root, '.cache/compiled');
+
 const totals = { passed: 0, failed: 0, skipped: 0 };
-/** Told once more at the end, which is all that many readers of a long log get. */
+/** Failures are repeated at the end, which is all that many readers of a long log see. */
 const failures: string[] = [];
+const durations: string[] = [];
 
 function noteFailure(name: string, error: unknown): void {
   const text = error instanceof Error ? (error.stack ?? error.message) : String(error);
   failures.push([`✖ ${name}`, ...text.split('\n').slice(0, maxRepeatedLines)].join('\n  '));
 }
 
-function step(name: string, command: string, args: readonly string[]): void {
+async function timed(name: string, work: () => Promise<void> | void): Promise<void> {
   console.log(`\n# ${name}`);
-  const result = spawnSync(command, args, { stdio: 'inherit' });
-  if (result.status === 0) {
-    totals.passed += 1;
-    return;
-  }
-  totals.failed += 1;
-  noteFailure(name, `ended with ${result.signal ?? result.status}: its output is above`);
+  const start = performance.now();
+  await work();
+  durations.push(`${name}: ${Math.round((performance.now() - start) / 1000)} s`);
 }
 
-async function runPhase(phase: Phase, files: readonly string[]): Promise<void> {
-  console.log(`\n# ${phase.name}: ${files.length} files`);
-  const textOf = (file: string): string => (existsSync(file) ? readFileSync(file, 'utf8') : '');
-  // Some are in a suite that the file imports.
-  const hasProperties = (file: string): boolean =>
-    [
-      file,
-      ...[...textOf(file).matchAll(/from '(\.[^']+)'/g)].map(([, path = '']) => join(dirname(file), path)),
-    ]
-      .map(textOf)
-      .some((text) => text.includes("'fast-check'"));
-  // Loading fast-check costs a tenth of a second: only where it is used.
-  await runFiles(phase, { files: files.filter((file) => !hasProperties(file)), execArgv: [] });
-  await runFiles(phase, {
-    files: files.filter(hasProperties),
-    execArgv: ['--import', join(root, 'scripts/test-seed.ts')],
-  });
+function runScript(script: string): void {
+  const result = spawnSync(process.execPath, [script], { stdio: 'inherit' });
+  totals[result.status === 0 ? 'passed' : 'failed'] += 1;
+  if (result.status !== 0) noteFailure(script, `exited with ${result.signal ?? result.status}; see above`);
 }
 
-async function runFiles(
-  phase: Phase,
-  of: { files: readonly string[]; execArgv: readonly string[] },
-): Promise<void> {
-  if (of.files.length === 0) return;
-  const stream = run({
-    files: of.files.map((file) => join(root, file)),
+async function runPhase(phase: Phase, entries: readonly string[]): Promise<void> {
+  const events = run({
+    files: entries,
     concurrency: phase.concurrency,
-    isolation: phase.isolation,
-    timeout: testMs,
-    execArgv: [...of.execArgv],
+    timeout: testTimeoutMs,
+    ...(namePatterns && { testNamePatterns: namePatterns }),
+    coverage: options.coverage,
+    coverageIncludeGlobs: ['packages/*/src/**'],
+    coverageExcludeGlobs: ['**/*.test.ts', '**/testing/**'],
   });
-  stream.on('test:summary', (summary) => {
-    if (summary.file !== undefined) return;
-    totals.passed += summary.counts.passed;
-    totals.failed +=
-      summary.counts.tests - summary.counts.passed - summary.counts.skipped - summary.counts.todo;
-    totals.skipped += summary.counts.skipped;
+  events.on('test:pass', ({ name, skip, todo, details }) => {
+    // A process in which no test ran is reported as a test that is named after its entry point.
+    if (details.type !== 'suite' && !todo && !entries.includes(resolve(name))) totals[skip ? 'skipped' : 'passed'] += 1;
   });
-  stream.on('test:fail', ({ name, details: { error }, todo }) => {
-    if (!todo) noteFailure(name, error.cause ?? error);
+  events.on('test:fail', ({ name, todo, details: { error } }) => {
+    if (todo || ('failureType' in error && error.failureType === 'subtestsFailed')) return;
+    totals.failed += 1;
+    noteFailure(name, error.cause ?? error);
   });
-  const output = stream.compose(new spec());
-  for await (const chunk of output) process.stdout.write(chunk as Uint8Array);
+  const toSpec = new PassThrough({ objectMode: true });
+  const reports = [pipeline(toSpec, new spec(), process.stdout, { end: false })];
+  const toLcov = new PassThrough({ objectMode: true });
+  if (options.coverage) {
+    mkdirSync('.cache/coverage', { recursive: true });
+    const file = `.cache/coverage/${phase.name.replaceAll(' ', '-')}.lcov`;
+    reports.push(pipeline(toLcov, lcov(), createWriteStream(file)));
+  }
+  for await (const event of events) {
+    if (event.type !== 'test:coverage') toSpec.write(event);
+    else {
+      toLcov.write(event);
+      console.log(coverageTable(event.data.summary.files));
+    }
+  }
+  toSpec.end();
+  toLcov.end();
+  await Promise.all(reports);
 }
 
-const wanted = process.argv.slice(2);
-const found = phases.map((phase) => {
-  const globs = wanted.length > 0 ? wanted : phase.globs;
-  const own = new Set(phase.globs.flatMap((glob) => globSync(glob)));
-  const files = globs
-    .flatMap((glob) => globSync(glob))
-    .filter((file) => own.has(relative(root, join(root, file))));
-  return { phase, files: [...new Set(files)].sort() };
-});
-if (found.every(({ files }) => files.length === 0)) {
-  console.error(`no test file matches ${wanted.join(' ') || 'the phases of scripts/test.ts'}`);
+function fail(message: string): never {
+  console.error(`${message}\n\n${usage}`);
   process.exit(1);
 }
-if (wanted.length === 0) {
-  step('bundle', process.execPath, ['scripts/bundle.mjs']);
-  step('types, lint and format', process.execPath, ['scripts/check.ts']);
-}
-if (found.some(({ files }) => files.some((file) => /\/test\/(e2e|integration)\//.test(file))))
-  installPrograms(root);
-for (const { phase, files } of found) if (files.length > 0) await runPhase(phase, files);
 
+const unknownPhase = options.phase?.find((name) => !phases.some((phase) => phase.name === name));
+if (unknownPhase !== undefined) fail(`there is no phase "${unknownPhase}"`);
+const selected = phases
+  .filter(({ name }) => options.phase?.includes(name) ?? true)
+  .map((phase) => ({
+    phase,
+    files: globSync([...phase.globs])
+      .filter((file) => paths.length === 0 || paths.some((path) => selects(path, file)))
+      .sort(),
+  }))
+  .filter(({ files }) => files.length > 0);
+const unmatched = paths.find((path) => !selected.some(({ files }) => files.some((f) => selects(path, f))));
+if (unmatched !== undefined) fail(`no test file matches ${unmatched}`);
+
+const isWholeSuite = paths.length === 0 && !namePatterns && !options.phase;
+const needsPrograms = selected.some(({ phase }) => phase.needsPrograms);
+// End-to-end tests run the bundle, which must not be older than the sources.
+if (needsPrograms) await timed('bundle', () => runScript('scripts/bundle.mjs'));
+if (isWholeSuite) await timed('types, lint and format', () => runScript('scripts/check.ts'));
+if (needsPrograms && options.install) await timed('system packages and peers', () => installPrograms(root));
+
+const passedBefore = totals.passed;
+mkdirSync('.cache', { recursive: true });
+const entryDirectory = mkdtempSync(join(root, '.cache/test-entries-'));
+for (const { phase, files } of selected) {
+  const entries = writeEntries(files, phase.filesPerProcess, entryDirectory);
+  await timed(`${phase.name}, ${files.length} files`, () => runPhase(phase, entries));
+}
+rmSync(entryDirectory, { recursive: true });
+if (totals.passed === passedBefore && totals.failed + totals.skipped === 0) fail('no test has a matching name');
+
+console.log(`\n# durations\n${durations.join('\n')}`);
 if (failures.length > 0) console.log(`\n# what failed\n${failures.join('\n')}`);
 console.log(`\n${totals.passed} passed, ${totals.failed} failed, ${totals.skipped} skipped`);
 process.exit(totals.failed > 0 ? 1 : 0);

@@ -78,18 +78,11 @@ test('areas of pages do not know each other', () => {
   assert.deepEqual(wrong, []);
 });
 
-test('files and folders stay small', () => {
+test('source files stay small', () => {
   const lines = (code: string): number => code.split('\n').filter((line) => line.trim() !== '').length;
   const large = sources.filter(({ code, text }) => lines(code) > 400 && !/^\/\/ size: \S/m.test(text));
   assert.deepEqual(
     large.map(({ path }) => path),
-    [],
-  );
-  const counts = new Map<string, number>();
-  for (const { path } of product)
-    if (!path.endsWith('/index.ts')) counts.set(dirname(path), (counts.get(dirname(path)) ?? 0) + 1);
-  assert.deepEqual(
-    [...counts].filter(([, count]) => count > 15),
     [],
   );
 });

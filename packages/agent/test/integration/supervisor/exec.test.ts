@@ -204,11 +204,10 @@ for (const noCgroups of [false, true])
   });
 
 test('the program is in the cgroup of its task', {
-  skip: (await detectCgroups()).root ? false : 'no cgroups here',
+  skip: isRoot && (await detectCgroups()).root ? false : 'needs root and cgroups',
 }, async (t) => {
   const { sh, marker } = await besideTask(t);
   const { stdout } = await outcome(await sh('cat /proc/self/cgroup'));
-  if (!isRoot) return;
   assert.match(stdout, new RegExp(marker));
 });
 

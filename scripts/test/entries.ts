@@ -1,0 +1,34 @@
+// SPDX-License-Identifier: MPL-2.0
+// Turns test files into the entry points of test processes.
+
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { dirname, join, resolve } from 'node:path';
+import { batches } from './phases.ts';
+
+const textOf = (file: string): string => (existsSync(file) ? readFileSync(file, 'utf8') : '');
+
+/** Whether a file, or a suite that it imports, has property tests. Only those load fast-check, which takes 0.1 s. */
+function hasProperties(file: string): boolean {
+  const imported = [...textOf(file).matchAll(/from '(\.[^']+)'/g)].map(([, path = '']) =>
+    join(dirname(file), path),
+  );
+  return [file, ...imported].some((path) => textOf(path).includes("'fast-check'"));
+}
+
+/** Writes one entry point per process into `directory` and returns their paths. A file that needs none is its own. */
+export function writeEntries(files: readonly string[], filesPerProcess: number, directory: string): string[] {
+  const sibling = (name: string): string => JSON.stringify(import.meta.resolve(`./${name}`));
+  return batches(files, filesPerProcess).map((batch) => {
+    const [first = ''] = batch;
+    const seeded = batch.some(hasProperties);
+    if (batch.length === 1 && !seeded) return resolve(first);
+    const entry = join(directory, `${first.replaceAll('/', '-')}.mjs`);
+    const lines = [
+      ...(seeded ? [`import ${sibling('seed.ts')};`] : []),
+      `import { runInThisProcess } from ${sibling('shared-process.ts')};`,
+      `await runInThisProcess(${JSON.stringify(batch)});`,
+    ];
+    writeFileSync(entry, lines.join('\n'));
+    return entry;
+  });
+}

@@ -37,7 +37,11 @@ type Pending =
 const zeros = Buffer.alloc(256 * 1024);
 
 function isZero(bytes: Uint8Array): boolean {
-  return bytes.length <= zeros.length && zeros.compare(bytes, 0, bytes.length, 0, bytes.length) === 0;
+  for (let at = 0; at < bytes.length; at += zeros.length) {
+    const length = Math.min(zeros.length, bytes.length - at);
+    if (zeros.compare(bytes, at, at + length, 0, length) !== 0) return false;
+  }
+  return true;
 }
 
 /** Bytes that grow. Zeros at the end take no memory: logs are written ahead with megabytes of them. */

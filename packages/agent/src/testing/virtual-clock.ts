@@ -100,8 +100,8 @@ const slowestFileMs = 60_000;
 
 /** Lets everything run that only waits for resolved promises, or for the disk: however slow that is, no time passes meanwhile. */
 async function flush(): Promise<void> {
-  for (let i = 0; i < 20; i++) await Promise.resolve();
-  await new Promise<void>((resolve) => setImmediate(resolve));
+  // A tick that a microtask queues runs after all other microtasks, so their immediates run before this one.
+  await new Promise<void>((resolve) => queueMicrotask(() => process.nextTick(setImmediate, resolve)));
   if (!filesAreBusy()) return;
   const endMs = systemClock.monotonicMs() + slowestFileMs;
   while (filesAreBusy() && systemClock.monotonicMs() < endMs)

@@ -11,10 +11,20 @@ async function read(keys: readonly string[], { prefix = 'p/', fitting = Number.P
   const stored = keys
     .map((key) => ({ key, value, bytes: Buffer.from(key).toString('latin1') }))
     .sort((a, b) => (a.bytes < b.bytes ? -1 : 1));
+  /** Index of the first stored key that is not before this one. */
+  const position = (key: string): number => {
+    const bytes = Buffer.from(key).toString('latin1');
+    let [low, high] = [0, stored.length];
+    while (low < high) {
+      const middle = (low + high) >> 1;
+      if ((stored[middle]?.bytes ?? '') < bytes) low = middle + 1;
+      else high = middle;
+    }
+    return low;
+  };
   let walked = 0;
   const pages = pagesBelow(prefix, async ({ key, end, limit }) => {
-    const [from = '', to = ''] = [key, end].map((text) => Buffer.from(text).toString('latin1'));
-    const rows = stored.filter(({ bytes }) => bytes >= from && bytes < to);
+    const rows = stored.slice(position(key), position(end));
     walked += rows.length;
     if (Math.min(limit, rows.length) > fitting) return undefined;
     return { rows: rows.slice(0, limit), more: rows.length > limit };

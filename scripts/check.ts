@@ -34,6 +34,6 @@ const biome = spawnSync(process.execPath, ['scripts/biome.mjs', 'check', '--erro
 });
 if (biome.status !== 0) {
   failed += 1;
-  console.error('failed: biome check (npm run fix mends most of it)');
+  console.error('failed: biome check (npm run fix fixes most of it)');
 }
 process.exit(failed > 0 ? 1 : 0);

@@ -9,6 +9,7 @@ import { join } from 'node:path';
 const programs: Readonly<Record<string, string>> = {
   cfssl: 'golang-cfssl',
   openssl: 'openssl',
+  ip: 'iproute2',
   curl: 'curl',
   dig: 'bind9-dnsutils',
   etcd: 'etcd-server',

@@ -84,7 +84,8 @@ async function runPhase(phase: Phase, entries: readonly string[]): Promise<void>
   });
   events.on('test:pass', ({ name, skip, todo, details }) => {
     // A process in which no test ran is reported as a test that is named after its entry point.
-    if (details.type !== 'suite' && !todo && !entries.includes(resolve(name))) totals[skip ? 'skipped' : 'passed'] += 1;
+    if (details.type !== 'suite' && !todo && !entries.includes(resolve(name)))
+      totals[skip ? 'skipped' : 'passed'] += 1;
   });
   events.on('test:fail', ({ name, todo, details: { error } }) => {
     if (todo || ('failureType' in error && error.failureType === 'subtestsFailed')) return;
@@ -145,7 +146,8 @@ for (const { phase, files } of selected) {
   await timed(`${phase.name}, ${files.length} files`, () => runPhase(phase, entries));
 }
 rmSync(entryDirectory, { recursive: true });
-if (totals.passed === passedBefore && totals.failed + totals.skipped === 0) fail('no test has a matching name');
+if (totals.passed === passedBefore && totals.failed + totals.skipped === 0)
+  fail('no test has a matching name');
 
 console.log(`\n# durations\n${durations.join('\n')}`);
 if (failures.length > 0) console.log(`\n# what failed\n${failures.join('\n')}`);

@@ -10,7 +10,10 @@ export interface FileCoverage {
 
 /** Returns one line per module (a directory below a package's `src`), followed by the total. */
 export function coverageTable(files: readonly FileCoverage[]): string {
-  const byModule = Map.groupBy(files, ({ path }) => /packages\/[^/]+\/src(\/[^/]+(?=\/))?/.exec(path)?.[0] ?? '');
+  const byModule = Map.groupBy(
+    files,
+    ({ path }) => /packages\/[^/]+\/src(\/[^/]+(?=\/))?/.exec(path)?.[0] ?? '',
+  );
   const row = (name: string, group: readonly FileCoverage[]): string => {
     const lines = group.reduce((sum, file) => sum + file.totalLineCount, 0);
     const covered = group.reduce((sum, file) => sum + file.coveredLineCount, 0);

@@ -126,6 +126,7 @@ async function bundle(outdir) {
       serai: entry,
       'parse-worker': join(root, 'packages/agent/src/jobspec/parse-worker.ts'),
       'artifact-fetcher': join(root, 'packages/agent/src/artifact/fetch/artifact-fetcher.ts'),
+      'template-evaluator': join(root, 'packages/agent/src/agent/build/template-evaluator.ts'),
       'checkpoint-worker': join(root, 'packages/agent/src/engine/embedded/checkpoint-worker.ts'),
     },
     outdir,

@@ -41,7 +41,7 @@ import { diskReader } from './task/disk-reader.ts';
 import { openSecrets } from './task/secrets-mounts.ts';
 import { taskHooks } from './task-runner/hooks/list.ts';
 import { clusterSources } from './templates/nomad-source-factory.ts';
-import { noAddress } from './templates/settings.ts';
+import { noEvaluator } from './templates/settings.ts';
 import { buildVaults, detectorsOf } from './vault/build-vaults.ts';
 import type { CsiVolumes } from './volumes/csi/open.ts';
 import type { HostVolumes } from './volumes/host-volumes.ts';
@@ -361,7 +361,7 @@ export class Client {
             vault: vault.source,
             ...clusterSources(this.#options, this.#deps, { identities, node }),
           },
-          sockaddr: this.#deps.sockaddr ?? noAddress,
+          evaluator: this.#deps.templateEvaluator ?? noEvaluator,
           stopping: this.#work.signal,
           vaults: vault.vaults,
         }),

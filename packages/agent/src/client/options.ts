@@ -8,6 +8,7 @@ import type { NetworkMachine, NetworkOptions } from '#network';
 import type { AgentInsight, RpcCaller } from '#rpc';
 import type { VaultCaller, VaultServer } from '#secrets';
 import type { Supervisor } from '#supervisor';
+import type { TemplateEvaluator } from '#template';
 import type { TaskDownloads } from './artifacts/task-downloads.ts';
 import type { ClientConsul } from './consul/build-consul.ts';
 import type { HostReader } from './host/host-reader.ts';
@@ -165,8 +166,8 @@ export interface ClientDependencies {
   readonly introduce?: (node: { readonly name: string; readonly pool: string }) => string;
   /** addresses of the region's servers, from their answers; for a caller that dials them */
   readonly onServers?: (addresses: readonly string[]) => void;
-  /** an address of this machine by a template such as `{{ GetPrivateIP }}`; left out: none can be had */
-  readonly sockaddr?: (template: string) => string;
+  /** Renders the templates of tasks. Without it, a template that contains actions fails. */
+  readonly templateEvaluator?: TemplateEvaluator;
   /** where services of provider consul are registered; left out: in our own catalog */
   readonly consul?: ClientConsul;
   /** with which templates ask our own catalog; left out: as everybody may */

@@ -26,6 +26,7 @@ import { advanceUntil } from './advance-until.ts';
 import { FakeDriver, FakeDrivers, FakeTasks } from './fake-driver.ts';
 import { FakeHost } from './fake-host.ts';
 import { FakeNodeServer } from './fake-node-server.ts';
+import { inlineEvaluator } from './inline-evaluator.ts';
 import { mockAlloc } from './mock-alloc.ts';
 import { mockJob, mockTask, mockTaskGroup } from './mock-job.ts';
 import { VirtualClock } from './virtual-clock.ts';
@@ -134,6 +135,7 @@ export class ClientBench {
         metrics: this.metrics,
         drivers: new FakeDrivers(this.driver),
         host: this.host,
+        templateEvaluator: inlineEvaluator,
         ...(this.#networkMachine && { networkMachine: this.#networkMachine }),
       },
     );

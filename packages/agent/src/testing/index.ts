@@ -19,6 +19,7 @@ export * from './free-ports.ts';
 export * from './gated-engine.ts';
 export * from './half-open.ts';
 export * from './heap-in-use.ts';
+export * from './inline-evaluator.ts';
 export * from './memory-server.ts';
 export * from './mock-alloc.ts';
 export * from './mock-eval.ts';

@@ -111,4 +111,12 @@ export const moduleTable: Readonly<Record<string, readonly string[]>> = {
 export const dynamicOnly: Readonly<Record<string, readonly string[]>> = { cli: ['agent', 'template'] };
 
 /** Only these may start processes. */
-export const processModules = ['drivers', 'supervisor', 'artifact', 'network', 'engine', 'testing'];
+export const processModules = [
+  'drivers',
+  'supervisor',
+  'artifact',
+  'network',
+  'engine',
+  'template',
+  'testing',
+];

@@ -154,6 +154,7 @@ const context = {
   log: nullLogger,
   signal: new AbortController().signal,
   emit: () => {},
+  redact: () => {},
   first: true,
 };
 const setup = await new HookRunner(taskHooks({ options: {}, csi: {} })).prestart(context);

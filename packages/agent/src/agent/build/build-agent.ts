@@ -3,6 +3,7 @@
 
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
 import { type AgentFacts, AgentTls_Status, type AgentTlsStatus, Posture_Agent } from '@serai/api';
 import {
   type AuditLog,
@@ -13,14 +14,15 @@ import {
   RecentCalls,
   SecurityWatch,
 } from '#audit';
-import { AppError, must, TaskSet } from '#base';
+import { AppError, must, programFiles, TaskSet } from '#base';
 import { buildConsul, Client, takeNodeBack } from '#client';
-import { expandAddressTemplate, splitHostPort, systemNetwork } from '#config';
+import { splitHostPort } from '#config';
 import { DirectoryLock, nodeDisk } from '#engine';
 import type { Authenticator, HttpServer } from '#http';
 import { networkMachine } from '#network';
 import { LocalCaller, Router, type RpcCaller, type ServersCaller } from '#rpc';
 import type { Server } from '#server';
+import { EvaluatorPool } from '#template';
 import { agentInfo } from '../agent-info.ts';
 import type { AgentTls } from '../agent-tls.ts';
 import { makeAuditLog } from '../audit-trail.ts';
@@ -282,6 +284,9 @@ async function startClient(
   const log = hub.logger('client');
   const consul = options.consul && buildConsul(options.consul, { clock, log: hub.logger('consul') });
   if (consul) await lifecycle.start('consul', consul);
+  const entry = fileURLToPath(programFiles.worker('agent/build/template-evaluator'));
+  const templateEvaluator = new EvaluatorPool({ entry }, { clock });
+  lifecycle.onStop('templates', async () => templateEvaluator.stop());
   const client: Client = new Client(options.client, {
     rpc,
     clock,
@@ -301,7 +306,7 @@ async function startClient(
     insight,
     isHttps: () => tls.options.http,
     askNode: nodeAsker({ region: options.region, store: tls.store }),
-    sockaddr: (template) => expandAddressTemplate(template, systemNetwork()),
+    templateEvaluator,
     onServers: (addresses) => remote?.servers.replace(addresses),
     ...(server ? { introduce: server.introduce.bind(server) } : {}),
     serveTask: (socket) => (late.http ? late.http.serveTask(socket) : socket.destroy()),

@@ -87,6 +87,8 @@ const writeFlags = {
 export interface SafeDirOptions {
   /** what symbolic links inside do; `refuse` when not given */
   readonly links?: LinkPolicy;
+  /** Restricts access, also through symbolic links, to these entries of the root. */
+  readonly only?: readonly string[];
   readonly random?: Random;
 }
 
@@ -94,11 +96,13 @@ export interface SafeDirOptions {
 export class SafeDir {
   readonly root: string;
   readonly #links: LinkPolicy;
+  readonly #only: readonly string[] | undefined;
   readonly #random: Random;
 
   constructor(root: string, options: SafeDirOptions = {}) {
     this.root = root;
     this.#links = options.links ?? 'refuse';
+    this.#only = options.only;
     this.#random = options.random ?? systemRandom;
   }
 
@@ -305,7 +309,10 @@ export class SafeDir {
   async #at<T>(path: string, followLast: boolean, use: (place: Place) => Promise<T>): Promise<T> {
     const names = splitSafePath(path);
     try {
-      return await withPlace({ root: this.root, names, links: this.#links, followLast }, use);
+      return await withPlace(
+        { root: this.root, names, links: this.#links, only: this.#only, followLast },
+        use,
+      );
     } catch (error) {
       throw fsError(error, path);
     }

@@ -79,10 +79,16 @@ export interface Place {
  * The last name is not looked at, except that with `inside` a link there is followed when `followLast` is set.
  */
 export async function withPlace<T>(
-  options: { root: string; names: readonly string[]; links: LinkPolicy; followLast: boolean },
+  options: {
+    root: string;
+    names: readonly string[];
+    links: LinkPolicy;
+    only?: readonly string[] | undefined;
+    followLast: boolean;
+  },
   use: (place: Place) => Promise<T>,
 ): Promise<T> {
-  const walk = new Walk(options.root, options.links);
+  const walk = new Walk(options.root, options.links, options.only);
   try {
     return await use(await walk.to(options.names, options.followLast));
   } finally {
@@ -98,13 +104,24 @@ type Step =
 class Walk {
   readonly #root: string;
   readonly #links: LinkPolicy;
+  readonly #only: readonly string[] | undefined;
   /** open directories from the root down to where we are */
   readonly #stack: FileHandle[] = [];
   #linksLeft = maxLinks;
 
-  constructor(root: string, links: LinkPolicy) {
+  constructor(root: string, links: LinkPolicy, only: readonly string[] | undefined) {
+    this.#only = only;
     this.#root = root;
     this.#links = links;
+  }
+
+  #checkAllowed(name: string, names: readonly string[]): void {
+    if (this.#stack.length > 1 || !this.#only || this.#only.includes(name)) return;
+    const allowed = this.#only.map((each) => JSON.stringify(each)).join(' and ');
+    throw new AppError(
+      'denied',
+      `${JSON.stringify(names.join('/'))} is a link or path that leads out of ${allowed}`,
+    );
   }
 
   async to(names: readonly string[], followLast: boolean): Promise<Place> {
@@ -115,6 +132,7 @@ class Walk {
         await this.#up(names);
         continue;
       }
+      this.#checkAllowed(name, names);
       const last = left.length === 0;
       if (last && !(followLast && this.#links === 'inside')) return { directory: this.#top(), name };
       const step = await this.#enter(name, names, last);

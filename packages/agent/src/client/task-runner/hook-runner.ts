@@ -24,6 +24,7 @@ export class HookRunner {
       context.signal.throwIfAborted();
       try {
         const added = await hook.prestart(context, setup);
+        if (added.env) context.redact(addedValues(context, added.env));
         setup = {
           ...setup,
           ...added,
@@ -70,6 +71,14 @@ export class HookRunner {
 export async function setupFromJob(context: TaskContext): Promise<TaskSetup> {
   const env = ownEnv(context);
   return { ...bareSetup, env, user: await userOf(context, env) };
+}
+
+/** The values in `env` that don't come from the job or the allocation: tokens and the output of templates. */
+export function addedValues(context: TaskContext, env: TaskSetup['env']): readonly string[] {
+  const entries = Object.entries(env);
+  if (entries.length === 0) return [];
+  const own = new Set(Object.values(ownEnv(context)));
+  return entries.map(([, value]) => value).filter((value) => !own.has(value));
 }
 
 function ownEnv(context: TaskContext): TaskSetup['env'] {

@@ -24,6 +24,8 @@ export interface TaskContext {
   /** aborted when nobody waits for the step any more */
   readonly signal: AbortSignal;
   readonly emit: (event: TaskHappening) => void;
+  /** Registers secret values that must not appear in the task's events and log lines. */
+  readonly redact: (values: Iterable<string>) => void;
   /** not a restart */
   readonly first: boolean;
 }

@@ -4,8 +4,9 @@
 import type { Allocation } from '@serai/api';
 import { AppError, type Logger } from '#base';
 import type { StartContext, TaskDriver, TaskSetup } from '#drivers';
+import type { Redactor } from '../task/redactor.ts';
 import { taskEvents } from '../task/task-events.ts';
-import { HookRunner, setupFromJob } from './hook-runner.ts';
+import { addedValues, HookRunner, setupFromJob } from './hook-runner.ts';
 import { startRequest } from './start-request.ts';
 import type { TaskContext, TaskRun } from './task-hook.ts';
 import type { TaskProcess } from './task-process.ts';
@@ -25,6 +26,7 @@ export interface TaskLaunchParts
   readonly alloc: () => Allocation;
   readonly machine: TaskStateMachine;
   readonly wishes: TaskWishes;
+  readonly redactor: Redactor;
 }
 
 export class TaskLaunch {
@@ -61,6 +63,8 @@ export class TaskLaunch {
     const { taskName, allocDir, process } = this.#parts;
     const driver = findDriver(this.#parts, driverName);
     const setup = knownSetup ?? (await this.#oldSetup(driver));
+    const context = this.#context(driver);
+    if (context && setup) context.redact(addedValues(context, setup.env));
     return await process.recover(driver, { paths: allocDir.taskPaths(taskName), setup });
   }
 
@@ -120,6 +124,7 @@ export class TaskLaunch {
       log,
       signal: wishes.signal,
       emit: (event) => machine.tell(event),
+      redact: (values) => this.#parts.redactor.add(values),
       first: !machine.hasStarted,
     };
   }

@@ -25,7 +25,7 @@ import {
 import { IdentitySigner } from '../identity/identity-signer.ts';
 import type { TaskRecord } from '../store/alloc-record.ts';
 import { AllocDir } from '../task/alloc-dir.ts';
-import { defaultTemplateSettings } from '../templates/settings.ts';
+import { defaultTemplateSettings, noEvaluator } from '../templates/settings.ts';
 import { TaskVaults } from '../vault/task-vaults.ts';
 import { tokenFiles } from '../vault/token-record.ts';
 import { VaultLogins } from '../vault/vault-logins.ts';
@@ -110,7 +110,7 @@ async function setUp(options: SetUpOptions) {
         devices: undefined,
         templates: defaultTemplateSettings,
         sources: {},
-        sockaddr: () => '',
+        evaluator: noEvaluator,
         stopping: new AbortController().signal,
         networks: undefined,
         vaults,

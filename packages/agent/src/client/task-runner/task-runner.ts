@@ -5,6 +5,7 @@
 import type { Allocation, TaskResourceUsage, TaskState } from '@serai/api';
 import type { DriverNetwork, ExecSession } from '#drivers';
 import type { TaskRecord } from '../store/alloc-record.ts';
+import { Redactor } from '../task/redactor.ts';
 import { type TaskHappening, taskEvents } from '../task/task-events.ts';
 import { phaseOf, type TaskView } from '../task/task-view.ts';
 import { TaskLaunch } from './task-launch.ts';
@@ -14,6 +15,12 @@ import { definitionOf, type TaskRunnerDependencies, type TaskRunnerOptions } fro
 import { TaskStateMachine } from './task-state.ts';
 import { TaskStop } from './task-stop.ts';
 import { TaskWishes } from './task-wishes.ts';
+
+/** The parts of the job that messages about a task quote. Whoever can read its events can read these. */
+function publicTextOf(alloc: Allocation, taskName: string): string {
+  const { task, job } = definitionOf(alloc, taskName);
+  return JSON.stringify([alloc.Namespace, alloc.Name, job?.Region, task]);
+}
 
 export class TaskRunner {
   readonly name: string;
@@ -31,14 +38,17 @@ export class TaskRunner {
     this.name = taskName;
     this.#deps = dependencies;
     this.#alloc = options.alloc;
-    const log = dependencies.log.child('task', { alloc_id: options.alloc.ID, task: taskName });
-    this.#machine = new TaskStateMachine(record?.state, { ...dependencies, log });
+    const redactor = new Redactor(() => publicTextOf(this.#alloc, taskName));
+    const plainLog = dependencies.log.child('task', { alloc_id: options.alloc.ID, task: taskName });
+    const log = redactor.logger(plainLog);
+    this.#machine = new TaskStateMachine(record?.state, { ...dependencies, log: plainLog, redactor });
     this.#process = new TaskProcess(record?.driverTask ?? null, log);
     this.#wishes = new TaskWishes({ ours: record === undefined });
     const parts = {
       ...dependencies,
       ...options,
       log,
+      redactor,
       alloc: () => this.#alloc,
       machine: this.#machine,
       process: this.#process,

@@ -4,6 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { formatText, LogHub } from '#base';
 import { VirtualClock } from '#testing';
+import { Redactor } from '../task/redactor.ts';
 import { taskEvents } from '../task/task-events.ts';
 import { TaskStateMachine } from './task-state.ts';
 
@@ -13,6 +14,7 @@ test('what happens to a task is in its state and in the log', () => {
   const lines: string[] = [];
   hub.addSink((entry) => lines.push(formatText(entry)));
   const machine = new TaskStateMachine(undefined, {
+    redactor: new Redactor(() => ''),
     clock,
     log: hub.logger('client.task', { task: 'web' }),
     onChange: async () => {},

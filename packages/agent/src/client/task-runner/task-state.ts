@@ -4,6 +4,7 @@
 import type { TaskState } from '@serai/api';
 import { make, TaskState as TaskStateSchema, zeroTime } from '@serai/api';
 import type { Clock, Logger } from '#base';
+import type { Redactor } from '../task/redactor.ts';
 import { appendEvent, type TaskHappening } from '../task/task-events.ts';
 
 /**
@@ -16,6 +17,7 @@ export type TaskStateKind = 'pending' | 'running' | 'dead';
 interface StateParts {
   readonly clock: Clock;
   readonly log: Logger;
+  readonly redactor: Redactor;
   /** Resolves when the state is on disk, rejects when it could not be written. */
   readonly onChange: (change: { readonly urgent: boolean }) => Promise<void>;
 }
@@ -23,14 +25,16 @@ interface StateParts {
 export class TaskStateMachine {
   readonly #clock: Clock;
   readonly #log: Logger;
+  readonly #redactor: Redactor;
   readonly #onChange: StateParts['onChange'];
   #state: TaskState;
   #startedInRound: boolean;
 
   /** Each event also goes to the log, in Nomad's words: people search for them. */
-  constructor(state: TaskState | undefined, { clock, log, onChange }: StateParts) {
+  constructor(state: TaskState | undefined, { clock, log, redactor, onChange }: StateParts) {
     this.#clock = clock;
     this.#log = log;
+    this.#redactor = redactor;
     this.#onChange = onChange;
     this.#state = state ?? make(TaskStateSchema, { State: 'pending', Events: [] });
     this.#startedInRound = this.hasStarted;
@@ -53,7 +57,9 @@ export class TaskStateMachine {
     return (this.#state.Events ?? []).some((known) => known.Type === event.type);
   }
 
-  add(event: TaskHappening): void {
+  /** Records an event. All events pass through here, and are redacted before anything stores or logs them. */
+  add(raw: TaskHappening): void {
+    const event = this.#redactor.event(raw);
     this.#state = appendEvent(this.#state, event, this.#clock.nowNs());
     const { DisplayMessage: msg, FailsTask: failed = false } = event.fields;
     this.#log.info('Task event', { type: event.type, msg, failed });

@@ -125,9 +125,19 @@ function metaEnv({ job, group, task }: TaskEnvInput, lookup: Lookup): Record<str
   return env;
 }
 
-/** `node.*`, `attr.*` and the node's `meta.*`. */
-function nodeLookup({ node, region }: Pick<TaskEnvInput, 'node' | 'region'>): Lookup {
-  const fixed: Readonly<Record<string, string>> = {
+/** Everything that `${node.*}`, `${attr.*}` and `${meta.*}` resolve to, by name. */
+export function nodeVariables(of: Pick<TaskEnvInput, 'node' | 'region'>): Readonly<Record<string, string>> {
+  const prefixed = (prefix: string, values: Node['Meta']) =>
+    Object.entries(values ?? {}).map(([key, value]) => [`${prefix}.${key}`, value] as const);
+  const entries = [...prefixed('attr', of.node.Attributes), ...prefixed('meta', of.node.Meta)];
+  return { ...Object.fromEntries(entries), ...nodeFields(of) };
+}
+
+function nodeFields({
+  node,
+  region,
+}: Pick<TaskEnvInput, 'node' | 'region'>): Readonly<Record<string, string>> {
+  return {
     'node.unique.id': node.ID,
     'node.unique.name': node.Name,
     'node.datacenter': node.Datacenter,
@@ -135,6 +145,11 @@ function nodeLookup({ node, region }: Pick<TaskEnvInput, 'node' | 'region'>): Lo
     'node.class': node.NodeClass,
     'node.pool': node.NodePool,
   };
+}
+
+/** `node.*`, `attr.*` and the node's `meta.*`. */
+function nodeLookup({ node, region }: Pick<TaskEnvInput, 'node' | 'region'>): Lookup {
+  const fixed = nodeFields({ node, region });
   return (name) => {
     const indexed = indexedName(name);
     if (indexed?.base === 'attr') return own(node.Attributes, indexed.key);

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { make, Template } from '@serai/api';
 import { planChange } from './change-plan.ts';
-import { isMountedAlone } from './mounted-file.ts';
+import { isMountedAlone } from './files/mounted-file.ts';
 import { defaultTemplateSettings, waitOf } from './settings.ts';
 
 const second = 1_000_000_000;

@@ -2,20 +2,22 @@
 // Keeps up to date what the templates of one task ask for: one watch for each dependency, begun again when it fails. What
 // was known stays known meanwhile: a source that is away takes nothing from anybody.
 
+import { serialize } from 'node:v8';
 import { AppError, type Clock, type Logger, type Random } from '#base';
 import {
   type Dependency,
-  type Known,
-  keyOf,
+  maxTemplateDependencies,
+  type Reading,
   type SourceName,
+  type StoredValue,
   sourceOf,
   type TemplateSource,
 } from '#template';
+import type { TaskBudget } from './memory-budget.ts';
 import type { RetrySettings } from './settings.ts';
 
-/** Things that the templates of one task may ask for. */
-export const maxTemplateDependencies = 5_000;
-
+/** Estimated memory of one watch without its data, in bytes. */
+const watchBytes = 4_096;
 /** Pause after a refusal: rights may change, but not every moment. */
 const deniedPauseMs = 30_000;
 
@@ -24,6 +26,7 @@ const localRetry: RetrySettings = { attempts: 0, backoffMs: 250, maxBackoffMs: 2
 export interface DependencyWatcherParts {
   readonly sources: Readonly<Partial<Record<SourceName, TemplateSource>>>;
   readonly retry: Readonly<Partial<Record<SourceName, RetrySettings>>>;
+  readonly budget: TaskBudget;
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Logger;
@@ -37,7 +40,7 @@ interface Watched {
   readonly abort: AbortController;
   readonly signal: AbortSignal;
   index: number;
-  known: Known | undefined;
+  known: StoredValue | undefined;
   error: AppError | undefined;
   failures: number;
 }
@@ -62,8 +65,8 @@ export class DependencyWatcher {
     return this.#failure;
   }
 
-  recall(dependency: Dependency): Known | undefined {
-    return this.#watched.get(keyOf(dependency))?.known;
+  recall(key: string): StoredValue | undefined {
+    return this.#watched.get(key)?.known;
   }
 
   isKnown(key: string): boolean {
@@ -77,14 +80,21 @@ export class DependencyWatcher {
 
   /** From now on these and no others. */
   watch(wanted: ReadonlyMap<string, Dependency>): void {
-    for (const [key, { abort }] of this.#watched) {
+    for (const [key, watched] of this.#watched) {
       if (wanted.has(key)) continue;
-      abort.abort();
+      watched.abort.abort();
+      this.#parts.budget.hold(watched, 0);
       this.#watched.delete(key);
     }
-    if (wanted.size > maxTemplateDependencies) {
-      const reason = `the templates of the task ask for ${wanted.size} things; at most ${maxTemplateDependencies} can be followed`;
-      this.#failure = { error: new AppError('invalid', reason), exhausted: false };
+    try {
+      if (wanted.size > maxTemplateDependencies)
+        throw new AppError(
+          'invalid',
+          `the task's templates have ${wanted.size} dependencies, and the limit is ${maxTemplateDependencies}; read fewer variables, services, secrets and files`,
+        );
+      this.#parts.budget.hold(this, wanted.size * watchBytes);
+    } catch (error) {
+      this.#failure = { error: AppError.from(error), exhausted: false };
       return;
     }
     for (const [key, dependency] of wanted) if (!this.#watched.has(key)) this.#begin(key, dependency);
@@ -127,12 +137,11 @@ export class DependencyWatcher {
       try {
         for await (const { index, value } of source.watch(dependency, signal)) {
           if (signal.aborted) return;
+          const isCurrent = index >= watched.index;
+          if (isCurrent) this.#store(watched, { index, value });
           watched.failures = 0;
           watched.error = undefined;
-          if (index < watched.index) continue;
-          watched.index = index;
-          watched.known = { value, last: value ?? watched.known?.last ?? null };
-          this.#parts.onChange(key);
+          if (isCurrent) this.#parts.onChange(key);
         }
       } catch (error) {
         if (signal.aborted) return;
@@ -140,6 +149,15 @@ export class DependencyWatcher {
       }
       await this.#pause(name, watched);
     }
+  }
+
+  /** @throws AppError if the value exceeds a memory limit; the previous value then stays in use. */
+  #store(watched: Watched, { index, value }: Reading): void {
+    const exists = value !== null && value !== undefined;
+    const bytes = exists ? serialize(value) : watched.known?.bytes;
+    this.#parts.budget.hold(watched, bytes?.length ?? 0);
+    watched.index = index;
+    watched.known = { bytes, exists };
   }
 
   /** False when there is no use in another try. */

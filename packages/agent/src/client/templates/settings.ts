@@ -2,7 +2,7 @@
 // What the `template` block of the agent says about all templates of this client.
 
 import { AppError } from '#base';
-import type { SourceName } from '#template';
+import type { SourceName, TemplateEvaluator } from '#template';
 
 export interface WaitSettings {
   readonly minMs: number;
@@ -57,7 +57,7 @@ export function waitOf(
   return { minMs: Math.min(from, Math.max(to, waitBounds.minMs)), maxMs: Math.max(to, waitBounds.minMs) };
 }
 
-/** For a client that can't tell the addresses of its machine. */
-export const noAddress = (): string => {
-  throw new AppError('unsupported', 'this client does not look up addresses for templates');
+/** The evaluator of a client that was built without one. */
+export const noEvaluator: TemplateEvaluator = {
+  render: () => Promise.reject(new AppError('unsupported', 'this client has no template evaluator')),
 };

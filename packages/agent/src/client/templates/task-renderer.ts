@@ -1,19 +1,26 @@
 // SPDX-License-Identifier: MPL-2.0
-// The templates of one task and what is known for them: renders those whose data has changed, once all they ask for has
-// been answered. Others have their turn between two steps.
+// Tracks the templates of one task and their dependencies, and sends a template to the evaluator when its data has changed
+// and all of it is known.
 
-import { AppError } from '#base';
-import { type Dependency, keyOf, type Rendered, type RenderInput, type TaskTemplate } from '#template';
+import { AppError, type Clock } from '#base';
+import type { Dependency, RenderRequest, RenderResult, StoredValue } from '#template';
 import { Notifier } from '../notifier.ts';
 import type { DependencyWatcher, WatchFailure } from './dependency-watcher.ts';
+import { forTemplate, type TaskBudget } from './memory-budget.ts';
 
+/** Consecutive renderings of a template that may discover new dependencies before each further one is delayed. */
+export const maxUnpacedRenderings = 32;
+const pacingMs = 1_000;
+/** Estimated memory of a template's reference to a dependency, in addition to the strings, in bytes. */
+const referenceBytes = 128;
 /** Dependencies that a message names; the others are counted. */
 const namedMissing = 3;
 
 export interface Rendering {
   /** for messages, and the same as long as the job is */
   readonly name: string;
-  readonly template: TaskTemplate;
+  /** Renders the template with the given data. */
+  readonly render: (data: RenderRequest['data'], signal: AbortSignal) => Promise<RenderResult>;
   /** its text never changes again once it is there */
   readonly once: boolean;
 }
@@ -26,22 +33,31 @@ interface Entry {
   used: ReadonlyMap<string, Dependency>;
   missing: readonly string[];
   bytes: Buffer | undefined;
+  /** The output has changed since `takeChanged` was last called. */
+  isChanged: boolean;
+  hasFailed: boolean;
+  /** Consecutive renderings that ended with missing data. */
+  incomplete: number;
 }
 
-const oneTurn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
+/** True if the same rendering may succeed later, because it failed for lack of time or capacity on this node. */
+export function isTransient(error: unknown): boolean {
+  return ['timeout', 'unavailable', 'limit'].includes(AppError.from(error).code);
+}
 
 export class TaskRenderer {
   readonly #entries: readonly Entry[];
   readonly #watcher: DependencyWatcher;
-  readonly #input: (name: string) => Omit<RenderInput, 'recall'>;
+  readonly #budget: TaskBudget;
+  readonly #clock: Clock;
   readonly #changed = new Notifier();
-  /** dependencies that have changed since the last rendering began */
-  readonly #recent = new Set<string>();
+  #isClosed = false;
 
   constructor(
     templates: readonly Rendering[],
     parts: {
-      readonly input: (name: string) => Omit<RenderInput, 'recall'>;
+      readonly budget: TaskBudget;
+      readonly clock: Clock;
       readonly watcher: (onChange: (key: string) => void) => DependencyWatcher;
     },
   ) {
@@ -52,8 +68,12 @@ export class TaskRenderer {
       used: new Map<string, Dependency>(),
       missing: [],
       bytes: undefined,
+      isChanged: false,
+      hasFailed: false,
+      incomplete: 0,
     }));
-    this.#input = parts.input;
+    this.#budget = parts.budget;
+    this.#clock = parts.clock;
     this.#watcher = parts.watcher((key) => this.#noteChange(key));
   }
 
@@ -72,6 +92,11 @@ export class TaskRenderer {
     return this.#entries.every(({ bytes }) => bytes !== undefined);
   }
 
+  /** True if a template's last rendering lacked data that is known now. */
+  get isCatchingUp(): boolean {
+    return this.#entries.some((entry) => entry.missing.length > 0 && this.#canRender(entry));
+  }
+
   bytesOf(name: string): Buffer | undefined {
     return this.#entries.find(({ of }) => of.name === name)?.bytes;
   }
@@ -87,33 +112,61 @@ export class TaskRenderer {
     return this.#watcher.failure;
   }
 
-  /** Those that can be, of the given ones; returns the names of those whose text has changed. @throws AppError */
-  async render(isDue: (name: string) => boolean = () => true): Promise<readonly string[]> {
-    const changed: string[] = [];
+  /** Renders the due templates whose data is known. @throws AppError of the first one that fails. */
+  async render(signal: AbortSignal, isDue: (name: string) => boolean = () => true): Promise<void> {
     const due = this.#entries.filter((entry) => isDue(entry.of.name) && this.#canRender(entry));
-    if (due.length === 0) return changed;
+    if (due.length === 0) return;
     try {
-      for (const entry of due) if (await this.#renew(entry)) changed.push(entry.of.name);
+      // A template that keeps failing must not keep the task's other templates from being rendered.
+      for (const entry of due.toSorted((a, b) => Number(a.hasFailed) - Number(b.hasFailed)))
+        await this.#renew(entry, signal);
     } finally {
       this.#follow();
     }
-    return changed;
   }
 
-  /** True when its text is another one. */
-  async #renew(entry: Entry): Promise<boolean> {
+  /** Returns the names of the templates whose output has changed since the last call. */
+  takeChanged(): ReadonlySet<string> {
+    const changed = this.#entries.filter(({ isChanged }) => isChanged);
+    for (const entry of changed) entry.isChanged = false;
+    return new Set(changed.map(({ of }) => of.name));
+  }
+
+  async #renew(entry: Entry, signal: AbortSignal): Promise<void> {
+    // A template that computes a new dependency each time, from the clock for example, would otherwise spin.
+    if (entry.incomplete > maxUnpacedRenderings) await this.#clock.sleep(pacingMs, signal);
     entry.isDirty = false;
-    this.#recent.clear();
-    const { bytes, used, missing } = await this.#run(entry.of);
-    entry.used = new Map(used.map((dependency) => [keyOf(dependency), dependency]));
+    const data = new Map<string, StoredValue>();
+    for (const key of entry.used.keys()) {
+      const value = this.#watcher.recall(key);
+      if (value) data.set(key, value);
+    }
+    try {
+      this.#accept(entry, await entry.of.render(data, signal));
+      entry.hasFailed = false;
+    } catch (error) {
+      entry.hasFailed = true;
+      if (signal.aborted || isTransient(error)) entry.isDirty = true;
+      throw error;
+    }
+    // Data that changed during the rendering, or that another template had fetched already.
+    if ([...entry.used.keys()].some((key) => this.#watcher.recall(key) !== data.get(key)))
+      entry.isDirty = true;
+  }
+
+  #accept(entry: Entry, { bytes, used, missing }: RenderResult): void {
+    const isComplete = missing.length === 0;
+    // The strings of a dependency are held in its key, its fields and its label.
+    const references = [...used.keys()].reduce((sum, key) => sum + 3 * key.length + referenceBytes, 0);
+    const output = isComplete ? bytes.length : (entry.bytes?.length ?? 0);
+    forTemplate(entry.of.name, () => this.#budget.hold(entry, references + output));
+    entry.used = isComplete && entry.of.once ? new Map() : used;
     entry.missing = missing;
-    // while it was rendered
-    if ([...this.#recent].some((key) => entry.used.has(key))) entry.isDirty = true;
-    if (missing.length > 0) return false;
-    const isNew = !entry.bytes?.equals(bytes);
-    entry.bytes = bytes;
-    if (entry.of.once) entry.used = new Map();
-    return isNew;
+    entry.incomplete = isComplete ? 0 : entry.incomplete + 1;
+    if (!isComplete || entry.bytes?.equals(bytes)) return;
+    // A copy, because the result is a view of the evaluator's whole message.
+    entry.bytes = Buffer.from(bytes);
+    entry.isChanged = true;
   }
 
   /** `nomad.var.block(…), …, and 2 more`, with what is known of the reasons; '': nothing is missing */
@@ -132,35 +185,23 @@ export class TaskRenderer {
   }
 
   close(): void {
+    this.#isClosed = true;
     this.#watcher.close();
+    this.#budget.close();
   }
 
   #canRender({ isDirty, used }: Entry): boolean {
     return isDirty && [...used.keys()].every((key) => this.#watcher.isKnown(key));
   }
 
-  async #run({ name, template }: Rendering): Promise<Rendered> {
-    const input = { ...this.#input(name), recall: (of: Dependency) => this.#watcher.recall(of) };
-    const steps = template.render(input);
-    try {
-      for (;;) {
-        const { done, value } = steps.next();
-        if (done) return value;
-        await oneTurn();
-      }
-    } catch (error) {
-      throw AppError.from(error);
-    }
-  }
-
   #follow(): void {
+    if (this.#isClosed) return;
     const wanted = new Map<string, Dependency>();
     for (const { used } of this.#entries) for (const [key, dependency] of used) wanted.set(key, dependency);
     this.#watcher.watch(wanted);
   }
 
   #noteChange(key: string): void {
-    this.#recent.add(key);
     for (const entry of this.#entries) {
       if (!entry.used.has(key)) continue;
       entry.isDirty = true;

@@ -6,39 +6,49 @@ import { posix } from 'node:path';
 import type { Template } from '@serai/api';
 import { AppError, type Clock, type Random } from '#base';
 import type { TaskSetup } from '#drivers';
-import { TaskTemplate, type TemplateSource, textOfBytes } from '#template';
-import { taskEnv } from '../task/env-builder.ts';
+import { bytesOfText, type TemplateEvaluator, type TemplateSource, textOfBytes } from '#template';
+import type { Slots } from '../checks/slots.ts';
+import { nodeVariables, taskEnv } from '../task/env-builder.ts';
 import { taskEvents } from '../task/task-events.ts';
 import type { TaskContext, TaskRun } from '../task-runner/task-hook.ts';
 import { planChange } from './change-plan.ts';
 import { runChangeScripts } from './change-scripts.ts';
 import { DependencyWatcher } from './dependency-watcher.ts';
-import { parseEnvText } from './env-file.ts';
-import { isMountedAlone } from './mounted-file.ts';
+import { maxTemplateEnvBytes, parseEnvText } from './files/env-file.ts';
+import { isMountedAlone } from './files/mounted-file.ts';
+import { type FileTarget, TaskFiles } from './files/task-files.ts';
+import { forTemplate, type NamespaceBudgets, TaskBudget } from './memory-budget.ts';
 import { RenderTimes } from './render-times.ts';
 import { type TemplateSettings, waitOf } from './settings.ts';
-import { type FileTarget, TaskFiles } from './task-files.ts';
-import { type Rendering, TaskRenderer } from './task-renderer.ts';
+import { isTransient, type Rendering, TaskRenderer } from './task-renderer.ts';
 import type { TaskSources } from './task-sources.ts';
 import { ToldDigests } from './told-digests.ts';
 
 /** A task that waits says so after this time, and no more often, in milliseconds. */
 const missingEventMs = 3_000;
+/** Delay before a running task's template is rendered again after a transient failure, in milliseconds. */
+const retryMs = 30_000;
 
 export interface TemplateNeeds {
   readonly clock: Clock;
   readonly random: Random;
   readonly templates: TemplateSettings;
   readonly sources: TaskSources;
-  /** an address of this machine by a template of go-sockaddr */
-  readonly sockaddr: (template: string) => string;
+  readonly evaluator: TemplateEvaluator;
   /** aborted when the client stops */
   readonly stopping: AbortSignal;
+}
+
+/** What the templates of all tasks on a client share. */
+export interface SharedTemplateNeeds extends TemplateNeeds {
+  readonly budgets: NamespaceBudgets;
+  readonly fileReads: Slots;
 }
 
 interface TaskFile {
   readonly of: Template;
   readonly name: string;
+  readonly source: Buffer;
   /** undefined: only variables come of it */
   readonly target: FileTarget | undefined;
 }
@@ -51,16 +61,19 @@ export class TaskTemplates {
   readonly #times: RenderTimes;
   readonly #told: ToldDigests;
   #env: TaskSetup['env'];
+  /** The last failure that a task event has reported. */
+  #reported = '';
 
   private constructor(parts: {
     readonly needs: TemplateNeeds;
     readonly files: TaskFiles;
-    readonly all: readonly (TaskFile & { readonly template: TaskTemplate })[];
+    readonly all: readonly TaskFile[];
+    readonly budget: TaskBudget;
     readonly told: ToldDigests;
     readonly context: TaskContext;
     readonly setup: TaskSetup;
   }) {
-    const { needs, all, told, context, setup } = parts;
+    const { needs, all, budget, told, context, setup } = parts;
     this.#needs = needs;
     this.#files = parts.files;
     this.#all = all;
@@ -69,21 +82,14 @@ export class TaskTemplates {
     this.#times = new RenderTimes(
       new Map(all.map(({ name, of }) => [name, waitOf(of.Wait, needs.templates)])),
     );
-    const templates = all.map(
-      ({ name, template, of }): Rendering => ({ name, template, once: of.Once ?? false }),
-    );
+    const templates = all.map((file) => this.#rendering(file, context));
     this.#renderer = new TaskRenderer(templates, {
-      input: (name) => ({
-        namespace: context.alloc.Namespace,
-        region: context.region,
-        env: this.#env,
-        nowMs: needs.clock.nowMs(),
-        chance: told.chance(name),
-        sockaddr: needs.sockaddr,
-      }),
+      budget,
+      clock: needs.clock,
       watcher: (onChange) =>
         new DependencyWatcher({
           sources: sourcesOf(needs.sources, { context, setup, files: parts.files }),
+          budget,
           retry: needs.templates.retry,
           clock: needs.clock,
           random: needs.random,
@@ -94,29 +100,60 @@ export class TaskTemplates {
     });
   }
 
-  /** @throws AppError or TemplateError that says which template can't be used, and where */
-  static async open(context: TaskContext, setup: TaskSetup, needs: TemplateNeeds): Promise<TaskTemplates> {
-    const { sandbox, denied } = needs.templates;
-    const files = new TaskFiles(context, { sandbox, clock: needs.clock });
-    const all = await Promise.all(
-      (context.task.Templates ?? []).map(async (raw, i) => {
-        // the text is the template's own: its ${…} was looked at with the job file
-        const { replace } = taskEnv(setup.env, context);
+  /** Reads the sources. @throws AppError that names the template that can't be used. */
+  static async open(
+    context: TaskContext,
+    setup: TaskSetup,
+    needs: SharedTemplateNeeds,
+  ): Promise<TaskTemplates> {
+    const files = new TaskFiles(context, { ...needs, sandbox: needs.templates.sandbox });
+    const budget = new TaskBudget(needs.budgets, context.alloc.Namespace);
+    // Only paths are interpolated: `${…}` in the text was handled when the job file was parsed.
+    const { replace } = taskEnv(setup.env, context);
+    try {
+      const all: TaskFile[] = [];
+      for (const [i, raw] of (context.task.Templates ?? []).entries()) {
         const of = { ...raw, SourcePath: replace(raw.SourcePath), DestPath: replace(raw.DestPath) };
         const name = raw.DestPath === '' ? `template ${i + 1}` : raw.DestPath;
-        const text = of.EmbeddedTmpl === '' ? textOfBytes(await files.read(of.SourcePath)) : of.EmbeddedTmpl;
-        const template = TaskTemplate.parse(text, {
-          name,
-          left: of.LeftDelim,
-          right: of.RightDelim,
-          strict: of.ErrMissingKey,
-          denied,
-        });
-        return { of, name, template, target: targetOf(of, { context, setup, files }) };
-      }),
-    );
-    const told = await ToldDigests.load(context.paths.stateDir, needs.random);
-    return new TaskTemplates({ needs, files, all, told, context, setup });
+        const source =
+          of.EmbeddedTmpl === ''
+            ? await files.read(of.SourcePath, context.signal)
+            : bytesOfText(of.EmbeddedTmpl);
+        forTemplate(name, () => budget.hold(source, source.length));
+        all.push({ of, name, source, target: targetOf(of, { context, setup, files }) });
+      }
+      const told = await ToldDigests.load(context.paths.stateDir, needs.random);
+      return new TaskTemplates({ needs, files, all, budget, told, context, setup });
+    } catch (error) {
+      budget.close();
+      throw error;
+    }
+  }
+
+  #rendering({ of, name, source }: TaskFile, context: TaskContext): Rendering {
+    const { evaluator, templates, clock } = this.#needs;
+    const { Namespace: namespace, JobID: job } = context.alloc;
+    const { LeftDelim: left, RightDelim: right, ErrMissingKey: strict } = of;
+    // Plain text needs no evaluator process.
+    const isPlain = !source.includes(bytesOfText(left || '{{').subarray(0, 16));
+    const render: Rendering['render'] = async (data, signal) => {
+      if (isPlain) return { bytes: source, used: new Map(), missing: [], secrets: [] };
+      const request = {
+        source,
+        options: { name, left, right, strict, denied: templates.denied },
+        namespace,
+        region: context.region,
+        env: { ...nodeVariables(context), ...this.#env },
+        nowMs: clock.nowMs(),
+        seed: this.#told.seed,
+        data,
+        isEnv: of.Envvars,
+      };
+      const result = await evaluator.render(request, { namespace, job, signal });
+      context.redact(result.secrets);
+      return result;
+    };
+    return { name, render, once: of.Once ?? false };
   }
 
   /** Waits until everything is there, writes the files, and returns the variables for the next start. */
@@ -127,9 +164,16 @@ export class TaskTemplates {
     await this.#complete(context);
     const digests: Record<string, string> = {};
     const env: Record<string, string> = {};
+    let envBytes = 0;
     for (const file of this.#all) {
       const bytes = this.#bytes(file);
       if (file.target) await this.#files.write(file.target, bytes);
+      envBytes += file.of.Envvars ? bytes.length : 0;
+      if (envBytes > maxTemplateEnvBytes)
+        throw new AppError(
+          'invalid',
+          `template: ${file.name}: the task's templates with env = true exceed the limit of ${maxTemplateEnvBytes} bytes; write large values to files`,
+        );
       if (file.of.Envvars) Object.assign(env, parseEnvText(textOfBytes(bytes), file.name));
       digests[file.name] = this.#told.digest(bytes);
     }
@@ -142,6 +186,7 @@ export class TaskTemplates {
     if (run.recovered) {
       this.#env = run.setup.env;
       while (!this.#renderer.isComplete) await this.#catchUp(context, run);
+      this.#renderer.takeChanged();
       await this.#apply(this.#all, context, run);
     }
     for (;;) await this.#round(context, run);
@@ -153,11 +198,7 @@ export class TaskTemplates {
 
   /** After a restart of the agent: what is missing now is no reason to touch a task that runs. */
   async #catchUp(context: TaskContext, run: TaskRun): Promise<void> {
-    try {
-      await this.#renderer.render();
-    } catch (error) {
-      this.#keepFiles(context, error);
-    }
+    await this.#renderAgain(context);
     if (this.#renderer.isComplete || this.#renderer.dirty().size > 0) return;
     this.#failExhausted(run);
     await this.#renderer.changed(context.signal);
@@ -177,20 +218,29 @@ export class TaskTemplates {
       await this.#renderer.changed(signal);
       return;
     }
+    const { failure } = this.#renderer;
+    if (failure && failure.error.message !== this.#reported) {
+      this.#reported = failure.error.message;
+      this.#keepFiles(context, failure.error);
+    }
     const { names, nextMs } = this.#times.due(this.#renderer.dirty(), clock.monotonicMs());
     if (names.size === 0) {
       await this.#changedWithin(nextMs === undefined ? undefined : nextMs - clock.monotonicMs(), signal);
       return;
     }
+    await this.#renderAgain(context, (name) => names.has(name));
+    const changed = this.#renderer.takeChanged();
+    const files = this.#all.filter(({ name }) => changed.has(name));
+    await this.#apply(files, context, run).catch((error: unknown) => this.#keepFiles(context, error));
+  }
+
+  /** Renders for a running task, which a failure must not stop. */
+  async #renderAgain(context: TaskContext, isDue?: (name: string) => boolean): Promise<void> {
     try {
-      const changed = await this.#renderer.render((name) => names.has(name));
-      await this.#apply(
-        this.#all.filter(({ name }) => changed.includes(name)),
-        context,
-        run,
-      );
+      await this.#renderer.render(context.signal, isDue);
     } catch (error) {
       this.#keepFiles(context, error);
+      if (isTransient(error)) await this.#needs.clock.sleep(retryMs, context.signal);
     }
   }
 
@@ -225,10 +275,14 @@ export class TaskTemplates {
     let nextEventMs = clock.monotonicMs() + missingEventMs;
     for (;;) {
       signal.throwIfAborted();
-      await this.#renderer.render();
+      await this.#renderer.render(signal);
       const { failure } = this.#renderer;
       if (failure) throw failure.error;
-      if (this.#renderer.isComplete) return;
+      const changed = this.#renderer.takeChanged();
+      if (this.#renderer.isComplete && !this.#renderer.isCatchingUp) return;
+      // Another template may be waiting for one of these files.
+      for (const file of this.#all)
+        if (file.target && changed.has(file.name)) await this.#files.write(file.target, this.#bytes(file));
       if (this.#renderer.dirty().size > 0) continue;
       const nowMs = clock.monotonicMs();
       if (nowMs >= nextEventMs) {

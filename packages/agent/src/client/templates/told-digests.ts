@@ -52,15 +52,8 @@ export class ToldDigests {
     await writeFileAtomic(this.#path, text);
   }
 
-  /** Bytes like random ones that are the same for the same name, as long as the allocation lives. */
-  chance(name: string): (count: number) => Uint8Array {
-    let calls = 0;
-    return (count) => {
-      calls += 1;
-      const parts: Buffer[] = [];
-      for (let at = 0; at < count; at += 32)
-        parts.push(createHmac('sha256', this.#key).update(`${calls} ${at} ${name}`).digest());
-      return Buffer.concat(parts).subarray(0, count);
-    };
+  /** The seed of the task's random template functions; constant for the life of the allocation. */
+  get seed(): Uint8Array {
+    return this.#key;
   }
 }

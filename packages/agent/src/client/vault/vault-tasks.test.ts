@@ -81,6 +81,7 @@ function scene(t: TestContext, block: Partial<Vault> = {}): Scene {
     log: nullLogger,
     signal,
     emit: ({ fields }) => events.push(String(fields.DisplayMessage)),
+    redact: () => {},
     first: true,
   });
   return {

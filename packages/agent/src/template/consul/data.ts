@@ -12,6 +12,7 @@ import {
   type VaultSecret,
 } from '../source/dependency.ts';
 import { many, takes, takesTexts, textOf, wholeOf } from '../values/arguments.ts';
+import { textOfBytes } from '../values/bytes.ts';
 import type { FunctionTable, TemplateFunction, Value } from '../values/value.ts';
 import {
   labelOf,
@@ -221,11 +222,14 @@ const consulFunctions = (asked: Asked): FunctionTable => {
   };
 };
 
+const fileText = (value: unknown): string =>
+  value instanceof Uint8Array ? textOfBytes(value) : String(value);
+
 export const dataFunctions = (asked: Asked, place: Place): FunctionTable => ({
   ...nomadFunctions(asked, place),
   ...vaultFunctions(asked),
   ...consulFunctions(asked),
   file: takesTexts(1, (path = '') =>
-    path === '' ? '' : asked.block({ kind: 'local.file', path: path.trim() }, String, ''),
+    path === '' ? '' : asked.block({ kind: 'local.file', path: path.trim() }, fileText, ''),
   ),
 });

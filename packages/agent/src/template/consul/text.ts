@@ -5,7 +5,7 @@ import { createHash, createHmac } from 'node:crypto';
 import { listOf, mapFrom, takes, takesTexts, textOf, wholeOf } from '../values/arguments.ts';
 import { fromBase64 } from '../values/base64.ts';
 import { bytesOfText } from '../values/bytes.ts';
-import { lowerCase, replacedAll, trimmed, upperCase, withoutEnd } from '../values/cut.ts';
+import { lowerCase, replacedAll, splitText, trimmed, upperCase, withoutEnd } from '../values/cut.ts';
 import { checkText } from '../values/limits.ts';
 import { compilePattern, patternWeight, replaceMatches } from '../values/regex.ts';
 import type { FunctionTable } from '../values/value.ts';
@@ -29,7 +29,7 @@ const urlSafe = (text: string): string => text.replaceAll('+', '-').replaceAll('
 
 function split(by: string, text: string): readonly string[] {
   const inner = text.trim();
-  return inner === '' ? [] : inner.split(by);
+  return inner === '' ? [] : splitText(inner, by);
 }
 
 const hash = (algorithm: string, text: string): string =>

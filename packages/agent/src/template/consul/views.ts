@@ -105,7 +105,9 @@ export function secretView(secret: VaultSecret): GoStruct {
 }
 
 export function certificateView({ Cert, Key, CA }: VaultCertificate): GoStruct {
-  const fields = new Map(Object.entries({ Cert, Key, CA }));
+  // Each PEM block ends with a newline, so that blocks can be concatenated.
+  const pem = (text: string): string => (text === '' || text.endsWith('\n') ? text : `${text}\n`);
+  const fields = new Map(Object.entries({ Cert: pem(Cert), Key: pem(Key), CA: pem(CA) }));
   const view: GoStruct = new GoStruct('dependency.PemEncoded', fields, null, {
     methods: { Data: takes(0, () => view) },
   });

@@ -16,15 +16,13 @@ import {
   typeName,
   type Value,
 } from '../values/value.ts';
+import { callCost, deepSize, resultCost } from './call-cost.ts';
 import type { Branch, Command, Node, Operand, Pipe, Tree } from './node.ts';
 import { operandText } from './operand-text.ts';
 import { TemplateError } from './template-error.ts';
 
 /** Steps between two stops: a few milliseconds. */
 const stepsPerTurn = 20_000;
-/** Characters that a function gets or makes for the price of a step, and items of a list. */
-const charactersPerStep = 64;
-const itemsPerStep = 4;
 
 /**
  * What a key gives that a map does not have. invalid: no value, on which nothing can be looked up; zero: the zero of the
@@ -94,7 +92,11 @@ export class Executor {
 
   #step(at: { readonly offset: number }, count = 1): void {
     this.#steps += count;
-    if (this.#steps > maxTemplateSteps) throw this.#fail(at, `more than ${maxTemplateSteps} steps`);
+    if (this.#steps > maxTemplateSteps)
+      throw this.#fail(
+        at,
+        `more than ${maxTemplateSteps} steps; use fewer loop iterations or smaller values`,
+      );
   }
 
   #write(text: string, at: { readonly offset: number }): void {
@@ -102,6 +104,17 @@ export class Executor {
     if (this.#length > maxTemplateOutput)
       throw this.#fail(at, `more than ${maxTemplateOutput} characters of output`);
     this.#out.push(text);
+  }
+
+  #print(value: Value, at: { readonly offset: number }): void {
+    let cost = 0;
+    try {
+      if (typeof value === 'object') cost = Math.floor(deepSize([value]));
+    } catch (error) {
+      throw this.#fail(at, (error as Error).message);
+    }
+    this.#step(at, cost);
+    this.#write(printed(value), at);
   }
 
   *#list(nodes: readonly Node[], dot: Value): Run<Flow> {
@@ -124,7 +137,7 @@ export class Executor {
         return 'on';
       case 'action': {
         const value = this.#pipe(node.pipe, dot);
-        if (node.pipe.variables.length === 0) this.#write(printed(value), node);
+        if (node.pipe.variables.length === 0) this.#print(value, node);
         return 'on';
       }
       case 'template':
@@ -277,11 +290,10 @@ export class Executor {
   }
 
   #invoked(at: Operand, { name, known }: Known, values: readonly Value[]): Value {
-    const given = values.reduce((sum: number, value) => sum + sizeOf(value), 0);
-    this.#step(at, (known.cost ?? 0) + Math.floor(given * (known.weight ?? 1)));
     try {
+      this.#step(at, callCost(name, known, values));
       const value = known.call(values);
-      this.#step(at, Math.floor(sizeOf(value)));
+      this.#step(at, resultCost(name, value));
       return value;
     } catch (error) {
       if (error instanceof TemplateError || !(error instanceof Error)) throw error;
@@ -371,12 +383,6 @@ export class Executor {
     if (this.#missingKey === 'error') throw fail(`map has no entry for key ${JSON.stringify(name)}`);
     return this.#missingKey === 'zero' ? of.zero : undefined;
   }
-}
-
-/** In steps. */
-function sizeOf(value: Value): number {
-  if (typeof value === 'string') return value.length / charactersPerStep;
-  return isList(value) ? value.length / itemsPerStep : 0;
 }
 
 function* counted(count: number): Generator<readonly [Value, Value]> {

@@ -26,7 +26,7 @@ export type Dependency =
     }
   /** `nomadServices`: `{ ServiceName, Tags }[]` */
   | { readonly kind: 'nomad.services'; readonly region: string }
-  /** `file`: its bytes as a text (`textOfBytes`) */
+  /** `file`: its content, as a `Uint8Array` */
   | { readonly kind: 'local.file'; readonly path: string }
   /** `secret` with a path: a `VaultSecret`; null: nothing is there. The path may end in `?version=2` */
   | { readonly kind: 'vault.read'; readonly path: string }

@@ -22,7 +22,7 @@ import type { Dependency } from './dependency.ts';
 export interface Reading {
   /** grows with each change */
   readonly index: number;
-  /** plain JSON, of the shape that `Dependency` gives for its kind; null: it is known not to be there */
+  /** plain data without class instances, of the shape that `Dependency` gives for its kind; null: it is known not to be there */
   readonly value: unknown;
 }
 

@@ -7,7 +7,6 @@ import { encodeBase64, hashSync } from 'bcryptjs';
 import { takes, takesTexts, textOf, wholeOf } from '../values/arguments.ts';
 import { fromBase64 } from '../values/base64.ts';
 import { bytesOfText, textOfBytes } from '../values/bytes.ts';
-import { checkText } from '../values/limits.ts';
 import type { FunctionTable, TemplateFunction } from '../values/value.ts';
 
 export type RandomBytes = (count: number) => Uint8Array;
@@ -21,18 +20,20 @@ const bcryptCost = 10;
 /** What a hash counts for among the steps of a template: it takes some 50 ms. */
 const bcryptSteps = 200_000;
 
+/** Steps per random character, each of which takes an HMAC. */
+const stepsPerDraw = 50;
+
 function whole(random: RandomBytes, bound: number): number {
   const bytes = random(6);
   return Number(BigInt(`0x${Buffer.from(bytes).toString('hex')}`) % BigInt(Math.max(1, bound)));
 }
 
 function characters(random: RandomBytes, from: string): TemplateFunction {
-  return takes(1, (count) => {
-    checkText(wholeOf(count));
-    return Array.from({ length: Math.max(0, wholeOf(count)) }, () => from[whole(random, from.length)]).join(
-      '',
-    );
-  });
+  const draw = (): string | undefined => from[whole(random, from.length)];
+  return {
+    ...takes(1, (count) => Array.from({ length: Math.max(0, wholeOf(count)) }, draw).join('')),
+    cost: ([count]) => Math.max(0, wholeOf(count)) * stepsPerDraw,
+  };
 }
 
 function uuid(random: RandomBytes): string {
@@ -81,20 +82,23 @@ export function secretFunctions(random: RandomBytes): FunctionTable {
     randAlpha: characters(random, letters),
     randNumeric: characters(random, digits),
     randAscii: characters(random, ascii),
-    randBytes: takes(1, (count) => {
-      checkText(wholeOf(count));
-      return Buffer.from(random(Math.max(0, wholeOf(count)))).toString('base64');
-    }),
+    randBytes: {
+      ...takes(1, (count) => Buffer.from(random(Math.max(0, wholeOf(count)))).toString('base64')),
+      cost: ([count]) => (Math.max(0, wholeOf(count)) / 32) * stepsPerDraw,
+    },
     randInt: takes(2, (from, to) => wholeOf(from) + whole(random, wholeOf(to) - wholeOf(from))),
     uuidv4: takes(0, () => uuid(random)),
-    shuffle: takesTexts(1, (text = '') => shuffled(random, text)),
-    bcrypt: { ...takesTexts(1, bcrypt), cost: bcryptSteps },
+    shuffle: {
+      ...takesTexts(1, (text = '') => shuffled(random, text)),
+      cost: ([text]) => textOf(text).length * stepsPerDraw,
+    },
+    bcrypt: { ...takesTexts(1, bcrypt), cost: () => bcryptSteps },
     htpasswd: {
       ...takes(2, (user, password) => {
         if (textOf(user).includes(':')) throw new Error('the name of a user has no colon');
         return `${textOf(user)}:${bcrypt(textOf(password))}`;
       }),
-      cost: bcryptSteps,
+      cost: () => bcryptSteps,
     },
     encryptAES: takesTexts(2, (password = '', text = '') => encrypted(random, password, text)),
     decryptAES: takesTexts(2, (password = '', text = '') => decrypted(password, text)),

@@ -4,7 +4,7 @@
 import { createHash } from 'node:crypto';
 import { many, mapFrom, takes, takesTexts, textOf, wholeOf } from '../values/arguments.ts';
 import { bytesOfText, textOfBytes } from '../values/bytes.ts';
-import { lowerCase, replacedAll, trimmed, upperCase, withoutEnd } from '../values/cut.ts';
+import { lowerCase, replacedAll, splitText, trimmed, upperCase, withoutEnd } from '../values/cut.ts';
 import { checkText } from '../values/limits.ts';
 import { plainText, quoted } from '../values/print.ts';
 import { compareBytes, type FunctionTable, isList, isNil, type Value } from '../values/value.ts';
@@ -105,7 +105,7 @@ const numbered = (parts: readonly string[]): Value =>
   mapFrom(parts.map((part, i) => [`_${i}`, part] as const));
 
 function splitAtMost(by: string, count: number, text: string): readonly string[] {
-  const parts = text.split(by);
+  const parts = splitText(text, by);
   if (count < 0 || parts.length <= count) return parts;
   return count === 0 ? [] : [...parts.slice(0, count - 1), parts.slice(count - 1).join(by)];
 }
@@ -128,9 +128,9 @@ const cutting: FunctionTable = {
   abbrev: takes(2, (width, text) => abbreviated(0, wholeOf(width), textOf(text))),
   abbrevboth: takes(3, (from, width, text) => abbreviated(wholeOf(from), wholeOf(width), textOf(text))),
   nospace: takesTexts(1, (text = '') => text.replace(/\s/g, '')),
-  split: takesTexts(2, (by = '', text = '') => numbered(text.split(by))),
+  split: takesTexts(2, (by = '', text = '') => numbered(splitText(text, by))),
   splitn: takes(3, (by, count, text) => numbered(splitAtMost(textOf(by), wholeOf(count), textOf(text)))),
-  splitList: takesTexts(2, (by = '', text = '') => text.split(by)),
+  splitList: takesTexts(2, (by = '', text = '') => splitText(text, by)),
 };
 
 const casing: FunctionTable = {

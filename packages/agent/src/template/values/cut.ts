@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Texts cut and replaced as Go's `strings` does it.
 
-import { checkText } from './limits.ts';
+import { checkList, checkText, maxTemplateList } from './limits.ts';
 
 export function trimmed(text: string, cutset: string): string {
   const cut = new Set(cutset);
@@ -10,6 +10,13 @@ export function trimmed(text: string, cutset: string): string {
   while (from < to && cut.has(characters[from] ?? '')) from += 1;
   while (to > from && cut.has(characters[to - 1] ?? '')) to -= 1;
   return characters.slice(from, to).join('');
+}
+
+/** Splits a string, and fails before it has built more parts than a list may have. */
+export function splitText(text: string, by: string): string[] {
+  const parts = text.split(by, maxTemplateList + 1);
+  checkList(parts.length);
+  return parts;
 }
 
 export function withoutEnd(text: string, end: string): string {

@@ -7,7 +7,7 @@ export const maxTemplateLength = 1024 * 1024;
 export const maxTemplateDepth = 200;
 /** Templates that call each other, one inside the other. */
 export const maxTemplateCalls = 200;
-/** Parts that are evaluated, loops counted as often as they run; 64 characters or 4 items that a function gets or makes count as one. */
+/** Evaluation steps of one rendering. Each loop iteration counts, and so does the size of a function's arguments and result. */
 export const maxTemplateSteps = 5_000_000;
 /** Characters that come out: 64 Mi. */
 export const maxTemplateOutput = 64 * 1024 * 1024;

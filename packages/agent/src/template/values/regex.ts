@@ -3,21 +3,23 @@
 
 import { RE2JS } from 're2js';
 import { checkText, maxTemplateMatched } from './limits.ts';
+import { expandedSize } from './pattern-size.ts';
 
 /** Of a function that searches with one, beside one that copies. */
 export const patternWeight = 32;
 
 type Matcher = ReturnType<RE2JS['matcher']>;
 
-/** Characters of a regular expression in a template; counted repetitions (`a{50}`), multiplied, may not be more either. */
-export const maxTemplatePattern = 1_000;
+/** Characters of a regular expression in a template. */
+export const maxTemplatePattern = 4_096;
+/** Elements of a regular expression in a template after its counted repetitions (`a{50}`) are expanded. */
+export const maxExpandedPattern = 20_000;
 
 export function compilePattern(pattern: string, text: string): Matcher {
-  const repeats = Array.from(pattern.matchAll(/\{(\d+)(?:,(\d*))?\}/g), ([, low, high]) =>
-    Math.max(1, Number(low), Number(high || 0)),
-  );
-  if (pattern.length > maxTemplatePattern || repeats.reduce((a, b) => a * b, 1) > maxTemplatePattern)
-    throw new Error('the regular expression is too large');
+  if (pattern.length > maxTemplatePattern || expandedSize(pattern) > maxExpandedPattern)
+    throw new Error(
+      `the regular expression is too large: the limit is ${maxTemplatePattern} characters, and ${maxExpandedPattern} with repetitions expanded`,
+    );
   if (text.length > maxTemplateMatched)
     throw new Error(`the text is longer than ${maxTemplateMatched} characters`);
   let compiled: RE2JS;

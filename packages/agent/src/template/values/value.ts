@@ -7,8 +7,8 @@
 export interface TemplateFunction {
   readonly min: number;
   readonly max: number;
-  /** steps that a call counts for, beside those for long arguments and results */
-  readonly cost?: number;
+  /** Steps that are charged before a call, in addition to those for the size of its arguments and result. */
+  readonly cost?: (args: readonly Value[]) => number;
   /** how many times more work than copying it does with each character; left out: 1 */
   readonly weight?: number;
   /** Throws an Error whose message says what is wrong, without the values; the place is added by the caller. */

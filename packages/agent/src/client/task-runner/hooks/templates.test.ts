@@ -1,19 +1,30 @@
 // SPDX-License-Identifier: MPL-2.0
 
 import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
 import { chown, mkdir, mkdtemp, readdir, readFile, rm, stat, symlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { PassThrough } from 'node:stream';
 import { type TestContext, test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { make, type Template, Template as TemplateSchema } from '@serai/api';
 import { AppError, nullLogger, seededRandom } from '#base';
 import { bareSetup, type ExecSession, type TaskSetup } from '#drivers';
-import type { Dependency, Reading, TemplateSource } from '#template';
-import { advanceUntil, FakeDriver, mockAlloc, mockNode, mockTask, VirtualClock } from '#testing';
+import type { Dependency, Reading, TemplateEvaluator, TemplateSource } from '#template';
+import {
+  advanceUntil,
+  FakeDriver,
+  inlineEvaluator,
+  mockAlloc,
+  mockNode,
+  mockTask,
+  VirtualClock,
+} from '#testing';
 import { Notifier } from '../../notifier.ts';
 import { AllocDir } from '../../task/alloc-dir.ts';
 import { defaultTemplateSettings, type TemplateSettings } from '../../templates/settings.ts';
+import { maxUnpacedRenderings } from '../../templates/task-renderer.ts';
 import type { TaskContext, TaskRun } from '../task-hook.ts';
 import { templatesHook } from './templates.ts';
 
@@ -74,6 +85,7 @@ interface Options {
   readonly templates: readonly Partial<Template>[];
   readonly settings?: Partial<TemplateSettings>;
   readonly config?: Readonly<Record<string, unknown>>;
+  readonly evaluator?: TemplateEvaluator;
   readonly setup?: Partial<TaskSetup>;
 }
 
@@ -115,6 +127,7 @@ async function scene(t: TestContext, options: Options) {
     driver: new FakeDriver(),
     log: nullLogger,
     signal: ended.signal,
+    redact: () => {},
     emit: ({ fields }) => events.push(fields.DisplayMessage ?? ''),
   } as Partial<TaskContext> as TaskContext;
   const script = { exitCode: 0 };
@@ -134,7 +147,7 @@ async function scene(t: TestContext, options: Options) {
       random: seededRandom(1),
       templates: { ...defaultTemplateSettings, ...options.settings },
       sources: { vault: () => vault },
-      sockaddr: () => '10.0.0.1',
+      evaluator: options.evaluator ?? inlineEvaluator,
       stopping: stopping.signal,
     });
   const first = hook();
@@ -507,4 +520,124 @@ test('a file that is mounted by itself is changed in place', async (t) => {
   assert.equal((await stat(path('local/a'))).ino, ino);
   assert.equal(await read('local/a'), 'two');
   assert.equal(await read('local/b'), 'one', 'rendered once');
+});
+
+type Scene = Awaited<ReturnType<typeof scene>>;
+
+/** Runs prestart, and returns its error or the first event of a task that waits. */
+async function outcomeOf({ prestart, events, clock }: Scene): Promise<string> {
+  let outcome: string | undefined;
+  void prestart().then(
+    () => (outcome = 'rendered'),
+    (error: Error) => (outcome = error.message),
+  );
+  while (outcome === undefined && events.length === 0) {
+    await sleep(5);
+    await clock.advance(10);
+  }
+  return outcome ?? events.join();
+}
+
+test("a symbolic link leads into the shared directory, but not into a sibling task's", async (t) => {
+  const linked = async (of: Partial<Template>, target: string): Promise<[string, string[]]> => {
+    const made = await scene(t, { templates: [{ DestPath: 'local/x', ...of }] });
+    for (const directory of ['../other/secrets', '../alloc/data']) {
+      await mkdir(made.path(directory), { recursive: true });
+      await writeFile(made.path(`${directory}/token`), 'canary');
+    }
+    await symlink(target, made.path('local/door'));
+    return [await outcomeOf(made), await readdir(made.path('../other/secrets'))];
+  };
+  const uses = [
+    { SourcePath: 'local/door/token' },
+    { EmbeddedTmpl: '{{ file "local/door/token" }}' },
+    { EmbeddedTmpl: 'x', DestPath: 'local/door/planted' },
+  ];
+  for (const use of uses) {
+    for (const target of ['../../other/secrets', '/other/secrets']) {
+      const [outcome, files] = await linked(use, target);
+      assert.match(outcome, /leads out of "web" and "alloc"/);
+      assert.deepEqual(files, ['token']);
+    }
+    assert.equal((await linked(use, '/alloc/data'))[0], 'rendered');
+  }
+});
+
+test('FIFOs and devices are rejected without blocking, also with the sandbox disabled', async (t) => {
+  const outside = await mkdtemp(join(tmpdir(), 'serai-fifo-'));
+  t.after(() => rm(outside, { recursive: true, force: true }));
+  execFileSync('mkfifo', [join(outside, 'fifo')]);
+  for (const path of ['local/fifo', join(outside, 'fifo'), '/dev/zero'])
+    for (const use of [{ SourcePath: path }, { EmbeddedTmpl: `{{ file "${path}" }}` }]) {
+      const made = await scene(t, {
+        templates: [{ DestPath: 'local/x', ...use }],
+        settings: { sandbox: false },
+      });
+      execFileSync('mkfifo', [made.path('local/fifo')]);
+      assert.match(await outcomeOf(made), /not a regular file/);
+    }
+});
+
+test('fetched data, output and environment variables of a task are limited', async (t) => {
+  const large = '{{ sprig_repeat 16000000 "x" }}';
+  const outputs = Array.from({ length: 5 }, (_, i) => ({ EmbeddedTmpl: large, DestPath: `local/${i}` }));
+  await assert.rejects((await scene(t, { templates: outputs })).prestart(), /local\/4: .* limit of 64 MiB/);
+  const env = await scene(t, { templates: [{ EmbeddedTmpl: `A=${large}`, Envvars: true }] });
+  await assert.rejects(env.prestart(), /env = true exceed the limit/);
+  const aliases = '{{ range loop 100 }}{{ len (file (print "local/" . "/../big")) }}{{ end }}';
+  const data = await scene(t, { templates: [{ EmbeddedTmpl: aliases, DestPath: 'local/x' }] });
+  await writeFile(data.path('local/big'), Buffer.alloc(15_000_000));
+  await assert.rejects(data.prestart(), /limit of 64 MiB/);
+});
+
+test('a template can read the file of another template, and the attributes of the node', async (t) => {
+  const made = await scene(t, {
+    templates: [
+      { EmbeddedTmpl: '{{ file "local/a" }}!', DestPath: 'local/b' },
+      { EmbeddedTmpl: '{{ env "node.region" }} {{ env "attr.kernel.name" }}', DestPath: 'local/a' },
+    ],
+  });
+  let isStarted = false;
+  const started = made.prestart().finally(() => (isStarted = true));
+  while (!isStarted) await Promise.all([sleep(5), made.clock.advance(100)]);
+  await started;
+  assert.equal(await made.read('local/b'), 'global linux!');
+});
+
+test('a running task gets its update after the evaluator was unavailable', async (t) => {
+  let failures = 0;
+  const evaluator: TemplateEvaluator = {
+    render: async (request, owner) => {
+      if (failures-- > 0) throw new AppError('unavailable', 'no process');
+      return await inlineEvaluator.render(request, owner);
+    },
+  };
+  const { vault, told, events, prestart, run, read, clock } = await scene(t, {
+    templates: [{ EmbeddedTmpl: password, DestPath: 'local/a' }],
+    evaluator,
+  });
+  vault.set('db', 'one');
+  await prestart();
+  run();
+  failures = 1;
+  vault.set('db', 'two');
+  await advanceUntil(clock, () => told.length > 0, { stepMs: 100 });
+  assert.match(events.join(), /no process/);
+  assert.equal(await read('local/a'), 'two');
+});
+
+test('a template that finds a new dependency in each rendering is slowed down', async (t) => {
+  let renderings = 0;
+  const evaluator: TemplateEvaluator = {
+    render: (request, owner) => inlineEvaluator.render({ ...request, nowMs: ++renderings * 1_000 }, owner),
+  };
+  const { vault, prestart, pass } = await scene(t, {
+    templates: [{ EmbeddedTmpl: '{{ secret (timestamp "unix") }}', DestPath: 'local/a' }],
+    evaluator,
+  });
+  for (let i = 0; i < 1_000; i++) vault.set(String(i), 'x');
+  prestart().catch(() => {});
+  while (renderings === 0) await sleep(5);
+  await pass(5_000);
+  assert.ok(renderings > maxUnpacedRenderings && renderings < maxUnpacedRenderings + 10, `${renderings}`);
 });

@@ -1,10 +1,19 @@
 // SPDX-License-Identifier: MPL-2.0
 // Files and variables from templates: before each start, and while the process runs.
 
+import { AppError } from '#base';
+import type { TaskSetup } from '#drivers';
+import { Slots } from '../../checks/slots.ts';
+import { taskEvents } from '../../task/task-events.ts';
+import { NamespaceBudgets } from '../../templates/memory-budget.ts';
 import { TaskTemplates, type TemplateNeeds } from '../../templates/task-templates.ts';
 import type { TaskContext, TaskHook } from '../task-hook.ts';
 
-export const templatesHook = (needs: TemplateNeeds): TaskHook => {
+/** Files that a client reads for templates at the same time; each task reads one at a time. */
+export const maxTemplateFileReads = 2;
+
+export const templatesHook = (given: TemplateNeeds): TaskHook => {
+  const needs = { ...given, budgets: new NamespaceBudgets(), fileReads: new Slots(maxTemplateFileReads) };
   /** from the first start of a task to its end: what is known is not asked for at each start */
   const open = new Map<string, TaskTemplates>();
   const keyOf = ({ alloc, task }: Pick<TaskContext, 'alloc' | 'task'>): string => `${alloc.ID}/${task.Name}`;
@@ -12,14 +21,23 @@ export const templatesHook = (needs: TemplateNeeds): TaskHook => {
     open.get(key)?.close();
     open.delete(key);
   };
+  const templatesOf = async (context: TaskContext, setup: TaskSetup): Promise<TaskTemplates> => {
+    const known = open.get(keyOf(context));
+    if (known) return known;
+    const templates = await TaskTemplates.open(context, setup, needs);
+    // The task may have ended meanwhile, and then nothing else would release their memory.
+    if (context.signal.aborted) templates.close();
+    context.signal.throwIfAborted();
+    open.set(keyOf(context), templates);
+    return templates;
+  };
   return {
     name: 'template',
     prestart: async (context, setup) => {
       if (!context.task.Templates?.length) return {};
       const key = keyOf(context);
       try {
-        const templates = open.get(key) ?? (await TaskTemplates.open(context, setup, needs));
-        open.set(key, templates);
+        const templates = await templatesOf(context, setup);
         return { env: await templates.prepare(context, setup) };
       } catch (error) {
         close(key);
@@ -28,9 +46,11 @@ export const templatesHook = (needs: TemplateNeeds): TaskHook => {
     },
     beside: async (context, run) => {
       if (!context.task.Templates?.length) return;
-      const key = keyOf(context);
-      const templates = open.get(key) ?? (await TaskTemplates.open(context, run.setup, needs));
-      open.set(key, templates);
+      const templates = await templatesOf(context, run.setup).catch((error: unknown) => {
+        const reason = `templates are not updated until the task restarts: ${AppError.from(error).message}`;
+        if (!context.signal.aborted) context.emit(taskEvents.template(reason));
+        throw error;
+      });
       await templates.keep(context, run);
     },
     stop: async (context) => close(keyOf(context)),

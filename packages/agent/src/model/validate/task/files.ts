@@ -8,6 +8,9 @@ import { escapesAllocDir, isInterpolated } from '../path.ts';
 /** Levels of `<task>/local`, where the path of a payload begins. */
 const localDepth = 2;
 
+/** Templates of one task. */
+export const maxTaskTemplates = 1_000;
+
 /** Length of a checksum in hexadecimal digits. */
 const checksumDigits: Readonly<Record<string, number>> = { md5: 32, sha1: 40, sha256: 64, sha512: 128 };
 
@@ -99,6 +102,10 @@ function validateTemplateChange(errors: ErrorList, template: Template): void {
 export function validateTaskFiles(errors: ErrorList, task: Task): void {
   for (const [i, artifact] of (task.Artifacts ?? []).entries())
     errors.nest(`Artifact ${i + 1} validation failed`, (inner) => validateArtifact(inner, artifact));
+  errors.addIf(
+    (task.Templates?.length ?? 0) > maxTaskTemplates,
+    `a task may have at most ${maxTaskTemplates} templates; use an artifact for large sets of files`,
+  );
   const destinations = new Map<string, number>();
   for (const [i, template] of (task.Templates ?? []).entries()) {
     errors.nest(`Template ${i + 1} validation failed`, (inner) => validateTemplate(inner, template));

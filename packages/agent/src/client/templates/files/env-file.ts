@@ -8,6 +8,9 @@ import { AppError } from '#base';
 /** Variables that a template may add to a task. */
 export const maxTemplateVariables = 10_000;
 
+/** Total output of a task's templates with `env = true`, in bytes. */
+export const maxTemplateEnvBytes = 1024 * 1024;
+
 const keyForm = /^[A-Za-z_][A-Za-z0-9_./]*$/;
 
 export function parseEnvText(text: string, name: string): Readonly<Record<string, string>> {
@@ -55,8 +58,9 @@ function parseValue(value: string): Parsed {
     if (comment !== undefined) return { text: text.slice(0, significant) };
     const part = double === undefined ? (single ?? plain ?? '') : unescaped(double);
     if (part === undefined) return { text: '', problem: 'has an escape that JSON does not know' };
+    const kept = plain === undefined ? part.length : part.trimEnd().length;
+    if (plain === undefined || kept > 0) significant = text.length + kept;
     text += part;
-    significant = plain === undefined ? text.length : Math.max(significant, text.trimEnd().length);
   }
   return { text };
 }

@@ -2,13 +2,14 @@
 // The files that templates read and write: in the task's and the shared directory, links that lead out of them refused,
 // unless the agent's `disable_file_sandbox` opens the whole machine to them.
 
-import { readFile, stat } from 'node:fs/promises';
+import { realpath, stat } from 'node:fs/promises';
 import { posix } from 'node:path';
-import { AppError, type Clock, type SafeOwner } from '#base';
-import { type Dependency, type Reading, type TemplateSource, textOfBytes } from '#template';
-import { insidePath } from '../task/inside-path.ts';
-import { visiblePaths } from '../task/visible-paths.ts';
-import type { TaskContext } from '../task-runner/task-hook.ts';
+import { AppError, type Clock, SafeDir, type SafeOwner } from '#base';
+import type { Dependency, Reading, TemplateSource } from '#template';
+import { Slots } from '../../checks/slots.ts';
+import { insidePath } from '../../task/inside-path.ts';
+import { visiblePaths } from '../../task/visible-paths.ts';
+import type { TaskContext } from '../../task-runner/task-hook.ts';
 
 /** Bytes of a file that a template takes in: 16 MiB. */
 export const maxTemplateFileBytes = 16 * 1024 * 1024;
@@ -29,18 +30,35 @@ export interface FileTarget {
   readonly inPlace: boolean;
 }
 
+interface Place {
+  readonly dir: SafeDir;
+  readonly path: string;
+}
+
+/** Any file of the host, for agents that have disabled the sandbox. */
+async function hostPlace(path: string): Promise<Place> {
+  return { dir: new SafeDir('/'), path: (await realpath(path)).slice(1) };
+}
+
 export class TaskFiles implements TemplateSource {
   readonly #context: Pick<TaskContext, 'allocDir' | 'task' | 'paths' | 'driver'>;
   readonly #sandbox: boolean;
   readonly #clock: Clock;
+  readonly #taskReads = new Slots(1);
+  readonly #clientReads: Slots;
 
   constructor(
     context: Pick<TaskContext, 'allocDir' | 'task' | 'paths' | 'driver'>,
-    { sandbox, clock }: { readonly sandbox: boolean; readonly clock: Clock },
+    {
+      sandbox,
+      clock,
+      fileReads,
+    }: { readonly sandbox: boolean; readonly clock: Clock; readonly fileReads: Slots },
   ) {
     this.#context = context;
     this.#sandbox = sandbox;
     this.#clock = clock;
+    this.#clientReads = fileReads;
   }
 
   /** Where a destination lies. An absolute one that is none of the task's directories is taken below the task's. */
@@ -53,26 +71,36 @@ export class TaskFiles implements TemplateSource {
     );
   }
 
-  async read(path: string): Promise<Buffer> {
-    const inside = this.#inside(path);
-    if (inside !== undefined) {
-      const place = this.#context.allocDir.place(inside);
+  /** Reads a regular file. FIFOs and devices are rejected without being opened. */
+  async read(path: string, signal: AbortSignal): Promise<Buffer> {
+    return await this.#inTurn(signal, async () => {
+      const inside = this.#inside(path);
+      if (inside === undefined) this.#checkOutside(path);
+      const place = inside === undefined ? await hostPlace(path) : this.#place(inside);
       return await place.dir.readFile(place.path, { maxBytes: maxTemplateFileBytes });
-    }
-    this.#checkOutside(path);
-    const { size } = await stat(path);
-    if (size > maxTemplateFileBytes)
-      throw new AppError('limit', `${JSON.stringify(path)} is longer than ${maxTemplateFileBytes} bytes`);
-    return await readFile(path);
+    });
+  }
+
+  /** Keeps one task's many files from filling the agent's memory or thread pool, or delaying other tasks. */
+  #inTurn<T>(signal: AbortSignal, work: () => Promise<T>): Promise<T> {
+    return this.#taskReads.run(signal, () => this.#clientReads.run(signal, work));
+  }
+
+  /** Resolves a path of the allocation. Symbolic links that the task planted can't lead into a sibling task's directory. */
+  #place(inside: string): Place {
+    const { allocDir, task } = this.#context;
+    const place = allocDir.place(inside);
+    if (place.dir.root !== allocDir.path) return place;
+    return { ...place, dir: new SafeDir(allocDir.path, { links: 'inside', only: [task.Name, 'alloc'] }) };
   }
 
   async *watch(dependency: Dependency, signal: AbortSignal): AsyncIterable<Reading> {
     const path = dependency.kind === 'local.file' ? dependency.path : '';
     let known = '';
     for (let index = 1; ; ) {
-      const mark = await this.#mark(path);
+      const mark = await this.#inTurn(signal, () => this.#mark(path));
       if (mark !== known) {
-        yield { index, value: textOfBytes(await this.read(path)) };
+        yield { index, value: await this.read(path, signal) };
         known = mark;
         index += 1;
       }
@@ -84,7 +112,7 @@ export class TaskFiles implements TemplateSource {
   async write(target: FileTarget, data: Uint8Array): Promise<boolean> {
     if (await this.#isWritten(target, data)) return false;
     const { path, owner, isOwnerAsked } = target;
-    const above = this.#context.allocDir.place(posix.dirname(path));
+    const above = this.#place(posix.dirname(path));
     await above.dir.mkdir(above.path, { recursive: true, mode: 0o755 });
     try {
       await this.#put(target, data);
@@ -103,7 +131,7 @@ export class TaskFiles implements TemplateSource {
   }
 
   async #put({ path: seen, mode, owner, inPlace }: FileTarget, data: Uint8Array): Promise<void> {
-    const { dir, path } = this.#context.allocDir.place(seen);
+    const { dir, path } = this.#place(seen);
     const attributes = { mode: mode & modeBits, ...(owner ? { owner } : {}) };
     if (inPlace && (await dir.exists(path))) {
       await using file = await dir.openWrite(path);
@@ -113,7 +141,7 @@ export class TaskFiles implements TemplateSource {
   }
 
   async #isWritten({ path: seen, mode, owner }: FileTarget, data: Uint8Array): Promise<boolean> {
-    const { dir, path } = this.#context.allocDir.place(seen);
+    const { dir, path } = this.#place(seen);
     try {
       const known = await dir.stat(path);
       const isSame =
@@ -153,7 +181,7 @@ export class TaskFiles implements TemplateSource {
       const { size, mtimeMs, ino } = await stat(path);
       return `${size} ${mtimeMs} ${ino}`;
     }
-    const place = this.#context.allocDir.place(inside);
+    const place = this.#place(inside);
     const { sizeBytes, modifiedMs, inode } = await place.dir.stat(place.path);
     return `${sizeBytes} ${modifiedMs} ${inode}`;
   }

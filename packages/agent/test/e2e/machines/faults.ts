@@ -27,12 +27,14 @@ import { Truth } from './stage/truth.ts';
 
 /** Fewer operations per second say nothing: the run is void. */
 const leastPerSecond = 50;
+/** With fewer samples, the tables show only the longest time. */
+const leastSamplesForMedian = 10;
 const running = { web: 3 };
 /** A region that is silent for longer is worth a look into its logs. Milliseconds. */
 const outlierMs = 30_000;
 
 const tableHead = (shown: string): string =>
-  `| fault | times | ${shown}, p50 | p99 | longest |\n|---|--:|--:|--:|--:|`;
+  `| fault | samples | ${shown}, median | longest |\n|---|--:|--:|--:|`;
 /** What holds for docs/reliability.md: rows of the tables by what they show, and a line for each region. */
 const rows = new Map<string, string[]>();
 const summary: string[] = [];
@@ -223,7 +225,8 @@ async function injectAll(faults: readonly Fault[], rounds: number, on: Stage): P
       return false;
     }
     times.sort((a, b) => a - b);
-    const shown = [0.5, 0.99, 1].map((part) => seconds(percentile(times, part)));
+    const median = times.length >= leastSamplesForMedian ? seconds(percentile(times, 0.5)) : '';
+    const shown = [median, seconds(percentile(times, 1))];
     const row = `| ${fault.what} | ${times.length} | ${shown.join(' | ')} |`;
     const table = fault.shows ?? silence;
     const lines = rows.get(table) ?? [];

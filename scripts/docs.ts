@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: MPL-2.0
 // `npm run docs`: writes the generated parts of docs/reference/ anew. A test compares them with the code.
 
-import { readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, globSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { cliSections } from './docs/cli.ts';
+import { cliSections, commandPages, commandPagesDirectory } from './docs/cli.ts';
 import { configurationSections } from './docs/configuration.ts';
 import { errorSections } from './docs/errors.ts';
 import { httpApiSections } from './docs/http-api.ts';
@@ -28,12 +28,21 @@ export function generatedPage(path: string): string {
   return fillSections(readFileSync(join(root, path), 'utf8'), sections());
 }
 
+function write(path: string, text: string): void {
+  const file = join(root, path);
+  if (existsSync(file) && readFileSync(file, 'utf8') === text) return;
+  writeFileSync(file, text);
+  console.log(`wrote ${path}`);
+}
+
 if (import.meta.main) {
-  for (const path of Object.keys(generatedPages)) {
-    const before = readFileSync(join(root, path), 'utf8');
-    const after = generatedPage(path);
-    if (after === before) continue;
-    writeFileSync(join(root, path), after);
-    console.log(`wrote ${path}`);
+  for (const path of Object.keys(generatedPages)) write(path, generatedPage(path));
+  const commands = commandPages();
+  mkdirSync(join(root, commandPagesDirectory), { recursive: true });
+  for (const [path, text] of commands) write(path, text);
+  for (const path of globSync(`${commandPagesDirectory}/*.md`, { cwd: root })) {
+    if (commands.has(path)) continue;
+    rmSync(join(root, path));
+    console.log(`removed ${path}`);
   }
 }

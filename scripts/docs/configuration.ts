@@ -2,6 +2,7 @@
 // docs/reference/configuration.md: every key of the agent's configuration with type, default and what this version does
 // with it.
 
+import { withoutEffect } from '../../packages/agent/src/config/compile/without-effect.ts';
 import { type AnyField, agentShape, type Shape } from '../../packages/agent/src/config/index.ts';
 import { compiledName } from '../../packages/agent/src/config/schema/field.ts';
 import { keyNotes } from './key-notes.ts';
@@ -71,10 +72,10 @@ function useOf({ path, use }: Place): KeyRow['use'] {
 function typeOf(suffix: string, initial: unknown): string {
   if (suffix === 'Ms') return 'duration';
   if (suffix === 'Bytes') return 'size';
-  if (initial === null) return 'text, secret';
-  if (Array.isArray(initial)) return 'list of text';
-  if (typeof initial === 'object') return 'map of text';
-  return { boolean: 'bool', number: 'number', string: 'text' }[typeof initial as string] ?? '';
+  if (initial === null) return 'string, secret';
+  if (Array.isArray(initial)) return 'list of strings';
+  if (typeof initial === 'object') return 'map of strings';
+  return { boolean: 'bool', number: 'number', string: 'string' }[typeof initial as string] ?? '';
 }
 
 function defaultText(suffix: string, initial: unknown): string {
@@ -100,11 +101,25 @@ export function configurationSections(): Sections {
     const block = rest === undefined ? '' : (first ?? '');
     groups.set(block, [...(groups.get(block) ?? []), row]);
   }
-  const head = ['key', 'type', 'default', 'acted on', 'meaning'];
-  const parts = [...groups].map(([block, rows]) => {
-    const title = block === '' ? 'Top level' : `\`${block}\``;
-    const lines = rows.map((row) => [`\`${row.key}\``, row.type, row.default, row.use, row.note]);
-    return `## ${title}\n\n${table(head, lines)}\n`;
-  });
-  return { keys: `\n${parts.join('\n')}\n` };
+  const parts = [...groups].map(([block, rows]) => blockText(block, rows));
+  return { keys: `\n${parts.join('\n\n')}\n` };
+}
+
+/** The section of one top-level block: the keys that work, then those that have no effect. */
+function blockText(block: string, rows: readonly KeyRow[]): string {
+  const working = rows
+    .filter(({ use }) => use === 'yes')
+    .map((row) => [`\`${row.key}\``, row.type, row.default, row.note]);
+  const ignored = rows
+    .filter(({ use }) => use === 'no')
+    .map((row) => [`\`${row.key}\``, row.type, withoutEffect[row.key] ?? '']);
+  const parts = [block === '' ? '## Top level' : `## \`${block}\``];
+  if (working.length > 0) parts.push(table(['Key', 'Type', 'Default', 'Description'], working));
+  if (ignored.length > 0) {
+    parts.push(
+      block === '' ? '### Top-level keys without effect' : `### Keys without effect in \`${block}\``,
+      table(['Key', 'Type', 'Note'], ignored),
+    );
+  }
+  return parts.join('\n\n');
 }

@@ -2,15 +2,13 @@
 // Every command explains itself, and fits into a terminal of 80 columns.
 
 import assert from 'node:assert/strict';
-import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { test } from 'node:test';
 import { systemClock } from '../../src/base/index.ts';
 import { commandTable } from '../../src/cli/command-table.ts';
 import { apiFlags } from '../../src/cli/connection/settings.ts';
 import { dispatch } from '../../src/cli/run.ts';
 import { FakeTerminal } from '../../src/testing/index.ts';
-import { root } from './sources.ts';
+import { referenceText } from './pages.ts';
 
 /** Fewer would mean that the table was not read. */
 const leastCommands = 50;
@@ -71,8 +69,8 @@ test('a sentence for each flag, and for each command', async () => {
 });
 
 test('each command and each flag that is shown stands in the reference', async () => {
-  const page = readFileSync(join(root, 'docs/reference/cli.md'), 'utf8');
-  const sections = new Map(page.split(/^### /m).map((text) => [text.split('\n', 1)[0] ?? '', text]));
+  const page = referenceText('cli');
+  const sections = new Map(page.split(/^## /m).map((text) => [text.split('\n', 1)[0] ?? '', text]));
   for (const { name, load } of commandTable) {
     const command = await load();
     if (!command.usage.startsWith(name)) {
@@ -87,7 +85,7 @@ test('each command and each flag that is shown stands in the reference', async (
 });
 
 test('no page promises a code that the program does not use', async () => {
-  const page = readFileSync(join(root, 'docs/reference/cli.md'), 'utf8');
+  const page = referenceText('cli');
   const codes = [...page.matchAll(/^\| (\d+) \|/gm)].map((match) => Number(match[1]));
   assert.deepEqual(codes, [0, 1, 2, 127, 255]);
 });

@@ -38,6 +38,14 @@ export function pages(): Page[] {
   });
 }
 
+/** The text of `docs/reference/<name>.md`, followed by the pages in `docs/reference/<name>/`. */
+export function referenceText(name: string): string {
+  const parts = globSync(`docs/reference/${name}/*.md`, { cwd: root }).sort();
+  return [`docs/reference/${name}.md`, ...parts]
+    .map((path) => readFileSync(join(root, path), 'utf8'))
+    .join('\n');
+}
+
 export function codeBlocks(page: Page): CodeBlock[] {
   const blocks: CodeBlock[] = [];
   let open: { info: string; line: number; lines: string[] } | undefined;

@@ -2,9 +2,10 @@
 // docs/reference holds what the code says. `npm run docs` writes the generated parts anew.
 
 import assert from 'node:assert/strict';
-import { readFileSync } from 'node:fs';
+import { existsSync, globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { commandPages, commandPagesDirectory } from '../../../../scripts/docs/cli.ts';
 import { configurationRows } from '../../../../scripts/docs/configuration.ts';
 import { keyNotes } from '../../../../scripts/docs/key-notes.ts';
 import { findLimits, limitsIn } from '../../../../scripts/docs/limits.ts';
@@ -20,6 +21,15 @@ for (const path of Object.keys(generatedPages)) {
     assert.ok(read(path) === generatedPage(path), `${path} is out of date: run "npm run docs"`);
   });
 }
+
+test(`${commandPagesDirectory} has an up-to-date page for each command, and no other page`, () => {
+  const expected = commandPages();
+  const paths = new Set([...expected.keys(), ...globSync(`${commandPagesDirectory}/*.md`, { cwd: root })]);
+  const stale = [...paths].filter(
+    (path) => !existsSync(join(root, path)) || read(path) !== expected.get(path),
+  );
+  assert.deepEqual(stale, [], 'run "npm run docs"');
+});
 
 test('every limit says what it means', () => {
   const limits = findLimits();

@@ -7,15 +7,11 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { offeredNames, referencePages } from '../released/offered.ts';
-import { pages } from './pages.ts';
+import { pages, referenceText } from './pages.ts';
 import { root } from './sources.ts';
 
 const released = join(root, 'packages/agent/test/released');
-const now = offeredNames(
-  Object.fromEntries(
-    referencePages.map((page) => [page, readFileSync(join(root, `docs/reference/${page}.md`), 'utf8')]),
-  ),
-);
+const now = offeredNames(Object.fromEntries(referencePages.map((page) => [page, referenceText(page)])));
 
 if (process.env['UPDATE_GOLDEN'] === '1') {
   const { version } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));

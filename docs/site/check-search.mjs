@@ -1,0 +1,45 @@
+// SPDX-License-Identifier: MPL-2.0
+// Queries the built search index as the browser does, and fails unless each common search finds the expected page first.
+
+import { readdirSync } from 'node:fs';
+import MiniSearch from 'minisearch';
+import { searchOptions } from './.vitepress/search.mjs';
+
+const expectedPages = {
+  mTLS: 'guides/trust',
+  'high availability': 'guides/high-availability',
+  'disaster recovery': 'guides/recovery',
+  'service discovery': 'guides/services',
+  'health check': 'guides/services',
+  'workload identity': 'guides/variables',
+  secrets: 'guides/variables',
+  'encryption at rest': 'guides/variables',
+  rollback: 'guides/jobs',
+  canary: 'guides/jobs',
+  'blue/green': 'guides/jobs',
+  cron: 'guides/jobs',
+  'log rotation': 'guides/jobs',
+  backup: 'guides/state',
+  'persistent storage': 'guides/volumes',
+  'dynamic host volume': 'guides/volumes',
+  federation: 'guides/high-availability',
+  upgrade: 'guides/upgrading',
+  'reverse proxy': 'guides/web-ui',
+  'docker compose': 'guides/coming-from-nomad',
+};
+
+const chunks = new URL('dist/assets/chunks/', import.meta.url);
+const chunk = readdirSync(chunks).find((name) => name.startsWith('@localSearchIndex'));
+const { default: json } = await import(new URL(chunk, chunks).href);
+const index = MiniSearch.loadJSON(json, {
+  fields: ['title', 'titles', 'text'],
+  storeFields: ['title', 'titles'],
+  searchOptions,
+});
+
+for (const [query, page] of Object.entries(expectedPages)) {
+  const first = index.search(query)[0]?.id ?? 'nothing';
+  const found = first.includes(`/${page}.html`);
+  console.log(found ? `ok      ${query}: ${first}` : `FAILED  ${query}: ${first}, expected ${page}`);
+  if (!found) process.exitCode = 1;
+}

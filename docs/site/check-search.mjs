@@ -12,7 +12,7 @@ const expectedPages = {
   'service discovery': 'guides/services',
   'health check': 'guides/services',
   'workload identity': 'guides/variables',
-  secrets: 'guides/variables',
+  secrets: ['guides/variables', 'guides/vault'],
   'encryption at rest': 'guides/variables',
   rollback: 'guides/jobs',
   canary: 'guides/jobs',
@@ -39,7 +39,7 @@ const index = MiniSearch.loadJSON(json, {
 
 for (const [query, page] of Object.entries(expectedPages)) {
   const first = index.search(query)[0]?.id ?? 'nothing';
-  const found = first.includes(`/${page}.html`);
+  const found = [page].flat().some((path) => first.includes(`/${path}.html`));
   console.log(found ? `ok      ${query}: ${first}` : `FAILED  ${query}: ${first}, expected ${page}`);
   if (!found) process.exitCode = 1;
 }

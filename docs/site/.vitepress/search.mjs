@@ -8,9 +8,10 @@ export const searchOptions = {
   // In a short word, one changed letter makes a different term: "mtls" and "tls".
   fuzzy: (term) => (term.length > 5 ? 0.2 : false),
   boost: { title: 4, text: 1, titles: 2 },
-  // Guides rank above the reference, and both rank above project history and internals.
-  boostDocument: (id) => {
-    if (/\/(project|adr)\//.test(id)) return 0.3;
-    return /\/(reference\/|compatibility|performance|examples\/)/.test(id) ? 0.4 : 1;
+  // The top of a page ranks above its sections. Guides rank above index pages, the reference and internals.
+  boostDocument: (id, _term, { titles }) => {
+    const top = titles.length === 0 ? 2 : 1;
+    const secondary = /\/(#|(reference|project|adr)\/|(compatibility|performance|reliability)\.html)/;
+    return secondary.test(id) ? 0.35 * top : top;
   },
 };

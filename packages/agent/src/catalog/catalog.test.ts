@@ -38,14 +38,29 @@ test('whatever comes is read or refused', () => {
   );
 });
 
-test('a status counts once it was found often enough', () => {
-  const settled = thresholds({
-    SuccessBeforePassing: 1,
-    FailuresBeforeWarning: 1,
-    FailuresBeforeCritical: 2,
+/** Status after each probe. P: passing, W: warning, F: critical. */
+function statusesAfter(probes: string, check: Parameters<typeof thresholds>[0]): string {
+  const letters = { passing: 'P', warning: 'W', critical: 'F' } as const;
+  const settled = thresholds(check);
+  let status = '?';
+  return probes.replace(/./g, (probe) => {
+    const next = settled(probe === 'P' ? 'passing' : probe === 'W' ? 'warning' : 'critical');
+    if (next !== undefined) status = letters[next as keyof typeof letters];
+    return status;
   });
-  const found = ['critical', 'critical', 'critical', 'passing', 'passing'] as const;
-  assert.deepEqual(found.map(settled), [undefined, 'warning', 'critical', undefined, 'passing']);
+}
+
+test('with thresholds of 2, the first result counts at once and later ones after two probes', () => {
+  const check = { SuccessBeforePassing: 2, FailuresBeforeWarning: 0, FailuresBeforeCritical: 2 };
+  // Recorded from Consul 1.7.3.
+  assert.equal(statusesAfter('PFFPFPPFF', check), 'PPFFFFPPF');
+  assert.equal(statusesAfter('FPPFPFFPP', check), 'FFPPPPFFP');
+  assert.equal(statusesAfter('FFFPPWWFF', check), 'FFFFPWWWF');
+});
+
+test('a failing check is a warning between its two failure thresholds', () => {
+  const check = { SuccessBeforePassing: 0, FailuresBeforeWarning: 2, FailuresBeforeCritical: 3 };
+  assert.equal(statusesAfter('PFFFP', check), 'PPWFP');
 });
 
 test('the nearest come first, the unknown last', () => {

@@ -99,22 +99,25 @@ async function probeScript(
   return { status: exitCode === 0 ? 'passing' : exitCode === 1 ? 'warning' : 'critical', output };
 }
 
-/** A status counts once it was found often enough in a row; undefined: not yet. */
+/**
+ * Applies a check's thresholds to its probe results; undefined means that the status does not change yet.
+ * As in Consul, the counters start at their thresholds, so the first result counts at once.
+ */
 export function thresholds(
   check: Pick<CheckDefinition, 'SuccessBeforePassing' | 'FailuresBeforeCritical' | 'FailuresBeforeWarning'>,
 ): (found: Found['status']) => Found['status'] | undefined {
-  let good = 0;
-  let bad = 0;
+  let successes = check.SuccessBeforePassing;
+  let failures = check.FailuresBeforeCritical;
   return (found) => {
     if (found !== 'critical') {
-      bad = 0;
-      good += 1;
-      return good > check.SuccessBeforePassing ? found : undefined;
+      failures = 0;
+      successes += 1;
+      return successes >= check.SuccessBeforePassing ? found : undefined;
     }
-    good = 0;
-    bad += 1;
-    if (bad > check.FailuresBeforeCritical) return 'critical';
+    successes = 0;
+    failures += 1;
+    if (failures >= check.FailuresBeforeCritical) return 'critical';
     const warnsAfter = check.FailuresBeforeWarning || check.FailuresBeforeCritical;
-    return bad > warnsAfter ? 'warning' : undefined;
+    return failures >= warnsAfter ? 'warning' : undefined;
   };
 }

@@ -3,7 +3,7 @@
 
 import type { PreparedQuery } from '@serai/api';
 import { RE2JS } from 're2js';
-import { AppError } from '#base';
+import { AppError, checkRegexSize } from '#base';
 
 /** Characters of a regular expression. */
 const maxPattern = 1_024;
@@ -58,6 +58,7 @@ function valuesOf({ Name: prefix, Template }: PreparedQuery, full: string): Valu
   if (Template.Regexp === '') return { ...base, groups: [] };
   let pattern: RE2JS;
   try {
+    checkRegexSize(Template.Regexp);
     pattern = RE2JS.compile(Template.Regexp);
   } catch (error) {
     throw refuse(`Bad template: Bad Regexp: ${AppError.from(error).message}`);

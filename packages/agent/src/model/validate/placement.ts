@@ -3,7 +3,7 @@
 
 import type { Affinity, Constraint, Spread } from '@serai/api';
 import { RE2JS } from 're2js';
-import { AppError } from '#base';
+import { AppError, checkRegexSize } from '#base';
 import { parseVersionConstraint } from '../version.ts';
 import { type ErrorList, quote } from './error-list.ts';
 import { isInterpolated } from './path.ts';
@@ -124,6 +124,7 @@ function regexpProblem(pattern: string): string | undefined {
   if (pattern.length > maxPatternLength)
     return `Regular expression failed to compile: longer than ${maxPatternLength} characters`;
   try {
+    checkRegexSize(pattern);
     RE2JS.compile(pattern);
     return undefined;
   } catch (error) {

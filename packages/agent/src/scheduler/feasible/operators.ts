@@ -2,6 +2,7 @@
 // The operators of constraints and affinities.
 
 import { RE2JS } from 're2js';
+import { maxRegexSize, regexSize } from '#base';
 import { parseVersionConstraint, type VersionConstraint, type VersionFlavor } from '#model';
 
 /** Compares what a node has with what is wanted; undefined: the node doesn't have it. */
@@ -70,7 +71,7 @@ function isOrdered(operator: '<' | '<=' | '>' | '>=', left: string, right: strin
 }
 
 const integer = /^[+-]?\d{1,19}$/;
-const decimal = /^[+-]?(?:\d+\.?\d*|\.\d+)(?:[eE][+-]?\d+)?$/;
+const decimal = /^[+-]?(?:\d+(?:\.\d*)?|\.\d+)(?:[eE][+-]?\d+)?$/;
 
 function compareTexts(left: string, right: string): number {
   if (integer.test(left) && integer.test(right)) {
@@ -96,7 +97,7 @@ function regexpComparison(): (left: string, right: string) => boolean {
 }
 
 function compilePattern(text: string): RE2JS | null {
-  if (text.length > maxPatternLength) return null;
+  if (text.length > maxPatternLength || regexSize(text) > maxRegexSize) return null;
   try {
     return RE2JS.compile(text);
   } catch {

@@ -37,6 +37,8 @@ export interface AnswerDependencies {
   readonly reverse: Pick<ReverseNames, 'find'>;
   readonly random: Pick<Random, 'float'>;
   readonly nowMs: () => number;
+  /** resolves when so many instances may be processed without blocking the event loop */
+  readonly spend?: (instances: number) => Promise<void>;
   /** what is known elsewhere about the target of an alias; [] when nobody may be asked */
   readonly elsewhere: (question: Question) => Promise<readonly DnsRecord[]>;
 }
@@ -157,6 +159,7 @@ class Answering {
       ...(connect ? { connect } : {}),
     };
     const { value } = await this.#read((options) => source.instances(query, options), datacenter);
+    await this.#deps.spend?.(value.length);
     const healthy = shuffled(
       settings.onlyPassing ? value : value.filter((each) => !isCritical(each)),
       random,
@@ -170,6 +173,7 @@ class Answering {
       (options) => source.execute({ nameOrId: lookup.query }, options),
       lookup.datacenter,
     );
+    await this.#deps.spend?.(value.Nodes?.length ?? 0);
     const ttl = secondsOf(value.DNS.TTL) ?? serviceTtl(settings, value.Service);
     // In the order that the query gives them: by distance, where it asks for that.
     return await this.#instances(value.Nodes ?? [], ttl, value.Datacenter);

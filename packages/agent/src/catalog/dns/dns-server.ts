@@ -5,6 +5,7 @@ import { createSocket, type RemoteInfo, type Socket as UdpSocket } from 'node:dg
 import { createServer, isIPv6, type Server, type Socket } from 'node:net';
 import { AppError, type Startable } from '#base';
 import { Responder, type ResponderDependencies, type ResponderOptions } from './respond.ts';
+import { serveConnection } from './tcp-connection.ts';
 
 export interface DnsListener {
   readonly host: string;
@@ -17,12 +18,10 @@ export interface DnsServerOptions extends ResponderOptions {
 
 /** Open TCP connections; the next is closed at once. */
 export const maxDnsConnections = 500;
-/** Without a question a connection ends. Milliseconds. */
-const idleMs = 10_000;
-/** Questions of one connection that are answered at the same time. */
-const maxPipelined = 32;
 /** Questions over UDP that wait for the catalog or a recursor; more are dropped. */
 export const maxWaitingQuestions = 5_000;
+/** Bytes of UDP responses that wait for the network; further queries are dropped. */
+const maxUnsentBytes = 4 * 1024 * 1024;
 /** Bytes that the system keeps for us while we are busy. */
 const receiveBufferBytes = 4 * 1024 * 1024;
 
@@ -112,6 +111,7 @@ export class DnsServer implements Startable {
   }
 
   #onPacket(socket: UdpSocket, packet: Buffer, from: RemoteInfo): void {
+    if (socket.getSendQueueSize() > maxUnsentBytes) return;
     const known = this.#responder.recall(packet, from.address);
     if (known) {
       socket.send(known, from.port, from.address);
@@ -133,42 +133,13 @@ export class DnsServer implements Startable {
 
   #onConnection(socket: Socket): void {
     const from = socket.remoteAddress ?? '';
-    let read: Buffer = Buffer.alloc(0);
-    let asked = 0;
+    const { clock, log } = this.#deps;
     this.#connections.add(socket);
-    socket.setTimeout(idleMs, () => socket.destroy());
-    socket.on('error', () => socket.destroy());
     socket.on('close', () => this.#connections.delete(socket));
-    const answer = async (packet: Buffer): Promise<void> => {
-      const bytes = await this.#responder.respond(packet, 'tcp', from);
-      if (!bytes) {
-        socket.destroy();
-        return;
-      }
-      const length = Buffer.allocUnsafe(2);
-      length.writeUInt16BE(bytes.length);
-      socket.write(Buffer.concat([length, bytes]));
-    };
-    const take = (): void => {
-      while (asked < maxPipelined && read.length >= 2 && read.length >= 2 + read.readUInt16BE(0)) {
-        const end = 2 + read.readUInt16BE(0);
-        const packet = Buffer.from(read.subarray(2, end));
-        read = read.subarray(end);
-        asked += 1;
-        void answer(packet)
-          .catch((error: unknown) => this.#deps.log.error('a question could not be answered', { error }))
-          .finally(() => {
-            asked -= 1;
-            if (!socket.destroyed) take();
-          });
-      }
-      // What we can't take yet waits at the client.
-      if (asked >= maxPipelined) socket.pause();
-      else socket.resume();
-    };
-    socket.on('data', (chunk) => {
-      read = read.length === 0 ? chunk : Buffer.concat([read, chunk]);
-      take();
+    serveConnection(socket, {
+      respond: (packet) => this.#responder.respond(packet, 'tcp', from),
+      clock,
+      log,
     });
   }
 }

@@ -7,6 +7,8 @@ const maxAgeMs = 1_000;
 const maxOrders = 64;
 /** Questions whose answers are kept. */
 export const maxRemembered = 2_000;
+/** Bytes added to the DNS response cache before it is emptied. */
+const maxRememberedBytes = 16 * 1024 * 1024;
 
 interface Entry {
   readonly madeMs: number;
@@ -17,6 +19,7 @@ interface Entry {
 export class RememberedAnswers {
   readonly #entries = new Map<string, Entry>();
   #version = -1;
+  #addedBytes = 0;
 
   /** A copy with this question's id; undefined: make one, and `add` it. */
   find(
@@ -39,15 +42,22 @@ export class RememberedAnswers {
 
   add(key: string, answer: Buffer, at: { readonly version: number; readonly nowMs: number }): void {
     this.#follow(at.version);
+    this.#addedBytes += key.length + answer.length;
+    if (this.#addedBytes > maxRememberedBytes) this.#clear();
     const entry = this.#entries.get(key);
     if (entry) entry.answers.push(answer);
     else if (this.#entries.size < maxRemembered)
       this.#entries.set(key, { madeMs: at.nowMs, answers: [answer], next: 0 });
   }
 
+  #clear(): void {
+    this.#entries.clear();
+    this.#addedBytes = 0;
+  }
+
   #follow(version: number): void {
     if (version <= this.#version) return;
-    this.#entries.clear();
+    this.#clear();
     this.#version = version;
   }
 }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // From the bytes of a question to those of its answer. Garbage gets a short "no", or silence.
 
-import { type Clock, type Logger, type Random, RateLimiter } from '#base';
+import { type Clock, type Logger, type Random, RateLimiter, TurnBudget } from '#base';
 import type { CatalogSource } from '../source.ts';
 import { Networks } from './address.ts';
 import { answerQuestion } from './answer.ts';
@@ -35,6 +35,12 @@ export interface ResponderDependencies {
 const thisMachine = new Networks(['127.0.0.0/8', '::1']);
 /** Of those above their rate one in so many is told to come over TCP: a real client then gets through. */
 const slip = 2;
+/** Size of one query; larger ones get FORMERR. Real queries have a few hundred bytes. */
+const maxQueryBytes = 4_096;
+/** Service instances that are turned into records in one turn of the event loop; further queries wait for the next. */
+const maxInstancesPerTurn = 2_000;
+/** Cost of a TCP query itself, in instances. UDP needs none: the event loop reads few datagrams per turn. */
+const tcpQueryCost = 30;
 
 interface Setup {
   readonly settings: DnsSettings;
@@ -48,6 +54,7 @@ export class Responder {
   readonly #deps: ResponderDependencies;
   readonly #live: LiveReads;
   readonly #reverse: ReverseNames;
+  readonly #budget = new TurnBudget(maxInstancesPerTurn);
   #remembered = new RememberedAnswers();
   #overRate = 0;
 
@@ -88,6 +95,8 @@ export class Responder {
     const isNear = this.#isNear(from);
     const isOver = !thisMachine.has(from) && limiter.take(from, 1) > 0;
     if (isOver && (transport === 'tcp' || this.#overRate++ % slip !== 0)) return undefined;
+    if (transport === 'tcp') await this.#budget.spend(tcpQueryCost);
+    if (packet.length > maxQueryBytes) return refusal(packet, responseCode.formatError);
     let request: Message;
     try {
       request = decodeMessage(packet);
@@ -142,6 +151,7 @@ export class Responder {
         reverse: this.#reverse,
         random,
         nowMs: () => clock.nowMs(),
+        spend: (instances) => this.#budget.spend(instances),
         elsewhere: async (asked) => (recursors.known ? await recursors.records(asked) : []),
       });
     } catch (error) {

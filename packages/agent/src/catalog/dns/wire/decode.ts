@@ -21,6 +21,8 @@ export const headerBytes = 12;
 export const maxNameBytes = 255;
 /** Bytes between two dots of a name. */
 export const maxLabelBytes = 63;
+/** Compression pointers in one name: a name has at most 127 labels. */
+const maxPointers = 127;
 /** Option of an OPT record: client subnet. */
 export const subnetOption = 8;
 
@@ -54,6 +56,7 @@ class Reader {
     let end: number | undefined;
     let before = at;
     let size = 1;
+    let pointers = 0;
     for (;;) {
       const length = this.bytes[at];
       if (length === undefined) throw new WireError('a name does not end');
@@ -63,6 +66,7 @@ class Reader {
         if (low === undefined) throw new WireError('a name does not end');
         const target = ((length & 0x3f) << 8) | low;
         if (target >= before || target < headerBytes) throw new WireError('a name points forward');
+        if (++pointers > maxPointers) throw new WireError('a name has too many compression pointers');
         end ??= at + 2;
         before = target;
         at = target;

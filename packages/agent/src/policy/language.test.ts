@@ -226,6 +226,24 @@ test('a policy has an end, whatever it does', () => {
   assert.match(resultOf(wide), /more than 1000000 steps/);
 });
 
+test('operations are charged for the values that they walk or produce', () => {
+  const tree = 'a = [1]\nb = [1]\nfor range(40) as i { a = [a, a]\nb = [b, b] }';
+  const text = 's = "a"\nfor range(18) as i { s += s }';
+  const policies = [
+    `${tree}\nmain = a == b`,
+    `${tree}\nmain = [a] contains b`,
+    `${tree}\ncase a { when b: x = 1 }\nmain = true`,
+    `import "collection/lists" as lists\n${tree}\nmain = lists.union([a], [b])`,
+    `${tree}\nmain = a`,
+    'l = range(2000)\nfor l as i { for l as k { } }\nmain = true',
+    'l = range(2000)\nmain = length(map l as i { map l as k { 1 } })',
+    `import "json"\n${text}\nmain = length(json.marshal(map range(100) as i { s }))`,
+    `${text}\nmain = s matches "(a?){999}b"`,
+  ];
+  for (const policy of policies) assert.match(resultOf(policy), /more than 1000000 steps/, policy);
+  assert.match(resultOf(`main = "a" matches "(${'a?'.repeat(490)}){1000}"`), /too large/);
+});
+
 test('what a policy is given it may change, and the next one finds it as it was', () => {
   const globals = { job: fromJson({ tags: ['a'], meta: { x: '1' } }) };
   const changing = new Policy('p', 'append(job.tags, "b")\njob.meta["x"] = "2"\nmain = [job.tags, job.meta]');

@@ -96,8 +96,9 @@ export class Policy {
       const scope = this.#scopeOf(machine, input);
       machine.statements.run(this.#tree.body, scope);
       const main = scope.get('main');
+      const result = main instanceof Rule ? machine.force(main, 'main', main.code.at) : (main ?? null);
       // a list that was given to the policy gets its own elements back when this is over
-      const value = copyOf(main instanceof Rule ? machine.force(main, 'main', main.code.at) : (main ?? null));
+      const value = copyOf(result, machine.at(0));
       return { value, output: budget.output, ...this.#verdict(value) };
     } catch (error) {
       if (!(error instanceof PolicyFault) && !(error instanceof RangeError)) throw error;

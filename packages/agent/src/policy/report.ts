@@ -16,7 +16,8 @@ export function reportLines(
   { name, text }: { readonly name: string; readonly text: string },
   rules: readonly TracedRule[],
 ): readonly string[] {
-  const lines: string[] = [];
+  // Only the lines that are shown are formatted.
+  const lines: (() => string)[] = [];
   const place = (at: number): string => {
     const { line, column } = positionAt(text, at);
     return `${name}:${line}:${column}`;
@@ -24,24 +25,26 @@ export function reportLines(
   const write = (part: TracedPart, indent: string): void => {
     for (const inner of decisive(part)) {
       lines.push(
-        `${indent}${verdict(inner.value)} - ${place(inner.at)} - ${source(text, inner)}${seen(text, inner)}`,
+        () =>
+          `${indent}${verdict(inner.value)} - ${place(inner.at)} - ${source(text, inner)}${seen(text, inner)}`,
       );
       write(inner, `${indent}  `);
     }
   };
   for (const rule of rules) {
     if (rule.name === undefined) continue;
-    lines.push(`${verdict(rule.value)} - ${place(rule.at)} - Rule ${JSON.stringify(rule.name)}`);
+    lines.push(() => `${verdict(rule.value)} - ${place(rule.at)} - Rule ${JSON.stringify(rule.name)}`);
     write(rule, '  ');
   }
-  return lines.length > maxLines
-    ? [...lines.slice(0, maxLines), `… ${lines.length - maxLines} more lines`]
-    : lines;
+  const shown = lines.slice(0, maxLines).map((line) => line());
+  return lines.length > maxLines ? [...shown, `… ${lines.length - maxLines} more lines`] : shown;
 }
 
 /** Of many parts those that have the value of the whole; all when none has it. */
 function decisive({ value, parts }: TracedPart): readonly TracedPart[] {
-  const same = parts.filter((part) => verdict(part.value) === verdict(value));
+  if (parts.length === 0) return parts;
+  const whole = verdict(value);
+  const same = parts.filter((part) => verdict(part.value) === whole);
   if (same.length === 0) return parts;
   // a thousand tasks that are fine say no more than one
   return value === true ? same.slice(0, 1) : same;

@@ -1,13 +1,25 @@
 // SPDX-License-Identifier: MPL-2.0
 // Parts of values: fields, elements, slices; and how an element is set.
 
-import { keyOf, ListValue, MapValue, NativeObject, typeOf, Undefined, type Value } from '../value/value.ts';
+import {
+  keyOf,
+  ListValue,
+  MapValue,
+  NativeObject,
+  textSteps,
+  typeOf,
+  Undefined,
+  type Value,
+} from '../value/value.ts';
 import type { Operating } from './operating.ts';
 
 export function fieldOf(of: Value, name: string, on: Operating): Value {
   if (of instanceof Undefined) return of;
   if (of instanceof MapValue) return known(of.entries.get(name), on);
-  if (of instanceof NativeObject) return of.field(name) ?? on.undefined();
+  if (of instanceof NativeObject) {
+    on.charge(of.fieldSteps);
+    return of.field(name) ?? on.undefined();
+  }
   if (of === null) return on.undefined();
   return on.fail(`${typeOf(of)} has no field ${JSON.stringify(name)}`);
 }
@@ -21,6 +33,7 @@ export function elementOf(of: Value, index: Value, on: Operating): Value {
   if (index instanceof Undefined) return index;
   if (of === null) return on.undefined();
   if (of instanceof MapValue) {
+    on.charge(textSteps(index));
     const key = keyOf(index);
     if (key === undefined) return on.fail(`${typeOf(index)} can't be a key`);
     return known(of.entries.get(key), on);
@@ -41,6 +54,7 @@ export function sliceOf(of: Value, low: Value | undefined, high: Value | undefin
   if (high instanceof Undefined) return high;
   if (of === null) return on.undefined();
   if (typeof of !== 'string' && !(of instanceof ListValue)) return on.fail(`${typeOf(of)} has no slices`);
+  on.charge(textSteps(of));
   const whole = typeof of === 'string' ? Buffer.from(of) : of.items;
   const [from, to] = [low ?? 0n, high ?? BigInt(whole.length)];
   if (typeof from !== 'bigint' || typeof to !== 'bigint')
@@ -56,6 +70,7 @@ export function sliceOf(of: Value, low: Value | undefined, high: Value | undefin
 /** The collection must have been told that it changes. */
 export function setElement(of: Value, index: Value, value: Value, on: Operating): void {
   if (of instanceof MapValue) {
+    on.charge(textSteps(index));
     const key = keyOf(index) ?? on.fail(`${typeOf(index)} can't be a key`);
     of.entries.set(key, value);
   } else if (of instanceof ListValue) {

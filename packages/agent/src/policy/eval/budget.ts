@@ -3,6 +3,8 @@
 
 import { PolicyFault } from '../fault.ts';
 import { maxPolicyCalls, maxPolicyDepth, maxPolicyOutput, maxPolicySteps, maxPolicyText } from '../limits.ts';
+import { printed } from '../value/text.ts';
+import type { Value } from '../value/value.ts';
 
 export class Budget {
   #steps = maxPolicySteps;
@@ -45,9 +47,10 @@ export class Budget {
     this.charge(length >> 4, at);
   }
 
-  print(text: string): void {
+  print(values: readonly Value[], at: number): void {
     const left = maxPolicyOutput - this.#output.length;
     if (left <= 0) return;
+    const text = printed(values, left, { charge: (steps) => this.charge(steps, at) });
     this.#output += text.length < left ? `${text}\n` : `${text.slice(0, left)}…\n`;
   }
 }

@@ -11,6 +11,7 @@ import {
   ListValue,
   MapValue,
   NativeFunction,
+  textSteps,
   typeOf,
   Undefined,
   type Value,
@@ -31,19 +32,23 @@ const functions: Readonly<Record<string, readonly [least: number, most: number, 
   delete: [2, 2, remove],
   range: [1, 3, range],
   compare: [2, 2, compare],
-  int: [1, 1, (caller, value = null) => toInt(value) ?? undefinedFrom(caller, value)],
-  float: [1, 1, (caller, value = null) => toFloat(value) ?? undefinedFrom(caller, value)],
-  string: [1, 1, (caller, value = null) => toText(value) ?? undefinedFrom(caller, value)],
-  bool: [1, 1, (caller, value = null) => toBool(value) ?? undefinedFrom(caller, value)],
+  int: [1, 1, conversion(toInt)],
+  float: [1, 1, conversion(toFloat)],
+  string: [1, 1, conversion(toText)],
+  bool: [1, 1, conversion(toBool)],
   print: [
     0,
     Number.POSITIVE_INFINITY,
     (caller, ...values) => {
-      caller.print(printed(values, maxPolicyOutput));
+      caller.print(values);
       return true;
     },
   ],
-  error: [0, Number.POSITIVE_INFINITY, (caller, ...values) => caller.fail(printed(values, maxPolicyOutput))],
+  error: [
+    0,
+    Number.POSITIVE_INFINITY,
+    (caller, ...values) => caller.fail(printed(values, maxPolicyOutput, caller)),
+  ],
 };
 
 /** The scope around all others: nothing in it can be set. */
@@ -54,13 +59,19 @@ builtins.fix('null', null);
 for (const [name, [least, most, run]] of Object.entries(functions))
   builtins.fix(name, new NativeFunction(name, [least, most], (args, caller) => run(caller, ...args)));
 
-function undefinedFrom(caller: Caller, value: Value): Undefined {
-  return value instanceof Undefined ? value : new Undefined(caller.at);
+function conversion(convert: (value: Value) => Value | undefined): Run {
+  return (caller, value = null) => {
+    caller.charge(textSteps(value) * 2);
+    return convert(value) ?? (value instanceof Undefined ? value : new Undefined(caller.at));
+  };
 }
 
 function length(caller: Caller, of: Value = null): Value {
   if (of instanceof Undefined) return of;
-  if (typeof of === 'string') return BigInt(Buffer.byteLength(of));
+  if (typeof of === 'string') {
+    caller.charge(of.length >> 8);
+    return BigInt(Buffer.byteLength(of));
+  }
   if (of instanceof ListValue) return BigInt(of.items.length);
   return of instanceof MapValue ? BigInt(of.entries.size) : caller.fail(`${typeOf(of)} has no length`);
 }
@@ -81,6 +92,7 @@ function append(caller: Caller, list: Value = null, value: Value = null): Value 
 
 function remove(caller: Caller, map: Value = null, key: Value = null): Value {
   if (!(map instanceof MapValue)) return caller.fail(`"delete" needs a map, not ${typeOf(map)}`);
+  caller.charge(textSteps(key));
   const known = keyOf(key);
   caller.changing(map);
   if (known !== undefined) map.entries.delete(known);
@@ -105,7 +117,7 @@ function range(caller: Caller, ...given: Value[]): Value {
 function compare(caller: Caller, a: Value = null, b: Value = null): Value {
   if (a instanceof Undefined) return a;
   if (b instanceof Undefined) return b;
-  const sign = order(a, b);
+  const sign = order(a, b, caller);
   return sign === undefined
     ? caller.fail(`"compare" needs two numbers or two texts, not ${typeOf(a)} and ${typeOf(b)}`)
     : BigInt(Math.sign(sign));

@@ -12,6 +12,7 @@ import {
   ListValue,
   MapValue,
   NativeFunction,
+  textSteps,
   typeOf,
   Undefined,
   type Value,
@@ -138,16 +139,21 @@ export class Machine implements Evaluator {
         this.budget.charge(expression.items.length, at);
         return new ListValue(expression.items.map(value));
       case 'map':
-        this.budget.charge(expression.pairs.length, at);
-        return (
-          mapFrom(expression.pairs.map(([key, item]) => [value(key), value(item)] as const)) ??
-          this.at(at).fail('a key is a text, a number or a bool')
-        );
+        return this.#map(expression, scope);
       case 'func':
         return new FunctionValue(expression, scope);
       case 'rule':
         return this.force(new Rule(expression, scope), undefined, at);
     }
+  }
+
+  #map({ pairs, at }: Of<'map'>, scope: Scope): Value {
+    this.budget.charge(1 + pairs.length, at);
+    const entries = pairs.map(
+      ([key, item]) => [this.evaluate(key, scope), this.evaluate(item, scope)] as const,
+    );
+    for (const [key] of entries) this.budget.charge(textSteps(key), at);
+    return mapFrom(entries) ?? this.at(at).fail('a key is a text, a number or a bool');
   }
 
   #name({ name, at }: Of<'name'>, scope: Scope): Value {
@@ -244,9 +250,12 @@ export class Machine implements Evaluator {
     return {
       at,
       charge: (steps) => this.budget.charge(steps, at),
-      call: (callee, args) => this.call(callee, args, at),
+      call: (callee, args) => {
+        this.budget.charge(1, at);
+        return this.call(callee, args, at);
+      },
       changing: (collection) => this.changing(collection),
-      print: (text) => this.budget.print(text),
+      print: (values) => this.budget.print(values, at),
       fail: (message) => {
         throw new PolicyFault(at, message);
       },

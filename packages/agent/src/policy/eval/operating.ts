@@ -2,7 +2,7 @@
 // What operators may ask of the evaluation: for the place in the text where they stand.
 
 import { RE2JS } from 're2js';
-import { AppError } from '#base';
+import { AppError, checkRegexSize } from '#base';
 import { PolicyFault } from '../fault.ts';
 import { Undefined } from '../value/value.ts';
 import type { Budget } from './budget.ts';
@@ -10,14 +10,25 @@ import type { Budget } from './budget.ts';
 /** Patterns of a policy that are kept compiled. */
 const maxPatterns = 100;
 
+/** Instructions of a pattern that stays compiled between runs. */
+const maxKeptPatternSize = 1_000;
+
+interface Pattern {
+  readonly compiled: RE2JS;
+  /** estimated instructions */
+  readonly size: number;
+}
+
 /** Compiled patterns by their text. */
-export type Patterns = Map<string, RE2JS>;
+export type Patterns = Map<string, Pattern>;
 
 export class Operating {
   /** of the operator that works; its operands are worked out by then */
   offset = 0;
   readonly #budget: Budget;
   readonly #patterns: Patterns;
+  /** Patterns that this run has paid for, so that its steps don't depend on earlier runs. */
+  readonly #paid: Patterns = new Map();
 
   constructor(budget: Budget, patterns: Patterns) {
     this.#budget = budget;
@@ -41,15 +52,26 @@ export class Operating {
     return new Undefined(this.offset);
   }
 
-  /** RE2, so that no pattern takes long. */
-  pattern(text: string): RE2JS {
-    const known = this.#patterns.get(text);
-    if (known) return known;
-    this.charge(100 + text.length);
+  /** Searches `text` with an RE2 pattern, charging for the worst case: each instruction at each character. */
+  matches(text: string, pattern: string): boolean {
+    this.charge(pattern.length >> 8);
+    let known = this.#paid.get(pattern);
+    if (!known) {
+      known = this.#patterns.get(pattern) ?? this.#compile(pattern);
+      this.charge(100 + known.size * 4);
+      this.#paid.set(pattern, known);
+    }
+    this.charge(Math.ceil(((text.length + 1) * (known.size + 16)) / 64));
+    // Unlike `test`, a matcher builds no DFA, whose states would stay in memory with the pattern.
+    return known.compiled.matcher(text).find();
+  }
+
+  #compile(text: string): Pattern {
     try {
-      const compiled = RE2JS.compile(text);
-      if (this.#patterns.size < maxPatterns) this.#patterns.set(text, compiled);
-      return compiled;
+      const size = checkRegexSize(text);
+      const pattern = { compiled: RE2JS.compile(text), size };
+      if (size <= maxKeptPatternSize && this.#patterns.size < maxPatterns) this.#patterns.set(text, pattern);
+      return pattern;
     } catch (error) {
       return this.fail(`the pattern ${JSON.stringify(text)} is wrong: ${AppError.from(error).message}`);
     }

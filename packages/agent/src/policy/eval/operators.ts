@@ -9,6 +9,8 @@ import {
   keyOf,
   ListValue,
   MapValue,
+  searchSteps,
+  textSteps,
   typeOf,
   Undefined,
   type Value,
@@ -54,9 +56,9 @@ export function compare(operator: Comparison, left: Value, right: Value, on: Ope
   if (right instanceof Undefined) return right;
   switch (operator) {
     case 'is':
-      return equal(left, right);
+      return equal(left, right, on);
     case 'is not':
-      return !equal(left, right);
+      return !equal(left, right, on);
     case 'contains':
       return contains(left, right, on);
     case 'not contains':
@@ -70,7 +72,7 @@ export function compare(operator: Comparison, left: Value, right: Value, on: Ope
     case 'not matches':
       return !matches(left, right, on);
     default:
-      return ordered(operator, order(left, right)) ?? on.undefined();
+      return ordered(operator, order(left, right, on)) ?? on.undefined();
   }
 }
 
@@ -84,15 +86,17 @@ function ordered(operator: '<' | '<=' | '>' | '>=', sign: number | undefined): b
 function contains(collection: Value, value: Value, on: Operating): boolean {
   if (collection instanceof ListValue) {
     on.charge(collection.items.length >> 2);
-    return collection.items.some((item) => equal(item, value));
+    return collection.items.some((item) => equal(item, value, on));
   }
   if (collection instanceof MapValue) {
+    on.charge(textSteps(value));
     const key = keyOf(value);
     return key !== undefined && collection.entries.has(key);
   }
   if (typeof collection !== 'string') return on.fail(`${typeOf(collection)} can't contain anything`);
   if (typeof value !== 'string') return on.fail(`a text can't contain ${typeOf(value)}`);
   on.chargeText(collection.length);
+  on.charge(searchSteps(collection, value));
   return collection.includes(value);
 }
 
@@ -100,6 +104,5 @@ function contains(collection: Value, value: Value, on: Operating): boolean {
 function matches(text: Value, pattern: Value, on: Operating): boolean {
   if (typeof text !== 'string' || typeof pattern !== 'string')
     return on.fail(`"matches" needs two texts, not ${typeOf(text)} and ${typeOf(pattern)}`);
-  on.chargeText(text.length * 4);
-  return on.pattern(pattern).test(text);
+  return on.matches(text, pattern);
 }

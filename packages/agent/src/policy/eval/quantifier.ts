@@ -4,7 +4,7 @@
 import { PolicyFault } from '../fault.ts';
 import type { QuantifierExpression } from '../syntax/ast.ts';
 import { mapFrom } from '../value/json.ts';
-import { ListValue, MapValue, typeOf, Undefined, type Value } from '../value/value.ts';
+import { ListValue, MapValue, sizeOf, typeOf, Undefined, type Value } from '../value/value.ts';
 import type { Evaluator } from './evaluator.ts';
 import { hintFor, iterationScope, pairsOf, scopesOf } from './iteration.ts';
 import type { Scope } from './scope.ts';
@@ -15,6 +15,7 @@ export function quantified(expression: QuantifierExpression, scope: Scope, on: E
   if (over instanceof Undefined) return over;
   if (!(over instanceof ListValue) && !(over instanceof MapValue))
     throw new PolicyFault(source.at, `"${form}" can't go through ${typeOf(over)}${hintFor(over)}`);
+  on.budget.charge(sizeOf(over), expression.at);
   const isMap = over instanceof MapValue;
   const scopeOf = (key: Value, value: Value): Scope => iterationScope(scope, names, { key, value, isMap });
   if (form === 'map')

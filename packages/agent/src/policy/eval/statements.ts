@@ -4,7 +4,7 @@
 import { PolicyFault } from '../fault.ts';
 import type { Expression, Statement } from '../syntax/ast.ts';
 import { equal } from '../value/equal.ts';
-import { FunctionValue, ListValue, MapValue, typeOf, Undefined, type Value } from '../value/value.ts';
+import { FunctionValue, ListValue, MapValue, sizeOf, typeOf, Undefined, type Value } from '../value/value.ts';
 import { elementOf, setElement } from './access.ts';
 import type { Evaluator } from './evaluator.ts';
 import { hintFor, iterationScope, pairsOf } from './iteration.ts';
@@ -64,7 +64,10 @@ export class Statements {
   #case(statement: Of<'case'>, scope: Scope): Ending {
     const subject = statement.subject ? this.#on.evaluate(statement.subject, scope) : true;
     const chosen = statement.branches.find(({ values }) =>
-      values.some((value) => equal(subject, this.#on.evaluate(value, scope))),
+      values.some((value) => {
+        this.#on.budget.charge(1, value.at);
+        return equal(subject, this.#on.evaluate(value, scope), this.#on.at(value.at));
+      }),
     );
     return this.run(chosen ? chosen.body : statement.otherwise, scope);
   }
@@ -73,6 +76,7 @@ export class Statements {
     const over = this.#on.evaluate(statement.over, scope);
     if (!(over instanceof ListValue) && !(over instanceof MapValue))
       throw new PolicyFault(statement.over.at, `"for" can't go through ${typeOf(over)}${hintFor(over)}`);
+    this.#on.budget.charge(sizeOf(over), statement.at);
     for (const [key, value] of pairsOf(over)) {
       const inner = iterationScope(scope, statement.names, { key, value, isMap: over instanceof MapValue });
       const ending = this.run(statement.body, inner);
@@ -110,7 +114,7 @@ export class Statements {
       return arithmetic(operator, former, next, this.#on.at(at));
     this.#on.budget.charge(next.items.length, at);
     this.#on.changing(former);
-    former.items = [...former.items, ...next.items];
+    for (const item of [...next.items]) former.items.push(item);
     return former;
   }
 

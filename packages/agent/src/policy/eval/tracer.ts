@@ -8,6 +8,8 @@ import { Undefined, type Value } from '../value/value.ts';
 
 /** Parts of rules that are kept; a job of a thousand tasks has more. */
 const maxParts = 500;
+/** Rule evaluations that are recorded in a trace; a loop may evaluate many more. */
+const maxRules = 500;
 /** Longest text shown of a value that was compared, in characters. */
 const maxSeen = 100;
 
@@ -47,9 +49,11 @@ export class Tracer {
   readonly rules: TracedRule[] = [];
   #open: Open | undefined;
   #count = 0;
+  #comparisons = 0;
 
   rule(name: string | undefined, { at, end }: RuleExpression, work: () => Value): Value {
     const place = this.rules.length;
+    if (place >= maxRules) return this.#within(work).value;
     // its place is kept: rules that it asks for come behind it
     this.rules.push({ name, at, end, value: null, saw: [], parts: [] });
     const { value, parts, saw } = this.#within(work);
@@ -67,6 +71,7 @@ export class Tracer {
 
   /** The operands of a comparison that are no plain values. */
   saw({ left, right }: Extract<Expression, { kind: 'comparison' }>, first: Value, second: Value): void {
+    if (!this.#open || ++this.#comparisons > maxParts) return;
     const pairs = [
       [left, first],
       [right, second],
@@ -76,7 +81,7 @@ export class Tracer {
       const isPlain =
         kind === 'literal' || kind === 'list' || (kind === 'name' && plainNames.has(operand.name));
       if (isPlain || value instanceof Undefined) continue;
-      this.#open?.saw.push({ at, end, value: showValue(value, maxSeen) });
+      this.#open.saw.push({ at, end, value: showValue(value, maxSeen) });
     }
   }
 

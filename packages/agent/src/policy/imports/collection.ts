@@ -7,6 +7,8 @@ import {
   FunctionValue,
   ListValue,
   MapValue,
+  sizeOf,
+  textSteps,
   typeOf,
   Undefined,
   type Value,
@@ -56,6 +58,7 @@ export const collection: Import = () => objectOf('collection', fields);
 
 /** Value, and index or key. */
 function elements(caller: Caller, items: Value): (readonly [Value, Value])[] {
+  if (items instanceof ListValue || items instanceof MapValue) caller.charge(sizeOf(items));
   if (items instanceof ListValue) return items.items.map((item, i) => [item, BigInt(i)] as const);
   if (items instanceof MapValue)
     return [...items.entries].map(([key, value]) => [value, valueOfKey(key)] as const);
@@ -76,12 +79,14 @@ function holds(caller: Caller, test: Value, pair: readonly [Value, Value]): bool
 
 function hasPart(caller: Caller, value: Value, part: Value): boolean {
   caller.charge(1);
-  if (!(part instanceof MapValue)) return equal(value, part);
+  if (!(part instanceof MapValue)) return equal(value, part, caller);
   if (!(value instanceof MapValue)) return false;
-  return [...part.entries].every(([key, item]) => {
+  for (const [key, item] of part.entries) {
+    caller.charge(textSteps(key));
     const own = value.entries.get(key);
-    return own !== undefined && hasPart(caller, own, item);
-  });
+    if (own === undefined || !hasPart(caller, own, item)) return false;
+  }
+  return true;
 }
 
 function reduce(caller: Caller, items: Value = null, add: Value = null, initial?: Value): Value {

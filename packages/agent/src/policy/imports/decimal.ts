@@ -9,6 +9,13 @@ import { type Import, ofValues } from './define.ts';
 const Decimal = Library.clone({ precision: 100, maxE: 10_000, minE: -10_000, toExpPos: 100, toExpNeg: -100 });
 /** Steps of one operation. */
 const operationSteps = 500;
+/** Additional steps of the operations that iterate: they take milliseconds. */
+const iterationSteps = 5_000;
+const iterating: ReadonlySet<string> = new Set(['power', 'modulo', 'exp', 'ln', 'log10']);
+/** Steps for reading a field of a number, which may format all of its digits. */
+const fieldSteps = 50;
+/** Characters of a string that is converted to a decimal. */
+const maxDecimalLength = 1_000;
 
 const numberOf = new WeakMap<NativeObject, Library>();
 
@@ -69,7 +76,8 @@ const parts: Readonly<Record<string, (a: Library) => Value>> = {
   coefficient: (a) => a.toExponential().replace(/[-.]|e.*/g, ''),
   exponent: (a) => BigInt(a.isFinite() ? a.e - a.precision() + 1 : 0),
   float: (a) => a.toNumber(),
-  int: (a) => (a.isFinite() ? int64(BigInt(a.trunc().toFixed())) : 0n),
+  // With 64 trailing zeros, a number is a multiple of 2^64.
+  int: (a) => (a.isFinite() && a.e - a.precision() < 64 ? int64(BigInt(a.trunc().toFixed())) : 0n),
 };
 
 const fields: Readonly<Record<string, Value>> = {
@@ -101,6 +109,8 @@ function read(caller: Caller, value: Value): Library {
   if (known) return known;
   if (!['bigint', 'number', 'string'].includes(typeof value))
     return caller.fail(`decimal needs a number, not ${typeOf(value)}`);
+  if (String(value).length > maxDecimalLength)
+    return caller.fail(`decimal takes at most ${maxDecimalLength} characters`);
   try {
     return new Decimal(String(value));
   } catch {
@@ -109,8 +119,9 @@ function read(caller: Caller, value: Value): Library {
 }
 
 function made(number: Library): NativeObject {
-  const value = new NativeObject('decimal', (given) => {
+  const field = (given: string): Value | undefined => {
     const name = plain(given);
+    const extraSteps = iterating.has(name) ? iterationSteps : 0;
     const part = own(parts, name);
     if (part) return part(number);
     const test = own(tests, name);
@@ -118,18 +129,20 @@ function made(number: Library): NativeObject {
       return ofValues(`decimal.${name}`, [1, 1], (caller, other = null) => test(number, read(caller, other)));
     const two = own(binary, name);
     if (two)
-      return ofValues(`decimal.${name}`, [1, 1], (caller, other = null) =>
-        made(two(number, read(caller, other))),
-      );
+      return ofValues(`decimal.${name}`, [1, 1], (caller, other = null) => {
+        caller.charge(extraSteps);
+        return made(two(number, read(caller, other)));
+      });
     const one = own(unary, name);
     return (
       one &&
       new NativeFunction(`decimal.${name}`, [0, 0], (_, caller) => {
-        caller.charge(operationSteps);
+        caller.charge(operationSteps + extraSteps);
         return made(one(number));
       })
     );
-  });
+  };
+  const value = new NativeObject('decimal', field, fieldSteps);
   numberOf.set(value, number);
   return value;
 }

@@ -71,7 +71,7 @@ function itemsOf(caller: Caller, value: Value): Value[] {
 
 function has(caller: Caller, items: readonly Value[], item: Value): boolean {
   caller.charge(items.length >> 2);
-  return items.some((other) => equal(other, item));
+  return items.some((other) => equal(other, item, caller));
 }
 
 function unique(caller: Caller, items: readonly Value[]): Value[] {

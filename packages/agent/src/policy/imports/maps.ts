@@ -1,7 +1,16 @@
 // SPDX-License-Identifier: MPL-2.0
 // collection/maps: parts of maps by a path such as `groups.*.count`.
 
-import { type Caller, ListValue, MapValue, typeOf, Undefined, type Value } from '../value/value.ts';
+import {
+  type Caller,
+  ListValue,
+  MapValue,
+  sizeOf,
+  textSteps,
+  typeOf,
+  Undefined,
+  type Value,
+} from '../value/value.ts';
 import { type Import, objectOf, ofValues, textOf } from './define.ts';
 
 /** Keys of one path. */
@@ -24,14 +33,14 @@ const fields = {
   ),
   omit: ofValues('maps.omit', [2, 2], (caller, of = null, paths = null) =>
     pathsOf(caller, paths).reduce<Value>(
-      (map, path) => emptied(changed(caller, map, path, undefined), path),
+      (map, path) => emptied(caller, changed(caller, map, path, undefined), path),
       mapOf(caller, of),
     ),
   ),
   pick: ofValues('maps.pick', [2, 2], (caller, of = null, paths = null) => {
     const map = mapOf(caller, of);
     return pathsOf(caller, paths).reduce<Value>(
-      (picked, path) => merged(picked, only(caller, map, path)),
+      (picked, path) => merged(caller, picked, only(caller, map, path)),
       new MapValue(new Map()),
     );
   }),
@@ -44,7 +53,8 @@ function mapOf(caller: Caller, value: Value): MapValue {
 }
 
 function keysOf(caller: Caller, path: Value | undefined): readonly string[] {
-  const keys = textOf(caller, 'a path', path).split('.');
+  const keys = textOf(caller, 'a path', path).split('.', maxPathKeys + 1);
+  caller.charge(keys.length);
   return keys.length > maxPathKeys ? caller.fail(`a path has ${maxPathKeys} keys at most`) : keys;
 }
 
@@ -54,8 +64,13 @@ function pathsOf(caller: Caller, paths: Value): readonly (readonly string[])[] {
     : caller.fail('this needs a list of paths');
 }
 
+/** Charges for visiting or copying one level of a value. */
+function chargeLevel(caller: Caller, of: Value): void {
+  caller.charge(1 + (of instanceof ListValue || of instanceof MapValue ? sizeOf(of) : 0));
+}
+
 function get(caller: Caller, of: Value, [key, ...rest]: readonly string[]): Value {
-  caller.charge(1);
+  caller.charge(1 + textSteps(key));
   if (key === undefined) return of;
   if (of instanceof ListValue && key === '*') {
     const found = of.items.map((item) => get(caller, item, rest));
@@ -77,7 +92,7 @@ function changed(
   [key = '', ...rest]: readonly string[],
   value: Value | undefined,
 ): Value {
-  caller.charge(1);
+  chargeLevel(caller, of);
   if (of instanceof ListValue) {
     if (key === '*' && rest.length === 0 && value === undefined) return new ListValue([]);
     const isMeant = (i: number): boolean => key === '*' || String(i) === key;
@@ -100,18 +115,21 @@ function changed(
 }
 
 /** What held nothing but the part that was left out is left out as well. */
-function emptied(of: Value, path: readonly string[]): Value {
+function emptied(caller: Caller, of: Value, path: readonly string[]): Value {
   const [key = '', ...rest] = path;
   if (rest.length === 0) return of;
+  chargeLevel(caller, of);
   if (of instanceof ListValue) {
-    const items = of.items.map((item, i) => (String(i) === key || key === '*' ? emptied(item, rest) : item));
+    const items = of.items.map((item, i) =>
+      String(i) === key || key === '*' ? emptied(caller, item, rest) : item,
+    );
     return new ListValue(items.filter((item, i) => !((String(i) === key || key === '*') && isEmpty(item))));
   }
   if (!(of instanceof MapValue)) return of;
   const inner = of.entries.get(key);
   if (inner === undefined) return of;
   const entries = new Map(of.entries);
-  const next = emptied(inner, rest);
+  const next = emptied(caller, inner, rest);
   if (isEmpty(next)) entries.delete(key);
   else entries.set(key, next);
   return new MapValue(entries);
@@ -129,6 +147,7 @@ function only(caller: Caller, of: Value, [key, ...rest]: readonly string[]): Val
   caller.charge(1);
   if (key === undefined) return of;
   if (of instanceof ListValue) {
+    chargeLevel(caller, of);
     const items = of.items.filter((_, i) => key === '*' || String(i) === key);
     return new ListValue(items.map((item) => only(caller, item, rest)));
   }
@@ -136,13 +155,15 @@ function only(caller: Caller, of: Value, [key, ...rest]: readonly string[]): Val
   return new MapValue(new Map(next === undefined ? [] : [[key, only(caller, next, rest)]]));
 }
 
-function merged(a: Value, b: Value): Value {
+function merged(caller: Caller, a: Value, b: Value): Value {
+  chargeLevel(caller, a);
+  chargeLevel(caller, b);
   if (a instanceof ListValue && b instanceof ListValue) return new ListValue([...a.items, ...b.items]);
   if (!(a instanceof MapValue) || !(b instanceof MapValue)) return b;
   const entries = new Map(a.entries);
   for (const [key, value] of b.entries) {
     const own = entries.get(key);
-    entries.set(key, own === undefined ? value : merged(own, value));
+    entries.set(key, own === undefined ? value : merged(caller, own, value));
   }
   return new MapValue(entries);
 }

@@ -10,6 +10,9 @@ interface Network {
   readonly prefix: number;
 }
 
+/** Steps for parsing and comparing one network. */
+const networkSteps = 20;
+
 const fields = {
   is_contained: ofTexts('sockaddr.is_contained', [2, 2], (caller, outer = '', inner = '') => {
     const [around, within] = [networkOf(caller, outer), networkOf(caller, inner)];
@@ -19,15 +22,16 @@ const fields = {
     const [one, other] = [networkOf(caller, a), networkOf(caller, b)];
     return one.family === other.family && one.prefix === other.prefix && holds(one, other);
   }),
-  is_ipv4: ofTexts('sockaddr.is_ipv4', [1, 1], (_, text = '') => isIP(text.split('/')[0] ?? '') === 4),
-  is_ipv6: ofTexts('sockaddr.is_ipv6', [1, 1], (_, text = '') => isIP(text.split('/')[0] ?? '') === 6),
+  is_ipv4: ofTexts('sockaddr.is_ipv4', [1, 1], (_, text = '') => isIP(text.split('/', 1)[0] ?? '') === 4),
+  is_ipv6: ofTexts('sockaddr.is_ipv6', [1, 1], (_, text = '') => isIP(text.split('/', 1)[0] ?? '') === 6),
 };
 
 export const sockaddr: Import = () => objectOf('sockaddr', fields);
 
 /** An address alone is a network of one. */
 function networkOf(caller: Caller, text: string): Network {
-  const [address = '', prefix] = text.split('/');
+  caller.charge(networkSteps);
+  const [address = '', prefix] = text.split('/', 2);
   const version = isIP(address);
   const bits = version === 6 ? 128 : 32;
   const length = prefix === undefined ? bits : /^\d{1,3}$/.test(prefix) ? Number(prefix) : bits + 1;

@@ -1,7 +1,15 @@
 // SPDX-License-Identifier: MPL-2.0
 
 import { maxPolicyText } from '../limits.ts';
-import { type Caller, ListValue, type NativeFunction, typeOf, type Value } from '../value/value.ts';
+import {
+  type Caller,
+  ListValue,
+  type NativeFunction,
+  searchSteps,
+  textSteps,
+  typeOf,
+  type Value,
+} from '../value/value.ts';
 import { type Import, objectOf, ofTexts, ofValues, textOf } from './define.ts';
 
 type Text = (text: string, other: string) => Value;
@@ -9,6 +17,15 @@ type Text = (text: string, other: string) => Value;
 const pure = (name: string, count: 1 | 2, run: Text): readonly [string, NativeFunction] => [
   name,
   ofTexts(`strings.${name}`, [count, count], (_, text = '', other = '') => run(text, other)),
+];
+
+/** A function that splits its arguments into characters, which costs more than reading them. */
+const trimming = (name: string, run: Text): readonly [string, NativeFunction] => [
+  name,
+  ofTexts(`strings.${name}`, [2, 2], (caller, text = '', set = '') => {
+    caller.charge((text.length + set.length) >> 2);
+    return run(text, set);
+  }),
 ];
 
 const fields = {
@@ -19,18 +36,16 @@ const fields = {
     pure('trim_suffix', 2, (text, suffix) =>
       text.endsWith(suffix) ? text.slice(0, text.length - suffix.length) : text,
     ),
-    pure('trim', 2, (text, set) => trimStart(trimEnd(text, set), set)),
-    pure('trim_left', 2, trimStart),
-    pure('trim_right', 2, trimEnd),
+    trimming('trim', (text, set) => trimStart(trimEnd(text, set), set)),
+    trimming('trim_left', trimStart),
+    trimming('trim_right', trimEnd),
     pure('trim_space', 1, (text) => text.trim()),
     pure('to_lower', 1, (text) => text.toLowerCase()),
     pure('to_upper', 1, (text) => text.toUpperCase()),
   ]),
   replace: ofValues('strings.replace', [3, 4], replace),
   split: ofValues('strings.split', [2, 2], split),
-  join: ofValues('strings.join', [2, 2], (caller, list = null, separator) =>
-    limited(caller, wordsOf(caller, list).join(textOf(caller, 'strings.join', separator))),
-  ),
+  join: ofValues('strings.join', [2, 2], join),
 };
 
 export const strings: Import = () => objectOf('strings', fields);
@@ -38,13 +53,15 @@ export const strings: Import = () => objectOf('strings', fields);
 /** `set` is characters, not a word. */
 function trimStart(text: string, set: string): string {
   const characters = [...text];
-  const from = characters.findIndex((char) => !set.includes(char));
+  const trimmed = new Set(set);
+  const from = characters.findIndex((char) => !trimmed.has(char));
   return from < 0 ? '' : characters.slice(from).join('');
 }
 
 function trimEnd(text: string, set: string): string {
   const characters = [...text];
-  return characters.slice(0, characters.findLastIndex((char) => !set.includes(char)) + 1).join('');
+  const trimmed = new Set(set);
+  return characters.slice(0, characters.findLastIndex((char) => !trimmed.has(char)) + 1).join('');
 }
 
 function replace(caller: Caller, ...values: Value[]): Value {
@@ -54,9 +71,11 @@ function replace(caller: Caller, ...values: Value[]): Value {
   const count = values[3];
   if (count !== undefined && typeof count !== 'bigint')
     return caller.fail('strings.replace needs a number last');
+  caller.charge(searchSteps(text, old));
   const parts = text.split(old);
   const times = count === undefined || count < 0n ? parts.length : Number(count);
   if (text.length + parts.length * next.length > maxPolicyText) return caller.fail('the text gets too long');
+  caller.charge((parts.length >> 2) + ((parts.length * next.length) >> 4));
   const done = parts.slice(0, times + 1).join(next);
   const rest = parts.slice(times + 1);
   return rest.length === 0 ? done : [done, ...rest].join(old);
@@ -67,18 +86,29 @@ function split(caller: Caller, text: Value = null, separator: Value = null): Val
   if (text instanceof ListValue) return text;
   const whole = textOf(caller, 'strings.split', text);
   const by = textOf(caller, 'strings.split', separator);
-  caller.charge(whole.length >> 2);
+  caller.charge((whole.length >> 2) + searchSteps(whole, by));
   return new ListValue(by === '' ? [...whole] : whole.split(by));
 }
 
-/** Lists within lists are taken apart. */
-function wordsOf(caller: Caller, value: Value): string[] {
-  caller.charge(1);
-  if (value instanceof ListValue) return value.items.flatMap((item) => wordsOf(caller, item));
-  if (typeof value === 'object') return caller.fail(`strings.join can't write ${typeOf(value)}`);
-  return [String(value)];
-}
-
-function limited(caller: Caller, text: string): string {
-  return text.length > maxPolicyText ? caller.fail('the text gets too long') : text;
+/** Nested lists are flattened. */
+function join(caller: Caller, list: Value = null, separator: Value = null): Value {
+  const by = textOf(caller, 'strings.join', separator);
+  const words: string[] = [];
+  let length = -by.length;
+  const add = (value: Value): void => {
+    caller.charge(1);
+    if (value instanceof ListValue) {
+      for (const item of value.items) add(item);
+      return;
+    }
+    if (typeof value === 'object') caller.fail(`strings.join can't write ${typeOf(value)}`);
+    const word = String(value);
+    length += word.length + by.length;
+    if (length > maxPolicyText) caller.fail('the text gets too long');
+    words.push(word);
+  };
+  add(list);
+  const text = words.join(by);
+  caller.charge(textSteps(text));
+  return text;
 }

@@ -14,15 +14,25 @@ const durations: Readonly<Record<string, bigint>> = {
   minute: 60_000n * nsPerMs,
   hour: 3_600_000n * nsPerMs,
 };
+const months = 'January February March April May June July August September October November December'.split(
+  ' ',
+);
+const weekdays = 'Sunday Monday Tuesday Wednesday Thursday Friday Saturday'.split(' ');
 /** Milliseconds on either side of 1970 that a date can hold. */
 const maxMs = 8_640_000_000_000_000n;
+
+/** Steps for creating a time, and for reading one of its fields. */
+const timeSteps = 20;
 
 /** Nanoseconds of each time that was made here. */
 const momentOf = new WeakMap<NativeObject, bigint>();
 
 export const time: Import = ({ nowMs }) => {
   const now = timespace(BigInt(Math.trunc(nowMs)) * nsPerMs);
-  const load = ofValues('time.load', [1, 1], (caller, value = null) => timespace(nsOf(caller, value)));
+  const load = ofValues('time.load', [1, 1], (caller, value = null) => {
+    caller.charge(timeSteps);
+    return timespace(nsOf(caller, value));
+  });
   return new NativeObject('time', (name) => {
     if (name === 'now') return now;
     if (name === 'load') return load;
@@ -54,8 +64,6 @@ function floorDiv(a: bigint, b: bigint): bigint {
 
 function timespace(ns: bigint): NativeObject {
   const date = new Date(Number(floorDiv(ns, nsPerMs)));
-  const name = (options: Intl.DateTimeFormatOptions): string =>
-    new Intl.DateTimeFormat('en-US', { timeZone: 'UTC', ...options }).format(date);
   const compared = (by: string, test: (other: bigint) => boolean): Value =>
     ofValues(`time.${by}`, [1, 1], (caller, other = null) => test(nsOf(caller, other)));
   const fields: Readonly<Record<string, () => Value>> = {
@@ -66,8 +74,8 @@ function timespace(ns: bigint): NativeObject {
     minute: () => BigInt(date.getUTCMinutes()),
     second: () => BigInt(date.getUTCSeconds()),
     weekday: () => BigInt(date.getUTCDay()),
-    month_name: () => name({ month: 'long' }),
-    weekday_name: () => name({ weekday: 'long' }),
+    month_name: () => months[date.getUTCMonth()] ?? '',
+    weekday_name: () => weekdays[date.getUTCDay()] ?? '',
     unix: () => floorDiv(ns, 1_000n * nsPerMs),
     unix_nano: () => int64(ns),
     zone: () => 0n,
@@ -77,15 +85,17 @@ function timespace(ns: bigint): NativeObject {
     after: () => compared('after', (other) => ns > other),
     equal: () => compared('equal', (other) => ns === other),
     add: () =>
-      ofValues('time.add', [1, 1], (caller, by = null) =>
-        isNumber(by)
-          ? timespace(inRange(caller, ns + BigInt(Math.trunc(Number(by)))))
-          : caller.fail('time.add needs a duration'),
-      ),
+      ofValues('time.add', [1, 1], (caller, by = null) => {
+        if (!isNumber(by)) return caller.fail('time.add needs a duration');
+        caller.charge(timeSteps);
+        return timespace(inRange(caller, ns + BigInt(Math.trunc(Number(by)))));
+      }),
     sub: () => ofValues('time.sub', [1, 1], (caller, other = null) => int64(ns - nsOf(caller, other))),
   };
-  const made = new NativeObject('timespace', (field) =>
-    Object.hasOwn(fields, field) ? fields[field]?.() : undefined,
+  const made = new NativeObject(
+    'timespace',
+    (field) => (Object.hasOwn(fields, field) ? fields[field]?.() : undefined),
+    timeSteps,
   );
   momentOf.set(made, ns);
   return made;

@@ -23,6 +23,9 @@ const aliases: Readonly<Record<string, string>> = {
   sat: 'satisfies',
 };
 
+/** Steps for parsing a version, in addition to one per character. */
+const parseSteps = 20;
+
 export const version: Import = () =>
   objectOf('version', {
     new: ofTexts('version.new', [1, 1], (caller, text = '') => versionOf(text, parsed(caller, text))),
@@ -54,6 +57,7 @@ function versionOf(text: string, own: Version): NativeObject {
 }
 
 function satisfies(caller: Caller, text: string, constraint: string): boolean {
+  caller.charge(parseSteps + text.length + constraint.length);
   try {
     return parseVersionConstraint(constraint, 'version').matches(text);
   } catch (error) {
@@ -62,5 +66,6 @@ function satisfies(caller: Caller, text: string, constraint: string): boolean {
 }
 
 function parsed(caller: Caller, text: string): Version {
+  caller.charge(parseSteps + text.length);
   return parseVersion(text) ?? caller.fail(`${JSON.stringify(text)} is no version: write 1.2.3`);
 }

@@ -2,8 +2,8 @@
 // import "nomad": the original has no such thing, but guides write it. `nomad.tasks` are the tasks of all groups of the
 // job; options of their drivers that nobody set are there, as drivers take them.
 
-import type { Import } from '../imports/define.ts';
-import { ListValue, MapValue, NativeObject, type Value } from '../value/value.ts';
+import { type Import, objectOf } from '../imports/define.ts';
+import { ListValue, MapValue, type Value } from '../value/value.ts';
 
 /** Options that are off when nobody sets them. */
 const offByDefault = [
@@ -22,11 +22,11 @@ export const tasksHint = `import "nomad" is taken as it is meant, but Nomad has 
     }
   }`;
 
-export const nomadImport: Import = ({ globals }) =>
-  new NativeObject('nomad', (name) => {
-    if (name === 'tasks') return new ListValue(tasksOf(globals['job'] ?? null));
-    return name === 'job' ? globals['job'] : undefined;
-  });
+export const nomadImport: Import = ({ globals }) => {
+  // Built before the policy runs, so the work depends on the job alone.
+  const tasks = new ListValue(tasksOf(globals['job'] ?? null));
+  return objectOf('nomad', { tasks, ...(globals['job'] === undefined ? {} : { job: globals['job'] }) });
+};
 
 function tasksOf(job: Value): Value[] {
   return itemsOf(job, 'task_groups').flatMap((group) => itemsOf(group, 'tasks').map(withOptions));

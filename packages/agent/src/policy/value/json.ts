@@ -7,7 +7,10 @@ import {
   ListValue,
   type MapKey,
   MapValue,
+  type Meter,
   NativeObject,
+  sizeOf,
+  textSteps,
   Undefined,
   type Value,
 } from './value.ts';
@@ -27,29 +30,56 @@ export function fromJson(value: unknown, depth = 0): Value {
   return new MapValue(entries);
 }
 
+type JsonCaller = Pick<Caller, 'fail' | 'charge'>;
+
 /** Undefined members are left out. */
-export function toJson(value: Value, caller: Pick<Caller, 'fail' | 'charge'>): string {
-  caller.charge(1);
+export function toJson(value: Value, caller: JsonCaller): string {
+  const parts: string[] = [];
+  const write = (text: string): void => {
+    caller.charge(textSteps(text));
+    parts.push(text);
+  };
+  const visit = (item: Value): void => {
+    caller.charge(1);
+    if (item instanceof ListValue) {
+      write('[');
+      for (const [i, element] of item.items.entries()) {
+        if (i > 0) write(',');
+        visit(element);
+      }
+      write(']');
+    } else if (item instanceof MapValue) {
+      caller.charge(item.entries.size >> 2);
+      write('{');
+      const members = [...item.entries].filter(([, member]) => !(member instanceof Undefined));
+      for (const [i, [key, member]] of members.entries()) {
+        write(`${i > 0 ? ',' : ''}${JSON.stringify(String(key))}:`);
+        visit(member);
+      }
+      write('}');
+    } else write(scalarJson(item, caller));
+  };
+  visit(value);
+  return parts.join('');
+}
+
+function scalarJson(value: Exclude<Value, ListValue | MapValue>, caller: JsonCaller): string {
   if (value === null || value instanceof Undefined) return 'null';
   if (typeof value === 'bigint') return String(value);
   if (typeof value === 'number')
     return Number.isFinite(value) ? String(value) : caller.fail(`JSON has no number ${value}`);
   if (typeof value === 'string' || typeof value === 'boolean') return JSON.stringify(value);
-  if (value instanceof ListValue) return `[${value.items.map((item) => toJson(item, caller)).join(',')}]`;
-  if (value instanceof MapValue) {
-    const members = [...value.entries]
-      .filter(([, item]) => !(item instanceof Undefined))
-      .map(([key, item]) => `${JSON.stringify(String(key))}:${toJson(item, caller)}`);
-    return `{${members.join(',')}}`;
-  }
   return caller.fail(`JSON can't hold ${value instanceof NativeObject ? value.name : 'a function'}`);
 }
 
-/** Nothing of it changes when the other does. */
-export function copyOf(value: Value): Value {
-  if (value instanceof ListValue) return new ListValue(value.items.map(copyOf));
-  if (!(value instanceof MapValue)) return value;
-  return new MapValue(new Map(Array.from(value.entries, ([key, item]) => [key, copyOf(item)] as const)));
+/** Returns a deep copy, charging for each element. */
+export function copyOf(value: Value, meter: Meter): Value {
+  if (!(value instanceof ListValue || value instanceof MapValue)) return value;
+  meter.charge(1 + sizeOf(value));
+  if (value instanceof ListValue) return new ListValue(value.items.map((item) => copyOf(item, meter)));
+  return new MapValue(
+    new Map(Array.from(value.entries, ([key, item]) => [key, copyOf(item, meter)] as const)),
+  );
 }
 
 export function listOf(items: readonly Value[]): ListValue {

@@ -1,12 +1,29 @@
 // SPDX-License-Identifier: MPL-2.0
 // A value as people read it: what `print` writes, and what traces show.
 
-import { ListValue, MapValue, NativeObject, Undefined, type Value, valueOfKey } from './value.ts';
+import {
+  ListValue,
+  type MapKey,
+  MapValue,
+  type Meter,
+  NativeObject,
+  Undefined,
+  type Value,
+  valueOfKey,
+} from './value.ts';
 
 /** Longest text that is made of a value; what is longer is cut. Characters. */
 const maxShown = 1_000;
 
-export function showValue(value: Value, limit = maxShown): string {
+interface Output {
+  /** Appends text; returns false once the limit is exceeded. */
+  readonly write: (text: string) => boolean;
+  readonly limit: number;
+  readonly meter: Meter | undefined;
+}
+
+/** Formats a value. The work depends on `limit`, not on the size of the value. */
+export function showValue(value: Value, limit = maxShown, meter?: Meter): string {
   const parts: string[] = [];
   let length = 0;
   const write = (text: string): boolean => {
@@ -14,28 +31,36 @@ export function showValue(value: Value, limit = maxShown): string {
     length += text.length;
     return length <= limit;
   };
-  const isWhole = show(value, write);
+  const isWhole = show(value, { write, limit, meter });
   const text = parts.join('');
   return isWhole ? text : `${text.slice(0, limit)}…`;
 }
 
-/** False: there is enough. */
-function show(value: Value, write: (text: string) => boolean): boolean {
-  if (typeof value === 'string') return write(JSON.stringify(value));
+/** Sorted keys of a map. A map with more than `limit` keys is cut anyway, so the rest is not read. */
+function shownKeys(map: MapValue, { limit, meter }: Output): MapKey[] {
+  const keys: MapKey[] = [];
+  for (const key of map.entries.keys()) if (keys.push(key) > limit) break;
+  meter?.charge(keys.length * 4);
+  return keys.sort((a, b) => (String(a) < String(b) ? -1 : 1));
+}
+
+/** Returns false once the limit is exceeded. */
+function show(value: Value, output: Output): boolean {
+  const { write, limit } = output;
+  if (typeof value === 'string') return write(JSON.stringify(value.slice(0, limit)));
   if (value instanceof ListValue) {
     if (!write('[')) return false;
-    const isWhole = value.items.every((item, i) => (i === 0 || write(', ')) && show(item, write));
+    const isWhole = value.items.every((item, i) => (i === 0 || write(', ')) && show(item, output));
     return isWhole && write(']');
   }
   if (value instanceof MapValue) {
     if (!write('{')) return false;
-    const keys = [...value.entries.keys()].sort((a, b) => (String(a) < String(b) ? -1 : 1));
-    const isWhole = keys.every(
+    const isWhole = shownKeys(value, output).every(
       (key, i) =>
         (i === 0 || write(', ')) &&
-        show(valueOfKey(key), write) &&
+        show(valueOfKey(key), output) &&
         write(': ') &&
-        show(value.entries.get(key) ?? null, write),
+        show(value.entries.get(key) ?? null, output),
     );
     return isWhole && write('}');
   }
@@ -48,7 +73,15 @@ function show(value: Value, write: (text: string) => boolean): boolean {
   return write(String(value));
 }
 
-/** As `print` writes its arguments: text without quotes. */
-export function printed(values: readonly Value[], limit: number): string {
-  return values.map((value) => (typeof value === 'string' ? value : showValue(value, limit))).join(' ');
+/** Formats the arguments of `print`: strings without quotes. Stops after the argument that exceeds `limit`. */
+export function printed(values: readonly Value[], limit: number, meter: Meter): string {
+  const parts: string[] = [];
+  let left = limit;
+  for (const value of values) {
+    if (left < 0) break;
+    const text = typeof value === 'string' ? value.slice(0, left + 1) : showValue(value, left, meter);
+    parts.push(text);
+    left -= text.length + 1;
+  }
+  return parts.join(' ');
 }

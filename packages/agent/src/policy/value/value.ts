@@ -52,16 +52,20 @@ export class FunctionValue {
   }
 }
 
+/** Counts work against the policy's step limit. */
+export interface Meter {
+  /** @throws PolicyFault when the policy has used up its steps */
+  charge(steps: number): void;
+}
+
 /** What a native function may do besides looking at its arguments. */
-export interface Caller {
+export interface Caller extends Meter {
   /** offset of the call */
   readonly at: number;
-  /** pays for work that grows with its input; @throws PolicyFault when the policy has used up its steps */
-  charge(steps: number): void;
   call(callee: Value, args: readonly Value[]): Value;
   /** must be told before a list or map is changed in place */
   changing(collection: ListValue | MapValue): void;
-  print(text: string): void;
+  print(values: readonly Value[]): void;
   /** @throws PolicyFault at the call */
   fail(message: string): never;
 }
@@ -83,8 +87,11 @@ export class NativeObject {
   readonly name: string;
   /** undefined: there is no such field */
   readonly field: (name: string) => Value | undefined;
-  constructor(name: string, field: NativeObject['field']) {
+  /** steps charged for reading a field */
+  readonly fieldSteps: number;
+  constructor(name: string, field: NativeObject['field'], fieldSteps = 0) {
     this.name = name;
+    this.fieldSteps = fieldSteps;
     this.field = field;
   }
 }
@@ -112,6 +119,20 @@ export function keyOf(value: Value): MapKey | undefined {
   if (typeof value !== 'bigint') return undefined;
   const small = Number(value);
   return Number.isSafeInteger(small) ? small : value;
+}
+
+/** Steps for reading a string once; other values cost nothing. */
+export function textSteps(value: Value | undefined): number {
+  return typeof value === 'string' ? value.length >> 4 : 0;
+}
+
+/** Steps for searching `text` for `part`. In the worst case, all of `part` is compared at each position. */
+export function searchSteps(text: string, part: string): number {
+  return Math.floor((Math.max(0, text.length - part.length) * part.length) / 1_024);
+}
+
+export function sizeOf(collection: ListValue | MapValue): number {
+  return collection instanceof ListValue ? collection.items.length : collection.entries.size;
 }
 
 export function valueOfKey(key: MapKey): Value {

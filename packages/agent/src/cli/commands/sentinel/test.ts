@@ -112,7 +112,7 @@ function wrongRules(
   return Object.entries(wanted).flatMap(([name, value]) => {
     const found = name === 'main' ? main : rules.get(name);
     if (found === undefined) return [`rule ${JSON.stringify(name)} was not asked for`];
-    return equal(found, value)
+    return equal(found, value, { charge: () => {} })
       ? []
       : [`${JSON.stringify(name)} is ${showValue(found)}, not ${showValue(value)}`];
   });

@@ -12,6 +12,7 @@ import {
   CatalogNode,
   CatalogService,
   CatalogSession,
+  decode,
   KVS_Apply,
   KVS_Read,
   KvPair,
@@ -22,6 +23,7 @@ import {
   ServiceRegistration_Upsert,
   Session_Apply,
   Session_List,
+  Txn_Apply,
 } from '@serai/api';
 import { putMember } from '#state';
 import { memoryServer, mockAlloc, mockNode, mockRegistration, until } from '#testing';
@@ -179,6 +181,29 @@ test('a session ends with its node, one without checks only by its time', async 
     Sessions?.map(({ ID }) => ID),
     [lasting],
   );
+});
+
+test('transactions and recursive reads are bounded by the size of their results', async (t) => {
+  const { rpc } = await stage(t);
+  const Value = 'A'.repeat(680_000);
+  const apply = async (...ops: readonly (readonly [verb: string, key: string])[]) => {
+    const Ops = ops.map(([Verb, Key]) => ({ KV: { Verb, Key } }));
+    return await rpc.call(Txn_Apply, decode(Txn_Apply.request, { ...region, Ops }));
+  };
+  const set = (Key: string) =>
+    rpc.call(
+      KVS_Apply,
+      make(KVS_Apply.request, { ...region, Op: 'set', Pair: make(KvPair, { Key, Value }) }),
+    );
+  const read = (Key: string) => rpc.call(KVS_Read, make(KVS_Read.request, { ...region, Key, Recurse: true }));
+  await set('a/1');
+  const trees = (count: number) => Array.from({ length: count }, () => ['get-tree', 'a/'] as const);
+  assert.equal((await apply(...trees(10))).Results?.length, 10);
+  await assert.rejects(apply(['set', 'b'], ...trees(126)), { status: 413 });
+  assert.deepEqual((await read('b')).Pairs, [], 'the transaction was rolled back');
+  for (let i = 0; i < 200; i++) await set(`c/${i}`);
+  await assert.rejects(read('c/'), { status: 413 });
+  assert.equal((await read('c/19')).Pairs?.length, 11);
 });
 
 test('the index of a tree does not go back when keys are deleted', async (t) => {

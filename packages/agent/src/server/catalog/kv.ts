@@ -10,6 +10,7 @@ import {
   deleteKey,
   deleteTree,
   lockKey,
+  pairBytes,
   setKey,
   type Tx,
   treeIndex,
@@ -68,6 +69,19 @@ function apply(tx: Tx, { Op: op, Pair: pair }: Args<typeof KVS_Apply>, nowMs: nu
 
 const nothing: readonly KvPair[] = Object.freeze([]);
 
+/** Approximate size of the response to one recursive KV read. More: 413. */
+const maxTreeBytes = 128 * 1024 * 1024;
+
+function checkTreeSize(prefix: string, pairs: readonly KvPair[]): void {
+  const bytes = pairs.reduce((sum, pair) => sum + pairBytes(pair), 0);
+  if (bytes <= maxTreeBytes) return;
+  throw new AppError(
+    'limit',
+    `The keys below ${JSON.stringify(prefix)} are too large for one response (${bytes} > ${maxTreeBytes} bytes): list them with ?keys and read narrower prefixes`,
+    { status: 413 },
+  );
+}
+
 function reads(context: ServerContext): Endpoint {
   return endpoint(KVS_Read, (args, rpc) => {
     const { Key: key } = args;
@@ -83,6 +97,7 @@ function reads(context: ServerContext): Endpoint {
       watch.prefix('kvPairs', key);
       const all = [...snapshot.list('kvPairs', { prefix: key })];
       const Pairs = visible(all, ({ Key }) => allows(rights.key(Key), 'read'));
+      checkTreeSize(key, Pairs);
       return { index: treeIndex(snapshot, key, all), value: { Pairs } };
     });
   });

@@ -155,3 +155,9 @@ export function treeIndex(state: StateReader, prefix: string, pairs: readonly Kv
     if (prefix.startsWith(Key)) index = Math.max(index, DeletedIndex);
   return index === 0 ? state.tableIndex('kvPairs', 'kvTraces') : index;
 }
+
+/** Approximate size of a key and its value in a JSON response. */
+export function pairBytes({ Key, Value }: Pick<KvPair, 'Key' | 'Value'>): number {
+  const otherFields = 100;
+  return otherFields + Key.length + (Value?.length ?? 0);
+}

@@ -12,6 +12,7 @@ import {
   deleteKey,
   deleteTree,
   lockKey,
+  pairBytes,
   setKey,
   unlockKey,
   withOwnIndex,
@@ -27,14 +28,17 @@ export class TxnRefused extends AppError {
   }
 }
 
-/** @throws TxnRefused */
+/** Approximate size of the results of one KV transaction. More: 413, and the transaction is rolled back. */
+const maxTxnResultBytes = 32 * 1024 * 1024;
+
+/** @throws TxnRefused, or AppError `limit` if the results exceed `maxTxnResultBytes` */
 export function runTransaction(tx: Tx, ops: readonly TxnOp[], nowMs: number): TxnResult[] {
   withOwnIndex(
     tx,
     ops.flatMap(({ KV }) => (KV ? [KV.Key] : [])),
   );
   const errors: TxnError[] = [];
-  const results = ops.flatMap((op, OpIndex) => {
+  const attempt = (op: TxnOp, OpIndex: number): readonly TxnResult[] => {
     try {
       return runOne(tx, op, nowMs);
     } catch (error) {
@@ -42,6 +46,17 @@ export function runTransaction(tx: Tx, ops: readonly TxnOp[], nowMs: number): Tx
       errors.push({ OpIndex, What: error.message });
       return [];
     }
+  };
+  let bytes = 0;
+  const results = ops.flatMap((op, index) => {
+    const own = attempt(op, index);
+    for (const result of own) bytes += result.KV ? pairBytes(result.KV) : JSON.stringify(result).length;
+    if (bytes <= maxTxnResultBytes) return own;
+    throw new AppError(
+      'limit',
+      `Transaction results are too large (more than ${maxTxnResultBytes} bytes at operation ${index}): read fewer keys in one transaction`,
+      { status: 413 },
+    );
   });
   if (errors.length > 0) throw new TxnRefused(errors);
   return results;

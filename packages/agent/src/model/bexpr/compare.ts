@@ -3,24 +3,33 @@
 
 import type { Schema } from '@serai/api';
 import { RE2JS } from 're2js';
-import { AppError } from '#base';
+import { AppError, regexSize } from '#base';
 import type { MatchOperator, Selector } from './ast.ts';
+import type { FilterBudget } from './budget.ts';
 
 /** Characters in a pattern of `matches`. */
 export const maxPatternLength = 1024;
 
 /** A test of one value; built once per filter. */
-export type ValueTest = (value: unknown) => boolean;
+export type ValueTest = (value: unknown, budget: FilterBudget) => boolean;
 
 export function compileTest(operator: MatchOperator, text: string, selector: Selector): ValueTest {
   const name = selector.join('.');
   switch (operator) {
     case 'empty':
-      return (value) => isEmpty(value, name);
+      return (value, budget) => isEmpty(value, name, budget);
     case 'equal':
-      return (value) => equals(value, text, name);
+      return (value, budget) => {
+        budget.charge(text.length >> 4);
+        return equals(value, text, name);
+      };
     case 'in':
-      return (value) => holds(value, text, name);
+      return (value, budget) => {
+        const length =
+          typeof value === 'string' ? value.length >> 4 : Array.isArray(value) ? value.length : 0;
+        budget.charge(length * (1 + (text.length >> 4)));
+        return holds(value, text, name);
+      };
     case 'matches':
       return compilePattern(text, name);
   }
@@ -45,11 +54,15 @@ function mismatch(message: string): AppError {
   return new AppError('invalid', message);
 }
 
-function isEmpty(value: unknown, name: string): boolean {
+function isEmpty(value: unknown, name: string, budget: FilterBudget): boolean {
   if (value === null || value === undefined) return true;
   if (typeof value === 'string') return value === '';
   if (Array.isArray(value)) return value.length === 0;
-  if (typeof value === 'object') return Object.keys(value).length === 0;
+  if (typeof value === 'object') {
+    const { length } = Object.keys(value);
+    budget.charge(length * 4);
+    return length === 0;
+  }
   throw mismatch(`"is empty" needs a string, list or map, ${name} is a ${typeof value}`);
 }
 
@@ -89,9 +102,12 @@ function compilePattern(pattern: string, name: string): ValueTest {
   } catch (error) {
     throw mismatch(`error parsing regexp ${JSON.stringify(pattern)}: ${AppError.from(error).message}`);
   }
-  return (value) => {
-    if (value === null || value === undefined) return compiled.matcher('').find();
+  const size = regexSize(pattern);
+  return (found, budget) => {
+    const value = found ?? '';
     if (typeof value !== 'string') throw mismatch(`"matches" needs a string, ${name} is a ${typeof value}`);
+    // In the worst case, each instruction runs at each character.
+    budget.charge(((value.length + 1) * (size + 1)) / 4);
     return compiled.matcher(value).find();
   };
 }

@@ -4,6 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Allocation, DrainStrategy, Job, make, Node, PeriodicConfig, TaskState } from '@serai/api';
 import fc from 'fast-check';
+import { RE2JS } from 're2js';
 import { AppError } from '#base';
 import {
   compileFilter,
@@ -232,10 +233,10 @@ test('an object cannot be reached through its prototype', () => {
   assert.equal(compileFilter('Meta.__proto__ is empty')({ Meta: {} }), true);
 });
 
-test('the same text is compiled once', () => {
-  assert.equal(compileFilter('ID == once', Job), compileFilter('ID == once', Job));
-  assert.notEqual(compileFilter('ID == once', Job), compileFilter('ID == once', Node));
-  assert.notEqual(compileFilter('ID == once'), compileFilter('ID == once', Job));
+test('the same text is compiled once', (t) => {
+  const compile = t.mock.method(RE2JS, 'compile');
+  for (let i = 0; i < 3; i++) compileFilter('ID matches "compiled once"');
+  assert.equal(compile.mock.callCount(), 1);
 });
 
 const word = fc.constantFrom(

@@ -3,7 +3,9 @@
 // runs its filter again on each change.
 
 import type { Schema } from '@serai/api';
+import { AppError, maxRegexSize, regexSize } from '#base';
 import type { Expression } from './ast.ts';
+import { FilterBudget } from './budget.ts';
 import { checkTypes, compileTest } from './compare.ts';
 import { parseFilter } from './parser.ts';
 import { listAt, resolveSelector, type Scope, type TypeScope } from './selector.ts';
@@ -16,14 +18,30 @@ export type Filter = (object: object) => boolean;
 /** Compiled filters kept per schema; the oldest is dropped. */
 const maxRemembered = 128;
 
-const remembered = new WeakMap<object, Map<string, Filter>>();
+/** Regular expression instructions of a filter that is kept compiled; larger filters are compiled per request. */
+const maxRememberedRegexSize = 1_000;
+/** Steps for one element of `any` or `all`, in addition to its body. */
+const elementSteps = 8;
+
+const remembered = new WeakMap<object, Map<string, Test>>();
 const noSchema = {};
 
 /**
  * Throws an AppError for a text that is no filter. A wrong type (a field that the schema doesn't have, `matches` on a
- * number) is thrown by the returned function. Without a schema a missing key is just absent.
+ * number) is thrown by the returned function. Without a schema a missing key is just absent. The returned
+ * function has the step budget of one request: call this again for the next.
  */
 export function compileFilter(text: string, schema?: Schema): Filter {
+  const test = testOf(text, schema);
+  const budget = new FilterBudget();
+  const names = new Map<string, unknown>();
+  return (object) => {
+    budget.nextObject();
+    return test({ root: object, names }, budget);
+  };
+}
+
+function testOf(text: string, schema: Schema | undefined): Test {
   const owner = schema ?? noSchema;
   let known = remembered.get(owner);
   if (!known) {
@@ -32,43 +50,63 @@ export function compileFilter(text: string, schema?: Schema): Filter {
   }
   const found = known.get(text);
   if (found) return found;
-  const filter = build(text, schema);
+  const expression = parseFilter(text);
+  const size = patternsSize(expression);
+  if (size > maxRegexSize)
+    throw new AppError(
+      'invalid',
+      `the regular expressions of the filter are too large (more than ${maxRegexSize} instructions): use smaller repetition counts`,
+    );
+  const test = build(expression, schema);
+  if (size > maxRememberedRegexSize) return test;
   if (known.size >= maxRemembered) known.delete(known.keys().next().value ?? '');
-  known.set(text, filter);
-  return filter;
+  known.set(text, test);
+  return test;
 }
 
-function build(text: string, schema: Schema | undefined): Filter {
-  const expression = parseFilter(text);
-  let test: Test;
+/** Estimated instructions of all regular expressions in a filter. */
+function patternsSize(expression: Expression): number {
+  switch (expression.kind) {
+    case 'and':
+    case 'or':
+      return patternsSize(expression.left) + patternsSize(expression.right);
+    case 'not':
+      return patternsSize(expression.operand);
+    case 'match':
+      return expression.operator === 'matches' ? regexSize(expression.value) : 0;
+    case 'any':
+    case 'all':
+      return patternsSize(expression.body);
+  }
+}
+
+function build(expression: Expression, schema: Schema | undefined): Test {
   try {
-    test = compile(expression, { root: schema, names: new Map() });
+    return compile(expression, { root: schema, names: new Map() });
   } catch (error) {
     return () => {
       throw error;
     };
   }
-  const names = new Map<string, unknown>();
-  return (object) => test({ root: object, names });
 }
 
-type Test = (scope: Scope) => boolean;
+type Test = (scope: Scope, budget: FilterBudget) => boolean;
 
 function compile(expression: Expression, types: TypeScope): Test {
   switch (expression.kind) {
     case 'and': {
       const left = compile(expression.left, types);
       const right = compile(expression.right, types);
-      return (scope) => left(scope) && right(scope);
+      return (scope, budget) => left(scope, budget) && right(scope, budget);
     }
     case 'or': {
       const left = compile(expression.left, types);
       const right = compile(expression.right, types);
-      return (scope) => left(scope) || right(scope);
+      return (scope, budget) => left(scope, budget) || right(scope, budget);
     }
     case 'not': {
       const operand = compile(expression.operand, types);
-      return (scope) => !operand(scope);
+      return (scope, budget) => !operand(scope, budget);
     }
     case 'match':
       return compileMatch(expression, types);
@@ -99,9 +137,10 @@ function compileMatch(match: Extract<Expression, { kind: 'match' }>, types: Type
   const test = compileTest(match.operator, match.value, match.selector);
   // An absent value equals nothing, is in nothing, matches nothing and is empty.
   const absent = (match.operator === 'empty') !== match.negated;
-  return (scope) => {
+  return (scope, budget) => {
+    budget.charge(match.selector.length);
     const found = find(scope);
-    return found === 'absent' ? absent : test(found.value) !== match.negated;
+    return found === 'absent' ? absent : test(found.value, budget) !== match.negated;
   };
 }
 
@@ -118,16 +157,18 @@ function compileCollection(collection: Extract<Expression, { kind: 'any' | 'all'
   }
   const body = compile(collection.body, { root: types.root, names });
   const all = collection.kind === 'all';
-  return (scope) => {
+  return (scope, budget) => {
+    budget.charge(collection.selector.length);
     const found = find(scope);
-    for (const [at, value] of found === 'absent' ? [] : entriesOf(found.value)) {
+    for (const [at, value] of found === 'absent' ? [] : entriesOf(found.value, budget)) {
+      budget.charge(elementSteps + scope.names.size * 2);
       const inner = new Map(scope.names);
       if (second === undefined) bind(inner, first, typeof at === 'number' ? value : at);
       else {
         bind(inner, first, at);
         bind(inner, second, value);
       }
-      if (body({ root: scope.root, names: inner }) !== all) return !all;
+      if (body({ root: scope.root, names: inner }, budget) !== all) return !all;
     }
     return all;
   };
@@ -138,7 +179,9 @@ function bind<T>(names: Map<string, T>, name: string, value: T): void {
   if (name !== '_') names.set(name, value);
 }
 
-function entriesOf(value: unknown): Iterable<readonly [number | string, unknown]> {
+function entriesOf(value: unknown, budget: FilterBudget): Iterable<readonly [number | string, unknown]> {
   if (Array.isArray(value)) return value.entries();
-  return typeof value === 'object' && value !== null ? Object.entries(value) : [];
+  const entries = typeof value === 'object' && value !== null ? Object.entries(value) : [];
+  budget.charge(entries.length * elementSteps);
+  return entries;
 }

@@ -1,0 +1,28 @@
+// SPDX-License-Identifier: MPL-2.0
+// Bounds the work of a filter: nested `any` and `all` multiply, and filters run on the server's event loop.
+
+import { AppError } from '#base';
+
+/** Steps that a filter may take in one request beyond `maxStepsPerObject`. A comparison is one step. More: 400. */
+export const maxFilterSteps = 5_000_000;
+/** Steps that a filter may take on average for each object. */
+const maxStepsPerObject = 400;
+
+export class FilterBudget {
+  #left = maxFilterSteps;
+
+  /** Adds the allowance of the next object. */
+  nextObject(): void {
+    this.#left = Math.min(maxFilterSteps, this.#left + maxStepsPerObject);
+  }
+
+  /** @throws AppError `invalid` when the steps are used up */
+  charge(steps: number): void {
+    this.#left -= steps;
+    if (this.#left >= 0) return;
+    throw new AppError(
+      'invalid',
+      `the filter needs more than ${maxFilterSteps} steps: use fewer nested "any" and "all", or simpler patterns`,
+    );
+  }
+}

@@ -107,6 +107,18 @@ test('a limit is reported once, however many values reach it', () => {
   assert.deepEqual(headlines(text, { limits }).length, 1);
 });
 
+test('regex_replace is charged for the compiled size of its pattern', () => {
+  const call = (pattern: string): string =>
+    headlines(`a = regex_replace("a", "${pattern}", "")`, { limits }).join();
+  assert.match(call(`(?:${'a?'.repeat(490)}){1000}`), /Invalid function argument/);
+  assert.equal(call('[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}'), '');
+});
+
+test('a value that repeats one long string is charged for each copy', () => {
+  const text = `locals { s = "${'x'.repeat(50_000)}" }\na = [for i in range(1000) : local.s]`;
+  assert.match(reported(text).join(), /takes too long/);
+});
+
 test('try and can do not swallow limits', () => {
   assert.match(headlines('a = try(range(100000000), 1)', { limits }).join(), /Collection too large/);
   assert.match(headlines('a = can(range(100000000))', { limits }).join(), /Collection too large/);

@@ -9,13 +9,13 @@ import { isArray, isStructure, type Value } from '../value/value.ts';
 /** Levels of a value that leaves the evaluation. Whoever walks it may recurse. */
 const maxValueDepth = 300;
 
-/** Pays one step per part; throws when the value is too large or too deep. */
+/** Charges one step per part and per 16 characters; throws when the value is too large or too deep. */
 export function measureValue(value: Value, budget: Budget, range?: Range): void {
   walk(value, budget, { depth: 0, range });
 }
 
 function walk(value: Value, budget: Budget, at: { depth: number; range: Range | undefined }): void {
-  budget.charge(1);
+  budget.charge(typeof value === 'string' ? 1 + (value.length >> 4) : 1);
   if (!isStructure(value)) return;
   if (at.depth >= maxValueDepth) {
     throw new LimitError(
@@ -29,5 +29,8 @@ function walk(value: Value, budget: Budget, at: { depth: number; range: Range | 
     for (const item of value) walk(item, budget, deeper);
     return;
   }
-  for (const key of Object.keys(value)) walk(value[key] ?? null, budget, deeper);
+  for (const key of Object.keys(value)) {
+    budget.charge(key.length >> 4);
+    walk(value[key] ?? null, budget, deeper);
+  }
 }

@@ -32,7 +32,25 @@ export type WorkerReply =
   | { readonly kind: 'result'; readonly value: unknown }
   | { readonly kind: 'error'; readonly code: AppError['code']; readonly message: string };
 
-export function runInWorker(task: WorkerTask, options: WorkerOptions): Promise<unknown> {
+/** Threads that parse HCL at the same time, each with its own heap; further requests wait. */
+const maxHclThreads = 2;
+let running = 0;
+/** Bounded by the HTTP API's limit on concurrent expensive calls. */
+const waiting: (() => void)[] = [];
+
+export async function runInWorker(task: WorkerTask, options: WorkerOptions): Promise<unknown> {
+  if (running < maxHclThreads) running += 1;
+  else await new Promise<void>((resume) => waiting.push(resume));
+  try {
+    return await runThread(task, options);
+  } finally {
+    const next = waiting.shift();
+    if (next) next();
+    else running -= 1;
+  }
+}
+
+function runThread(task: WorkerTask, options: WorkerOptions): Promise<unknown> {
   return new Promise((resolve, reject) => {
     if (options.signal?.aborted) {
       reject(AppError.from(options.signal.reason));

@@ -2,25 +2,24 @@
 // regex_replace with RE2 patterns, which take linear time whatever the pattern is.
 
 import { createRequire } from 'node:module';
+import { maxRegexSize, regexSize } from '#base';
 import type { Budget } from '../../budget.ts';
 import { ArgumentError } from '../spec.ts';
 
 /** Characters of a pattern. */
 const maxPatternLength = 1000;
 
-/** Longest chain of counted repetitions, multiplied: `(a{100}){100}` is 10,000 copies. */
-const maxRepeats = 1000;
-
 /** `$1`, `${1}`, `$name`, `${name}` and `$$` in the replacement, as in Go. */
 const reference = /\$(?:\$|\{(\w+)\}|(\w+))/g;
 
 export function regexReplace(value: string, change: { pattern: string; by: string }, budget: Budget): string {
   const { pattern, by } = change;
-  if (pattern.length > maxPatternLength || countRepeats(pattern) > maxRepeats) {
+  const size = regexSize(pattern);
+  if (pattern.length > maxPatternLength || size > maxRegexSize) {
     throw new ArgumentError(1, 'the pattern is too large');
   }
-  // A match looks at every character with a work that grows with the pattern.
-  budget.charge(200 + (value.length + 1) * (4 + (pattern.length >> 2)));
+  // In the worst case, a search runs each instruction at each character.
+  budget.charge(200 + size * 4 + (value.length + 1) * (4 + (size >> 2)));
   const matcher = compile(pattern).matcher(value);
   let result = '';
   let from = 0;
@@ -28,8 +27,9 @@ export function regexReplace(value: string, change: { pattern: string; by: strin
     // As in Go: nothing is put where an empty match follows upon another match.
     if (matcher.end() === from && matcher.start() > 0) continue;
     const expanded = by.replace(reference, (whole: string, braced?: string, bare?: string) => {
-      if (whole === '$$') return '$';
-      return groupText(matcher, braced ?? bare ?? '');
+      const text = whole === '$$' ? '$' : groupText(matcher, braced ?? bare ?? '');
+      budget.charge(1 + (text.length >> 4));
+      return text;
     });
     result += value.slice(from, matcher.start()) + expanded;
     budget.chargeText(result.length);
@@ -61,13 +61,4 @@ function compile(pattern: string): import('re2js').RE2JS {
     const reason = error instanceof Error ? error.message : String(error);
     throw new ArgumentError(1, `invalid regular expression: ${reason}`);
   }
-}
-
-/** The product of all counts is an upper bound for the copies that nested repetitions make. */
-function countRepeats(pattern: string): number {
-  let product = 1;
-  for (const [, low, high] of pattern.matchAll(/\{(\d+)(?:,(\d*))?\}/g)) {
-    product *= Math.max(1, Number(low), Number(high || 0));
-  }
-  return product;
 }

@@ -19,6 +19,7 @@ export * from './drivers/wishes.ts';
 export * from './equality.ts';
 export * from './job-changed.ts';
 export * from './job-input.ts';
+export * from './job-size.ts';
 export * from './job-status.ts';
 export * from './json-keys.ts';
 export * from './meta.ts';

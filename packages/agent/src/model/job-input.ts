@@ -1,7 +1,16 @@
 // SPDX-License-Identifier: MPL-2.0
 // Jobs in the JSON of the API: {"Job": {…}} as `job inspect` and `job run -output` print it, or the job alone.
 
-import { DecodeError, decodeInput, type Input, JobSpec, type Schema, TaskGroup } from '@serai/api';
+import {
+  CheckRestart,
+  DecodeError,
+  decodeInput,
+  fieldName,
+  type Input,
+  JobSpec,
+  type Schema,
+  TaskGroup,
+} from '@serai/api';
 import { AppError, type Slices } from '#base';
 import { overGroups } from './canonicalize/group-slices.ts';
 import { groupCountError } from './validate/list-lengths.ts';
@@ -76,8 +85,13 @@ function mapField(owner: Data, field: string, change: (item: Data) => Data): Dat
 }
 
 function spreadInService(service: Data): Data {
-  const shared = service['CheckRestart'];
-  if (!isData(shared)) return service;
+  if (!isData(service['CheckRestart'])) return service;
+  // Only known fields are copied: unknown ones would be multiplied by the number of checks.
+  const shared: Data = {};
+  for (const [key, value] of Object.entries(service['CheckRestart'])) {
+    const name = fieldName(CheckRestart, key);
+    if (name !== undefined) shared[name] = value;
+  }
   return mapField(service, 'Checks', (check) => {
     const own = isData(check['CheckRestart']) ? check['CheckRestart'] : {};
     const given = Object.fromEntries(Object.entries(own).filter(([, value]) => value !== null));

@@ -33,7 +33,7 @@ import {
   type WriteRequest,
 } from '@serai/api';
 import { AppError, inTurns } from '#base';
-import { canonicalizeInSlices } from '#model';
+import { canonicalizeSubmitted } from '#model';
 import { keyProblemsOf } from '../request/body.ts';
 import type { Call, HandlersOf } from '../request/call.ts';
 import { json, type Meta, type Outcome } from '../response/outcome.ts';
@@ -339,7 +339,7 @@ async function prepare(
   const region = body.Region || named.region || own || call.agentRegion;
   const given = { ...spec, Namespace: namespace, Region: spec.Multiregion ? 'global' : region };
   // Which pool a job without one gets is known to the server: its namespace says so.
-  const job = await inTurns(canonicalizeInSlices(given, { nodePool: '' }));
+  const job = await inTurns(canonicalizeSubmitted(given, { nodePool: '' }));
   return { job, write: { ...call.write(), Region: region, Namespace: namespace } };
 }
 

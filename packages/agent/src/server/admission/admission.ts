@@ -5,6 +5,7 @@ import type { Job } from '@serai/api';
 import { AppError, atOnce, inTurns, type Slices } from '#base';
 import {
   canonicalizeInSlices,
+  checkJobSize,
   formatErrors,
   groupCountError,
   type Validation,
@@ -33,6 +34,7 @@ export async function admitSpecification(
 ): Promise<{ job: Job; warnings: readonly string[] }> {
   const tooLong = groupCountError(submitted);
   if (tooLong !== undefined) throw new AppError('invalid', tooLong, { status: 500 });
+  await inTurns(checkJobSize(submitted));
   const job = await completed(context, submitted);
   // What is authorized is the request's namespace: it must be the one that is written to.
   if (namespace !== job.Namespace) {
@@ -56,6 +58,7 @@ export async function checkJob(
 ): Promise<Validation> {
   const tooLong = groupCountError(submitted);
   if (tooLong !== undefined) return { errors: [tooLong], warnings: [] };
+  await inTurns(checkJobSize(submitted));
   const job = await completed(context, submitted);
   return await inTurns(askRules(context, job, await aboutSubmitted(context, { submitted, job, submitter })));
 }

@@ -1,0 +1,166 @@
+// SPDX-License-Identifier: MPL-2.0
+// Bounds the size of a submitted job. A small request can describe a huge job: empty blocks gain defaults, groups
+// inherit from the job, and names are copied into services, checks and allocations.
+
+import type { Affinity, Constraint, Input, Job, JobSpec, TaskGroup } from '@serai/api';
+import { AppError, regexSize, type Slices } from '#base';
+import { present } from './canonicalize/given.ts';
+import { type CanonicalizeOptions, canonicalizeInSlices } from './canonicalize/job.ts';
+import { groupCountError } from './validate/list-lengths.ts';
+
+/** Repeatable blocks of one job together: groups, tasks, services, checks, ports, templates, constraints and so on. */
+export const maxJobBlocks = 25_000;
+/** Repeatable blocks of one task group. */
+export const maxGroupBlocks = 5_000;
+/** Entries of one map in a job, such as `meta` or `env`. */
+export const maxMapEntries = 10_000;
+/** Characters of all strings and map keys in a job, with defaults filled in. */
+export const maxJobLength = 16 * 1024 * 1024;
+/** Characters of a group name or a port label; each allocation stores a copy. */
+export const maxLabelLength = 1_024;
+/**
+ * Cost of a job's constraints, affinities and spreads. Each counts 10 plus its characters, a regular expression also 4
+ * per instruction. Those at job level count once for each group.
+ */
+export const maxPlacementCost = 2_000_000;
+
+type Group = Input<TaskGroup>;
+
+/**
+ * Fills in the defaults of a job from an untrusted source.
+ * @throws AppError `invalid` if the job is too large, with or without them
+ */
+export function* canonicalizeSubmitted(input: Input<JobSpec>, options: CanonicalizeOptions): Slices<Job> {
+  yield* checkJobSize(input);
+  const job = yield* canonicalizeInSlices(input, options);
+  if (job !== input) yield* checkJobSize(job);
+  return job;
+}
+
+/** @throws AppError `invalid` that names the exceeded limit */
+export function* checkJobSize(job: Input<JobSpec>): Slices<void> {
+  const tooMany = groupCountError(job);
+  if (tooMany !== undefined) throw new AppError('invalid', tooMany);
+  const size: Size = { blocks: 0, length: 0, values: 0 };
+  measure({ ...job, TaskGroups: null }, size);
+  const inherited = placementCost(job);
+  let placement = 0;
+  for (const [i, group] of present(job.TaskGroups).entries()) {
+    const before = size.blocks;
+    measure([group], size);
+    if (size.blocks - before > maxGroupBlocks)
+      throw tooLarge(`Job.TaskGroups[${i}] has more than ${maxGroupBlocks} blocks`, 'split the group');
+    checkLabels(group, i);
+    size.length += serviceNamesLength(group, (job.Name || job.ID || '').length);
+    checkTotals(size);
+    placement += [group, ...present(group.Tasks)].reduce((sum, each) => sum + placementCost(each), inherited);
+    if (placement > maxPlacementCost) throw tooCostly();
+    if (size.values < valuesPerSlice) continue;
+    size.values = 0;
+    yield;
+  }
+}
+
+/** Values that are measured between two pauses. */
+const valuesPerSlice = 50_000;
+
+interface Size {
+  blocks: number;
+  length: number;
+  /** measured since the last pause */
+  values: number;
+}
+
+function tooLarge(cause: string, fix: string): AppError {
+  return new AppError('invalid', `the job is too large: ${cause}; ${fix}`);
+}
+
+function tooCostly(): AppError {
+  return tooLarge(
+    `its constraints, affinities and spreads cost more than ${maxPlacementCost}`,
+    'use fewer or shorter ones (those of the job count once for each group)',
+  );
+}
+
+function checkTotals({ blocks, length }: Size): void {
+  if (blocks > maxJobBlocks)
+    throw tooLarge(`it has more than ${maxJobBlocks} blocks`, 'split it into several jobs');
+  if (length > maxJobLength)
+    throw tooLarge(
+      `with its defaults it has more than ${maxJobLength} characters`,
+      'shorten its names and values',
+    );
+}
+
+function measure(value: unknown, size: Size): void {
+  size.values += 1;
+  if (typeof value === 'string') size.length += value.length;
+  if (typeof value !== 'object' || value === null) return;
+  if (Array.isArray(value)) {
+    for (const item of value) {
+      // A null in a list of blocks may become a block.
+      if (typeof item === 'object') size.blocks += 1;
+      measure(item, size);
+    }
+  } else {
+    const keys = Object.keys(value);
+    if (keys.length > maxMapEntries)
+      throw tooLarge(
+        `a map has more than ${maxMapEntries} entries`,
+        'move them into a template or an artifact',
+      );
+    for (const key of keys) {
+      // Field names are short and not the submitter's.
+      if (key.length > 32) size.length += key.length;
+      const item = (value as Readonly<Record<string, unknown>>)[key];
+      // Volumes are blocks that are kept by name.
+      if (key === 'Volumes' && typeof item === 'object') size.blocks += Object.keys(item ?? {}).length;
+      measure(item, size);
+    }
+  }
+  checkTotals(size);
+}
+
+function checkLabels(group: Group, index: number): void {
+  const networks = [group.Networks, ...present(group.Tasks).map((task) => task.Resources?.Networks)];
+  const ports = networks
+    .flatMap((list) => present(list))
+    .flatMap((network) => [...present(network.ReservedPorts), ...present(network.DynamicPorts)]);
+  if ([group.Name, ...ports.map((port) => port.Label)].some((name) => (name ?? '').length > maxLabelLength))
+    throw tooLarge(
+      `the name or a port label of Job.TaskGroups[${index}] has more than ${maxLabelLength} characters`,
+      'shorten it',
+    );
+}
+
+/** Upper bound for the names of a group's services and checks, once their variables are replaced. */
+function serviceNamesLength(group: Group, jobNameLength: number): number {
+  let length = 0;
+  for (const owner of [group, ...present(group.Tasks)]) {
+    const base = jobNameLength + (group.Name ?? '').length + (owner.Name ?? '').length;
+    for (const { Name: name, Checks: checks } of present(owner.Services)) {
+      const variables = name ? name.split('${').length - 1 : 1;
+      length += ((name ?? '').length + variables * base) * (1 + (checks?.length ?? 0));
+    }
+  }
+  return length;
+}
+
+function placementCost(owner: Pick<Group, 'Constraints' | 'Affinities' | 'Spreads'>): number {
+  let cost = 0;
+  for (const rule of [...present(owner.Constraints), ...present(owner.Affinities)]) {
+    cost += ruleCost(rule);
+    if (cost > maxPlacementCost) throw tooCostly();
+  }
+  for (const { Attribute, SpreadTarget } of present(owner.Spreads))
+    cost += 10 * (1 + (SpreadTarget?.length ?? 0)) + (Attribute ?? '').length;
+  return cost;
+}
+
+function ruleCost({ LTarget, RTarget, Operand }: Input<Constraint | Affinity>): number {
+  const [left, right] = [LTarget ?? '', RTarget ?? ''];
+  const cost = 10 + left.length + right.length;
+  if (Operand !== 'regexp') return cost;
+  // The left side may be a literal, which the pattern then searches on each node.
+  return cost + regexSize(right) * (4 + (left.length >> 4));
+}

@@ -4,7 +4,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { AppError, type Clock, inTurns } from '#base';
 import type { Dialect, PlainAnswer } from '../dialects/dialect.ts';
-import { lingerMs } from '../limits.ts';
+import { lingerMs, streamStallMs } from '../limits.ts';
 import { sessionCookie } from '../request/session-cookie.ts';
 import { Compressor, chooseEncoding } from '../response/compression.ts';
 import { EncodedBodies } from '../response/encoded-bodies.ts';
@@ -20,6 +20,15 @@ export interface Pair {
 }
 
 const nothing = Buffer.alloc(0);
+/** Responses of this size are dropped when the client stops reading; smaller ones hold little memory. */
+const stallWatchBytes = 64 * 1024;
+
+/** A socket's timeout does not expire while a write makes progress. node:http closes the connection when it does. */
+function closeWhenStalled({ request: { socket }, response }: Pair): void {
+  socket.setTimeout(streamStallMs);
+  // Before node:http starts the keep-alive timeout.
+  response.prependOnceListener('finish', () => socket.setTimeout(0));
+}
 
 export class AnswerWriter {
   readonly #clock: Clock;
@@ -105,6 +114,7 @@ export class AnswerWriter {
     const all = [...this.#fixed, ...headers, 'Content-Length', String(out === body ? length : out.length)];
     if (encoding) all.push('Content-Encoding', encoding);
     response.writeHead(status, all);
+    if (out.length >= stallWatchBytes) closeWhenStalled(pair);
     response.end(out);
   }
 

@@ -20,6 +20,7 @@ import { AnswerWriter, stoppingError } from './answer-writer.ts';
 import { Connections } from './connections.ts';
 import { Front } from './front.ts';
 import { Pipeline } from './pipeline.ts';
+import { RequestQueue } from './request-queue.ts';
 import { UiFiles } from './ui-files.ts';
 
 /** Milliseconds between looks at connections whose request head is late. */
@@ -43,6 +44,7 @@ export class HttpServer implements Startable {
   readonly #stopping = new AbortController();
   readonly #pipeline: Pipeline;
   readonly #connections: Connections;
+  readonly #requests = new RequestQueue();
   readonly #servers: Server[] = [];
   readonly #browserServers: Server[] = [];
   /** reads requests from the sockets of tasks; listens nowhere itself */
@@ -160,14 +162,20 @@ export class HttpServer implements Startable {
     const serve = (request: IncomingMessage, response: ServerResponse): void => {
       connections.begin(request.socket);
       response.on('close', () => connections.end(request.socket));
-      void this.#pipeline.handle(request, response, {
-        peer: front.peerOf(request.socket),
-        browsers,
-        tasks,
-      });
+      const origin = { peer: front.peerOf(request.socket), browsers, tasks };
+      this.#requests.add(
+        request.socket,
+        response,
+        () => void this.#pipeline.handle(request, response, origin),
+      );
     };
     server.on('request', serve);
     server.on('upgrade', (request: IncomingMessage, socket: Socket, head: Buffer) => {
+      // An upgrade takes over the socket, which an earlier response still needs.
+      if (this.#requests.isBusy(request.socket)) {
+        socket.destroy();
+        return;
+      }
       // answers to what can't become a WebSocket are plain ones, and end the connection
       const response = new ServerResponse(request);
       response.shouldKeepAlive = false;

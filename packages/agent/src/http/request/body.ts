@@ -5,7 +5,7 @@ import type { IncomingMessage } from 'node:http';
 import { DecodeError, decode, parseExactJson, type RequestSpec } from '@serai/api';
 import { AppError, type Clock, inTurns } from '#base';
 import { decodeJobBody, jobKeyProblemsInSlices } from '#model';
-import { bodyIdleTimeoutMs, bodyTimeoutMs } from '../limits.ts';
+import { bodyIdleTimeoutMs, bodyTimeoutMs, maxJsonContainers } from '../limits.ts';
 
 /** The sender is told and the connection is closed after the answer. */
 export class BodyRefused extends AppError {}
@@ -88,6 +88,7 @@ export async function decodeBody(spec: RequestSpec, bytes: Buffer): Promise<unkn
     if (spec.optional) return undefined;
     throw new AppError('invalid', 'Request body is empty');
   }
+  checkContainerCount(bytes);
   const text = textOf(bytes);
   const value = parseJson(text);
   if (value === null && spec.optional) return undefined;
@@ -111,6 +112,26 @@ const leftOut = new WeakMap<object, string>();
 export async function keyProblemsOf(body: object): Promise<readonly string[]> {
   const text = leftOut.get(body);
   return text === undefined ? [] : await inTurns(jobKeyProblemsInSlices(text));
+}
+
+/** Parsing allocates about 100 bytes for each `[` or `{`, so they are counted first. */
+function checkContainerCount(bytes: Buffer): void {
+  if (bytes.length <= maxJsonContainers) return;
+  const [quote, backslash, bracket, brace] = [0x22, 0x5c, 0x5b, 0x7b];
+  let count = 0;
+  let inString = false;
+  for (let at = 0; at < bytes.length; at++) {
+    const byte = bytes[at];
+    if (byte === quote) inString = !inString;
+    else if (inString) at += byte === backslash ? 1 : 0;
+    else if (byte === bracket || byte === brace) count += 1;
+  }
+  if (count > maxJsonContainers)
+    throw new AppError(
+      'limit',
+      `request body is too large: it has ${count} JSON objects and arrays, and the limit is ${maxJsonContainers}`,
+      { status: 413 },
+    );
 }
 
 function textOf(bytes: Buffer): string {

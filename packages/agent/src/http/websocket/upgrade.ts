@@ -40,6 +40,8 @@ const handshakes = new WebSocketServer({
   noServer: true,
   clientTracking: false,
   perMessageDeflate: false,
+  // WebSocketSession answers pings, without queueing pongs for a peer that does not read.
+  autoPong: false,
   maxPayload: maxSocketMessageBytes,
 });
 

@@ -17,6 +17,9 @@ export class WebSocketSession {
   #wake: (() => void) | undefined;
   #closed = false;
   #answered = true;
+  #isSendingPong = false;
+  /** Payload of the latest ping that has no pong yet. */
+  #unansweredPing: Buffer | undefined;
 
   constructor(socket: WebSocket, clock: Clock) {
     this.#socket = socket;
@@ -24,6 +27,10 @@ export class WebSocketSession {
     const ping = clock.every(socketPingMs, () => this.#ping(), { unref: true });
     socket.on('pong', () => {
       this.#answered = true;
+    });
+    socket.on('ping', (data: Buffer) => {
+      this.#unansweredPing = data;
+      this.#pong();
     });
     socket.on('message', (data: Buffer) => {
       this.#answered = true;
@@ -86,6 +93,18 @@ export class WebSocketSession {
     this.#socket.resume();
     await closed;
     timer.cancel();
+  }
+
+  /** Sends one pong at a time. RFC 6455 (5.5.3) allows answering only the latest ping. */
+  #pong(): void {
+    const data = this.#unansweredPing;
+    if (!data || this.#isSendingPong || this.#socket.readyState !== this.#socket.OPEN) return;
+    this.#unansweredPing = undefined;
+    this.#isSendingPong = true;
+    this.#socket.pong(data, false, () => {
+      this.#isSendingPong = false;
+      this.#pong();
+    });
   }
 
   #ping(): void {

@@ -83,6 +83,7 @@ export class AllocServices {
   /** it is being stopped: nothing is offered any more */
   #withdrawn = false;
   #ended = false;
+  #hasNewResults = false;
   /** the servers may know services of it */
   #offered = false;
 
@@ -250,22 +251,32 @@ export class AllocServices {
     }
     for (const [id, { check, service }] of wanted) {
       if (this.#checks.has(id)) continue;
-      const { startedMs, restart, runScript, onCheck } = this.#served;
+      const { startedMs, restart, runScript } = this.#served;
       const runner = new CheckRunner(check, {
         clock: this.#deps.clock,
         slots: this.#deps.book.slots,
         runScript,
         taskStartedMs: startedMs,
         restart,
-        onResult: () => {
-          onCheck();
-          if (this.#deps.book.catalog) this.evaluate();
-        },
+        onResult: () => this.#onCheckResult(),
         ...this.#askConsul(check, service),
       });
       this.#checks.set(id, runner);
       this.#work.run(`check ${check.check.Name}`, (signal) => runner.run(signal));
     }
+  }
+
+  /** Handles the results of one turn together: each evaluation visits all checks of the allocation. */
+  #onCheckResult(): void {
+    if (this.#hasNewResults) return;
+    this.#hasNewResults = true;
+    this.#work.run('check results', async () => {
+      await new Promise((resolve) => setImmediate(resolve));
+      this.#hasNewResults = false;
+      if (this.#ended) return;
+      this.#served.onCheck();
+      if (this.#deps.book.catalog) this.evaluate();
+    });
   }
 
   /** Consul tries by itself what it can reach; we hear what it found. Scripts run here, and it hears from us. */

@@ -72,12 +72,13 @@ function plan(input: ServicePlanInput, { services, task }: Owner): PlannedServic
   );
   if (own.length === 0) return [];
   const env = envOf(input, task);
-  return own.map((service) => {
+  // In one call, so that the services share one limit on what variables may add.
+  return env.replace(own).map((service, i) => {
     try {
-      return planOne(input, env.replace(service), task);
+      return planOne(input, service, task);
     } catch (error) {
       const { code, message } = AppError.from(error);
-      throw new AppError(code, `service ${JSON.stringify(service.Name)}: ${message}`, { cause: error });
+      throw new AppError(code, `service ${JSON.stringify(own[i]?.Name)}: ${message}`, { cause: error });
     }
   });
 }

@@ -3,7 +3,14 @@
 
 import type { Allocation, Job, Node, Task, TaskGroup } from '@serai/api';
 import { allocIndex } from '#model';
-import { indexedName, interpolate, interpolateConfig, interpolateValue, type Lookup } from './interpolate.ts';
+import {
+  indexedName,
+  interpolate,
+  interpolateConfig,
+  interpolateValue,
+  type Lookup,
+  limitedLookup,
+} from './interpolate.ts';
 import { envName, portEnv } from './port-env.ts';
 
 /** Directories as the task sees them. */
@@ -45,9 +52,9 @@ export function buildTaskEnv(input: TaskEnvInput): TaskEnv {
   };
   const node = nodeLookup(input);
   // values of meta may refer to the node and to what is known so far
-  const early: Lookup = (name) => node(name) ?? ownVariable(known, name);
+  const early = limitedLookup((name) => node(name) ?? ownVariable(known, name));
   const env: Record<string, string> = { ...known, ...metaEnv(input, early) };
-  const withMeta: Lookup = (name) => node(name) ?? ownVariable(env, name) ?? envIndex(env, name);
+  const withMeta = limitedLookup((name) => node(name) ?? ownVariable(env, name) ?? envIndex(env, name));
   const given = Object.entries(input.task.Env ?? {});
   const replaced = given.map(([key, value]) => [
     // As written: programs ask for names such as discovery.type. These two would end the name.

@@ -61,6 +61,13 @@ test('a text can not be blown up without end by long values', () => {
   assert.ok(out.endsWith('${v}'));
 });
 
+test('all strings of a value share the limit on what variables may add', () => {
+  const long = 'x'.repeat(maxInterpolatedLength / 4);
+  const texts = Array.from({ length: 100 }, () => '${v}');
+  for (const replace of [interpolateValue, interpolateConfig])
+    assert.equal(replace(texts, () => long).filter((text) => text === long).length, 4);
+});
+
 test('names with a key in brackets are split', () => {
   assert.deepEqual(indexedName('meta["x y"]'), { base: 'meta', key: 'x y' });
   assert.equal(indexedName('meta.x'), undefined);

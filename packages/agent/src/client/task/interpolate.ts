@@ -4,8 +4,19 @@
 /** Looks up what stands between `${` and `}`; undefined: unknown. */
 export type Lookup = (name: string) => string | undefined;
 
-/** Longest text that one value may grow to: variables that hold long values can't be multiplied without end. */
-export const maxInterpolatedLength = 1024 * 1024;
+/** Characters that variables may add to a task's meta, its env, its driver configuration or its services; further ones stay unexpanded. */
+export const maxInterpolatedLength = 256 * 1024;
+
+/** Returns a lookup that treats variables as unknown once their values add up to `maxInterpolatedLength`. */
+export function limitedLookup(lookup: Lookup): Lookup {
+  let left = maxInterpolatedLength;
+  return (name) => {
+    const value = lookup(name);
+    if (value === undefined || value.length > left) return undefined;
+    left -= value.length;
+    return value;
+  };
+}
 
 /** A name, or a name with a quoted key: `env["a.b"]`, `meta["x y"]`. */
 const reference = /\$\{\s*([A-Za-z0-9_.-]+(?:\["[^"\]]*"\])?)\s*\}/g;
@@ -14,24 +25,20 @@ const reference = /\$\{\s*([A-Za-z0-9_.-]+(?:\["[^"\]]*"\])?)\s*\}/g;
 const referenceOrEscape = new RegExp(`\\$(?=\\$\\{)|(?<!\\$)${reference.source}`, 'g');
 
 export function interpolate(text: string, lookup: Lookup): string {
-  return replaced(text, reference, lookup);
+  return replaced(text, reference, limitedLookup(lookup));
 }
 
 function replaced(text: string, pattern: RegExp, lookup: Lookup): string {
   if (!text.includes('${')) return text;
-  let length = text.length;
-  return text.replace(pattern, (whole, name: string | undefined) => {
-    if (name === undefined) return '';
-    const value = lookup(name);
-    if (value === undefined) return whole;
-    length += value.length;
-    return length > maxInterpolatedLength ? whole : value;
-  });
+  return text.replace(pattern, (whole, name: string | undefined) =>
+    name === undefined ? '' : (lookup(name) ?? whole),
+  );
 }
 
 /** All strings of a JSON value; keys stay. */
 export function interpolateValue<T>(value: T, lookup: Lookup): T {
-  return deep(value, (text) => interpolate(text, lookup)) as T;
+  const limited = limitedLookup(lookup);
+  return deep(value, (text) => replaced(text, reference, limited)) as T;
 }
 
 /**
@@ -39,7 +46,8 @@ export function interpolateValue<T>(value: T, lookup: Lookup): T {
  * `${`: so a shell gets to see a `${X}` of its own.
  */
 export function interpolateConfig<T>(value: T, lookup: Lookup): T {
-  return deep(value, (text) => replaced(text, referenceOrEscape, lookup)) as T;
+  const limited = limitedLookup(lookup);
+  return deep(value, (text) => replaced(text, referenceOrEscape, limited)) as T;
 }
 
 function deep(value: unknown, change: (text: string) => string): unknown {

@@ -11,6 +11,17 @@ import { isSection, type Section, scalar, section, texts } from './reading.ts';
 const maxAliasCount = 1_000;
 /** Services that extend one another in a row. */
 const maxExtends = 20;
+/** Size of a Compose file once aliases, variables and `extends` are expanded: characters, plus 16 for each value. */
+export const maxExpandedSize = 8 * 1024 * 1024;
+const sizePerValue = 16;
+
+/** State of one `readCompose` call. */
+interface Expansion {
+  /** @throws AppError once more than `maxExpandedSize` has been produced */
+  readonly charge: (size: number) => void;
+  /** Files that `extends` names, parsed once each. */
+  readonly files: Map<string, Section>;
+}
 
 export interface ComposeFile {
   readonly name: string;
@@ -35,14 +46,24 @@ export interface ComposeInput {
 
 /** @throws AppError `invalid` with the place */
 export function readCompose(input: ComposeInput): ComposeFile {
-  const top = parsed(input);
+  let left = maxExpandedSize;
+  const charge = (size: number): void => {
+    left -= size;
+    if (left >= 0) return;
+    throw new AppError(
+      'invalid',
+      `aliases, variables and "extends" expand it to more than ${maxExpandedSize} characters: split it into several files`,
+    );
+  };
+  const expansion: Expansion = { charge, files: new Map() };
+  const top = parsed(input, expansion);
   if (top['include'] !== undefined)
     throw wrong(input, '"include" is not followed: give the file that "docker compose config" prints');
   const services = section(top['services']);
   if (Object.keys(services).length === 0) throw wrong(input, 'there are no services in it');
   const whole = Object.entries(services).map(([name, service]) => {
     if (!isSection(service)) throw wrong(input, `service "${name}" is no block`);
-    return [name, extended(service, { input, services, depth: 0 })] as const;
+    return [name, extended(service, { input, services, depth: 0, expansion })] as const;
   });
   const isWanted = (service: Section): boolean => {
     const own = texts(service['profiles']);
@@ -64,7 +85,7 @@ export function readCompose(input: ComposeInput): ComposeFile {
 const wrong = ({ filename }: ComposeInput, text: string): AppError =>
   new AppError('invalid', `${filename}: ${text}`);
 
-function parsed(input: ComposeInput): Section {
+function parsed(input: ComposeInput, { charge }: Expansion): Section {
   const lineCounter = new LineCounter();
   const document = parseDocument(input.text.replace(/^\uFEFF/, ''), { merge: true, lineCounter });
   const [error] = document.errors;
@@ -79,38 +100,69 @@ function parsed(input: ComposeInput): Section {
     throw wrong(input, AppError.from(cause).message);
   }
   if (!isSection(value)) throw wrong(input, 'it is no Compose file: there is no block "services"');
-  try {
-    return filledIn(value, input.scope) as Section;
-  } catch (cause) {
-    throw wrong(input, AppError.from(cause).message);
-  }
+  // Variables stand in values, never in keys.
+  return copied(input, { value, charge }, (text) => interpolate(text, input.scope));
 }
 
-/** Variables stand in values, never in names. */
-function filledIn(value: unknown, scope: Interpolation): unknown {
-  if (typeof value === 'string') return interpolate(value, scope);
-  if (Array.isArray(value)) return value.map((item) => filledIn(item, scope));
-  if (!isSection(value)) return value;
-  return Object.fromEntries(Object.entries(value).map(([key, item]) => [key, filledIn(item, scope)]));
+/** Returns a deep copy with each string changed, and charges for its size: aliases share what a copy repeats. */
+function copied(
+  input: ComposeInput,
+  { value, charge }: { readonly value: Section; readonly charge: Expansion['charge'] },
+  change: (text: string) => string = (text) => text,
+): Section {
+  const copy = (item: unknown): unknown => {
+    charge(sizePerValue);
+    if (typeof item === 'string') {
+      const text = change(item);
+      charge(Math.max(text.length, item.length));
+      return text;
+    }
+    if (Array.isArray(item)) return item.map(copy);
+    if (!isSection(item)) return item;
+    for (const key of Object.keys(item)) charge(key.length);
+    return Object.fromEntries(Object.entries(item).map(([key, part]) => [key, copy(part)]));
+  };
+  try {
+    return copy(value) as Section;
+  } catch (cause) {
+    throw wrong(
+      input,
+      cause instanceof RangeError ? 'an alias refers to itself' : AppError.from(cause).message,
+    );
+  }
 }
 
 function extended(
   service: Section,
-  of: { readonly input: ComposeInput; readonly services: Section; readonly depth: number },
+  of: {
+    readonly input: ComposeInput;
+    readonly services: Section;
+    readonly depth: number;
+    readonly expansion: Expansion;
+  },
 ): Section {
   const { extends: base, ...own } = service;
   if (base === undefined) return service;
-  const { input, services, depth } = of;
+  const { input, services, depth, expansion } = of;
   if (depth > maxExtends) throw wrong(input, 'services extend one another in a circle');
   const name = scalar(base) ?? scalar(section(base)['service']) ?? '';
   const file = scalar(section(base)['file']);
-  const there = file === undefined ? services : section(parsed(other(input, file))['services']);
-  const found = there[name];
+  const there = file === undefined ? services : servicesIn(file, of);
+  const found = Object.hasOwn(there, name) ? there[name] : undefined;
   if (!isSection(found))
     throw wrong(input, `there is no service "${name}" to extend${file ? ` in ${file}` : ''}`);
   // What others start is no matter of the base.
-  const { depends_on: _, ...inherited } = extended(found, { input, services: there, depth: depth + 1 });
-  return merged(inherited, own);
+  const { depends_on: _, ...inherited } = extended(found, { ...of, services: there, depth: depth + 1 });
+  return merged(copied(input, { value: inherited, charge: expansion.charge }), own);
+}
+
+function servicesIn(
+  file: string,
+  { input, expansion }: { readonly input: ComposeInput; readonly expansion: Expansion },
+): Section {
+  const services = expansion.files.get(file) ?? section(parsed(other(input, file), expansion)['services']);
+  expansion.files.set(file, services);
+  return services;
 }
 
 function other(input: ComposeInput, file: string): ComposeInput {

@@ -4,6 +4,9 @@
 import { AppError } from '#base';
 import { type Interpolation, interpolate } from './interpolate.ts';
 
+/** Characters of all values in an env file, with their variables replaced. */
+const maxEnvFileLength = 8 * 1024 * 1024;
+
 const escapes: Readonly<Record<string, string>> = {
   n: '\n',
   r: '\r',
@@ -20,11 +23,16 @@ export function parseEnvFile(
   known: Interpolation['values'] = {},
 ): Record<string, string> {
   const values: Record<string, string> = {};
-  const scope: Interpolation = {
-    get values() {
-      return { ...values, ...known };
-    },
-    onMissing: () => {},
+  // The environment takes precedence over the file's earlier lines.
+  const visible = { ...known };
+  const scope: Interpolation = { values: visible, onMissing: () => {} };
+  let length = 0;
+  const set = (key: string, value: string): void => {
+    length += value.length;
+    if (length > maxEnvFileLength)
+      throw new AppError('invalid', `${name}: its values expand to more than ${maxEnvFileLength} characters`);
+    values[key] = value;
+    if (!Object.hasOwn(known, key)) visible[key] = value;
   };
   const lines = text.replace(/^\uFEFF/, '').split(/\r?\n/);
   for (let at = 0; at < lines.length; at++) {
@@ -39,30 +47,26 @@ export function parseEnvFile(
     const [, key = '', rest] = match;
     if (rest === undefined) {
       // Only named: it has the value of this environment.
-      const value = known[key];
-      if (value !== undefined) values[key] = value;
+      const value = Object.hasOwn(known, key) ? known[key] : undefined;
+      if (value !== undefined) set(key, value);
       continue;
     }
     const quote = rest[0];
     if (quote !== '"' && quote !== "'") {
-      values[key] = interpolate(rest.replace(/\s+#.*$/, '').trimEnd(), scope);
+      set(key, interpolate(rest.replace(/\s#.*$/, '').trimEnd(), scope));
       continue;
     }
-    let quoted = rest.slice(1);
-    let end = endOf(quoted, quote);
+    const quoted = [rest.slice(1)];
+    let end = endOf(rest.slice(1), quote);
     while (end < 0 && at + 1 < lines.length) {
-      quoted += `\n${lines[++at] ?? ''}`;
-      end = endOf(quoted, quote);
+      const next = lines[++at] ?? '';
+      quoted.push(next);
+      end = endOf(next, quote);
     }
     if (end < 0) throw new AppError('invalid', `${name}: the value of ${key} has no closing ${quote}`);
-    const inner = quoted.slice(0, end);
-    values[key] =
-      quote === "'"
-        ? inner
-        : interpolate(
-            inner.replace(/\\([nrt\\"$])/g, (_, char: string) => escapes[char] ?? char),
-            scope,
-          );
+    const inner = [...quoted.slice(0, -1), quoted.at(-1)?.slice(0, end)].join('\n');
+    const unescaped = inner.replace(/\\([nrt\\"$])/g, (_, char: string) => escapes[char] ?? char);
+    set(key, quote === "'" ? inner : interpolate(unescaped, scope));
   }
   return values;
 }

@@ -6,6 +6,8 @@ import { AppError } from '#base';
 
 /** Variables inside of the defaults of variables. */
 const maxDepth = 20;
+/** Characters of one Compose value with its variables replaced. */
+const maxValueLength = 1024 * 1024;
 
 export interface Interpolation {
   readonly values: Readonly<Record<string, string | undefined>>;
@@ -19,12 +21,10 @@ export function interpolate(text: string, scope: Interpolation, depth = 0): stri
     throw new AppError('invalid', `variables nested deeper than ${maxDepth} levels: ${text}`);
   let out = '';
   for (let at = 0; at < text.length; ) {
-    const char = text[at] ?? '';
-    if (char !== '$') {
-      out += char;
-      at += 1;
-      continue;
-    }
+    const dollar = text.indexOf('$', at);
+    out += text.slice(at, dollar < 0 ? undefined : dollar);
+    if (dollar < 0) break;
+    at = dollar;
     const next = text[at + 1] ?? '';
     if (next === '$') {
       out += '$';
@@ -43,6 +43,11 @@ export function interpolate(text: string, scope: Interpolation, depth = 0): stri
       out += textOf(name, scope);
       at += 1 + name.length;
     }
+    if (out.length > maxValueLength)
+      throw new AppError(
+        'invalid',
+        `${JSON.stringify(text.slice(0, 100))} expands to more than ${maxValueLength} characters: use shorter variables`,
+      );
   }
   return out;
 }
@@ -60,7 +65,7 @@ function braced(inner: string, scope: Interpolation, depth: number): string {
   const match = /^([A-Za-z_]\w*)(?:(:?[-?+])([\s\S]*))?$/.exec(inner);
   if (!match) throw new AppError('invalid', `\${${inner.slice(0, 100)}} is no variable`);
   const [, name = '', operator = '', rest = ''] = match;
-  const value = scope.values[name];
+  const value = variable(scope.values, name);
   const isSet = operator.startsWith(':') ? (value ?? '') !== '' : value !== undefined;
   const other = (): string => interpolate(rest, scope, depth + 1);
   if (operator.endsWith('-')) return isSet ? (value ?? '') : other();
@@ -70,8 +75,13 @@ function braced(inner: string, scope: Interpolation, depth: number): string {
   return textOf(name, scope);
 }
 
+/** Own properties only: `$constructor` is a variable like any other. */
+function variable(values: Interpolation['values'], name: string): string | undefined {
+  return Object.hasOwn(values, name) ? values[name] : undefined;
+}
+
 function textOf(name: string, { values, onMissing }: Interpolation): string {
-  const value = values[name];
+  const value = variable(values, name);
   if (value === undefined) onMissing(name);
   return value ?? '';
 }

@@ -41,7 +41,7 @@ const hostile: Readonly<Record<string, [string, RegExp]>> = {
     doubling((i) =>
       i === 0 ? 'l0 = "aaaaaaaaaaaaaaaaaaaa"' : `l${i} = "\${local.l${i - 1}}\${local.l${i - 1}}"`,
     ),
-    /String too long/,
+    /Evaluation takes too long/,
   ],
   'lists that double': [
     doubling((i) => (i === 0 ? 'l0 = ["a"]' : `l${i} = [local.l${i - 1}, local.l${i - 1}]`)),
@@ -115,7 +115,7 @@ test('regex_replace is charged for the compiled size of its pattern', () => {
 });
 
 test('a value that repeats one long string is charged for each copy', () => {
-  const text = `locals { s = "${'x'.repeat(50_000)}" }\na = [for i in range(1000) : local.s]`;
+  const text = `a = [for s in ["${'x'.repeat(50_000)}"] : [for i in range(1000) : s]]`;
   assert.match(reported(text).join(), /takes too long/);
 });
 

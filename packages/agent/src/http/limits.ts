@@ -48,6 +48,6 @@ export const socketCloseMs = 1_000;
 /** Bytes of one file of the UI. */
 export const maxUiFileBytes = 16 * 1024 * 1024;
 /** Objects and arrays in a JSON request body. More: 413. */
-export const maxJsonContainers = 200_000;
+export const maxJsonContainers = 250_000;
 /** Pipelined requests that wait for an earlier response on their connection. More: the connection is closed. */
 export const maxPipelinedRequests = 256;

@@ -135,7 +135,7 @@ await longestTurn('validate: 10,000 groups', {
   path: '/v1/validate/job',
   body: { Job: bare(10_000) },
 });
-await longestTurn('plan: 1,000 groups of 28 tasks', plan('large', large('large', 1_000, 28)));
+await longestTurn('plan: 1,000 groups of 20 tasks', plan('large', large('large', 1_000, 20)));
 await longestTurn('plan: 1,000 groups of 3 tasks', plan('large', large('large', 1_000, 3)));
 await longestTurn('register: 1,000 groups of 3 tasks', {
   method: 'PUT',

@@ -286,6 +286,8 @@ export const keyNotes: Readonly<Record<string, string>> = {
     'Secrets of tokens that are made from now on are kept, encrypted, and management tokens may read them again. Terraform needs it.',
   'tls.http': 'HTTPS on the HTTP port.',
   'tls.rpc': 'TLS on RPC, in and out. Both ends show a certificate.',
+  allow_security_downgrade:
+    'Protections that may be off although the data directory, state or snapshot had them, such as `acl.enabled` or `tls.http`. [More](../guides/operating.md#turn-off-acls-or-tls).',
   'tls.ca_file':
     'Trusted CAs, one or several. Read again on SIGHUP and PUT /v1/agent/reload, as the other keys of the block.',
   'tls.cert_file': "The agent's certificate, then intermediates.",

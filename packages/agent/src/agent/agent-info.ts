@@ -9,9 +9,11 @@ import type { AgentInsight, ServersCaller } from '#rpc';
 import { type Server, selfMember } from '#server';
 import { RuntimeMetrics } from './insight/runtime-metrics.ts';
 import type { AgentOptions } from './options.ts';
+import type { RunningConfig } from './reload/running-config.ts';
 
 export interface AgentParts {
   readonly options: AgentOptions;
+  readonly config: RunningConfig;
   readonly metrics: MetricsRegistry;
   /** undefined on agents without the mode */
   readonly server: Server | undefined;
@@ -34,7 +36,7 @@ export function agentInfo(parts: AgentParts): AgentInfo {
   runtime.start();
   return {
     ...parts.insight,
-    self: () => ({ config: options.shownConfig, member: member(parts), stats: stats(parts) }),
+    self: () => ({ config: parts.config.options.shownConfig, member: member(parts), stats: stats(parts) }),
     health: () => ({
       ...(options.server ? { server: serverHealth(parts.server) } : {}),
       ...(options.client ? { client: clientHealth(parts.client) } : {}),

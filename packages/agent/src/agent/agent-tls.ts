@@ -135,6 +135,12 @@ export class AgentTls {
       throw new AppError('invalid', 'tls.auto can not change while the agent runs: restart it');
     }
     const setup = await tlsSetup(options, this.#context, this.#dependencies.clock);
+    if (options.auto && !setup && this.store.current) {
+      throw new AppError(
+        'invalid',
+        `the certificate files of tls.auto are missing (${options.certFile}): restore them or restart the agent`,
+      );
+    }
     if (sameSetup(setup, this.store.current)) return () => {};
     // Refused by OpenSSL, if at all, before anything has changed.
     if (setup) new TlsStore(setup, this.#dependencies);

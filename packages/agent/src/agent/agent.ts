@@ -9,6 +9,7 @@ import { buildAgent, type RunningAgent, type StartReason } from './build/build-a
 import type { StartOptions } from './build/certificates.ts';
 import { takeLeave } from './data-directory.ts';
 import type { AgentOptions } from './options.ts';
+import { type ConfigSource, RunningConfig } from './reload/running-config.ts';
 
 export interface StopOptions {
   readonly tasks?: boolean;
@@ -21,31 +22,28 @@ export interface StopOptions {
 export class Agent {
   readonly #base: AgentBase;
   readonly #again = Promise.withResolvers<StartReason>();
-  readonly #readAgain: (() => AgentOptions) | undefined;
   readonly #leave: (() => void) | undefined;
   #running: RunningAgent | undefined;
 
   /**
    * @param write gets the log lines that go to the terminal
-   * @param readAgain the configuration as it is now, for PUT /v1/agent/reload
+   * @param source where the options come from; without it the agent cannot reload
    * @param leave called for PUT /v1/agent/leave; left out: the agent refuses that
    */
   constructor(
     options: AgentOptions,
     write: (line: string) => void,
-    readAgain?: () => AgentOptions,
+    source?: ConfigSource,
     leave?: () => void,
   ) {
     this.#leave = leave;
-    this.#base = agentBase(options, write, () => this.#running?.side?.server);
-    this.#readAgain = readAgain;
+    this.#base = agentBase(new RunningConfig(options, source), write, () => this.#running?.side?.server);
   }
 
   /** Resolves when the HTTP API answers. An agent whose first certificate nobody gives yet waits for it. */
   async start(options: StartOptions = {}): Promise<void> {
     const hooks = {
       startAgain: this.#again.resolve,
-      configured: () => this.#configured(),
       leave: this.#leave,
     };
     try {
@@ -105,10 +103,5 @@ export class Agent {
    */
   async reload(overrides: ReloadOverrides = {}): Promise<void> {
     await must(this.#running, 'agent').reload(overrides);
-  }
-
-  #configured(): AgentOptions {
-    if (!this.#readAgain) throw new AppError('unsupported', 'this agent has no configuration to read again');
-    return this.#readAgain();
   }
 }

@@ -96,6 +96,7 @@ export function agentOptions(config: CompiledConfig, from: FromConfig): AgentOpt
     catalog: catalogOptions(config),
     consul: clientConsul(config),
     tls,
+    allowedDowngrades: config.allowSecurityDowngrade,
     log: {
       level: config.logLevel.toLowerCase() as LogLevel,
       json: config.logJson,

@@ -61,6 +61,8 @@ export interface AgentOptions {
   /** the Consul of this machine; left out: there is none */
   readonly consul?: ClientConsulOptions | undefined;
   readonly tls: TlsOptions;
+  /** Protections that may be off although the stored data had them. Default: none. */
+  readonly allowedDowngrades?: readonly string[];
   readonly log: LogOptions;
   /** null: nothing is recorded */
   readonly audit: AuditOptions | null;

@@ -5,7 +5,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { cpus } from 'node:os';
 import { dirname, join } from 'node:path';
 import { Downloader } from '#artifact';
-import { type Clock, type Logger, type Random, systemRandom } from '#base';
+import { type Clock, type Logger, nullLogger, type Random, systemRandom } from '#base';
 import { type ClientDependencies, clientDefaults, coreMhzOf, nodeIdOf, Orphans, parseCpuInfo } from '#client';
 import { DeviceScout, DriverRegistry } from '#drivers';
 import { AllocNetworks, networkMachine } from '#network';
@@ -24,7 +24,9 @@ export interface TaskPlace {
 export function taskParts(
   { drivers, artifacts, client }: Pick<AgentOptions, 'drivers' | 'artifacts' | 'client'>,
   { random, ...place }: TaskPlace & { readonly random: Random },
-): Required<Pick<ClientDependencies, 'drivers' | 'supervisor' | 'artifacts' | 'devices'>> {
+): Required<Pick<ClientDependencies, 'supervisor' | 'artifacts' | 'devices'>> & {
+  readonly drivers: DriverRegistry;
+} {
   const { dataDir, clock } = place;
   const supervisor = supervisorOf(place, client?.cgroupParent);
   const { inspect, ...options } = artifacts;
@@ -38,6 +40,13 @@ export function taskParts(
     drivers: registryOf(drivers, supervisor, place),
     devices: new DeviceScout(drivers.plugins, { log: place.log.child('device') }),
   };
+}
+
+/** Parses the plugin blocks as a starting client would. @throws AppError `invalid` */
+export function checkPlugins({ drivers, dataDir }: AgentOptions, clock: Clock): void {
+  const place = { dataDir, clock, log: nullLogger };
+  registryOf(drivers, supervisorOf(place), place);
+  new DeviceScout(drivers.plugins, place);
 }
 
 /** Node says 0 in virtual machines. */

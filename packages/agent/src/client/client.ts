@@ -69,7 +69,7 @@ interface Parts {
 }
 
 export class Client {
-  readonly #options: ClientOptions;
+  #options: ClientOptions;
   readonly #deps: ClientDependencies;
   readonly #log: Logger;
   readonly #host: HostReader;
@@ -83,6 +83,7 @@ export class Client {
   #node: Node | undefined;
   #startedMs = 0;
   #swept = false;
+  readonly #driverAllowed = (name: string): boolean => nameFilter(this.#options.options, 'driver')(name);
   #endsTasks: boolean;
   readonly #instance: string;
 
@@ -162,9 +163,11 @@ export class Client {
     this.#parts?.registration.announce();
   }
   /** The agent's configuration was read again: the servers are told what it changes of the node. */
-  reloaded({ vaults }: Pick<ClientOptions, 'vaults'>): void {
+  async reloaded({ vaults, options }: ClientOptions, how: { changesDrivers: boolean }): Promise<void> {
     this.#vaults.configure(vaults);
+    this.#options = { ...this.#options, options };
     if ((this.#deps.isHttps?.() ?? false) !== this.#node?.TLSEnabled) this.#nodeChanged();
+    if (how.changesDrivers) await this.#parts?.fingerprints.driversChanged();
   }
   /** For a client of Nomad that shows the token; undefined: it is none of this allocation. */
   movedDisk(allocId: string, token: string): AsyncIterable<Uint8Array> | undefined {
@@ -307,8 +310,8 @@ export class Client {
       log,
       host: this.#host,
       fingerprinters: [...detectorsOf(this.#vaults, this.#deps), ...this.#network.fingerprinters],
-      drivers: new DriverFingerprints(this.#options, { drivers, clock, log }),
-      onChange: () => this.#nodeChanged(),
+      drivers: new DriverFingerprints(this.#driverAllowed, { drivers, clock, log }),
+      onChange: (how) => this.#nodeChanged(how),
       onDriverChange: ({ driver, description, healthy }) =>
         this.#parts?.events.add({
           subsystem: 'Driver',
@@ -342,7 +345,7 @@ export class Client {
         metrics,
         log,
         drivers,
-        driverAllowed: nameFilter(options, 'driver'),
+        driverAllowed: this.#driverAllowed,
         node,
         allocHooks: allocHooks({ region, node, drivers, networks, csi }),
         hooks: taskHooks({
@@ -387,9 +390,7 @@ export class Client {
       await this.#network.networks?.sweep((allocId) => isKnown(allocId) && !allocs.get(allocId).isOver);
       const { drivers } = this.#deps;
       await Promise.all(
-        drivers.names
-          .filter(nameFilter(this.#options.options, 'driver'))
-          .map((name) => drivers.get(name).sweep?.(isKnown)),
+        drivers.names.filter(this.#driverAllowed).map((name) => drivers.get(name).sweep?.(isKnown)),
       );
     });
   }

@@ -10,6 +10,7 @@
 export { isLoopback, isPrivate, isUnspecified, joinHostPort, splitHostPort } from './address/ip.ts';
 export { defaultRouteOf, type InterfaceAddress, type NetworkInfo, systemNetwork } from './address/network.ts';
 export { expandAddressTemplate, privateOf, publicOf, TemplateError } from './address/template.ts';
+export { changedKeys, customizedKeys } from './changes.ts';
 export type { AdvertiseAddresses, BindAddresses } from './compile/addresses.ts';
 export * from './compile/compile.ts';
 export type { JoinConfig } from './compile/join.ts';
@@ -17,8 +18,10 @@ export { parsePorts } from './compile/port-ranges.ts';
 export { readSnapshotAgentConfig, type SnapshotAgentConfig } from './compile/snapshot-agent.ts';
 export { type ConsulConfig, loadConsulConfig } from './consul/load.ts';
 export { type ConsulService, readConsulServices } from './consul/services.ts';
+export { environmentKeys } from './load/environment.ts';
 export type { ConfigFiles } from './load/files.ts';
 export { type AgentFlags, configFlags } from './load/flags.ts';
 export { type LoadOptions, loadConfig, parseConfig, type RawConfig } from './load/load.ts';
 export { type AgentSettings, agentShape } from './schema/agent.ts';
 export type { AnyField, Compiled, Shape } from './schema/field.ts';
+export { type Protection, protectionKeys } from './schema/security.ts';

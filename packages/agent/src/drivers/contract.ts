@@ -225,6 +225,11 @@ export interface TaskDriver {
    * @throws AppError `invalid` that names the key, what is wrong and what is allowed.
    */
   parseConfig(config: Readonly<Record<string, unknown>>): unknown;
+  /**
+   * Checks a reloaded plugin block; the returned function applies it. Only for drivers whose tasks share state. Other
+   * drivers are replaced by a new instance. @throws AppError `invalid`
+   */
+  prepareConfig?(config: Readonly<Record<string, unknown>>): () => void;
   fingerprint(signal: AbortSignal): Promise<DriverFingerprint>;
   /**
    * Resolves when the process exists; without a context nobody gives up or listens. @throws AppError when it can't be started (command not found);

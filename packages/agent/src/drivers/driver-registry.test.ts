@@ -96,3 +96,18 @@ test('a driver that can not work on this machine is unhealthy and says why; othe
   assert.deepEqual(found.get('raw_exec')?.attributes, {});
   assert.equal(found.get('mock_driver')?.health, 'healthy');
 });
+
+test('reloaded plugin blocks apply together or not at all; Docker keeps its instance', async () => {
+  const docker = { endpoint: 'unix:///nonexistent/docker.sock' };
+  const drivers = registry({ plugins: { mock_driver: { enabled: true } } });
+  const health = async (): Promise<unknown> =>
+    (await ask(drivers, ['mock_driver'])).get('mock_driver')?.health;
+  const running = drivers.get('docker');
+  assert.throws(() => drivers.prepare({ docker, raw_exec: { enabeld: false } }), /enabeld/);
+  const commit = drivers.prepare({ docker: { ...docker, allow_privileged: true } });
+  assert.equal(await health(), 'healthy');
+  commit();
+  assert.equal(await health(), 'undetected');
+  // A second instance would remove the containers of the first as dangling.
+  assert.equal(drivers.get('docker'), running);
+});

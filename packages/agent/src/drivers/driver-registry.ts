@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: MPL-2.0
 // The drivers of this client, made from the agent's `plugin` blocks.
 
+import { isDeepStrictEqual } from 'node:util';
 import { AppError } from '#base';
 import { nearest } from './config/config-schema.ts';
 import type { TaskDriver } from './contract.ts';
-import { dockerDriver } from './docker/docker-driver.ts';
+import { dockerDriver, reloadableDockerKeys } from './docker/docker-driver.ts';
 import type { DriverDependencies, DriverFactory, PluginConfig } from './driver-factory.ts';
 import { execDriver } from './exec/exec-driver.ts';
 import { javaDriver } from './java/java-driver.ts';
@@ -29,17 +30,54 @@ export interface DriverRegistryOptions {
   readonly chroot?: Readonly<Record<string, string>>;
 }
 
+export const driverNames: readonly string[] = Object.keys(factories);
+
+/** The plugin configuration in effect after a reload. Keys that need a restart keep their running value. */
+export function reloadedPluginConfig<T extends PluginConfig>(name: string, running: T, next: T): T {
+  if (!driverNames.includes(name)) return running;
+  if (name !== 'docker') return next;
+  return Object.fromEntries([
+    ...Object.entries(running).filter(([key]) => !reloadableDockerKeys.includes(key)),
+    ...Object.entries(next).filter(([key]) => reloadableDockerKeys.includes(key)),
+  ]) as T;
+}
+
 export class DriverRegistry {
-  readonly #drivers: ReadonlyMap<string, TaskDriver>;
+  readonly #drivers = new Map<string, TaskDriver>();
+  readonly #deps: DriverDependencies;
+  #plugins: DriverRegistryOptions['plugins'];
 
   /** @throws AppError `invalid` for a plugin block that the driver does not understand. */
   constructor(options: DriverRegistryOptions, deps: DriverDependencies) {
     const { plugins, chroot = {} } = options;
-    const drivers = new Map<string, TaskDriver>();
-    for (const [name, make] of Object.entries(factories)) {
-      drivers.set(name, make(plugins[name] ?? {}, { ...deps, chroot, log: deps.log.child(name) }));
-    }
-    this.#drivers = drivers;
+    this.#deps = { ...deps, chroot };
+    this.#plugins = plugins;
+    for (const [name, make] of Object.entries(factories))
+      this.#drivers.set(name, make(plugins[name] ?? {}, this.#depsOf(name)));
+  }
+
+  /**
+   * Checks new plugin blocks and changes nothing; the returned function applies them to tasks started from then on.
+   * A running task stays with the driver instance that started it.
+   * @throws AppError `invalid`
+   */
+  prepare(plugins: DriverRegistryOptions['plugins']): () => void {
+    const commits = Object.entries(factories).flatMap(([name, make]) => {
+      const config = plugins[name] ?? {};
+      if (isDeepStrictEqual(config, this.#plugins[name] ?? {})) return [];
+      const running = this.get(name);
+      if (running.prepareConfig) return [running.prepareConfig(config)];
+      const next = make(config, this.#depsOf(name));
+      return [() => void this.#drivers.set(name, next)];
+    });
+    return () => {
+      for (const commit of commits) commit();
+      this.#plugins = plugins;
+    };
+  }
+
+  #depsOf(name: string): DriverDependencies {
+    return { ...this.#deps, log: this.#deps.log.child(name) };
   }
 
   get names(): readonly string[] {

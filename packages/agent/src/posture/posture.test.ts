@@ -169,6 +169,8 @@ const faults: Readonly<Record<string, Partial<ClusterFacts>>> = {
   'audit-best-effort': agents({ AuditBestEffort: true }),
   'audit-filters': agents({ AuditFilters: 1 }),
   'agent-silent': { silent: [{ name: 'b', error: 'no answer' }] },
+  'config-pending': agents({ PendingRestart: ['acl.enabled'] }),
+  'security-downgrade': agents({ AllowedDowngrades: ['tls.http'] }),
   clock: agents({ Now: new Date(nowMs - 90_000).toISOString() }),
   version: { agents: [agent(), agent({ Name: 'b', Version: '0.1.0' })] },
   'server-root': agents({ NodeID: '', UserID: 0 }),

@@ -81,6 +81,7 @@ export interface ServerContext {
   readonly gossip: ServerGossip | undefined;
   readonly tlsStatus: ServerDependencies['tlsStatus'];
   readonly agentFacts: ServerDependencies['agentFacts'];
+  readonly checkState: ServerDependencies['checkState'];
   readonly recentCalls: ServerDependencies['recentCalls'];
   /** what this agent shows of itself; undefined: nothing */
   readonly insight: AgentInsight | undefined;

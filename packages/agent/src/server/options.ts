@@ -7,6 +7,7 @@ import type { Clock, Logger, Metrics, Random, Secret } from '#base';
 import type { Engine } from '#engine';
 import type { TlsStore } from '#pki';
 import type { AgentInsight, YamuxLimits } from '#rpc';
+import type { TableSet } from '#state';
 import type { CatalogAclOptions } from './catalog/acl/catalog-authority.ts';
 import type { IntroductionOptions } from './endpoints/node-introduction.ts';
 import type { ServerGossip } from './gossip-view.ts';
@@ -145,6 +146,8 @@ export interface ServerDependencies {
   readonly tlsStatus?: (signal: AbortSignal) => Promise<AgentTlsStatus>;
   /** how the agent is set up; left out: it does not tell */
   readonly agentFacts?: (signal: AbortSignal) => Promise<AgentFacts>;
+  /** Throws to reject the stored state at startup, or a snapshot before it is restored. */
+  readonly checkState?: (tables: TableSet, origin: 'stored' | 'snapshot') => void;
   /** what the agent remembers of calls, newest first; left out: nothing */
   readonly recentCalls?: () => readonly LoggedCall[];
   /** what the agent shows of itself; left out: nothing */

@@ -146,6 +146,7 @@ export class Server {
     const { store, writes, servers, fitness, vaults } = this.#context;
     this.#parts.onStop('engine', () => engine.close());
     await store.load(await engine.open());
+    this.#deps.checkState?.(store.snapshot().tables, 'stored');
     // Where others write too, only who leads may.
     if (!engine.shared) await this.#parts.start('write loop', writes);
     // Before anybody can connect: the listener needs the certificate.
@@ -259,6 +260,7 @@ export class Server {
       gossip: this.#deps.gossip,
       tlsStatus: this.#deps.tlsStatus,
       agentFacts: this.#deps.agentFacts,
+      checkState: this.#deps.checkState,
       recentCalls: this.#deps.recentCalls,
       insight: this.#deps.insight,
       stopping: this.#stopping.signal,

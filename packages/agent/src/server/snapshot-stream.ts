@@ -36,8 +36,10 @@ export async function restoreSnapshot(
   stream: RpcStream,
   signal: AbortSignal,
 ): Promise<void> {
-  const accept = (tables: TableSet): Promise<void> =>
-    context.keyring.check(tables.rootKeys.rows.values() as readonly RootKeyRow[]);
+  const accept = async (tables: TableSet): Promise<void> => {
+    context.checkState?.(tables, 'snapshot');
+    await context.keyring.check(tables.rootKeys.rows.values() as readonly RootKeyRow[]);
+  };
   await readArchive(
     { ...context, accept },
     Readable.from(sentBytes(stream, { name: 'archive', maxBytes: maxArchiveBytes }, signal)),

@@ -36,6 +36,7 @@ export * from './sim-network.ts';
 export * from './sim-time.ts';
 export * from './test-ca.ts';
 export * from './test-cluster.ts';
+export * from './test-config.ts';
 export * from './test-http.ts';
 export * from './test-state.ts';
 export * from './until.ts';

@@ -65,6 +65,14 @@ export const AgentFacts = struct('AgentFacts', {
   Volumes: list(PostureVolume),
   Files: list(PostureFile),
   TLS: ptr(AgentTlsStatus),
+  /** The configuration files have errors, so the agent would not start again. */
+  ConfigInvalid: bool,
+  /** Keys that differ from the running configuration and that a reload applies. */
+  PendingReload: list(str),
+  /** Keys that differ from the running configuration and that only a restart applies. */
+  PendingRestart: list(str),
+  /** The value of `allow_security_downgrade`. */
+  AllowedDowngrades: list(str),
 });
 export interface AgentFacts extends Static<typeof AgentFacts> {}
 

@@ -17,9 +17,12 @@ import { agentClock } from '../insight/agent-clock.ts';
 import { makeInsight } from '../insight/insight.ts';
 import { Profiles } from '../insight/profiles.ts';
 import type { AgentOptions } from '../options.ts';
+import type { RunningConfig } from '../reload/running-config.ts';
 
 export interface AgentBase {
+  /** The options at startup. Keys that a reload can change are current in `config.options`. */
   readonly options: AgentOptions;
+  readonly config: RunningConfig;
   readonly hub: LogHub;
   readonly clock: Clock;
   readonly random: Random;
@@ -33,10 +36,11 @@ export interface AgentBase {
  * @param server as soon as it runs
  */
 export function agentBase(
-  options: AgentOptions,
+  config: RunningConfig,
   write: (line: string) => void,
   server: () => Server | undefined,
 ): AgentBase {
+  const { options } = config;
   const clock: Clock = agentClock(() => ({ log, metrics, server: server() }));
   const hub = new LogHub(clock, options.log.level);
   hub.addSink((entry) => write(options.log.json ? formatJson(entry) : formatText(entry)));
@@ -51,5 +55,14 @@ export function agentBase(
     profiles: new Profiles({ clock }),
     environment: process.env,
   });
-  return { options, hub, clock, random: systemRandom, metrics, lifecycle: new Lifecycle(log), insight };
+  return {
+    options,
+    config,
+    hub,
+    clock,
+    random: systemRandom,
+    metrics,
+    lifecycle: new Lifecycle(log),
+    insight,
+  };
 }

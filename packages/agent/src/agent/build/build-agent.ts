@@ -17,6 +17,7 @@ import {
 import { AppError, must, programFiles, TaskSet } from '#base';
 import { buildConsul, Client, takeNodeBack } from '#client';
 import { splitHostPort } from '#config';
+import type { DriverRegistry } from '#drivers';
 import { DirectoryLock, nodeDisk } from '#engine';
 import type { Authenticator, HttpServer } from '#http';
 import { networkMachine } from '#network';
@@ -33,15 +34,16 @@ import { loadServerId, prepareDataDirectory } from '../data-directory.ts';
 import { poolDoor } from '../gossip/pool-door.ts';
 import { agentFacts } from '../insight/agent-facts.ts';
 import { LogFile } from '../log-file.ts';
-import type { AgentOptions } from '../options.ts';
 import { jobParser } from '../parse-job.ts';
+import { checkDirectories, recordProtections } from '../protections/directory-record.ts';
+import { stateCheck } from '../protections/state-evidence.ts';
 import { type ServerSide, type ServerSideDependencies, startServerSide } from '../servers/server-side.ts';
 import { taskParts } from '../task-drivers.ts';
 import { type AgentPort, tlsReport } from '../tls-status/report.ts';
 import type { AgentBase } from './agent-base.ts';
 import { nodeAsker } from './ask-node.ts';
-import { type StartOptions, startTls } from './certificates.ts';
-import { startHttpPorts } from './http-ports.ts';
+import { type Certificates, type StartOptions, startTls } from './certificates.ts';
+import { HttpPorts } from './http-ports.ts';
 import { type Reload, reloader } from './reload.ts';
 import { startRemoteServers } from './remote-servers.ts';
 
@@ -54,8 +56,6 @@ export type StartReason = 'move' | 'removed';
 export interface AgentHooks {
   /** This agent has to end and start again. */
   readonly startAgain: (reason: StartReason) => void;
-  /** The configuration as it is now. */
-  readonly configured: () => AgentOptions;
   /** The agent is told over its API to leave the others and end; undefined: that is done in other ways. */
   readonly leave: (() => void) | undefined;
 }
@@ -76,6 +76,7 @@ interface Late {
   server?: Server;
   remote?: ServersCaller;
   client?: Client;
+  drivers?: DriverRegistry;
   catalog?: RunningCatalog;
   http?: HttpServer;
   leaves?: true;
@@ -94,25 +95,7 @@ export async function buildAgent(
   const audit = await startAudit(base);
   const known = (): readonly string[] => late.remote?.servers.addresses ?? options.servers;
   const { tls, certificate } = await startTls(base, start, known);
-  const tlsStatus = (signal: AbortSignal): Promise<AgentTlsStatus> =>
-    tlsReport(
-      {
-        name: options.name,
-        region: options.region,
-        server: options.server !== null,
-        nodeId: () => late.client?.nodeId,
-        ports: () => portsOf(late),
-        tls,
-        renewal: () => certificate?.status,
-        clock,
-      },
-      signal,
-    );
-  const facts = async (signal: AbortSignal): Promise<AgentFacts> =>
-    await agentFacts(
-      { options: hooks.configured(), nodeId: late.client?.nodeId ?? '', clock },
-      await tlsStatus(signal),
-    );
+  const { tlsStatus, facts } = selfReports(base, { tls, certificate }, late);
   const reverse = new Router();
   reverse
     .handle(AgentTls_Status, async (_args, { signal }) => ({ Status: await tlsStatus(signal) }))
@@ -123,6 +106,7 @@ export async function buildAgent(
     { ...hooks, ...start },
   );
   if (side) late.server = side.server;
+  await recordProtections(options);
   const remote = side
     ? undefined
     : await startRemoteServers(base, { tls, reverse, onRetired: () => late.client?.announce() });
@@ -136,8 +120,10 @@ export async function buildAgent(
   if (options.tls.http && !tls.store.http)
     throw new AppError('internal', 'there is no certificate for HTTPS');
   const catalog = await startCatalog(base, { rpc, client, server: side?.server }, late);
-  const reload = reloader(base, { tls, client, server: side?.server, catalog, ...audit }, hooks.configured);
-  const http = await startHttpPorts(base, {
+  const ports = new HttpPorts();
+  const parts = { tls, client, drivers: late.drivers, server: side?.server, catalog, ports };
+  const reload = reloader(base, { ...parts, ...audit });
+  const http = await ports.start(base, {
     ...(catalog ? { catalog } : {}),
     rpc,
     agent: agentInfo({
@@ -148,7 +134,7 @@ export async function buildAgent(
       remoteServers: remote,
       reload,
       leave: hooks.leave,
-      tls: async (wanted) => (wanted ? await tls.configured(hooks.configured().tls) : tls.state()),
+      tls: async (wanted) => (wanted ? await tls.configured(base.config.plan().configured.tls) : tls.state()),
       tlsStatus,
     }),
     parseJob: jobParser({ ...base, region: options.region }),
@@ -166,6 +152,40 @@ export async function buildAgent(
     side?.leaveOnStop();
   };
   return { side, client, rpc, http, reload, leaveOnStop };
+}
+
+/** What the agent reports about its running TLS setup and security settings. */
+function selfReports(
+  base: AgentBase,
+  { tls, certificate }: Certificates,
+  late: Late,
+): { tlsStatus: ServerSideDependencies['tlsStatus']; facts: ServerSideDependencies['agentFacts'] } {
+  const { options, clock } = base;
+  const tlsStatus = (signal: AbortSignal): Promise<AgentTlsStatus> =>
+    tlsReport(
+      {
+        name: options.name,
+        region: options.region,
+        server: options.server !== null,
+        nodeId: () => late.client?.nodeId,
+        ports: () => portsOf(late),
+        tls,
+        renewal: () => certificate?.status,
+        clock,
+      },
+      signal,
+    );
+  const facts = async (signal: AbortSignal): Promise<AgentFacts> =>
+    await agentFacts(
+      {
+        options: { ...base.config.options, tls: tls.options },
+        pending: base.config.pending(),
+        nodeId: late.client?.nodeId ?? '',
+        clock,
+      },
+      await tlsStatus(signal),
+    );
+  return { tlsStatus, facts };
 }
 
 async function startCatalog(
@@ -205,6 +225,7 @@ async function openDataDirectory({ options, lifecycle }: AgentBase): Promise<voi
   // Two agents in one directory would run every task twice.
   const lock = await DirectoryLock.acquire(nodeDisk, dataDir);
   lifecycle.onStop('data directory', async () => lock.release());
+  checkDirectories(options);
 }
 
 interface Audit {
@@ -249,6 +270,7 @@ async function startServer(
       ...base,
       ...shared,
       log: hub.logger('nomad'),
+      checkState: stateCheck(() => base.config.options),
       onMoveState: () => startAgain('move'),
       onRemoved: () => startAgain('removed'),
       signal,
@@ -287,19 +309,16 @@ async function startClient(
   const entry = fileURLToPath(programFiles.worker('agent/build/template-evaluator'));
   const templateEvaluator = new EvaluatorPool({ entry }, { clock });
   lifecycle.onStop('templates', async () => templateEvaluator.stop());
+  const nodeId = async (): Promise<string> => client.nodeId;
+  const parts = taskParts(options, { dataDir: options.dataDir, nodeId, clock, log, random });
+  late.drivers = parts.drivers;
   const client: Client = new Client(options.client, {
     rpc,
     clock,
     random,
     log,
     metrics,
-    ...taskParts(options, {
-      dataDir: options.dataDir,
-      nodeId: async () => client.nodeId,
-      clock,
-      log,
-      random,
-    }),
+    ...parts,
     networkMachine,
     ...(consul ? { consul } : {}),
     catalogToken: () => late.catalog?.defaultToken() ?? '',

@@ -11,6 +11,7 @@ import {
   openAuthenticator,
 } from '#http';
 import type { AgentOptions } from '../options.ts';
+import { MovableListener } from '../reload/movable-listener.ts';
 import type { AgentBase } from './agent-base.ts';
 
 export interface HttpPort {
@@ -52,18 +53,33 @@ const httpPorts: readonly [HttpPort, ...HttpPort[]] = [
   },
 ];
 
-/** Resolves with the server of Nomad's API when all of them listen. */
-export async function startHttpPorts(
-  { options, lifecycle }: Pick<AgentBase, 'options' | 'lifecycle'>,
-  dependencies: HttpDependencies,
-): Promise<HttpServer> {
-  const start = async (port: HttpPort): Promise<HttpServer> => {
-    const given = port.with?.(dependencies) ?? dependencies;
-    const server = new HttpServer(port.options(options), port.api, given);
-    await lifecycle.start(port.name, server);
+/** The HTTP servers of an agent. A reload can move all but Nomad's API to other addresses. */
+export class HttpPorts {
+  readonly #movable = new Map<HttpPort, MovableListener<HttpServer>>();
+
+  /** Resolves with the server of Nomad's API when all of them listen. */
+  async start(
+    { options, lifecycle }: Pick<AgentBase, 'options' | 'lifecycle'>,
+    dependencies: HttpDependencies,
+  ): Promise<HttpServer> {
+    const make = (port: HttpPort, addresses = port.options(options).addresses): HttpServer =>
+      new HttpServer(
+        { ...port.options(options), addresses },
+        port.api,
+        port.with?.(dependencies) ?? dependencies,
+      );
+    const [nomad, ...others] = httpPorts;
+    for (const port of options.catalog ? others : []) {
+      const listener = new MovableListener(port.options(options).addresses, (at) => make(port, at));
+      await lifecycle.start(port.name, listener);
+      this.#movable.set(port, listener);
+    }
+    const server = make(nomad);
+    await lifecycle.start(nomad.name, server);
     return server;
-  };
-  const [nomad, ...others] = httpPorts;
-  for (const port of others) if (port.options(options).addresses.length > 0) await start(port);
-  return await start(nomad);
+  }
+
+  async moveTo(options: AgentOptions): Promise<void> {
+    for (const [port, listener] of this.#movable) await listener.moveTo(port.options(options).addresses);
+  }
 }

@@ -1,48 +1,52 @@
 // SPDX-License-Identifier: MPL-2.0
-// Takes over what can change while an agent runs: the log level, certificates and the other settings of TLS, the audit log, heartbeats
-// of a server, the way to vaults, and of the catalog its DNS, its tokens and what the agent offers there.
+// Applies a changed configuration to a running agent: all of its reloadable keys (reload/reloadable.ts), or none.
 
 import type { AuditLog } from '#audit';
-import { AppError } from '#base';
+import { AppError, type Logger } from '#base';
 import type { Client } from '#client';
+import type { DriverRegistry } from '#drivers';
 import type { ReloadOverrides } from '#http';
 import type { Server } from '#server';
 import type { AgentTls } from '../agent-tls.ts';
 import type { RunningCatalog } from '../catalog/catalog-agent.ts';
 import type { AgentOptions } from '../options.ts';
+import { checkDirectories, recordProtections } from '../protections/directory-record.ts';
+import { unusedDowngrades } from '../protections/protections.ts';
+import { checkDriverNames } from '../start-check/driver-names.ts';
 import type { AgentBase } from './agent-base.ts';
+import type { HttpPorts } from './http-ports.ts';
 
 export interface Reloadable {
   readonly tls: AgentTls;
   readonly client: Client | undefined;
+  readonly drivers: DriverRegistry | undefined;
   readonly server: Server | undefined;
   readonly auditLog: AuditLog | undefined;
   readonly catalog: RunningCatalog | undefined;
+  readonly ports: HttpPorts;
 }
 
 export type Reload = (overrides?: ReloadOverrides) => Promise<void>;
 
-/** Everything is checked before anything changes; reloads run one after the other. */
-export function reloader(
-  base: Pick<AgentBase, 'hub' | 'metrics'>,
-  parts: Reloadable,
-  configured: () => AgentOptions,
-): Reload {
-  const { hub, metrics } = base;
+type Base = Pick<AgentBase, 'hub' | 'metrics' | 'config'>;
+
+/** Reloads run one after the other. */
+export function reloader(base: Base, parts: Reloadable): Reload {
+  const { hub, metrics, config } = base;
   const log = hub.logger('agent');
   let last: Promise<void> = Promise.resolve();
   const reload = async (overrides: ReloadOverrides): Promise<void> => {
     try {
-      const options = configured();
-      await takeOver(parts, options, overrides);
-      hub.level = options.log.level;
-      metrics.incr('nomad.agent.reload');
-      log.info('configuration reloaded', { log_level: options.log.level });
-    } catch (error) {
+      await apply(base, parts, { overrides, log });
+    } catch (cause) {
+      const error = AppError.from(cause);
       metrics.incr('nomad.agent.reload_failed');
-      log.error('configuration not reloaded: the agent goes on with the old one', { error });
-      throw AppError.from(error);
+      log.error('configuration not reloaded: the agent keeps its running configuration', { error });
+      await config.reportReload(error);
+      throw error;
     }
+    metrics.incr('nomad.agent.reload');
+    await config.reportReload();
   };
   return (overrides = {}) => {
     const next = last.then(() => reload(overrides));
@@ -51,19 +55,67 @@ export function reloader(
   };
 }
 
-async function takeOver(
-  { tls, client, server, auditLog, catalog }: Reloadable,
-  options: AgentOptions,
-  { rpcUpgradeMode = false, heartbeatGraceMs }: ReloadOverrides,
+async function apply(
+  { hub, config }: Base,
+  parts: Reloadable,
+  { overrides, log }: { readonly overrides: ReloadOverrides; readonly log: Logger },
 ): Promise<void> {
-  const takeOverTls = await tls.prepare(rpcUpgradeMode ? { ...options.tls, rpcUpgradeMode } : options.tls);
-  if (options.catalog) await catalog?.configure(options.catalog);
-  takeOverTls();
-  if (options.client) client?.reloaded(options.client);
-  if (options.audit) auditLog?.configure(options.audit);
+  const { tls, client, drivers, auditLog } = parts;
+  const plan = config.plan();
+  const { options, configured } = plan;
+
+  // Check everything that can be checked without changing anything.
+  checkDirectories({ ...configured, dataDir: options.dataDir });
+  const warnings = [...plan.warnings, ...checkDriverNames(configured), ...unusedDowngrades(configured)];
+  const commitTls = await tls.prepare(
+    overrides.rpcUpgradeMode ? { ...options.tls, rpcUpgradeMode: true } : options.tls,
+  );
+  const commitDrivers = drivers?.prepare(options.drivers.plugins);
   await auditLog?.reopen();
-  if (!options.server) return;
-  const { heartbeat, vaults = [] } = options.server;
-  const graceMs = heartbeatGraceMs ?? heartbeat.graceMs;
-  await server?.configure({ heartbeat: { ...heartbeat, graceMs }, vaults });
+
+  try {
+    await applyReversible(parts, options, overrides);
+  } catch (error) {
+    await applyReversible(parts, config.options, {}).catch((cause: unknown) =>
+      log.error('the running configuration could not be fully restored: restart the agent', { error: cause }),
+    );
+    throw error;
+  }
+
+  commitTls();
+  commitDrivers?.();
+  if (options.audit) auditLog?.configure(options.audit);
+  plan.commit();
+  const changesDrivers = plan.reload.some((key) => /^(plugin|client\.options)\./.test(key));
+  await Promise.all([
+    options.client && client?.reloaded(options.client, { changesDrivers }),
+    // The settings are in effect by now, so this cannot fail the reload. The next start records them, too.
+    recordProtections(options).catch((error: unknown) =>
+      log.error('security settings not recorded in the data directory', { error }),
+    ),
+  ]);
+  hub.level = options.log.level;
+  for (const warning of warnings) log.warn('configuration warning', { warning });
+  for (const key of plan.restart) log.warn('configuration change needs a restart', { key });
+  log.info('configuration reloaded', {
+    log_level: options.log.level,
+    applied: plan.reload.join(','),
+    needs_restart: plan.restart.length,
+  });
+}
+
+/** Steps that can fail halfway. Applying the running options again undoes them. */
+async function applyReversible(
+  { server, catalog, ports }: Reloadable,
+  options: AgentOptions,
+  { heartbeatGraceMs }: ReloadOverrides,
+): Promise<void> {
+  if (options.server) {
+    const { heartbeat, vaults = [] } = options.server;
+    const graceMs = heartbeatGraceMs ?? heartbeat.graceMs;
+    await server?.configure({ heartbeat: { ...heartbeat, graceMs }, vaults });
+  }
+  if (options.catalog) await catalog?.configure(options.catalog);
+  // Last, so that a new HTTPS port is not open before its certificate is in use.
+  await ports.moveTo(options);
 }

@@ -20,6 +20,7 @@ import {
 import { runProgram } from '#network';
 import type { RpcCaller } from '#rpc';
 import type { AgentOptions } from '../options.ts';
+import { MovableListener } from '../reload/movable-listener.ts';
 import type { CatalogOptions } from './catalog-options.ts';
 
 /** As the user wrote it, or by the shell that he named. */
@@ -42,7 +43,7 @@ export interface CatalogAgentParts {
 }
 
 export interface RunningCatalog extends CatalogAgent {
-  /** Takes over tokens, settings of DNS, services and checks. @throws AppError `invalid`, and nothing has changed */
+  /** Applies tokens, DNS settings and listeners, services and checks. @throws AppError; apply the old options then */
   readonly configure: (catalog: CatalogOptions) => Promise<void>;
 }
 
@@ -74,13 +75,18 @@ export async function startCatalogAgent(
     },
   );
   await lifecycle.start('catalog', local);
-  const dns = new DnsServer(catalog.dns, {
+  const dnsDependencies = {
     source: rpcSource({ region, datacenter, node }, { rpc }),
     token: () => tokens.get('default'),
     clock,
     random,
     log: hub.logger('dns'),
-  });
+  };
+  let dnsOptions = catalog.dns;
+  const dns = new MovableListener(
+    dnsOptions.listeners,
+    (listeners) => new DnsServer({ ...dnsOptions, listeners }, dnsDependencies),
+  );
   await lifecycle.start('dns', dns);
   const offer = async ({ services, checks }: Offers = { services: [], checks: [] }): Promise<void> => {
     const token = tokens.get('config_file_service_registration') || tokens.get('default');
@@ -97,7 +103,9 @@ export async function startCatalogAgent(
     isServer: options.server !== null,
     admit: httpAccess(catalog.access),
     configure: async (next) => {
-      dns.configure(next.dns);
+      dns.server.configure(next.dns);
+      dnsOptions = next.dns;
+      await dns.moveTo(next.dns.listeners);
       tokens.configure(next.tokens);
       await offer(next.offers);
     },

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// How this agent is set up, as far as it matters for security.
+// The security-relevant settings that this agent is running with.
 
 import { stat } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -7,6 +7,7 @@ import { AgentFacts, type AgentTlsStatus, make, type PostureFile } from '@serai/
 import type { Clock } from '#base';
 import { nameFilter } from '#client';
 import type { AgentOptions } from '../options.ts';
+import type { PendingChanges } from '../reload/reloadable.ts';
 
 /** What tasks may have without anybody's saying so: the usual ones of containers. */
 const usualCapabilities = new Set(
@@ -21,9 +22,15 @@ type Plugin = Readonly<Record<string, unknown>>;
 export async function agentFacts(
   {
     options,
+    pending,
     nodeId,
     clock,
-  }: { readonly options: AgentOptions; readonly nodeId: string; readonly clock: Clock },
+  }: {
+    readonly options: AgentOptions;
+    readonly pending: PendingChanges | 'invalid';
+    readonly nodeId: string;
+    readonly clock: Clock;
+  },
   tls: AgentTlsStatus,
 ): Promise<AgentFacts> {
   const { server, client, audit, http } = options;
@@ -78,6 +85,10 @@ export async function agentFacts(
     })),
     Files: await filesOf(options),
     TLS: tls,
+    ConfigInvalid: pending === 'invalid',
+    PendingReload: pending === 'invalid' ? [] : [...pending.reload],
+    PendingRestart: pending === 'invalid' ? [] : [...pending.restart],
+    AllowedDowngrades: [...(options.allowedDowngrades ?? [])],
   });
 }
 

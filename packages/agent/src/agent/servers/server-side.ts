@@ -21,7 +21,7 @@ import {
 } from '#engine';
 import type { TlsMaterial } from '#pki';
 import type { AgentInsight, RpcCaller } from '#rpc';
-import { Server, ServerCalls, type ServerOptions, type StateMembers } from '#server';
+import { Server, ServerCalls, type ServerDependencies, type ServerOptions, type StateMembers } from '#server';
 import type { AgentTls } from '../agent-tls.ts';
 import { type AgentGossip, startGossip } from '../gossip/agent-gossip.ts';
 import { MembersFile, membersFile } from '../gossip/known-members.ts';
@@ -46,6 +46,7 @@ export interface ServerSideDependencies {
   readonly agentFacts: (signal: AbortSignal) => Promise<AgentFacts>;
   readonly recentCalls: () => readonly LoggedCall[];
   readonly auditor: Auditor;
+  readonly checkState: NonNullable<ServerDependencies['checkState']>;
   /** why calls are refused now; undefined: they are not */
   readonly auditTrouble: () => string | undefined;
   /** Another server wants to join, and the state has to move to an engine that several can share. */
@@ -115,6 +116,7 @@ class ServerStart {
         machineTroubles: () => machine.list,
         ...{ engine, clock, random, log, metrics, insight, auditor, tlsStatus, agentFacts, recentCalls },
         tls: tls.store,
+        checkState: this.#deps.checkState,
         stateMembers: managed ? membersOf(managed) : this.#soloMembers(),
         ...(gossip ? { gossip: gossip.view } : {}),
       });

@@ -22,7 +22,7 @@ test('a server is kept from starting in another region than its state is from', 
   assert.equal(otherRegion({ dataDir, region: 'global', server }), undefined);
   assert.match(
     otherRegion({ dataDir, region: 'home', server }) ?? '',
-    /belongs to region "global".*A new name for a region/,
+    /belongs to region "global".*Rename a region/,
   );
   assert.equal(otherRegion({ dataDir, region: 'home', server: null }), undefined, 'a client may move');
 });

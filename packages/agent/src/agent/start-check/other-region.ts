@@ -15,7 +15,7 @@ export function otherRegion({
   if (!server) return undefined;
   const before = regionIn(join(dataDir, 'server', 'etcd', 'peer.pem'));
   if (before === undefined || before === region) return undefined;
-  return `this server belongs to region "${before}", and the configuration says "${region}": the other servers know it by the old name. Set region = "${before}" again; how a region gets another name stands in docs/guides/operating.md, "A new name for a region"`;
+  return `this server belongs to region "${before}", and the configuration says "${region}": the other servers know it by the old name. Set region = "${before}" again; to change the name, see docs/guides/operating.md, "Rename a region"`;
 }
 
 function regionIn(path: string): string | undefined {

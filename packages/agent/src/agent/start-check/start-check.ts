@@ -6,6 +6,10 @@ import { dirname } from 'node:path';
 import { AppError, type Clock, nullLogger, nullMetrics } from '#base';
 import { AgentTls } from '../agent-tls.ts';
 import type { AgentOptions } from '../options.ts';
+import { checkDirectories } from '../protections/directory-record.ts';
+import { unusedDowngrades } from '../protections/protections.ts';
+import { checkPlugins } from '../task-drivers.ts';
+import { checkDriverNames } from './driver-names.ts';
 import { otherRegion } from './other-region.ts';
 import { severalServers } from './several-servers.ts';
 
@@ -15,16 +19,29 @@ export interface StartCheck {
 }
 
 export async function checkStart(options: AgentOptions, clock: Clock): Promise<StartCheck> {
+  const warnings = [...missingVolumes(options), ...unusedDowngrades(options)];
   const errors = [
     directoryProblem(options),
+    failureOf(() => checkDirectories(options)),
+    failureOf(() => warnings.push(...checkDriverNames(options))),
+    failureOf(() => options.client && checkPlugins(options, clock)),
     otherRegion(options),
     await tlsProblem(options, clock),
     severalServers(options),
   ];
   return {
     errors: errors.filter((each) => each !== undefined),
-    warnings: missingVolumes(options),
+    warnings,
   };
+}
+
+function failureOf(check: () => unknown): string | undefined {
+  try {
+    check();
+    return undefined;
+  } catch (error) {
+    return AppError.from(error).message;
+  }
 }
 
 /** The agent makes what is missing; that it may is asked of what is there. */

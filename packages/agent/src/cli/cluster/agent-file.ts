@@ -141,7 +141,7 @@ audit {
 `;
 
 const head = (command: string): string => `# Written once by "${command}"; from now on this file is yours.
-# Change it, then: kill -HUP the agent, or "serai down" and "serai up".
+# After editing it, send the agent SIGHUP. Its log and "serai up" name the keys that need a restart instead.
 # With tls.auto all ports speak TLS with certificates of the cluster's own CA.
 `;
 

@@ -19,7 +19,7 @@ export async function runInForeground(
   await writePidFile(layout.pidFile, own);
   try {
     return await runAgent(context, agent.config, {
-      readAgain: () => readAgent(layout, context.env).config,
+      readAgain: () => readAgent(layout, context.env),
       onStarted: async () => {
         await onStarted?.();
         // Without it the agent still works.

@@ -11,6 +11,8 @@ export interface Layout {
   /** configuration, written once, the user's from then on */
   readonly configFile: string;
   readonly pidFile: string;
+  /** The configuration that the agent is running with. */
+  readonly statusFile: string;
   readonly logFile: string;
   /** what the process wrote to standard error at its last start */
   readonly errorFile: string;
@@ -29,11 +31,14 @@ type Environment = Readonly<Record<string, string | undefined>>;
 /** Longer ones leave no room for the sockets below it: the kernel takes 107 bytes of path. */
 const maxPathBytes = 200;
 
+const machineDirectory = '/var/lib/serai';
+
 export function layoutOf(dataDir: string): Layout {
   return {
     dataDir,
     configFile: join(dataDir, 'serai.hcl'),
     pidFile: join(dataDir, 'serai.pid'),
+    statusFile: join(dataDir, 'running.json'),
     logFile: join(dataDir, 'log', 'serai.log'),
     errorFile: join(dataDir, 'log', 'start.log'),
     tokenFile: join(dataDir, 'join-token'),
@@ -67,8 +72,17 @@ export function ownDataDirectory(
   return dataDirectory(known && existsSync(known.configFile) ? known.dataDir : given, of);
 }
 
+/**
+ * Up to 0.2.0 the packaged unit had no -data-dir, so with `User=serai` it created its cluster below that user's home,
+ * which is the packaged data directory. Returns that cluster's directory, if there is one.
+ */
+export function serviceUserDirectory(dataDir: string): string | undefined {
+  const nested = join(dataDir, '.local', 'share', 'serai');
+  return dataDir === machineDirectory && existsSync(layoutOf(nested).configFile) ? nested : undefined;
+}
+
 function usualDirectory({ env, isRoot }: { env: Environment; isRoot: boolean }): string {
-  if (isRoot) return '/var/lib/serai';
+  if (isRoot) return machineDirectory;
   const data = env['XDG_DATA_HOME'];
   if (data && isAbsolute(data)) return join(data, 'serai');
   const home = env['HOME'];

@@ -2,18 +2,28 @@
 // An agent in this process, from its start to its end.
 
 import { cpus } from 'node:os';
-import type { Agent, StartReason } from '#agent';
+import type { Agent, ConfigSource, LoadedConfig, StartReason } from '#agent';
 import { formatText, LogHub, nullMetrics, readBuild, systemClock, systemRandom } from '#base';
 import type { CompiledConfig } from '#config';
 import type { CommandContext } from '../command.ts';
+import type { FlagSpecs } from '../flags.ts';
 import { nomadVersion } from '../version.ts';
+import { StatusFile } from './agent-status.ts';
+
+export const downgradeFlag: FlagSpecs = {
+  'allow-security-downgrade': {
+    kind: 'list',
+    hint: 'keys',
+    help: 'Protections that may be off although the stored data had them, separated by commas: acl.enabled,tls.http.',
+  },
+};
 
 /** Why an agent ends: `alone` when it has tried to join others often enough, or because it has to start again. */
 type AgentEnd = 'interrupted' | 'tasks' | 'alone' | 'left' | StartReason;
 
 export interface AgentRun {
   /** the configuration as it is now */
-  readonly readAgain: () => CompiledConfig;
+  readonly readAgain: () => LoadedConfig;
   /** called when the API answers */
   readonly onStarted?: () => Promise<void>;
   /** PUT /v1/agent/leave ends it */
@@ -33,7 +43,7 @@ export async function runAgent(
     await moveToEtcd(context, config);
   } else context.ui.output('==> The other servers have removed this one: it starts again, and joins them');
   const { onStarted: _, ...again } = run;
-  return await runAgent(context, run.readAgain(), again);
+  return await runAgent(context, run.readAgain().config, again);
 }
 
 async function moveToEtcd({ ui }: CommandContext, config: CompiledConfig): Promise<void> {
@@ -84,7 +94,16 @@ async function oneAgent(context: CommandContext, config: CompiledConfig, run: Ag
   Buffer.poolSize = 8 * 1024;
   const left = Promise.withResolvers<AgentEnd>();
   const leave = run.endsByApi ? (): void => left.resolve('left') : undefined;
-  const agent = new Agent(options, write, () => agentOptions(run.readAgain(), thisProgram), leave);
+  const status = new StatusFile(options.dataDir, (error) =>
+    agent.log.warn('running configuration not saved: "serai up" cannot report it', { error }),
+  );
+  const source: ConfigSource = {
+    initial: config,
+    read: run.readAgain,
+    toOptions: (each) => agentOptions(each, thisProgram),
+    onReload: (running, error) => status.reloaded(running, error),
+  };
+  const agent: Agent = new Agent(options, write, source, leave);
   const release = (): void => {
     if (held) void context.ui.write(held.join('')).catch(() => {});
     held = undefined;
@@ -98,6 +117,7 @@ async function oneAgent(context: CommandContext, config: CompiledConfig, run: Ag
   } finally {
     late.cancel();
   }
+  await status.started(config);
   context.ui.output(summary(config, agent.nodeId));
   await context.ui.write((held ?? []).join(''));
   held = undefined;
@@ -114,6 +134,7 @@ async function oneAgent(context: CommandContext, config: CompiledConfig, run: Ag
   if (end === 'alone') context.ui.error('==> No server to join was found: the agent ends');
   else if (end === 'interrupted' || end === 'tasks') context.ui.output('==> Caught signal, shutting down...');
   else if (end === 'left') context.ui.output('==> Told to leave, shutting down...');
+  await status.remove();
   await agent.stop({ tasks: end === 'tasks', leaves: end === 'left', signal: process.lastSignal() });
   resting.cancel();
   process.forget();

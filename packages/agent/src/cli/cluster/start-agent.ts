@@ -5,8 +5,9 @@ import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { AppError } from '#base';
 import { launch } from '../background/launch.ts';
-import { type KnownProcess, runningProcess } from '../background/pid-file.ts';
+import type { KnownProcess } from '../background/pid-file.ts';
 import type { CommandContext } from '../command.ts';
+import { agentProcess } from './agent-status.ts';
 import { agentEnvironment, type KnownAgent } from './known-agent.ts';
 import type { Layout } from './layout.ts';
 import { askReadiness, type Readiness } from './readiness.ts';
@@ -32,7 +33,7 @@ export async function startAgent(
   layout: Layout,
   agent: KnownAgent,
 ): Promise<RunningAgent> {
-  const before = await runningProcess(layout.pidFile);
+  const before = await agentProcess(layout);
   const waitsForOthers = holdsStateWithOthers(layout) || isClientThatReturns(layout, agent);
   if (before) {
     try {

@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: MPL-2.0
 // What "serai up" and "serai join" say at the end: what is on, where it is, what is not there yet.
 
+import { type CompiledConfig, expandAddressTemplate, joinHostPort, systemNetwork } from '#config';
 import { formatKeyValue } from '../output/ui.ts';
 import type { KnownAgent } from './known-agent.ts';
 import type { Layout } from './layout.ts';
+import { runsRawExec } from './raw-exec-off.ts';
 import type { RunningAgent } from './start-agent.ts';
 
 export interface SummaryFacts {
@@ -15,7 +17,7 @@ export interface SummaryFacts {
 }
 
 export function summaryText({ agent, layout, running, context }: SummaryFacts): string {
-  const { config, ownCa } = agent;
+  const { config } = agent;
   const { nodeId, nodeName } = running.readiness;
   const roles = [config.server.enabled ? 'server' : '', config.client.enabled ? 'client' : ''].filter(
     Boolean,
@@ -28,20 +30,18 @@ export function summaryText({ agent, layout, running, context }: SummaryFacts): 
     ...(config.ui.address === ''
       ? []
       : ([['Web UI', `https://${config.ui.address}: serai ui -authenticate`]] as [string, string][])),
-    [
-      'RPC',
-      `${config.advertised.rpc}, ${ownCa || config.tls.rpc ? 'TLS, both ends verified' : 'NOT encrypted'}`,
-    ],
+    ['RPC', `${config.advertised.rpc}, ${rpcSecurity(config.tls)}`],
+    ...catalogRows(config),
     ['Certificates', certificates(agent)],
-    ...(config.client.enabled ? ([['raw_exec', rawExec(config.plugin)]] as [string, string][]) : []),
+    ...(config.client.enabled ? ([['raw_exec', rawExec(config)]] as [string, string][]) : []),
     ...(config.server.enabled
       ? ([['Gossip', 'encrypted; with its key servers find each other']] as [string, string][])
       : []),
     ['Access control', accessControl(config.acl.enabled, context)],
     ['Audit log', config.audit.enabled ? 'on: serai audit search' : 'OFF'],
     ['Data', `${layout.dataDir} (keys and state for their owner only)`],
-    ['Configuration', layout.configFile],
-    ['Log', layout.logFile],
+    ['Configuration', config.files.join(', ') || 'command-line flags'],
+    ['Log', config.logFile || 'standard output of the agent'],
     ...(context === undefined ? [] : ([['Commands use', `${context}/context.json`]] as [string, string][])),
   ];
   return formatKeyValue(rows);
@@ -54,6 +54,11 @@ function accessControl(enabled: boolean, context: string | undefined): string {
     : 'on: every call needs a token; commands here have one';
 }
 
+function rpcSecurity({ rpc, rpcUpgradeMode }: CompiledConfig['tls']): string {
+  if (!rpc) return 'NOT encrypted';
+  return rpcUpgradeMode ? 'TLS and plain connections (rpc_upgrade_mode)' : 'TLS, both ends verified';
+}
+
 function secured({ ownCa, config, files }: KnownAgent): string {
   if (!files) return 'NOT encrypted';
   return ownCa || config.tls.verifyHttpsClient ? 'TLS, certificate needed' : 'TLS';
@@ -64,9 +69,28 @@ function certificates({ ownCa, config }: KnownAgent): string {
   return config.tls.certFile === '' ? 'none' : config.tls.certFile;
 }
 
-function rawExec(plugins: KnownAgent['config']['plugin']): string {
-  const { enabled } = (plugins['raw_exec']?.config ?? {}) as { readonly enabled?: unknown };
-  return enabled === true ? 'on: its tasks run as the agent’s user, without isolation' : 'off';
+function rawExec(config: CompiledConfig): string {
+  return runsRawExec(config) ? 'on: its tasks run as the agent’s user, without isolation' : 'off';
+}
+
+function catalogRows({ catalog, tls, server }: CompiledConfig): [string, string][] {
+  if (!catalog.enabled) return [['Catalog', 'off']];
+  const { addresses, ports, acl } = catalog;
+  const listeners = (template: string, port: number, scheme = ''): string[] => {
+    const hosts = expandAddressTemplate(template, systemNetwork()).trim() || '127.0.0.1';
+    return port < 0 ? [] : hosts.split(/\s+/).map((host) => scheme + joinHostPort(host, port));
+  };
+  const http = [
+    ...listeners(addresses.http, ports.http, 'http://').map((url) => `${url} (no TLS)`),
+    ...(tls.http ? listeners(addresses.https || addresses.http, ports.https, 'https://') : []),
+  ];
+  // Servers decide about the catalog's ACLs.
+  const isOpen = server.enabled && (!acl.enabled || acl.defaultPolicy === 'allow');
+  if (isOpen && http.length > 0) http.push('OPEN to requests without a token');
+  return [
+    ['Catalog HTTP', http.join(', ') || 'off'],
+    ['Catalog DNS', listeners(addresses.dns, ports.dns).join(', ') || 'off'],
+  ];
 }
 
 export const nextSteps = `Next:

@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: MPL-2.0
 
+import type { LoadedConfig } from '#agent';
 import { type AgentFlags, compileConfig, configFlags, loadConfig, systemNetwork } from '#config';
 import { testLeafTtlMs, warningText } from '../cluster/known-agent.ts';
 import { layoutOf } from '../cluster/layout.ts';
-import { runAgent } from '../cluster/run-agent.ts';
+import { downgradeFlag, runAgent } from '../cluster/run-agent.ts';
 import { type Command, type CommandContext, UsageError } from '../command.ts';
 import type { FlagSpec, FlagSpecs, Flags } from '../flags.ts';
 
@@ -45,6 +46,7 @@ export const agentFlags: FlagSpecs = {
   meta: { kind: 'list', hint: 'key=value', help: 'Metadata of the client’s node.' },
   servers: { kind: 'list', hint: 'addresses', help: 'Servers of the client, separated by commas.' },
   'acl-enabled': { kind: 'bool', help: 'Turn ACLs on.' },
+  ...downgradeFlag,
 };
 
 export const command: Command = {
@@ -52,23 +54,28 @@ export const command: Command = {
   help: `
 Runs an agent until it is interrupted: a server, a client or both. SIGINT and SIGTERM end it in order; tasks of a client
 go on running and are taken over by the next agent with the same data directory (with -dev they are stopped; SIGUSR2 stops
-them in any case). SIGHUP reads the configuration again.`,
+them in any case). SIGHUP reloads the configuration and logs each changed key that needs a restart.
+
+Data that was served with ACLs or TLS is not opened without them, unless -allow-security-downgrade names what may be off.`,
   flags: agentFlags,
   usesApi: false,
   flagsAnywhere: true,
   run: async (context, given, args) => {
     if (args.length > 0)
       throw new UsageError(`this command takes no arguments, only options: ${args.join(' ')}`);
-    const read = (): ReturnType<typeof compileConfig> => readConfig(context, given);
+    const read = (): LoadedConfig => {
+      const { config, warnings } = readConfig(context, given);
+      return { config, warnings: warnings.map(warningText) };
+    };
     const { config, warnings } = read();
-    for (const warning of warnings) context.ui.warn(`==> WARNING: ${warningText(warning)}`);
+    for (const warning of warnings) context.ui.warn(`==> WARNING: ${warning}`);
     const onStarted = async (): Promise<void> => {
       // An agent of "serai up" has been seen to.
       const byUp = config.files.includes(layoutOf(config.dataDir).configFile);
       if (config.tls.auto && config.server.enabled && !byUp)
         context.ui.output(`==> For commands on this machine: ${contextCommand(given)}\n`);
     };
-    return runAgent(context, config, { readAgain: () => read().config, onStarted });
+    return runAgent(context, config, { readAgain: read, onStarted });
   },
 };
 

@@ -2,8 +2,9 @@
 
 import { existsSync, readFileSync } from 'node:fs';
 import { AppError, nullLogger, writeFileAtomic } from '#base';
-import { type KnownProcess, removePidFile, runningProcess } from '../background/pid-file.ts';
+import { type KnownProcess, removePidFile } from '../background/pid-file.ts';
 import { processIdentity } from '../background/process-identity.ts';
+import { agentProcess } from '../cluster/agent-status.ts';
 import { type Layout, layoutOf, ownDataDirectory } from '../cluster/layout.ts';
 import { dataDirFlag } from '../cluster/place-flags.ts';
 import { type Command, type CommandContext, UsageError } from '../command.ts';
@@ -34,7 +35,7 @@ others can go on without it, even the last one alone; its tasks are stopped, too
     const isRoot = process.getuid?.() === 0;
     const saved = readContext(context.env)?.dataDir;
     const layout = layoutOf(ownDataDirectory(flags.text('data-dir'), { ...context, isRoot }, saved));
-    const running = await runningProcess(layout.pidFile);
+    const running = await agentProcess(layout);
     const leaves = flags.bool('leave');
     // the others place anew what ran here
     const tasks = flags.bool('stop-tasks') || leaves;

@@ -1,14 +1,16 @@
 // SPDX-License-Identifier: MPL-2.0
 
-import { existsSync } from 'node:fs';
+import { existsSync, statSync } from 'node:fs';
 import { writeFileAtomic } from '#base';
 import { systemNetwork } from '#config';
 import { makeDataDirectory, serverFileText } from '../cluster/agent-file.ts';
+import { readStatus } from '../cluster/agent-status.ts';
 import { beginAttempt } from '../cluster/attempt.ts';
 import { runInForeground } from '../cluster/foreground.ts';
 import { newGossipKey } from '../cluster/gossip-key.ts';
-import { readAgent } from '../cluster/known-agent.ts';
-import { type Layout, layoutOf, ownDataDirectory } from '../cluster/layout.ts';
+import { describeAgent, readAgent } from '../cluster/known-agent.ts';
+import { type Layout, layoutOf, ownDataDirectory, serviceUserDirectory } from '../cluster/layout.ts';
+import { reportPendingChanges } from '../cluster/pending-changes.ts';
 import {
   dataDirFlag,
   givenPlaceFlags,
@@ -19,6 +21,7 @@ import {
   uiAddressOf,
   uiPortFlag,
 } from '../cluster/place-flags.ts';
+import { turnRawExecOff } from '../cluster/raw-exec-off.ts';
 import { saveAgentContext } from '../cluster/saved.ts';
 import { startAgent } from '../cluster/start-agent.ts';
 import { nextSteps, summaryText } from '../cluster/summary.ts';
@@ -37,9 +40,10 @@ Makes a secured cluster of one machine and runs it in the background: a CA of it
 TLS on every port with certificates on both sides, an agent that is server and client. Then it saves what commands need to
 reach it (~/.config/serai, or the directory that SERAI_CONTEXT names), so that each later command just works.
 
-The settings go into serai.hcl in the data directory, once; from then on that file counts and may be changed. Called again
-it starts what was stopped, or says what runs; without -data-dir that is the agent that commands go to. "serai join-token create"
-gives a token with which other machines join, "serai down" stops the agent.`,
+The first run writes the flags to serai.hcl in the data directory; after that, edit the file. The exception is -raw-exec=false,
+which also disables the driver on an existing cluster. Later runs start the agent if it is stopped. Otherwise they report the
+settings it is running with, and the changes in serai.hcl that need a reload or a restart. Without -data-dir the command
+uses the agent of the saved context. "serai join-token create" makes a token for other machines; "serai down" stops the agent.`,
   usesApi: false,
   flags: {
     ...dataDirFlag,
@@ -52,7 +56,10 @@ gives a token with which other machines join, "serai down" stops the agent.`,
     if (args.length > 0) throw new UsageError('this command takes no arguments');
     const isRoot = process.getuid?.() === 0;
     const saved = soundContext(context.env)?.dataDir;
-    const layout = layoutOf(ownDataDirectory(flags.text('data-dir'), { ...context, isRoot }, saved));
+    const layout = chooseLayout(
+      context,
+      ownDataDirectory(flags.text('data-dir'), { ...context, isRoot }, saved),
+    );
     const forget = await prepare(context, flags, layout);
     return await start(context, flags, { layout, forget });
   },
@@ -64,10 +71,34 @@ interface Place {
   readonly forget: () => Promise<void>;
 }
 
+/** Never creates a new cluster next to one that the service user of an earlier release created. */
+function chooseLayout({ ui }: CommandContext, dataDir: string): Layout {
+  const layout = layoutOf(dataDir);
+  const other = serviceUserDirectory(dataDir);
+  if (other === undefined) return layout;
+  if (!existsSync(layout.configFile)) return layoutOf(other);
+  ui.warn(`==> WARNING: using the cluster in ${dataDir}. For the one in ${other}, pass -data-dir=${other}`);
+  return layout;
+}
+
+/** An agent started by root writes files that the service user cannot read afterwards. */
+function warnOfOtherOwner({ ui }: CommandContext, { configFile, dataDir }: Layout): void {
+  const { uid } = statSync(configFile);
+  if (process.getuid?.() !== 0 || uid === 0) return;
+  ui.warn(
+    `==> WARNING: ${dataDir} belongs to user ${uid}, and this agent runs as root. Before that user runs it again: chown -R ${uid} ${dataDir}`,
+  );
+}
+
 /** Writes the configuration unless there is one. */
 async function prepare(context: CommandContext, flags: Flags, layout: Layout): Promise<Place['forget']> {
-  if (existsSync(layout.configFile)) {
-    const ignored = givenPlaceFlags(flags, ['no-client', 'ui-port']).map((name) => `-${name}`);
+  if (existsSync(layout.configFile) || readStatus(layout)) {
+    // Only turning it off overrides the file: a flag left in a script must not undo an operator's hardening.
+    const disablesRawExec = !flags.bool('raw-exec');
+    if (disablesRawExec) await turnRawExecOff(context, layout);
+    const ignored = givenPlaceFlags(flags, ['no-client', 'ui-port'])
+      .filter((name) => name !== 'raw-exec' || !disablesRawExec)
+      .map((name) => `-${name}`);
     if (ignored.length > 0) {
       context.ui.warn(
         `==> ${layout.configFile} is there already and counts; not looked at: ${ignored.join(', ')}. Change the file instead.`,
@@ -97,7 +128,10 @@ export const hintOf = (waitsFor: string): string =>
 
 async function start(context: CommandContext, flags: Flags, { layout, forget }: Place): Promise<number> {
   const { ui } = context;
-  const agent = readAgent(layout, context.env);
+  const status = flags.bool('systemd') || flags.bool('foreground') ? undefined : readStatus(layout);
+  const agent = status
+    ? { ...describeAgent(status.config, layout), warnings: [] }
+    : readAgent(layout, context.env);
   for (const warning of agent.warnings) ui.warn(`==> WARNING: ${warning}`);
   if (flags.bool('systemd')) {
     ui.output(systemdUnit(layout, context.program ?? 'serai').trimEnd());
@@ -108,12 +142,15 @@ async function start(context: CommandContext, flags: Flags, { layout, forget }: 
     await forget();
     throw error;
   });
+  if (!running.ranBefore) warnOfOtherOwner(context, layout);
+  const exitCode = async (): Promise<number> =>
+    !status || (await reportPendingChanges(context, layout, status)) ? 0 : 1;
   if (running.waitsFor !== undefined) {
     const others = agent.config.server.enabled
       ? 'the other servers of its region: start them, too'
       : `the servers of its region: ${running.waitsFor}${hintOf(running.waitsFor)}`;
     ui.output(`==> The agent runs in the background (pid ${running.process.pid}) and waits for ${others}`);
-    return 0;
+    return await exitCode();
   }
   const saved = await saveAgentContext(context, layout, agent);
   ui.output(running.ranBefore ? '==> The agent runs already\n' : '==> The agent runs in the background\n');
@@ -123,5 +160,10 @@ async function start(context: CommandContext, flags: Flags, { layout, forget }: 
     if (offers !== '') ui.output(`\n${offers}`);
     ui.output(`\n${nextSteps}`);
   }
-  return 0;
+  if (running.ranBefore && !readStatus(layout)) {
+    ui.warn(
+      `==> The running agent does not report its settings, so the summary describes ${layout.configFile}. If it is another version, restart it.`,
+    );
+  }
+  return await exitCode();
 }

@@ -6,7 +6,6 @@ import { AppError, type Clock, type Logger } from '#base';
 import type { DriverFingerprint, TaskDriver } from '#drivers';
 import { deniedDescription } from '#model';
 import type { TaskDrivers } from '../options.ts';
-import { nameFilter } from './name-filter.ts';
 
 /** A driver that does not answer in this time is unhealthy. */
 export const driverAnswerTimeoutMs = 10_000;
@@ -25,23 +24,19 @@ export interface DriverChange {
 }
 
 export class DriverFingerprints {
-  readonly #drivers: readonly TaskDriver[];
-  /** never asked: their daemons may not be this client's business */
-  readonly #denied: readonly (readonly [name: string, state: DriverState])[];
+  readonly #drivers: TaskDrivers;
+  /** Denied drivers are never probed: their daemons may not belong to this client. */
+  readonly #allowed: (name: string) => boolean;
   readonly #clock: Clock;
   readonly #log: Logger;
   #states: ReadonlyMap<string, DriverState> = new Map();
 
   constructor(
-    options: { readonly options: Readonly<Record<string, string>> },
+    allowed: (name: string) => boolean,
     dependencies: { readonly drivers: TaskDrivers; readonly clock: Clock; readonly log: Logger },
   ) {
-    const allowed = nameFilter(options.options, 'driver');
-    const { drivers, clock } = dependencies;
-    this.#drivers = drivers.names.filter(allowed).map((name) => drivers.get(name));
-    this.#denied = drivers.names
-      .filter((name) => !allowed(name))
-      .map((name) => [name, deniedState(clock.nowIso())]);
+    this.#allowed = allowed;
+    this.#drivers = dependencies.drivers;
     this.#clock = dependencies.clock;
     this.#log = dependencies.log;
   }
@@ -52,11 +47,16 @@ export class DriverFingerprints {
 
   /** Asks all drivers at once. Returns those whose health is another one than last time. */
   async refresh(signal: AbortSignal): Promise<readonly DriverChange[]> {
+    const { names } = this.#drivers;
+    const denied = names.filter((name) => !this.#allowed(name));
+    const drivers = names.filter(this.#allowed).map((name) => this.#drivers.get(name));
     const found = await Promise.all(
-      this.#drivers.map(async (driver) => [driver, await this.#ask(driver, signal)] as const),
+      drivers.map(async (driver) => [driver, await this.#ask(driver, signal)] as const),
     );
     const changes: DriverChange[] = [];
-    const states = new Map<string, DriverState>(this.#denied);
+    const states = new Map(
+      denied.map((name) => [name, deniedState(this.#states.get(name), this.#clock.nowIso())]),
+    );
     for (const [driver, fingerprint] of found) {
       const { name } = driver;
       const before = this.#states.get(name);
@@ -93,7 +93,8 @@ export class DriverFingerprints {
 }
 
 /** The servers can say then why nothing is placed. */
-function deniedState(nowIso: string): DriverState {
+function deniedState(before: DriverState | undefined, nowIso: string): DriverState {
+  if (before?.info.HealthDescription === deniedDescription) return before;
   const info = {
     Attributes: {},
     Detected: false,

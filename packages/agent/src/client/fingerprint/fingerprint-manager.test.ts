@@ -25,7 +25,7 @@ function setUp(options: {
     allocDir: '/a',
     options: options.map ?? {},
   };
-  const drivers = new DriverFingerprints(clientOptions, {
+  const drivers = new DriverFingerprints(nameFilter(clientOptions.options, 'driver'), {
     drivers: new FakeDrivers(...(options.drivers ?? [])),
     clock,
     log: nullLogger,

@@ -18,7 +18,7 @@ export interface FingerprintDependencies {
   readonly drivers: DriverFingerprints;
   readonly fingerprinters: readonly Fingerprinter[];
   /** something about the node is different now */
-  readonly onChange: () => void;
+  readonly onChange: (how?: { readonly isAwaited: boolean }) => void;
   readonly onDriverChange: (change: DriverChange) => void;
 }
 
@@ -28,6 +28,7 @@ export class FingerprintManager {
   readonly #work: TaskSet;
   readonly #fingerprinters: readonly Fingerprinter[];
   readonly #parts: Fingerprint[];
+  #driverRound: Promise<boolean> | undefined;
 
   constructor(options: ClientOptions, dependencies: FingerprintDependencies) {
     this.#options = options;
@@ -54,7 +55,17 @@ export class FingerprintManager {
       if (periodMs > 0)
         this.#repeat(this.#fingerprinters[index]?.name ?? '', periodMs, () => this.#detect(index));
     }
-    this.#repeat('drivers', driverPeriodMs, () => this.#refreshDrivers());
+    this.#repeat('drivers', driverPeriodMs, () => {
+      this.#driverRound = this.#refreshDrivers();
+      return this.#driverRound;
+    });
+  }
+
+  /** Probes the drivers now, because their configuration has changed. */
+  async driversChanged(): Promise<void> {
+    // A round that is under way probes the old drivers, and must not finish last.
+    await this.#driverRound;
+    if (await this.#refreshDrivers()) this.#deps.onChange({ isAwaited: true });
   }
 
   async stop(): Promise<void> {

@@ -4,6 +4,7 @@
 import { isAbsolute } from 'node:path';
 import { splitHostPort } from '../address/ip.ts';
 import type { AgentSettings } from '../schema/agent.ts';
+import { protectionKeys } from '../schema/security.ts';
 import { parsePorts } from './port-ranges.ts';
 import type { Problems } from './problems.ts';
 import { checkTls, type TlsCheckOptions } from './tls-check.ts';
@@ -29,6 +30,7 @@ export const checks: readonly Check[] = [
   checkPorts,
   checkVolumes,
   checkTls,
+  checkDowngrades,
   checkUi,
   checkTelemetry,
   checkConsul,
@@ -40,6 +42,16 @@ export const checks: readonly Check[] = [
 function checkMode(settings: AgentSettings, problems: Problems): void {
   if (settings.server.enabled || settings.client.enabled) return;
   problems.error('server.enabled', 'Must specify either server, client or dev mode for the agent.');
+}
+
+function checkDowngrades({ allowSecurityDowngrade }: AgentSettings, problems: Problems): void {
+  for (const name of allowSecurityDowngrade) {
+    if (protectionKeys.some((key) => key === name)) continue;
+    problems.error(
+      'allow_security_downgrade',
+      `allow_security_downgrade does not accept ${JSON.stringify(name)}; valid values are ${protectionKeys.join(', ')}`,
+    );
+  }
 }
 
 function checkNames(settings: AgentSettings, problems: Problems): void {

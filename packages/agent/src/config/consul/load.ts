@@ -24,10 +24,17 @@ export interface ConsulLoadOptions {
   /** keys of the configuration that flags set; they win */
   readonly flags: PlainObject;
   readonly environment?: LoadOptions['environment'];
+  /** Flags of `serai agent` that Consul has no key for. */
+  readonly agentFlags?: LoadOptions['flags'];
 }
 
 /** @throws AppError `invalid` that shows every mistake */
-export function loadConsulConfig({ paths, flags, environment = {} }: ConsulLoadOptions): ConsulConfig {
+export function loadConsulConfig({
+  paths,
+  flags,
+  environment = {},
+  agentFlags = {},
+}: ConsulLoadOptions): ConsulConfig {
   const read = readConsulFiles(paths);
   const config = merge(read.config, flags);
   const translated = translateConsul(config);
@@ -39,7 +46,7 @@ export function loadConsulConfig({ paths, flags, environment = {} }: ConsulLoadO
   const name = 'consul.json';
   const only: ConfigFiles = { kind: () => 'file', list: () => [], read: () => text };
   return {
-    raw: loadConfig({ paths: [name], environment }, only),
+    raw: loadConfig({ paths: [name], environment, flags: agentFlags }, only),
     files: read.files,
     warnings: [...read.warnings, ...translated.warnings],
     nodeId: String(config['node_id'] ?? '').toLowerCase(),

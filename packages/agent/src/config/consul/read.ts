@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Consul's configuration files as one plain object: later files win, lists are joined.
 
+import { join } from 'node:path';
 import { AppError } from '#base';
 import { Body, Diagnostics, isObject, opaqueValue, parseHcl, Scope, type Value } from '#hcl';
 import { type ConfigFiles, configFilesOf, diskFiles, readConfigFile } from '../load/files.ts';
@@ -36,7 +37,11 @@ export function readConsulFiles(paths: readonly string[], files: ConfigFiles = d
   const read: string[] = [];
   let config: PlainObject = {};
   for (const path of paths) {
-    for (const file of configFilesOf(path, files).files) {
+    const { files: names, passedOver } = configFilesOf(path, files);
+    for (const name of passedOver)
+      warnings.push(`${join(path, name)} is not read: only names that end in .hcl or .json are.`);
+    if (names.length === 0) warnings.push(`No configuration loaded from ${path}.`);
+    for (const file of names) {
       const bytes = readConfigFile(file, files);
       const found = parseConsul({ name: file, text: Buffer.from(bytes).toString('utf8') });
       warnings.push(...found.warnings);

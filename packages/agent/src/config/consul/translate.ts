@@ -6,6 +6,7 @@ import { isLoopback, isUnspecified, joinHostPort, splitHostPort } from '../addre
 import { ignoredKeys } from './ignored-keys.ts';
 import { currentKeys } from './old-keys.ts';
 import { isPlainObject, type Plain, type PlainObject } from './read.ts';
+import { tlsMistakes } from './tls-mistakes.ts';
 
 export interface Translated {
   /** in the words of our own configuration */
@@ -131,6 +132,7 @@ export function translateConsul(config: PlainObject): Translated {
       errors.push(`invalid config key ${key}.${didYouMean(key, [...used, ...Object.keys(ignoredKeys)])}`);
     else if (reason !== '' && value !== false) warnings.push(`${key} has no effect: ${reason}.`);
   }
+  errors.push(...tlsMistakes(current['tls']));
   const from = new Reader(current);
   const isServer = from.flag('server');
   if (from.flag('ui_config.enabled'))

@@ -27,6 +27,9 @@ const variables: Readonly<Record<string, string>> = {
   VAULT_NAMESPACE: 'vault.namespace',
 };
 
+/** The keys that environment variables can set. */
+export const environmentKeys: readonly string[] = Object.values(variables);
+
 export function environmentLayer(environment: Environment, scope: Scope): ConfigNode {
   const root = new ConfigNode();
   for (const [name, path] of Object.entries(variables)) {

@@ -21,7 +21,14 @@ const otherFlags = new Set([
   'meta',
   'servers',
   'acl-enabled',
+  'allow-security-downgrade',
 ]);
+
+/** Flags that take comma-separated lists, and the keys they set. */
+const commaListFlags: Readonly<Record<string, string>> = {
+  servers: 'client.servers',
+  'allow-security-downgrade': 'allow_security_downgrade',
+};
 
 const plainFlags: Readonly<Record<string, string>> = {
   'acl-replication-token': 'acl.replication_token',
@@ -111,10 +118,9 @@ export function flagLayer(flags: AgentFlags, scope: Scope): ConfigNode {
     if (path !== undefined) setText(root, { origin, path, value }, context);
     else if (!otherFlags.has(name)) throw new AppError('invalid', `the agent has no option -${name}`);
   }
-  const servers = listOf(flags['servers']).flatMap((each) => each.split(','));
-  if (servers.length > 0) {
-    const value = servers.map((each) => each.trim()).filter((each) => each !== '');
-    setText(root, { origin: 'the option -servers', path: 'client.servers', value }, context);
+  for (const [name, path] of Object.entries(commaListFlags)) {
+    const value = listOf(flags[name]).flatMap((list) => list.split(',').flatMap((each) => each.trim() || []));
+    if (value.length > 0) setText(root, { origin: `the option -${name}`, path, value }, context);
   }
   if (flags['acl-enabled'] === true || flags['acl-enabled'] === 'true') {
     setText(root, { origin: 'the option -acl-enabled', path: 'acl.enabled', value: true }, context);

@@ -66,6 +66,8 @@ export const agentShape = {
   client: block(client),
   acl: block(acl),
   tls: block(tls),
+  /** Not Nomad's: protections that may be off although the stored data had them. */
+  allow_security_downgrade: texts(),
   telemetry: block(telemetry),
   consul: block(consul, { labelled: true }),
   catalog: block(catalog),

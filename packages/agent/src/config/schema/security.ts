@@ -7,6 +7,18 @@ const second = 1000;
 const minute = 60 * second;
 const hour = 60 * minute;
 
+/** Security settings that stored data keeps requiring; the values of `allow_security_downgrade`. */
+export const protectionKeys = [
+  'acl.enabled',
+  'tls.http',
+  'tls.rpc',
+  'tls.verify_server_hostname',
+  'tls.verify_https_client',
+  'catalog.acl.enabled',
+  'catalog.acl.default_policy',
+] as const;
+export type Protection = (typeof protectionKeys)[number];
+
 export const acl = {
   enabled: flag(false),
   token_ttl: span(30 * second),

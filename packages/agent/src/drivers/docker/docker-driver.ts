@@ -42,6 +42,20 @@ const unattended: StartContext = { signal: new AbortController().signal, tell: (
 /** What the daemon reports of a container that it lost with the machine. */
 const lostExitCode = 255;
 
+/** Plugin keys that `prepareConfig` applies. The connection, images and garbage collection are set up once. */
+export const reloadableDockerKeys: readonly string[] = [
+  'allow_caps',
+  'allow_host_network',
+  'allow_privileged',
+  'allow_runtimes',
+  'disable_log_collection',
+  'extra_labels',
+  'logging',
+  'nvidia_runtime',
+  'pids_limit',
+  'volumes',
+];
+
 export class DockerDriver implements TaskDriver {
   readonly name = name;
   readonly capabilities: DriverCapabilities = {
@@ -51,13 +65,13 @@ export class DockerDriver implements TaskDriver {
     mounts: true,
     networks: true,
   };
-  readonly #plugin: DockerPluginConfig;
+  #plugin: DockerPluginConfig;
   readonly #deps: DriverDependencies;
   readonly #engine: EngineClient;
   readonly #watch: ContainerWatch;
   readonly #images: ImageProvider;
-  readonly #containers: Containers;
-  readonly #fingerprint: DockerFingerprint;
+  #containers: Containers;
+  #fingerprint: DockerFingerprint;
   readonly #sweeper: Sweeper;
   readonly namespaces: PauseContainers;
   readonly #tasks = new Map<string, RunningTask>();
@@ -84,6 +98,16 @@ export class DockerDriver implements TaskDriver {
 
   parseConfig(config: Readonly<Record<string, unknown>>): DockerTaskConfig {
     return parseTaskConfig(config);
+  }
+
+  prepareConfig(config: Readonly<Record<string, unknown>>): () => void {
+    const plugin = parsePluginConfig(config);
+    const { coreMhz, clock, log } = this.#deps;
+    return () => {
+      this.#plugin = plugin;
+      this.#containers = new Containers({ plugin, coreMhz }, { engine: this.#engine, clock, log });
+      this.#fingerprint = new DockerFingerprint(plugin, this.#engine);
+    };
   }
 
   async fingerprint(signal: AbortSignal): Promise<DriverFingerprint> {

@@ -2,7 +2,7 @@
 // Agents and the machines that they run on.
 
 import type { AgentFacts, PostureFile } from '@serai/api';
-import { type Check, ofAgents } from '../check.ts';
+import { type Check, ofAgents, type Weakness } from '../check.ts';
 
 /** Folders by which a task gets hold of its machine. */
 const sensitive =
@@ -30,6 +30,18 @@ const newest = (agents: readonly AgentFacts[]): string =>
     .toSorted((a, b) => a.localeCompare(b, 'en', { numeric: true }))
     .at(-1) ?? '';
 
+function pendingChanges({ Name, ConfigInvalid, PendingReload, PendingRestart }: AgentFacts): Weakness[] {
+  const where = `agent ${Name}`;
+  const changed = (keys: readonly string[] | null, fix: string): Weakness[] =>
+    keys?.length ? [{ where, what: `changed but not in effect: ${keys.join(', ')}`, fix }] : [];
+  if (ConfigInvalid)
+    return [{ where, what: 'its configuration files have errors', fix: 'serai config validate <path>' }];
+  return [
+    ...changed(PendingReload, 'send the agent SIGHUP'),
+    ...changed(PendingRestart, 'restart the agent'),
+  ];
+}
+
 export const machineChecks: readonly Check[] = [
   {
     id: 'agent-silent',
@@ -42,6 +54,26 @@ export const machineChecks: readonly Check[] = [
         what: error,
         fix: 'serai node status, serai server members',
       })),
+  },
+  {
+    id: 'config-pending',
+    severity: 'medium',
+    title: 'Agents run with the configuration in their files',
+    why: 'a setting that is only in a file has no effect yet, and this report describes what is running',
+    find: ({ agents }) => agents.flatMap(pendingChanges),
+  },
+  {
+    id: 'security-downgrade',
+    severity: 'medium',
+    title: 'Agents refuse to start without their ACLs and TLS',
+    why: 'a missing or wrong configuration file opens the cluster',
+    find: ofAgents(
+      ({ AllowedDowngrades }) => (AllowedDowngrades?.length ?? 0) > 0,
+      ({ AllowedDowngrades }) => ({
+        what: `it may run without ${AllowedDowngrades?.join(', ')}`,
+        fix: 'turn these settings on and remove allow_security_downgrade',
+      }),
+    ),
   },
   {
     id: 'clock',

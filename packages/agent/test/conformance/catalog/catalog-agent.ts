@@ -62,11 +62,7 @@ export async function catalogAgent(t: TestContext, secret?: string): Promise<Cat
       downPolicy: 'extend-cache',
     },
   });
-  const agent = new Agent(
-    options,
-    () => {},
-    () => options,
-  );
+  const agent = new Agent(options, () => {});
   await agent.start();
   const url = `http://127.0.0.1:${port}`;
   // The agent itself is in the catalog a moment after its server leads.

@@ -49,11 +49,7 @@ interface Started {
 
 async function start(t: TestContext, options: AgentOptions): Promise<Started> {
   const lines: string[] = [];
-  const agent = new Agent(
-    options,
-    (line) => lines.push(line),
-    () => options,
-  );
+  const agent = new Agent(options, (line) => lines.push(line));
   await agent.start();
   t.after(() => agent.stop());
   return { agent, lines, options };

@@ -13,7 +13,7 @@ import {
   systemNetwork,
 } from '#config';
 import { testLeafTtlMs, warningText } from '../../cluster/known-agent.ts';
-import { runAgent } from '../../cluster/run-agent.ts';
+import { downgradeFlag, runAgent } from '../../cluster/run-agent.ts';
 import { type Command, type CommandContext, UsageError } from '../../command.ts';
 import type { FlagSpec, FlagSpecs, Flags } from '../../flags.ts';
 import { severalConsuls } from './several-consuls.ts';
@@ -106,6 +106,7 @@ function load(context: CommandContext, flags: Flags, temporary: string): ConsulC
       typeof loadConsulConfig
     >[0]['flags'],
     environment: context.env,
+    agentFlags: { 'allow-security-downgrade': flags.list('allow-security-downgrade') },
   });
 }
 
@@ -135,6 +136,7 @@ To have the catalog beside jobs, in one agent, write catalog { enabled = true } 
   flags: {
     ...fileFlags,
     ...Object.fromEntries(Object.entries(keyFlags).map(([name, { key: _, ...spec }]) => [name, spec])),
+    ...downgradeFlag,
     dev: { kind: 'bool', help: 'A server alone on this machine, whose state is not kept.' },
   },
   usesApi: false,
@@ -160,7 +162,7 @@ To have the catalog beside jobs, in one agent, write catalog { enabled = true } 
       const missing = severalConsuls(config);
       if (missing !== undefined) throw new Error(`Error starting agent: ${missing}`);
       await takeNodeId(context, config, nodeId);
-      return await runAgent(context, config, { readAgain: () => compiled().config, endsByApi: true });
+      return await runAgent(context, config, { readAgain: compiled, endsByApi: true });
     } finally {
       if (temporary !== '') await rm(temporary, { recursive: true, force: true });
     }

@@ -1,0 +1,94 @@
+// SPDX-License-Identifier: MPL-2.0
+
+import assert from 'node:assert/strict';
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { type TestContext, test } from 'node:test';
+import { seededRandom } from '#base';
+import { testConfig } from '#testing';
+import { agentOptions } from '../from-config.ts';
+import type { AgentOptions } from '../options.ts';
+import { checkDirectories, recordProtections } from './directory-record.ts';
+
+function setUp(t: TestContext, server = true): { dataDir: string; options: (text: string) => AgentOptions } {
+  const dataDir = mkdtempSync(join(tmpdir(), 'serai-protections-'));
+  t.after(() => rmSync(dataDir, { recursive: true }));
+  const from = { version: { serai: '0', nomad: '0' }, random: seededRandom(1), cpus: 1 };
+  return { dataDir, options: (text) => agentOptions(testConfig(text, { dataDir, server }), from) };
+}
+
+const secured = `
+acl { enabled = true }
+catalog { enabled = true }
+tls {
+  http = true
+  rpc = true
+  verify_server_hostname = true
+  verify_https_client = true
+}
+`;
+
+test('each weakened setting is rejected by name, unless exactly it is allowed', async (t) => {
+  const { options } = setUp(t);
+  await recordProtections(options(secured));
+  const without = (line: string): string => secured.replace(line, '');
+  const catalogAcl = (line: string): string =>
+    secured.replace('catalog { enabled = true }', `catalog {\n enabled = true\n acl { ${line} }\n}`);
+  const catalog = ['catalog.acl.enabled', 'catalog.acl.default_policy'];
+  for (const [text, lost] of [
+    [without('acl { enabled = true }'), ['acl.enabled', ...catalog]],
+    [without('http = true'), ['tls.http', 'tls.verify_https_client']],
+    [without('rpc = true'), ['tls.rpc', 'tls.verify_server_hostname']],
+    [without('verify_server_hostname = true'), ['tls.verify_server_hostname']],
+    [without('verify_https_client = true'), ['tls.verify_https_client']],
+    [catalogAcl('enabled = false'), catalog],
+    [catalogAcl('default_policy = "allow"'), ['catalog.acl.default_policy']],
+  ] as const) {
+    const allowing = (keys: readonly string[]): AgentOptions =>
+      options(`${text}allow_security_downgrade = ${JSON.stringify(keys)}`);
+    assert.throws(
+      () => checkDirectories(options(text)),
+      ({ message }: Error) =>
+        message.includes(`with ${lost.join(', ')}, and`) && message.includes(`downgrade=${lost.join(',')}`),
+    );
+    assert.throws(() => checkDirectories(allowing(lost.slice(1))), new RegExp(`with ${lost[0]}, and`));
+    await recordProtections(allowing(lost));
+    checkDirectories(allowing(lost));
+  }
+  checkDirectories(options(without('catalog { enabled = true }')));
+  assert.throws(() => options('allow_security_downgrade = ["acl"]'), /valid values are acl\.enabled/);
+});
+
+test('TLS can be enabled step by step, with rpc_upgrade_mode', async (t) => {
+  const { options } = setUp(t);
+  const upgrading = secured.replace('rpc = true', 'rpc = true\nrpc_upgrade_mode = true');
+  for (const text of ['', 'tls { rpc = true }', upgrading, secured, upgrading]) {
+    checkDirectories(options(text));
+    await recordProtections(options(text));
+  }
+  assert.throws(() => checkDirectories(options('')), /was secured with/);
+});
+
+test('a client that an earlier release joined keeps its ACLs and TLS', (t) => {
+  const { dataDir, options } = setUp(t, false);
+  mkdirSync(join(dataDir, 'client/pki'), { recursive: true });
+  for (const file of ['client/pki/certificate.pem', 'serai.hcl']) writeFileSync(join(dataDir, file), '');
+  assert.throws(() => checkDirectories(options('tls { auto = true }')), /with acl\.enabled, and/);
+  assert.throws(() => checkDirectories(options('acl { enabled = true }')), /with tls\.http, tls\.rpc/);
+  checkDirectories(options('tls { auto = true }\nacl { enabled = true }'));
+});
+
+test('a client state directory keeps its protections under another data directory', async (t) => {
+  const client = `client { state_dir = "${setUp(t).dataDir}" }`;
+  await recordProtections(setUp(t, false).options(`${secured}${client}`));
+  assert.throws(() => checkDirectories(setUp(t, false).options(client)), /was secured with acl\.enabled/);
+});
+
+test('a damaged record is an error, not an empty record', (t) => {
+  const { dataDir, options } = setUp(t);
+  for (const text of ['', '{}', 'null']) {
+    writeFileSync(join(dataDir, 'protections.json'), text);
+    assert.throws(() => checkDirectories(options('')), /cannot read .*protections\.json/);
+  }
+});

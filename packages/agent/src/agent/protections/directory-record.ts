@@ -1,0 +1,72 @@
+// SPDX-License-Identifier: MPL-2.0
+// Records in the data directory which protections it has been served with. The record only grows.
+
+import { existsSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { AppError, makeDirectory, writeFileAtomic } from '#base';
+import { type Protection, protectionKeys } from '#config';
+import type { AgentOptions } from '../options.ts';
+import { activeProtections, requireProtections, tlsProtections } from './protections.ts';
+
+const recordFile = 'protections.json';
+
+/** @throws AppError `invalid` when the options drop a protection that the agent's directories require. */
+export function checkDirectories(options: AgentOptions): void {
+  for (const directory of directoriesOf(options)) {
+    const required = readRecord(directory) ?? inferProtections(directory);
+    requireProtections(`the data directory "${directory}"`, required as readonly Protection[], options);
+  }
+}
+
+/** Adds the protections that the agent now runs with. */
+export async function recordProtections(options: AgentOptions): Promise<void> {
+  for (const directory of directoriesOf(options)) {
+    const recorded = readRecord(directory);
+    const protections = [
+      ...new Set([...(recorded ?? inferProtections(directory)), ...activeProtections(options)]),
+    ];
+    if (protections.length === recorded?.length) continue;
+    makeDirectory(directory, 0o700);
+    await writeFileAtomic(join(directory, recordFile), `${JSON.stringify({ protections })}\n`, {
+      mode: 0o600,
+    });
+  }
+}
+
+/** False for a new directory and for one that was last used by a release up to 0.2.0. */
+export function hasRecord(dataDir: string): boolean {
+  return existsSync(join(dataDir, recordFile));
+}
+
+/** A `client.state_dir` elsewhere can be combined with another data directory, so it has its own record. */
+function directoriesOf({ dataDir, client }: AgentOptions): string[] {
+  return client && !client.stateDir.startsWith(`${dataDir}/`) ? [dataDir, client.stateDir] : [dataDir];
+}
+
+/** Names that this version does not know are kept for the version that wrote them. */
+function readRecord(directory: string): readonly string[] | undefined {
+  const path = join(directory, recordFile);
+  try {
+    const { protections } = JSON.parse(readFileSync(path, 'utf8')) as { protections?: unknown };
+    if (Array.isArray(protections) && protections.every((key) => typeof key === 'string')) return protections;
+    throw new Error('it has no list of protections');
+  } catch (error) {
+    const { code, message } = error as NodeJS.ErrnoException;
+    if (code === 'ENOENT' || code === 'ENOTDIR') return undefined;
+    throw new AppError(
+      'invalid',
+      `cannot read "${path}", which records the security settings of this data: ${message}. Restore the file, or check the acl and tls blocks and delete it`,
+    );
+  }
+}
+
+/** Infers the protections of a directory without a record from the files that releases up to 0.2.0 left. */
+function inferProtections(directory: string): readonly string[] {
+  const has = (...path: string[]): boolean => existsSync(join(directory, ...path));
+  const hasOwnCa = has('server', 'pki', 'certificate.pem') || has('client', 'pki', 'certificate.pem');
+  // "serai up" and "serai join" always wrote a serai.hcl with tls.auto and ACLs.
+  const hasAcls = has('operator-token') || (hasOwnCa && has('serai.hcl'));
+  return protectionKeys.filter((key) =>
+    key === 'acl.enabled' ? hasAcls : hasOwnCa && tlsProtections.includes(key),
+  );
+}

@@ -1,0 +1,86 @@
+// SPDX-License-Identifier: MPL-2.0
+// The configuration that an agent runs with, as opposed to what its files say now.
+
+import { AppError } from '#base';
+import type { CompiledConfig } from '#config';
+import type { AgentOptions } from '../options.ts';
+import { type PendingChanges, pendingChanges, reloadedConfig } from './reloadable.ts';
+
+export interface LoadedConfig {
+  readonly config: CompiledConfig;
+  readonly warnings: readonly string[];
+}
+
+/** Where an agent's options come from. An agent without a source cannot reload. */
+export interface ConfigSource {
+  /** The configuration that the agent was started with. */
+  readonly initial: CompiledConfig;
+  /** Reads the files again. @throws AppError `invalid` */
+  readonly read: () => LoadedConfig;
+  readonly toOptions: (config: CompiledConfig) => AgentOptions;
+  /** Called after each reload with the configuration now running and, if it failed, the reason. Must not reject. */
+  readonly onReload?: (running: CompiledConfig, error: AppError | undefined) => Promise<void>;
+}
+
+export interface ReloadPlan extends PendingChanges {
+  /** The options after the reload: the running ones plus the reloadable changes. */
+  readonly options: AgentOptions;
+  /** The options that a restart would use. */
+  readonly configured: AgentOptions;
+  readonly warnings: readonly string[];
+  /** Marks `options` as running. */
+  readonly commit: () => void;
+}
+
+export class RunningConfig {
+  readonly #source: ConfigSource | undefined;
+  #config: CompiledConfig | undefined;
+  #options: AgentOptions;
+
+  constructor(options: AgentOptions, source: ConfigSource | undefined) {
+    this.#options = options;
+    this.#source = source;
+    this.#config = source?.initial;
+  }
+
+  get options(): AgentOptions {
+    return this.#options;
+  }
+
+  /** Reads the files and changes nothing. @throws AppError `invalid` for mistakes in them */
+  plan(): ReloadPlan {
+    const source = this.#source;
+    const running = this.#config;
+    if (!source || !running) throw new AppError('unsupported', 'this agent has no configuration to reload');
+    const { config: next, warnings } = source.read();
+    const config = reloadedConfig(running, next);
+    // A temporary data directory has a random name, which must not be chosen again.
+    const { dataDir, temporaryData } = this.#options;
+    const options = { ...source.toOptions({ ...config, dataDir }), temporaryData };
+    const commit = (): void => {
+      this.#config = config;
+      this.#options = options;
+    };
+    return {
+      ...pendingChanges(running, next),
+      options,
+      configured: source.toOptions(next),
+      warnings,
+      commit,
+    };
+  }
+
+  /** How the files differ from what runs; `invalid` when they cannot be loaded. */
+  pending(): PendingChanges | 'invalid' {
+    if (!this.#source || !this.#config) return { reload: [], restart: [] };
+    try {
+      return pendingChanges(this.#config, this.#source.read().config);
+    } catch {
+      return 'invalid';
+    }
+  }
+
+  async reportReload(error?: AppError): Promise<void> {
+    if (this.#config) await this.#source?.onReload?.(this.#config, error);
+  }
+}

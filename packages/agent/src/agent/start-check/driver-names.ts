@@ -1,0 +1,47 @@
+// SPDX-License-Identifier: MPL-2.0
+// Finds misspelled driver names and option keys, which would silently leave a driver on or unrestricted.
+
+import { AppError, nearest } from '#base';
+import { driverNames } from '#drivers';
+import type { AgentOptions } from '../options.ts';
+
+const devicePlugins: readonly string[] = ['devices', 'nvidia-gpu', 'nvidia'];
+/** Plugins of Nomad whose names resemble a built-in driver's. */
+const lookalikes: readonly string[] = ['exec2'];
+/** Keys of `client.options` that restrict tasks. */
+const restrictions: readonly string[] = [
+  'driver.allowlist',
+  'driver.denylist',
+  'user.denylist',
+  'env.denylist',
+];
+
+/**
+ * Returns warnings about unknown plugins and options; configurations written for Nomad may contain them.
+ * @throws AppError `invalid` for a driver name that is close to a known one
+ */
+export function checkDriverNames({ drivers, client }: Pick<AgentOptions, 'drivers' | 'client'>): string[] {
+  if (!client) return [];
+  // A warning, because the map also carries options of other plugins.
+  const misspelledKeys = Object.keys(client.options).flatMap((key) => {
+    const meant = restrictions.includes(key) ? undefined : nearest(key, restrictions);
+    return meant === undefined ? [] : [`client.options "${key}" has no effect; did you mean "${meant}"?`];
+  });
+  for (const name of (client.options['driver.denylist'] ?? '').split(','))
+    rejectMisspelled(name.trim(), 'client.options "driver.denylist"');
+  const unknown = Object.keys(drivers.plugins).filter(
+    (name) => !driverNames.includes(name) && !devicePlugins.includes(name),
+  );
+  for (const name of unknown) rejectMisspelled(name, `plugin "${name}"`);
+  return [
+    ...misspelledKeys,
+    ...unknown.map((name) => `plugin "${name}" has no effect: the drivers are ${driverNames.join(', ')}`),
+  ];
+}
+
+function rejectMisspelled(name: string, where: string): void {
+  if (driverNames.includes(name) || lookalikes.includes(name)) return;
+  const meant = nearest(name, driverNames);
+  if (meant !== undefined)
+    throw new AppError('invalid', `${where}: there is no driver "${name}"; did you mean "${meant}"?`);
+}

@@ -1,0 +1,27 @@
+// SPDX-License-Identifier: MPL-2.0
+
+import assert from 'node:assert/strict';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { seededRandom } from '#base';
+import { testConfig, VirtualClock } from '#testing';
+import { agentOptions } from '../from-config.ts';
+import { checkStart } from './start-check.ts';
+
+test('a typo that would leave a driver on is an error; plugins of Nomad are a warning', async () => {
+  const from = { version: { serai: '0', nomad: '0' }, random: seededRandom(1), cpus: 1 };
+  const dataDir = join(tmpdir(), 'serai-never-created');
+  for (const [text, error, warning] of [
+    ['plugin "raw-exec" { config { enabled = false } }', /did you mean "raw_exec"/, /^$/],
+    ['plugin "exec" { config { enabeld = false } }', /enabeld/, /^$/],
+    ['client { options = { "driver.denylist" = "java, dokcer" } }', /did you mean "docker"/, /^$/],
+    ['client { options = { "driver.deny_list" = "docker" } }', /^$/, /did you mean "driver\.denylist"/],
+    ['plugin "nomad-driver-podman" {}\nplugin "exec2" {}', /^$/, /podman" has no effect.*exec2" has no/],
+    ['acl { enabled = true }\nallow_security_downgrade = ["acl.enabled"]', /^$/, /which is on/],
+  ] as const) {
+    const found = await checkStart(agentOptions(testConfig(text, { dataDir }), from), new VirtualClock());
+    assert.match(found.errors.join(), error, text);
+    assert.match(found.warnings.join(), warning, text);
+  }
+});

@@ -2,13 +2,15 @@
 // `npm run package`: everything that a release consists of, in release/. The same sources give the same bytes.
 //   --arch x64|arm64   only for that kind of machine
 //   --only npm,archive,deb,rpm,image
-//   --out DIRECTORY
+//   --out DIRECTORY    new, empty, or containing only an earlier release
 
+import { spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { containerImage } from './package/image.ts';
+import { prepareOutputDirectory } from './package/output-directory.ts';
 import { type Part, partsList, programParts } from './package/parts-list.ts';
 import { npmPackage, plainArchive } from './package/plain.ts';
 import { type Arch, manifest, type Release, releaseEpoch, root, run } from './package/release.ts';
@@ -32,6 +34,17 @@ function chosen<T extends string>(text: string, of: readonly T[]): readonly T[] 
   return of.filter((known) => text.split(',').includes(known));
 }
 
+const tools: Partial<Record<Kind, string>> = { deb: 'dpkg-deb', rpm: 'rpmbuild', image: 'apt-get' };
+
+/** Fails before anything is built or removed. */
+function requireTools(wanted: readonly Kind[]): void {
+  for (const kind of wanted) {
+    const tool = tools[kind];
+    if (tool !== undefined && spawnSync(tool, ['--version']).error)
+      throw new Error(`building "${kind}" needs ${tool}: install it, or choose other kinds with --only`);
+  }
+}
+
 function make(release: Release, kind: Kind): readonly Part[] {
   if (kind === 'npm') {
     npmPackage(release);
@@ -51,8 +64,9 @@ const work = mkdtempSync(join(cache, 'work-'));
 process.umask(0o022);
 try {
   const out = resolve(values.out);
-  rmSync(out, { recursive: true, force: true });
-  mkdirSync(out, { recursive: true });
+  requireTools(chosen(values.only, kinds));
+  chosen(values.arch, archs);
+  prepareOutputDirectory(out);
   const release: Release = { version: manifest().version, epoch: releaseEpoch(), work, out };
   run(process.execPath, ['scripts/bundle.mjs', join(work, 'bundle')]);
   const debian = chosen(values.only, kinds).flatMap((kind) => make(release, kind));

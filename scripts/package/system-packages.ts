@@ -25,6 +25,7 @@ Architecture: ${name}
 Maintainer: Serai <packages@serai.invalid>
 Installed-Size: ${size}
 Depends: libc6 (>= 2.28), libstdc++6, libgcc-s1 | libgcc1, passwd
+Recommends: runc | crun, iproute2, iptables, containernetworking-plugins
 Suggests: etcd-server
 Section: admin
 Priority: optional
@@ -40,6 +41,7 @@ Description: ${summary}
   };
   script('postinst', 'configure', packageFile('after-install.sh'));
   script('prerm', 'remove', packageFile('before-remove.sh'));
+  script('postrm', 'remove', 'if [ -d /run/systemd/system ]; then systemctl daemon-reload || true; fi\n');
   const to = join(release.out, `serai_${release.version}_${name}.deb`);
   run('dpkg-deb', ['--root-owner-group', '-Zgzip', '-z6', '--build', tree, to], {
     env: { SOURCE_DATE_EPOCH: String(release.epoch) },
@@ -82,6 +84,7 @@ Summary: ${summary}
 License: MPL-2.0
 AutoReqProv: no
 Requires: glibc >= 2.28, libstdc++, libgcc, /usr/sbin/useradd
+Recommends: runc, iproute, iptables, containernetworking-plugins
 %description
 One program that is server, client and command line. It reads Nomad's job
 files and agent configuration, and brings the Node that runs it.

@@ -7,7 +7,9 @@ rm -rf /usr/lib/serai/dist/compile-cache
 trouble='serai: the agent did not start again. Its tasks run on. See "serai up" and /var/lib/serai/log, or install the version of before.'
 if [ -d /run/systemd/system ]; then systemctl daemon-reload || true; fi
 if [ -d /run/systemd/system ] && systemctl --quiet is-active serai.service; then
-  systemctl restart serai.service || echo "$trouble" >&2
+  # deb-systemd-invoke honors policy-rc.d.
+  if command -v deb-systemd-invoke >/dev/null; then invoke=deb-systemd-invoke; else invoke=systemctl; fi
+  $invoke restart serai.service || echo "$trouble" >&2
 elif pid=$(head -n 1 /var/lib/serai/serai.pid 2>/dev/null) && [ -d "/proc/$pid" ]; then
   # Started by "serai up", without a service manager.
   { /usr/bin/serai down -data-dir=/var/lib/serai && /usr/bin/serai up -data-dir=/var/lib/serai >/dev/null; } ||

@@ -4,10 +4,20 @@
 
 import assert from 'node:assert/strict';
 import { execFileSync, spawnSync } from 'node:child_process';
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, symlinkSync } from 'node:fs';
+import {
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, type TestContext, test } from 'node:test';
+import { codeBlocks, pages } from '../../arch/pages.ts';
 import { root } from '../stage/program.ts';
 import { CleanRoot } from './stage/clean-root.ts';
 import { skipWithoutMachines } from './stage/machine.ts';
@@ -86,7 +96,9 @@ test('the Debian package: installed, a job, an upgrade that leaves its task alon
   const clean = await machine(t, all ? debian : '/');
   clean.copy(file(/\.deb$/));
   // Of this machine's services none may be touched.
-  clean.ok('rm -rf /run/systemd /etc/serai /var/lib/serai; apt-get install -y ./serai_*.deb');
+  clean.ok(
+    'rm -rf /run/systemd /etc/serai /var/lib/serai; apt-get install -y --no-install-recommends ./serai_*.deb',
+  );
   assert.match(clean.ok('serai version'), /^Serai v[\d.]+\nSpeaks Nomad v1\.6\.5\n[\s\S]*Debian package/);
   assert.equal(
     clean.ok('stat -c "%a %U:%G %n" /etc/serai /etc/serai/agent.hcl /var/lib/serai'),
@@ -95,12 +107,43 @@ test('the Debian package: installed, a job, an upgrade that leaves its task alon
   clean.ok('serai config validate /etc/serai/agent.hcl && id serai');
   const task = runsJob(clean, 'serai');
   const agent = clean.ok('head -n 1 /var/lib/serai/serai.pid');
-  clean.ok('apt-get install -y --reinstall ./serai_*.deb');
+  clean.ok('apt-get install -y --no-install-recommends --reinstall ./serai_*.deb');
   assert.equal(clean.ok(pidOfTask).trim(), task);
   assert.notEqual(clean.ok('head -n 1 /var/lib/serai/serai.pid'), agent, 'the new program runs');
   assert.match(clean.ok('serai job status proof'), /running/);
   clean.ok('apt-get remove -y serai');
   assert.equal(clean.ok(`${pidOfTask}; ls /usr/lib/serai /usr/bin/serai 2>/dev/null || true`), '');
+});
+
+test('the steps of installing.md keep the same secured cluster', { skip: skip || all }, async (t) => {
+  const clean = await machine(t, '/');
+  clean.copy(file(/\.deb$/));
+  clean.copy(join(import.meta.dirname, 'stage/systemctl.sh'));
+  clean.ok(`set -e; rm -rf /run/systemd /etc/serai /var/lib/serai; dpkg -i ./serai_*.deb
+    install systemctl.sh /usr/sbin/systemctl
+    ip link add eth0 type bridge; ip addr add 10.77.0.1/24 dev eth0; ip link set eth0 up
+    serai up -no-client; serai var put app/db password=hush`);
+  const page = pages().find(({ path }) => path === 'docs/guides/installing.md');
+  const steps = page ? codeBlocks(page).filter(({ info }) => info === 'sh') : [];
+  assert.equal(steps.length, 3);
+  const [service, ownFile, serviceUser] = steps.map(({ text }) => text);
+  const backToDefault = "sed -i 's/^SERAI_ARGS/#&/' /etc/serai/service.env; systemctl restart serai";
+  for (const step of [service, ownFile, serviceUser, backToDefault]) {
+    clean.ok(`set -e\n${step}`);
+    assert.equal(clean.ok('serai var get -item password app/db').trim(), 'hush', step);
+    const anonymous = clean.shell('NOMAD_TOKEN=anonymous serai var get -item password app/db');
+    assert.match(anonymous.stderr, /403|denied|not found/i, step);
+  }
+  assert.equal(clean.ok('stat -c %U /proc/$(cat /run/serai-service.pid)'), 'serai\n');
+  assert.match(clean.ok('serai up'), /runs already/);
+});
+
+test('--out never empties a directory with other files', () => {
+  const out = join(directory, 'foreign');
+  mkdirSync(out);
+  for (const name of ['notes.txt', 'SHA256SUMS']) writeFileSync(join(out, name), '');
+  assert.throws(() => makePackages('archive', out), /contains notes\.txt/);
+  assert.deepEqual(readdirSync(out).sort(), ['SHA256SUMS', 'notes.txt']);
 });
 
 test('the archive: unpacked anywhere; files that dpkg has only unpacked start, too', { skip }, async (t) => {

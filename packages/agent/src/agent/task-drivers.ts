@@ -58,13 +58,14 @@ export function machineCoreMhz(toldMhz: number = cpus()[0]?.speed ?? 0): number 
 function registryOf(
   options: AgentOptions['drivers'],
   supervisor: Supervisor,
-  { clock, log, nodeId }: TaskPlace,
+  { dataDir, clock, log, nodeId }: TaskPlace,
 ): DriverRegistry {
   return new DriverRegistry(options, {
     supervisor,
     clock,
     log: log.child('driver'),
     coreMhz: machineCoreMhz(),
+    stateDir: join(dataDir, 'client'),
     ...(nodeId ? { nodeId } : {}),
   });
 }

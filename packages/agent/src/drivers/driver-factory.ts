@@ -16,6 +16,8 @@ export interface DriverDependencies {
   readonly coreMhz: number;
   /** marks what a driver makes outside of this machine's processes as this node's; left out: it is nobody's */
   readonly nodeId?: () => Promise<string>;
+  /** Directory for what a driver must remember across restarts; if absent, it is kept in memory only. */
+  readonly stateDir?: string;
   /** the client's `chroot_env`: what tasks with a root of their own see of the machine; empty: the usual folders */
   readonly chroot?: Readonly<Record<string, string>>;
 }

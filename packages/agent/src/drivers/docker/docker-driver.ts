@@ -84,7 +84,7 @@ export class DockerDriver implements TaskDriver {
     this.#engine = new EngineClient({ endpoint, tls: plugin.tls }, deps);
     const parts = { engine: this.#engine, clock: deps.clock, log: deps.log };
     this.#watch = new ContainerWatch(parts);
-    this.#images = new ImageProvider(plugin, parts);
+    this.#images = new ImageProvider(plugin, { ...parts, stateDir: deps.stateDir });
     this.#containers = new Containers({ plugin, coreMhz: deps.coreMhz }, parts);
     const nodeId = deps.nodeId ?? (async () => '');
     const own = { ...parts, containers: this.#containers, nodeId };
@@ -118,11 +118,11 @@ export class DockerDriver implements TaskDriver {
     const config = task.config as DockerTaskConfig;
     if (this.#tasks.has(task.id) || this.#starting.has(task.id))
       throw new AppError('conflict', `task ${task.id} was started already`);
-    checkPermissions(config, this.#plugin, task.allocId);
+    checkPermissions({ config, plugin: this.#plugin, task });
     this.#starting.add(task.id);
     try {
       const [image] = await Promise.all([
-        this.#images.provide({ taskId: task.id, config, paths: task.paths, context }),
+        this.#images.provide({ task, config, context }),
         this.#watch.ready(),
       ]);
       try {
@@ -224,7 +224,7 @@ export class DockerDriver implements TaskDriver {
 
   async #launch(task: TaskStart, image: UsedImage): Promise<RunningTask> {
     const config = task.config as DockerTaskConfig;
-    const containerId = await this.#containers.create(task, image.id);
+    const containerId = await this.#containers.create(task, image);
     const running = this.#running(task, { containerId, tty: config.tty, image, reach: reachOf(config) });
     await running.start();
     return running;

@@ -4,6 +4,7 @@
 
 import { AppError } from '#base';
 import type { DriverFingerprint } from '../contract.ts';
+import { safeLogDrivers } from './config/permissions.ts';
 import type { DockerPluginConfig } from './config/plugin-config.ts';
 import type { EngineClient } from './engine/engine-client.ts';
 import type { NetworkInspect, SystemInfo } from './engine/objects.ts';
@@ -61,6 +62,12 @@ function allowances(plugin: DockerPluginConfig): Readonly<Record<string, string>
       ? { 'driver.docker.host_network.enabled': 'true' }
       : {}),
     ...(plugin.pids_limit > 0 ? { 'driver.docker.pids.limit': String(plugin.pids_limit) } : {}),
+    'driver.docker.networks': allowed(plugin, ['bridge', 'none', ...plugin.allow_networks]),
+    'driver.docker.log_drivers': allowed(plugin, [...safeLogDrivers, ...plugin.allow_log_drivers]),
     'driver.docker.caps': plugin.allow_caps.join(','),
   };
+}
+
+function allowed({ allow_privileged }: DockerPluginConfig, names: readonly string[]): string {
+  return allow_privileged ? '*' : [...new Set(names)].join(',');
 }

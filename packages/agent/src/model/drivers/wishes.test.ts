@@ -58,6 +58,19 @@ test('each way out of a container is found, and the setting that opens it', () =
   );
 });
 
+test('Docker networks and log drivers are checked against the lists that a client publishes', () => {
+  const closed = { 'driver.docker.networks': 'bridge,none', 'driver.docker.log_drivers': 'json-file' };
+  const open = { 'driver.docker.networks': 'bridge,shop', 'driver.docker.log_drivers': '*' };
+  for (const [config, expected] of [
+    [{ network_mode: 'shop' }, 'network_mode = "shop" | allow_networks = ["shop"]'],
+    [{ logging: [{ type: 'gelf' }] }, 'the log driver "gelf" | allow_log_drivers = ["gelf"]'],
+  ] as const) {
+    assert.equal(denied('docker', config, closed), expected);
+    assert.equal(denied('docker', config, open), undefined);
+    assert.equal(denied('docker', config, usual), undefined);
+  }
+});
+
 test('clients that allow it say so; those of the original say nothing of what they always allow', () => {
   const open = {
     ...usual,

@@ -62,7 +62,7 @@ function dockerWishes(config: Config): Wish[] {
       isAllowed: (attributes) =>
         !tellsCapabilities('docker', attributes) || isOn('driver.docker.host_network.enabled')(attributes),
     });
-  wishes.push(...capabilityWishes('docker', config));
+  wishes.push(...capabilityWishes('docker', config), ...networkWishes(config), ...logWishes(config));
   for (const path of hostPaths(config))
     wishes.push({ asked: `the host path ${quoted(path)}`, setting: volumesSetting, isAllowed: volumes });
   const [device] = records(config['devices']);
@@ -73,6 +73,31 @@ function dockerWishes(config: Config): Wish[] {
       isAllowed: (attributes) => volumes(attributes) || privileged(attributes),
     });
   return wishes;
+}
+
+function networkWishes(config: Config): Wish[] {
+  return texts(config['network_mode'])
+    .filter((mode) => /^[\w.-]+$/.test(mode) && !['bridge', 'default', 'host', 'none'].includes(mode))
+    .map((name) => ({
+      asked: `network_mode = ${quoted(name)}`,
+      setting: `allow_networks = [${quoted(name)}]`,
+      isAllowed: lists('driver.docker.networks', name),
+    }));
+}
+
+function logWishes(config: Config): Wish[] {
+  return records(config['logging'])
+    .flatMap(({ type, driver }) => texts(type || driver || undefined))
+    .map((name) => ({
+      asked: `the log driver ${quoted(name)}`,
+      setting: `allow_log_drivers = [${quoted(name)}]`,
+      isAllowed: lists('driver.docker.log_drivers', name),
+    }));
+}
+
+/** Clients that don't publish the list allow every name. */
+function lists(attribute: string, name: string): Wish['isAllowed'] {
+  return (attributes) => (attributes[attribute] ?? '*').split(',').some((each) => each === name || each === '*');
 }
 
 /** Drivers that make a container of the machine's own folders. */
@@ -120,10 +145,7 @@ function hostPaths(config: Config): string[] {
   const binds = [...records(config['mount']), ...records(config['mounts'])].filter(
     ({ type }) => type === 'bind',
   );
-  const sources = [
-    ...(config['volume_driver'] ? [] : own),
-    ...binds.map(({ source }) => String(source ?? '')),
-  ];
+  const sources = [...own, ...binds.map(({ source }) => String(source ?? ''))];
   return sources.filter((source) => source.startsWith('/'));
 }
 

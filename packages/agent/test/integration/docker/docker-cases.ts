@@ -4,13 +4,23 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
-import { cpSync, existsSync, mkdirSync, readFileSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  readFileSync,
+  renameSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { connect } from 'node:net';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
+import { gzipSync } from 'node:zlib';
 import { AllocatedMemoryResources, AllocatedTaskResources, make } from '@serai/api';
 import { systemClock } from '#base';
-import { adoptedContainer } from '#drivers';
+import { adoptedContainer, type TaskStart } from '#drivers';
 import { DockerDaemon } from './docker-box.ts';
 import { type Config, DockerFixture, never, openDriver, testImage } from './docker-fixture.ts';
 import { registryUser, startRegistry } from './registry.ts';
@@ -20,6 +30,11 @@ after(() => daemon.stop());
 
 const memory = (MemoryMB: number): AllocatedTaskResources =>
   make(AllocatedTaskResources, { Memory: make(AllocatedMemoryResources, { MemoryMB }) });
+
+const inNamespace = (namespace: string): Partial<TaskStart> => ({
+  taskName: namespace,
+  owner: { jobId: 'example', namespace, groupName: 'web', nodeId: 'node-1', nodeName: 'box' },
+});
 
 /** Waits in a script for a file in the task's directory. */
 const until = (file: string): string => `while [ ! -e /local/${file} ]; do sleep 0.05; done`;
@@ -83,6 +98,7 @@ test('a container has what its job says, and few rights', async (t) => {
   const labels = JSON.parse(
     daemon.docker('inspect', '-f', '{{json .Config.Labels}}', `web-${sandbox.allocId}`),
   ) as Record<string, string>;
+  assert.equal(daemon.docker('inspect', '-f', '{{.Config.Image}}', `web-${sandbox.allocId}`), testImage);
   assert.equal(labels['team'], 'blue');
   assert.equal(labels['com.hashicorp.nomad.alloc_id'], sandbox.allocId);
   assert.equal(labels['com.hashicorp.nomad.job_name'], 'example');
@@ -101,6 +117,29 @@ test('links that a task leaves do not lead a mount out of its directory', async 
   // what is missing is made, as docker does
   assert.equal((await docker.run('touch /data/x', { volumes: ['local/data:/data'] })).exitCode, 0);
   assert.ok(existsSync(join(local, 'data', 'x')));
+});
+
+test('the daemon mounts the path that was checked, and no missing host path', async (t) => {
+  const docker = new DockerFixture(t, daemon, { volumes: { enabled: true } });
+  const local = join(docker.sandbox.allocDir, 'web', 'local');
+  mkdirSync(join(local, 'a:', 'seen'), { recursive: true });
+  writeFileSync(join(local, 'a:', 'seen', 'file'), 'own');
+  symlinkSync('/etc', join(local, 'a'));
+  const bind = (source: string): Config => ({ mount: [{ type: 'bind', source, target: '/x' }] });
+  assert.equal((await docker.run('ls /x', bind('local/a:/seen'))).output, 'file\n');
+  const missing = daemon.directory('unmounted-share');
+  await assert.rejects(docker.begin({ ...bind(missing), command: 'ls' }), /unmounted-share/);
+  assert.equal(existsSync(missing), false);
+  // A task that mounts its whole directory can do this before it restarts.
+  renameSync(local, `${local}-old`);
+  symlinkSync('/etc', local);
+  await assert.rejects(docker.begin({ command: 'ls' }), /"web\/local" is a symbolic link/);
+});
+
+test('a container gets the MAC address that its job names', async (t) => {
+  const docker = new DockerFixture(t, daemon, { allow_networks: ['bridge'] });
+  const config = { network_mode: '', mac_address: '02:00:00:12:34:56' };
+  assert.equal((await docker.run('cat /sys/class/net/eth0/address', config)).output, '02:00:00:12:34:56\n');
 });
 
 test('a port of the group leads to the container', async (t) => {
@@ -129,7 +168,7 @@ test('a port of the group leads to the container', async (t) => {
 });
 
 test('a container tells the address that it has in its network', async (t) => {
-  const docker = new DockerFixture(t, daemon);
+  const docker = new DockerFixture(t, daemon, { allow_networks: ['shop'] });
   daemon.docker('network', 'create', '--ipv6', '--subnet=fd00:5::/64', '--subnet=10.5.0.0/24', 'shop');
   const networkOf = async (config: Config, index: number): Promise<string> => {
     const sleeps = { command: 'sleep', args: ['1000'], ...config };
@@ -273,6 +312,8 @@ test('tasks get into a network that exists, also when the container that led the
   const docker = new DockerFixture(t, daemon);
   const { namespaces } = docker.driver;
   assert.ok(namespaces?.mayAdopt);
+  // The agent's own image is not found by a tag.
+  for (const tag of ['serai/pause:2', 'serai/pause:3']) daemon.docker('tag', testImage, tag);
   mkdirSync('/run/netns', { recursive: true });
   execFileSync('mount', ['-t', 'tmpfs', 'serai-docker', '/run/netns']);
   execFileSync('ip', ['netns', 'add', 'serai-test']);
@@ -305,6 +346,28 @@ test('an image comes from an archive that the task has brought', async (t) => {
     /no image other:1 .* archive "image.tar"/,
   );
   await assert.rejects(docker.begin({ image: 'other:1', load: '../../../x' }), /"other|x"/);
+});
+
+test('an archive sets no tags, so it replaces nothing and no other job finds its image', async (t) => {
+  const docker = new DockerFixture(t, daemon, { gc: { image_delay: '0s' } });
+  const local = join(docker.sandbox.allocDir, 'web', 'local');
+  mkdirSync(local, { recursive: true });
+  daemon.import(daemon.imageRoot, 'mine:1', ['echo', 'from the archive']);
+  const idOf = (name: string): string => daemon.docker('inspect', '-f', '{{.Id}}', name);
+  const mine = idOf('mine:1');
+  daemon.docker('tag', 'mine:1', 'victim:1');
+  daemon.docker('save', '-o', join(local, 'i.tar'), 'mine:1', 'victim:1');
+  writeFileSync(join(local, 'i.tgz'), gzipSync(readFileSync(join(local, 'i.tar')), { level: 1 }));
+  daemon.docker('rmi', 'mine:1', 'victim:1');
+  daemon.docker('tag', testImage, 'victim:1');
+  const { output } = await docker.run('', { image: 'victim:1', load: 'i.tgz', command: '', args: [] });
+  assert.equal(output, 'from the archive\n');
+  assert.equal(idOf('victim:1'), idOf(testImage));
+  assert.equal(daemon.docker('inspect', '-f', '{{.RepoTags}}', mine), '[]');
+  writeFileSync(join(local, 'text'), 'not an archive');
+  await assert.rejects(docker.begin({ load: 'text' }), /the archive "text" can't be loaded: .*docker save/);
+  await docker.end();
+  while (daemon.docker('images', '-q', '--no-trunc').includes(mine)) await systemClock.sleep(20);
 });
 
 test('output survives a terminal, other logging drivers say where it is', async (t) => {
@@ -348,6 +411,20 @@ test('a private image: who may pull it, once for all who wait, and gone after it
     assert.equal(docker.sandbox.output('stdout', task.taskName).toString(), 'old');
   }
   assert.ok(docker.told.includes('Downloading image'));
+  // Another namespace does not get it from the cache, by name or by ID, even from a restarted agent.
+  const id = daemon.docker('inspect', '-f', '{{.Id}}', image);
+  const restarted = openDriver(daemon, docker.sandbox);
+  for (const name of [image, id, id.slice(7, 11)]) {
+    const task = docker.sandbox.task(restarted, {
+      ...inNamespace('other'),
+      config: { ...says, image: name },
+    });
+    await assert.rejects(restarted.start(task), /pulling .* failed/, name);
+  }
+  both.push(await docker.begin({ ...says, auth }, inNamespace('other')));
+  const pulls = docker.told.length;
+  both.push(await docker.begin(says, { taskName: 'cached' }));
+  assert.equal(docker.told.length, pulls);
   push('new');
   // the file that `docker login` wrote
   const knowing = new DockerFixture(t, daemon, { gc, auth: [{ config: join(home, 'config.json') }] });

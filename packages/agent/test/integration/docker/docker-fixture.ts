@@ -27,6 +27,7 @@ export function openDriver(
       log: nullLogger,
       coreMhz: 2000,
       nodeId: async () => nodeId,
+      stateDir: sandbox.base,
     },
   );
 }

@@ -75,3 +75,13 @@ test('podman: found out as such; output, exit codes, programs beside a task, sto
   assert.equal((await docker.driver.wait(task.id, never)).exitCode, 7);
   await assert.rejects(docker.begin({ command: '/no/such/program' }), { code: 'invalid' });
 });
+
+test('podman: the network holder comes from an archive, and a comma in a mount is rejected', async (t) => {
+  const docker = new DockerFixture(t, podman);
+  const mount = [{ type: 'tmpfs', target: `/x,type=bind,source=${home}` }];
+  await assert.rejects(docker.begin({ command: 'ls', mount }), /contains a comma/);
+  const { allocId } = docker.sandbox;
+  const network = await docker.driver.namespaces?.create({ allocId, hostname: 'pod' });
+  assert.ok(network);
+  await docker.driver.namespaces?.destroy(allocId, network);
+});

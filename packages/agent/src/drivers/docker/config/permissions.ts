@@ -1,57 +1,167 @@
 // SPDX-License-Identifier: MPL-2.0
-// What a task asks for that would let it out of its container, held against what the operator of this client allows.
-// Pure; each refusal names the setting that would allow it.
+// Checks what a task requests against what the operator of this client allows. Values are matched against lists of safe
+// ones, because engines keep adding modes and options. Pure; each denial names the setting that would allow the request.
 
 import { AppError } from '#base';
+import type { TaskStart } from '../../contract.ts';
 import type { DockerPluginConfig } from './plugin-config.ts';
 import type { DockerTaskConfig } from './task-config.ts';
 
-/** The one `security_opt` that opens nothing: all others replace a protection, by one that may as well allow everything. */
-const harmless = /^no-new-privileges([:=](true|false))?$/;
+interface Request {
+  readonly config: DockerTaskConfig;
+  readonly plugin: DockerPluginConfig;
+  readonly task: Pick<TaskStart, 'allocId' | 'devices' | 'network' | 'resources'>;
+}
+
+const privilegedSetting = 'allow_privileged = true';
+
+/** Modes that give the container a namespace of its own. */
+const privateModes = {
+  pid_mode: ['', 'private'],
+  ipc_mode: ['', 'private', 'none', 'shareable'],
+  uts_mode: ['', 'private'],
+  userns_mode: ['', 'private'],
+  cgroupns: ['', 'private'],
+} as const satisfies Partial<Record<keyof DockerTaskConfig, readonly string[]>>;
+
+/** The only `security_opt` that does not replace a protection. */
+const safeSecurityOption = /^no-new-privileges([:=](true|false))?$/;
+
+/** Log drivers, and options for them, that write only to the container's own log files. */
+export const safeLogDrivers = ['json-file', 'local', 'none'];
+const safeLogOption = /^(max-size|max-file|compress|mode|tag|(labels|env)(-regex)?)$/;
+/** The daemon evaluates `tag` as a Go template. Fields are safe; functions can allocate any amount of its memory. */
+const safeLogTag = /^([^{]|\{\{ ?\.\w+ ?\}\})*$/;
+
+/**
+ * Namespaced kernel parameters without an effect on other containers. Not among them: `proxy_arp` and
+ * `ip_nonlocal_bind`, with which a container claims the addresses of its neighbors.
+ */
+const safeSysctls = [
+  /^kernel\.(msg(max|mnb|mni)|sem|shm(all|max|mni|_rmid_forced)|domainname)$/,
+  /^fs\.mqueue\.\w+$/,
+  /^net\.(core|unix)\.\w+$/,
+  /^net\.ipv4\.((tcp|udp|icmp)_\w+|ping_group_range)$/,
+  /^net\.ipv4\.ip_(forward|local_port_range|local_reserved_ports|unprivileged_port_start)$/,
+  /^net\.ipv[46]\.conf\.\w+\.(forwarding|disable_ipv6|src_valid_mark|rp_filter)$/,
+  /^net\.ipv6\.bindv6only$/,
+];
+
+/** Name of the container that holds a group's network namespace. */
+export const holderName = (allocId: string): string => `serai-network-${allocId}`;
+
+/** NVIDIA cards need the libraries of their driver; NVIDIA's runtime mounts both. */
+export const isNvidia = (node: string): boolean => node.startsWith('/dev/nvidia');
 
 /** @throws AppError `denied` */
-export function checkPermissions(
-  config: DockerTaskConfig,
-  plugin: DockerPluginConfig,
-  allocId: string,
-): void {
-  const refuse = (asked: string, setting: string): never => {
-    throw new AppError(
-      'denied',
-      `this client does not allow ${asked}: its operator can allow it with ${setting} in the config of plugin "docker"`,
-    );
-  };
-  const { allow_privileged: privileged, volumes } = plugin;
-  if (config.privileged && !privileged) refuse('privileged containers', 'allow_privileged = true');
-  for (const key of ['pid_mode', 'ipc_mode', 'uts_mode', 'userns_mode', 'cgroupns'] as const)
-    if (isForeign(config[key], allocId) && !privileged)
-      refuse(`${key} = ${JSON.stringify(config[key])}`, 'allow_privileged = true');
-  if (config.network_mode === 'host' && !plugin.allow_host_network && !privileged)
-    refuse('network_mode = "host"', 'allow_host_network = true');
-  if (config.network_mode !== 'host' && isForeign(config.network_mode, allocId) && !privileged)
-    refuse(`network_mode = ${JSON.stringify(config.network_mode)}`, 'allow_privileged = true');
-  const opened = config.security_opt.find((option) => !harmless.test(option));
-  if (opened !== undefined && !privileged)
-    refuse(`security_opt ${JSON.stringify(opened)}`, 'allow_privileged = true');
-  const [device] = config.devices;
-  if (device && !volumes.enabled && !privileged)
-    refuse(`the device ${JSON.stringify(device.host_path)}`, 'volumes { enabled = true }');
-  if (config.runtime !== '' && !plugin.allow_runtimes.includes(config.runtime))
-    refuse(
-      `the runtime ${JSON.stringify(config.runtime)}`,
-      `allow_runtimes = [${JSON.stringify(config.runtime)}]`,
-    );
+export function checkPermissions(request: Request): void {
+  checkRuntime(request);
+  checkLimits(request);
+  // A privileged container can do all of the following anyway.
+  if (request.plugin.allow_privileged) return;
+  checkIsolation(request);
+  checkNetwork(request);
+  checkLogging(request);
+  checkKernelSettings(request);
+}
+
+function deny(asked: string, setting: string): never {
+  throw new AppError(
+    'denied',
+    `this client does not allow ${asked}: its operator can allow it with ${setting} in the config of plugin "docker"`,
+  );
+}
+
+const quoted = (text: string): string => JSON.stringify(text);
+const isListed = (list: readonly string[], name: string): boolean =>
+  list.includes(name) || list.includes('*');
+
+function checkRuntime({ config: { runtime }, plugin, task }: Request): void {
+  if (runtime === '' || plugin.allow_runtimes.includes(runtime)) return;
+  // NVIDIA's runtime mounts the cards that the environment names, so it is only for tasks that were assigned some.
+  if (runtime === plugin.nvidia_runtime && task.devices.some(isNvidia)) return;
+  deny(`the runtime ${quoted(runtime)}`, `allow_runtimes = [${quoted(runtime)}]`);
+}
+
+function checkLimits({ config, plugin, task }: Request): void {
   const { pids_limit: limit } = plugin;
   if (limit > 0 && (config.pids_limit > limit || config.pids_limit < 0))
-    refuse(
+    deny(
       config.pids_limit < 0 ? 'a container without limit on processes' : `${config.pids_limit} processes`,
       `a larger pids_limit (${limit} now)`,
     );
+  const { MemoryMB, MemoryMaxMB } = task.resources.Memory;
+  const granted = Math.max(MemoryMB, MemoryMaxMB);
+  if (config.memory_hard_limit > granted && !plugin.allow_memory_hard_limit && !plugin.allow_privileged)
+    deny(
+      `memory_hard_limit = ${config.memory_hard_limit}, which exceeds the task's memory and memory_max (${granted} MB)`,
+      'allow_memory_hard_limit = true',
+    );
 }
 
-/** The namespace of the host, or of a container of somebody else's. Those of an allocation end with its id. */
-function isForeign(mode: string, allocId: string): boolean {
-  if (mode.startsWith('container:')) return !mode.endsWith(`-${allocId}`);
-  // podman joins a namespace by its path
-  return mode === 'host' || /^(ns|pod):/.test(mode);
+function checkIsolation({ config, plugin, task }: Request): void {
+  if (config.privileged) deny('privileged containers', privilegedSetting);
+  for (const key of Object.keys(privateModes) as (keyof typeof privateModes)[]) {
+    const safe: readonly string[] = privateModes[key];
+    if (!safe.includes(config[key]) && !isSibling(config[key], task.allocId))
+      deny(`${key} = ${quoted(config[key])}`, privilegedSetting);
+  }
+  for (const option of config.security_opt)
+    if (!safeSecurityOption.test(option)) deny(`security_opt ${quoted(option)}`, privilegedSetting);
+  for (const key of Object.keys(config.storage_opt))
+    if (key !== 'size') deny(`storage_opt ${quoted(key)}`, privilegedSetting);
+  // Podman's name for the groups of the engine's own process.
+  if (config.group_add.includes('keep-groups')) deny('group_add "keep-groups"', privilegedSetting);
+  const [device] = config.devices;
+  if (device && !plugin.volumes.enabled)
+    deny(`the device ${quoted(device.host_path)}`, 'volumes { enabled = true }');
+}
+
+/** True for `container:<task>-<allocation>` of the same allocation. The network holder is the agent's, not a task. */
+function isSibling(mode: string, allocId: string): boolean {
+  const [, name = ''] = /^container:([\w.-]+)$/.exec(mode) ?? [];
+  return name.endsWith(`-${allocId}`) && name !== holderName(allocId);
+}
+
+function checkNetwork({ config, plugin, task }: Request): void {
+  const { network_mode: mode } = config;
+  const asked = `network_mode = ${quoted(mode)}`;
+  if (mode === 'none' || isSibling(mode, task.allocId)) return;
+  if (mode === 'host') {
+    if (!plugin.allow_host_network) deny(asked, 'allow_host_network = true');
+    return;
+  }
+  if (['', 'default', 'bridge'].includes(mode)) {
+    if (task.network || isListed(plugin.allow_networks, 'bridge')) return;
+    // All namespaces share the default network, where these would claim another container's name or address.
+    for (const key of ['network_aliases', 'ipv4_address', 'ipv6_address', 'mac_address'] as const)
+      if (config[key].length > 0) deny(`${key} in the default network`, 'allow_networks = ["bridge"]');
+    return;
+  }
+  if (plugin.allow_networks.includes(mode)) return;
+  // Not a plain name: another container, a namespace path, or a Podman mode with options.
+  if (!/^[\w.-]+$/.test(mode)) deny(asked, privilegedSetting);
+  // The daemon also resolves prefixes of network IDs, including that of the host network.
+  if (!plugin.allow_networks.includes('*') || /^[0-9a-f]+$/.test(mode))
+    deny(asked, `allow_networks = [${quoted(mode)}]`);
+}
+
+function checkLogging({ config: { logging }, plugin }: Request): void {
+  const driver = logging.type || logging.driver || 'json-file';
+  if (isListed(plugin.allow_log_drivers, driver)) return;
+  const setting = `allow_log_drivers = [${quoted(driver)}]`;
+  if (!safeLogDrivers.includes(driver)) deny(`the log driver ${quoted(driver)}`, setting);
+  for (const [key, value] of Object.entries(logging.config))
+    if (!safeLogOption.test(key) || (key === 'tag' && !safeLogTag.test(value)))
+      deny(`the log option ${key} = ${quoted(value)}`, setting);
+}
+
+function checkKernelSettings({ config, plugin }: Request): void {
+  for (const key of Object.keys(config.sysctl))
+    if (!safeSysctls.some((safe) => safe.test(key)) && !isListed(plugin.allow_sysctls, key))
+      deny(`sysctl ${quoted(key)}`, `allow_sysctls = [${quoted(key)}]`);
+  // Real-time threads run before every normal process of the node, the agent included.
+  const { rtprio = '0' } = config.ulimit;
+  if (!/^0(:0)?$/.test(rtprio) && !plugin.allow_caps.some((name) => name === 'ALL' || name === 'SYS_NICE'))
+    deny('ulimit "rtprio"', 'allow_caps = [..., "sys_nice"]');
 }

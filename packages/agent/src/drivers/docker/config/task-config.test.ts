@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { AllocatedTaskResources, zero } from '@serai/api';
 import { AppError } from '#base';
 import { capabilitiesOf, defaultCapabilities } from './capabilities.ts';
 import { checkPermissions } from './permissions.ts';
@@ -11,9 +12,13 @@ import { parseTaskConfig } from './task-config.ts';
 const allocId = '1c3a8b9e-0000-4000-8000-000000000001';
 type Config = Readonly<Record<string, unknown>>;
 
-function refusal(config: Config, plugin: Config = {}): string | undefined {
+function refusal(config: Config, plugin: Config = {}, devices: readonly string[] = []): string | undefined {
   try {
-    checkPermissions(parseTaskConfig({ image: 'a:1', ...config }), parsePluginConfig(plugin), allocId);
+    checkPermissions({
+      config: parseTaskConfig({ image: 'a:1', ...config }),
+      plugin: parsePluginConfig(plugin),
+      task: { allocId, devices, network: null, resources: zero(AllocatedTaskResources) },
+    });
     return undefined;
   } catch (error) {
     assert.ok(error instanceof AppError);
@@ -55,7 +60,10 @@ test('what stays in the container, or in its allocation, needs nobody', () => {
   for (const config of [
     {},
     { network_mode: 'none' },
-    { network_mode: 'shop' },
+    { network_mode: 'bridge' },
+    { logging: { config: { 'max-size': '10m', tag: 'web-{{.Name}}' } } },
+    { sysctl: { 'net.core.somaxconn': '1024', 'net.ipv4.conf.all.src_valid_mark': '1' } },
+    { ulimit: { memlock: '-1', nofile: '65536' } },
     { network_mode: `container:web-${allocId}` },
     { pid_mode: `container:web-${allocId}` },
     { ipc_mode: 'private' },
@@ -64,6 +72,17 @@ test('what stays in the container, or in its allocation, needs nobody', () => {
     { pids_limit: 100 },
   ])
     assert.equal(refusal(config), undefined);
+});
+
+test('allowing every network does not allow the host network by its ID', () => {
+  const all = { allow_networks: ['*'] };
+  assert.equal(refusal({ network_mode: 'shop' }, all), undefined);
+  assert.match(refusal({ network_mode: '3fa9' }, all) ?? '', /allow_networks = \["3fa9"\]/);
+  assert.match(refusal({ network_mode: 'host' }, all) ?? '', /allow_host_network/);
+});
+
+test('a task that was assigned an NVIDIA card may name the NVIDIA runtime', () => {
+  assert.equal(refusal({ runtime: 'nvidia' }, {}, ['/dev/nvidia0']), undefined);
 });
 
 test('capabilities: few, changed only within what the operator allows, in any spelling', () => {

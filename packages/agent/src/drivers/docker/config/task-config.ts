@@ -46,7 +46,7 @@ const deviceFields = {
   cgroup_permissions: stringField('rwm'),
 };
 
-const fields = {
+export const fields = {
   image: stringField(),
   command: stringField(),
   args: stringListField(),

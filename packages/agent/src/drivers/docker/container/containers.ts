@@ -8,6 +8,7 @@ import type { DockerTaskConfig } from '../config/task-config.ts';
 import type { EngineClient } from '../engine/engine-client.ts';
 import { isCode } from '../engine/engine-error.ts';
 import type { ContainerInspect } from '../engine/objects.ts';
+import type { UsedImage } from '../image/image-store.ts';
 import { createRequest } from './create-request.ts';
 import { withExtraHosts } from './hosts-file.ts';
 import { containerName, stateDirLabel, taskIdLabel } from './labels.ts';
@@ -32,14 +33,38 @@ export class Containers {
   }
 
   /** Returns its id. What an earlier start of the same task left is removed: a task never runs twice. */
-  async create(task: TaskStart, image: string): Promise<string> {
+  async create(task: TaskStart, image: UsedImage): Promise<string> {
     const config = task.config as DockerTaskConfig;
     const { plugin } = this.#options;
     const mounts = mountsOf(config, { task, plugin });
     const binds = await withExtraHosts(mounts.binds, { task, config });
-    const body = createRequest({ ...this.#options, task, config, image, binds, mounts: mounts.others });
+    const { isPodman } = await this.#engine.info();
+    const input = { ...this.#options, task, config, isPodman, mounts: { ...mounts, binds } };
+    const body = createRequest({ ...input, image: image.id });
     await checkSources(binds, task.paths);
-    return await this.createAs(containerName(task.taskName, task.allocId), body);
+    const id = await this.#createFrom(image, containerName(task.taskName, task.allocId), body);
+    try {
+      // A container left by an earlier start was running until now, and could have swapped a source for a link.
+      await checkSources(binds, task.paths);
+    } catch (error) {
+      await this.remove(id);
+      throw error;
+    }
+    return id;
+  }
+
+  /** Creates it by the image's name, which `docker ps` shows, unless the name has moved to another image. */
+  async #createFrom(image: UsedImage, name: string, body: object): Promise<string> {
+    if (image.name !== image.id) {
+      try {
+        const id = await this.createAs(name, { ...body, Image: image.name });
+        if ((await this.look(id)).Image === image.id) return id;
+        await this.remove(id);
+      } catch (error) {
+        if (!isCode(error, 'not-found')) throw error;
+      }
+    }
+    return await this.createAs(name, body);
   }
 
   async createAs(name: string, body: unknown): Promise<string> {

@@ -14,6 +14,7 @@ import { bareSetup, type TaskStart } from '../../contract.ts';
 import { parsePluginConfig } from '../config/plugin-config.ts';
 import { parseTaskConfig } from '../config/task-config.ts';
 import { createRequest } from './create-request.ts';
+import { containerName } from './labels.ts';
 import { mountsOf } from './mounts.ts';
 import { isDangling } from './sweeper.ts';
 
@@ -49,8 +50,15 @@ const task: TaskStart = {
 function requestOf(config: Config, plugin: Config = {}, overrides: Partial<TaskStart> = {}) {
   const place = { task: { ...task, ...overrides }, plugin: parsePluginConfig(plugin) };
   const parsed = parseTaskConfig({ image: 'app:1', ...config });
-  const { binds, others } = mountsOf(parsed, place);
-  const body = createRequest({ ...place, config: parsed, image: 'id', binds, mounts: others, coreMhz: 2000 });
+  const mounts = mountsOf(parsed, place);
+  const body = createRequest({
+    ...place,
+    config: parsed,
+    image: 'id',
+    mounts,
+    isPodman: false,
+    coreMhz: 2000,
+  });
   return { ...body, host: body['HostConfig'] as Record<string, unknown> } as Record<string, unknown> & {
     host: Record<string, unknown>;
   };
@@ -83,7 +91,8 @@ test('ports and resolver come from the network block; the older port_map tells t
 test('in a group with a network of its own, that says all; options without effect are named', () => {
   const network = { path: '/n', holder: 'abc', hostname: 'x' };
   assert.equal(requestOf({}, {}, { network }).host['NetworkMode'], 'container:abc');
-  for (const config of [{ dns_servers: ['1.1.1.1'] }, { hostname: 'x' }, { network_mode: 'bridge' }])
+  assert.equal(requestOf({ network_mode: 'bridge' }, {}, { network }).host['NetworkMode'], 'container:abc');
+  for (const config of [{ dns_servers: ['1.1.1.1'] }, { hostname: 'x' }, { network_mode: 'none' }])
     assert.throws(
       () => requestOf(config, {}, { network }),
       /has no place in a group with a network of its own/,
@@ -100,14 +109,21 @@ test('logging: the word of the task, then that of the operator, then files that 
 });
 
 test('files of the host are closed, those of the task are not', () => {
-  const binds = (config: Config, plugin: Config = {}) =>
-    (requestOf(config, plugin).host['Binds'] as string[]).slice(3);
   const open = { volumes: [{ enabled: true, selinuxlabel: 'z' }] };
-  assert.deepEqual(binds({ volumes: ['local/x:/x:ro', '../alloc/data:/data'] }), [
-    '/d/a/web/local/x:/x:ro',
-    '/d/a/alloc/data:/data',
+  const { host } = requestOf({ volumes: ['local/x:/x:ro', '../alloc/data:/data:rslave'] });
+  assert.deepEqual(host['Binds'], []);
+  assert.deepEqual((host['Mounts'] as unknown[]).slice(3), [
+    { Type: 'bind', Source: '/d/a/web/local/x', Target: '/x', ReadOnly: true },
+    {
+      Type: 'bind',
+      Source: '/d/a/alloc/data',
+      Target: '/data',
+      ReadOnly: false,
+      BindOptions: { Propagation: 'rslave' },
+    },
   ]);
-  assert.deepEqual(binds({ volumes: ['/dev/log:/dev/log'] }, open), ['/dev/log:/dev/log:z']);
+  const relabeled = requestOf({ volumes: ['/dev/log:/dev/log'] }, open).host['Binds'] as string[];
+  assert.equal(relabeled.at(-1), '/dev/log:/dev/log:z');
   for (const config of [
     { volumes: ['/dev/log:/dev/log'] },
     { volumes: ['../../b/web/local:/x'] },
@@ -126,6 +142,34 @@ test('files of the host are closed, those of the task are not', () => {
   assert.ok(requestOf(shared, open, { siblings: 1 }));
   assert.ok(requestOf({ volumes: ['../alloc:/shared', 'local/x:/x'] }, {}, { siblings: 1 }));
   assert.throws(() => requestOf({ volumes: ['/x'] }), /must be like "local\/site.conf:\/etc\/site.conf"/);
+});
+
+test('a mount that has to be sent as a string must not contain a colon', () => {
+  const relabels = { volumes: [{ selinuxlabel: 'z' }] };
+  const paths = { ...task.paths, localDir: '/d/a/w:/x/local' };
+  assert.throws(() => requestOf({}, relabels, { paths }), /contains a colon/);
+  assert.ok(requestOf({}, {}, { paths }));
+});
+
+test('a mount path with an unresolved variable is rejected, and the variable is named', () => {
+  const source = '${meta.storage_root}/db';
+  for (const config of [
+    { volumes: [`${source}:/data`] },
+    { mount: [{ type: 'bind', source, target: '/data' }] },
+  ])
+    assert.throws(() => requestOf(config), /uses \$\{meta\.storage_root\}, which is not set/);
+});
+
+test('with a volume driver, an absolute source is still a host path', () => {
+  const config = { volume_driver: 'local', volumes: ['data:/data', '/srv/site:/site'] };
+  const { host } = requestOf(config, { volumes: [{ enabled: true }] });
+  assert.deepEqual(host['Binds'], ['/srv/site:/site']);
+  assert.partialDeepStrictEqual((host['Mounts'] as unknown[]).at(-1), { Type: 'volume', Source: 'data' });
+});
+
+test("no task's container gets the name of the network holder", () => {
+  assert.equal(containerName('web', 'a'), 'web-a');
+  assert.equal(containerName('serai-network', 'a'), 'task-serai-network-a');
 });
 
 test('privileges: none new, unless a capability was given or the job says so', () => {

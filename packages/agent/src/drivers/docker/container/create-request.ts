@@ -4,10 +4,12 @@
 import { AppError } from '#base';
 import type { TaskStart } from '../../contract.ts';
 import { capabilitiesOf } from '../config/capabilities.ts';
+import { isNvidia } from '../config/permissions.ts';
 import type { DockerPluginConfig } from '../config/plugin-config.ts';
 import type { DockerDevice, DockerTaskConfig } from '../config/task-config.ts';
+import { engineMounts } from './engine-mounts.ts';
 import { labelsOf } from './labels.ts';
-import type { BindMount, EngineMount } from './mounts.ts';
+import type { ContainerMounts } from './mounts.ts';
 import { networkingOf } from './networking.ts';
 
 const megabyte = 1024 * 1024;
@@ -18,10 +20,9 @@ export interface CreateInput {
   readonly task: TaskStart;
   readonly config: DockerTaskConfig;
   readonly plugin: DockerPluginConfig;
-  /** id of the image, so that a tag that moves in between changes nothing */
   readonly image: string;
-  readonly binds: readonly BindMount[];
-  readonly mounts: readonly EngineMount[];
+  readonly mounts: ContainerMounts;
+  readonly isPodman: boolean;
   /** MHz of one core */
   readonly coreMhz: number;
 }
@@ -53,10 +54,13 @@ export function createRequest(input: CreateInput): Readonly<Record<string, unkno
   };
 }
 
-/** Cards of NVIDIA come with libraries of their driver: its own runtime brings both. */
-const isNvidia = (node: string): boolean => node.startsWith('/dev/nvidia');
-
-function hostConfig({ task, config, plugin, binds, mounts }: CreateInput): Readonly<Record<string, unknown>> {
+function hostConfig({
+  task,
+  config,
+  plugin,
+  mounts,
+  isPodman,
+}: CreateInput): Readonly<Record<string, unknown>> {
   const optional = {
     Init: config.init || undefined,
     Runtime: config.runtime || (task.devices.some(isNvidia) ? plugin.nvidia_runtime : undefined),
@@ -67,14 +71,12 @@ function hostConfig({ task, config, plugin, binds, mounts }: CreateInput): Reado
     UTSMode: config.uts_mode || undefined,
     UsernsMode: config.userns_mode || undefined,
     CgroupnsMode: config.cgroupns || undefined,
-    OomScoreAdj: config.oom_score_adj || undefined,
   };
   return {
     ...optional,
-    Binds: binds.map(({ source, target, options }) =>
-      [source, target, options.join(',')].filter(Boolean).join(':'),
-    ),
-    Mounts: mounts,
+    ...engineMounts(mounts, { isPodman }),
+    // Also when it is 0, so that the container does not inherit the engine's protection from the OOM killer.
+    OomScoreAdj: config.oom_score_adj,
     Devices: [
       ...config.devices.map(deviceOf),
       ...task.devices
@@ -112,6 +114,8 @@ function loggingOf(config: DockerTaskConfig, plugin: DockerPluginConfig): object
 function ulimitOf(name: string, value: string): object {
   const [soft = '', hard = soft, ...rest] = value.split(':');
   const isNumber = (text: string): boolean => /^(-1|\d{1,15})$/.test(text);
+  if (!/^[a-z]+$/.test(name))
+    throw new AppError('invalid', `"ulimit" has no limit ${JSON.stringify(name)}; use a name like "nofile"`);
   if (!isNumber(soft) || !isNumber(hard) || rest.length > 0)
     throw new AppError(
       'invalid',

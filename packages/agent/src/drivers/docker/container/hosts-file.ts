@@ -2,9 +2,9 @@
 // `extra_hosts` in a group with a network of its own: the tasks of the group share one `/etc/hosts`, and a task with names
 // of its own gets a copy that has them, too.
 
-import { readFile, writeFile } from 'node:fs/promises';
-import { join } from 'node:path';
-import { AppError } from '#base';
+import { writeFile } from 'node:fs/promises';
+import { basename, dirname, join } from 'node:path';
+import { AppError, SafeDir } from '#base';
 import type { TaskStart } from '../../contract.ts';
 import type { DockerTaskConfig } from '../config/task-config.ts';
 import type { BindMount } from './mounts.ts';
@@ -18,12 +18,17 @@ export async function withExtraHosts(
 ): Promise<readonly BindMount[]> {
   if (!task.network || config.extra_hosts.length === 0) return binds;
   const lines = config.extra_hosts.map(lineOf);
-  const shared = binds.find(({ target }) => target === hostsPath);
-  const text = shared ? await readFile(shared.source, 'utf8') : '127.0.0.1 localhost\n';
+  const shared = binds.find(({ target, inside }) => target === hostsPath && inside === undefined);
+  const text = shared ? await readShared(shared.source) : '127.0.0.1 localhost\n';
   const source = join(task.paths.stateDir, 'hosts');
   await writeFile(source, `${text.replace(/\n?$/, '\n')}${lines.join('')}`, { mode: 0o644 });
   const own = { options: [], inside: undefined, create: false, ...shared, source, target: hostsPath };
   return [...binds.filter((bind) => bind !== shared), own];
+}
+
+/** Tasks can write to the shared file, so the read is bounded. */
+async function readShared(path: string): Promise<string> {
+  return (await new SafeDir(dirname(path)).readFile(basename(path))).toString();
 }
 
 /** `name:address`, as Docker has it; an address may have colons itself. */

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: MPL-2.0
 // By what a container is found again, and what its labels tell other tools.
 
-import { dirname } from 'node:path';
+import { AppError } from '#base';
 import type { TaskStart } from '../../contract.ts';
+import { holderName } from '../config/permissions.ts';
 
 /** Of the start that it belongs to. */
 export const taskIdLabel = 'serai.task_id';
@@ -27,10 +28,12 @@ function extraLabels(task: TaskStart): Readonly<Record<string, string>> {
   };
 }
 
+/** @throws AppError `invalid` for a label of the job that misstates whose container it is. */
 export function labelsOf(
   task: TaskStart,
   { own, extra }: { readonly own: Readonly<Record<string, string>>; readonly extra: readonly string[] },
 ): Record<string, string> {
+  checkOwnLabels(own, task);
   const wanted = extra.map(
     (glob) =>
       new RegExp(
@@ -49,6 +52,19 @@ export function labelsOf(
   };
 }
 
+/** Log shippers and monitoring attribute containers by these labels. */
+function checkOwnLabels(own: Readonly<Record<string, string>>, task: TaskStart): void {
+  const facts: Readonly<Record<string, string>> = { ...extraLabels(task), alloc_id: task.allocId };
+  for (const [name, value] of Object.entries(own)) {
+    const isForged = name.startsWith(prefix) && facts[name.slice(prefix.length)] !== value;
+    if (isForged || name.startsWith('serai.'))
+      throw new AppError(
+        'invalid',
+        `the label ${JSON.stringify(name)} is reserved for the agent; remove it from "labels"`,
+      );
+  }
+}
+
 export function ownerLabels(of: {
   readonly nodeId: string;
   readonly stateDir: string;
@@ -59,10 +75,7 @@ export function ownerLabels(of: {
 
 /** `<task>-<allocation>`, so that people see whose it is; the daemon takes no other letters. */
 export function containerName(taskName: string, allocId: string): string {
-  return `${taskName.replace(/[^A-Za-z0-9_.-]/g, '_').replace(/^[^A-Za-z0-9]/, 'x')}-${allocId}`;
-}
-
-/** Parent of the private directories of all allocations: `<root>/<allocation>/<task>`. */
-export function stateRootOf(stateDir: string): string {
-  return dirname(dirname(stateDir));
+  const name = `${taskName.replace(/[^A-Za-z0-9_.-]/g, '_').replace(/^[^A-Za-z0-9]/, 'x')}-${allocId}`;
+  // Creating a container removes one of the same name, which must never be the holder of the group's network.
+  return name === holderName(allocId) ? `task-${name}` : name;
 }

@@ -1,16 +1,16 @@
 // SPDX-License-Identifier: MPL-2.0
-// Looks at what a mount of the task's own files leads to, before root's daemon follows it: a task can put links where its
-// next start, or another task of its group, is told to mount something.
+// Checks the mount sources inside an allocation's directory before the daemon, which runs as root, follows them: a task
+// can leave a symbolic link where its next start mounts something.
 
 import { dirname } from 'node:path';
 import { AppError, SafeDir } from '#base';
 import type { TaskPaths } from '../../contract.ts';
 import type { BindMount } from './mounts.ts';
 
-/** What the daemon makes of a missing source. */
+/** Mode of a source directory that is created because it is missing. */
 const directoryMode = 0o777;
 
-/** @throws AppError `denied` for what leads through a link. */
+/** @throws AppError `denied` for a source that is or leads through a link, `not-found` for a missing one. */
 export async function checkSources(binds: readonly BindMount[], paths: TaskPaths): Promise<void> {
   const allocDir = new SafeDir(dirname(paths.sharedDir));
   for (const { inside, create, source } of binds) {

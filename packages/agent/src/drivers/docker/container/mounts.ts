@@ -2,7 +2,7 @@
 // What of the host's files a container sees: the directories of its task, what the client's hooks mount, and what the job
 // asks for. Pure; `mount-sources.ts` looks at what paths lead to.
 
-import { dirname, isAbsolute, join, normalize } from 'node:path';
+import { dirname, isAbsolute, join, normalize, relative } from 'node:path';
 import { AppError } from '#base';
 import type { Mount, TaskStart } from '../../contract.ts';
 import type { DockerPluginConfig } from '../config/plugin-config.ts';
@@ -20,12 +20,13 @@ export interface BindMount {
   readonly create: boolean;
 }
 
-/** As the Engine API takes it, for what is no path of the host. */
+/** An entry of `Mounts` in the Engine API. */
 export interface EngineMount {
   readonly Type: string;
   readonly Target: string;
   readonly Source?: string;
   readonly ReadOnly: boolean;
+  readonly BindOptions?: object;
   readonly TmpfsOptions?: object;
   readonly VolumeOptions?: object;
 }
@@ -39,6 +40,12 @@ interface Place {
   readonly task: TaskStart;
   readonly plugin: DockerPluginConfig;
 }
+
+export const propagationModes = ['private', 'rprivate', 'shared', 'rshared', 'slave', 'rslave'];
+/** Bind options that a structured mount can express, or that have no effect on Linux. */
+export const structuredOptions = ['ro', 'rw', 'cached', 'consistent', 'delegated', ...propagationModes];
+/** Bind options that any task may use. Podman has others that change owners or name host paths. */
+const safeOptions = [...structuredOptions, 'z', 'Z'];
 
 const propagation: Readonly<Record<Mount['propagation'], string>> = {
   private: 'rprivate',
@@ -57,7 +64,11 @@ export function mountsOf(config: DockerTaskConfig, place: Place): ContainerMount
     [paths.secretsDir, '/secrets'],
   ] as const;
   const binds: BindMount[] = [
-    ...own.map(([source, target]) => ({ source, target, options: labels, inside: undefined, create: false })),
+    // A task that mounts its whole directory can replace `local` with a link.
+    ...own.map(([source, target]) => {
+      const inside = relative(dirname(paths.sharedDir), source);
+      return { source, target, options: labels, inside, create: false };
+    }),
     ...mounts.map((mount) => ({
       source: mount.source,
       target: mount.target,
@@ -73,10 +84,23 @@ export function mountsOf(config: DockerTaskConfig, place: Place): ContainerMount
     else binds.push({ ...added, options: [...added.options, ...labels] });
   }
   for (const mount of [...config.mount, ...config.mounts]) {
+    checkPaths(mount);
     if (mount.type === 'bind') binds.push(bindOf(mount, place));
     else others.push(mount.type === 'tmpfs' ? tmpfsOf(mount) : namedVolume(mount, place));
   }
   return { binds, others };
+}
+
+/** An unresolved variable would count as a relative path, and the data would be deleted with the allocation. */
+function checkPaths({ source, target }: Pick<DockerMount, 'source' | 'target'>): void {
+  const [variable] = /\$\{[^{}]*\}/.exec(`${source} ${target}`) ?? [];
+  if (variable !== undefined)
+    throw new AppError(
+      'invalid',
+      `the mount of ${JSON.stringify(source)} at ${JSON.stringify(target)} uses ${variable}, which is not set on this node; set it, or add a constraint that requires it`,
+    );
+  if (!isAbsolute(target))
+    throw new AppError('invalid', `the mount target ${JSON.stringify(target)} must be an absolute path`);
 }
 
 /** `source:target`, with `:ro` and the like behind it. */
@@ -87,8 +111,13 @@ function volumeOf(text: string, driver: string, place: Place): BindMount | Engin
       'invalid',
       `${JSON.stringify(text)} in "volumes" must be like "local/site.conf:/etc/site.conf", with ":ro" behind it if you like`,
     );
+  checkPaths({ source, target });
   const options = mode.split(',').filter((option) => option !== '');
-  if (driver === '') return { ...bindSource(source, place), target, options, create: true };
+  if (driver === '' || isAbsolute(source)) {
+    for (const option of options)
+      if (!safeOptions.includes(option)) allowVolumes(`the mount option ${JSON.stringify(option)}`, place);
+    return { ...bindSource(source, place), target, options, create: true };
+  }
   allowVolumes(`the volume driver ${JSON.stringify(driver)}`, place);
   return {
     Type: 'volume',
@@ -101,6 +130,11 @@ function volumeOf(text: string, driver: string, place: Place): BindMount | Engin
 
 function bindOf(mount: DockerMount, place: Place): BindMount {
   const { propagation: wanted } = mount.bind_options;
+  if (wanted !== '' && !propagationModes.includes(wanted))
+    throw new AppError(
+      'invalid',
+      `"propagation" of a mount must be one of ${propagationModes.join(', ')}, not ${JSON.stringify(wanted)}`,
+    );
   return {
     ...bindSource(mount.source, place),
     target: mount.target,

@@ -32,7 +32,12 @@ export function networkingOf(config: DockerTaskConfig, task: TaskStart): Network
     return { container: hostnameOf(config), host: { ...host, ...dns }, networkingConfig: {}, env: {} };
   const ports = portsOf(config, task);
   return {
-    container: { ...hostnameOf(config), ExposedPorts: ports.ExposedPorts },
+    container: {
+      ...hostnameOf(config),
+      ExposedPorts: ports.ExposedPorts,
+      // Before API 1.44 the daemon reads the address only from here, and ignores that of the endpoint.
+      ...(config.mac_address === '' ? {} : { MacAddress: config.mac_address }),
+    },
     host: { ...host, ...dns, PortBindings: ports.PortBindings },
     networkingConfig: endpointOf(config, mode),
     env: ports.env,
@@ -52,8 +57,9 @@ function groupNetwork(config: DockerTaskConfig, holder: string | null): Networki
         'invalid',
         `"${key}" has no place in a group with a network of its own: write network { dns { … } } in the group`,
       );
+  // `network_mode = "bridge"` is common in bridge groups, and the group's network is what it asks for.
   for (const key of ['network_mode', 'hostname', 'mac_address', 'ipv4_address', 'ipv6_address'] as const)
-    if (config[key] !== '')
+    if (config[key] !== '' && !(key === 'network_mode' && config[key] === 'bridge'))
       throw new AppError(
         'invalid',
         `"${key}" has no place in a group with a network of its own: its network block says how all its tasks are reached`,

@@ -24,6 +24,11 @@ export function portsOf(config: DockerTaskConfig, task: TaskStart): PortBindings
   const env: Record<string, string> = {};
   const known = knownPorts(task);
   const publish = (port: AllocatedPortMapping, inside: number): void => {
+    if (port.IgnoreCollision)
+      throw new AppError(
+        'invalid',
+        `port ${JSON.stringify(port.Label)} has ignore_collision, so publishing it could take over the traffic of another allocation; remove ignore_collision, or use network_mode = "host"`,
+      );
     for (const protocol of protocols) {
       const key = `${inside}/${protocol}`;
       exposed[key] = {};
@@ -57,10 +62,8 @@ function knownPorts(task: TaskStart): readonly AllocatedPortMapping[] {
 
 function taskPorts({ resources }: TaskStart): readonly AllocatedPortMapping[] {
   return (resources.Networks ?? []).flatMap((network) =>
-    [...(network.ReservedPorts ?? []), ...(network.DynamicPorts ?? [])].map(({ Label, Value, To }) => ({
-      Label,
-      Value,
-      To,
+    [...(network.ReservedPorts ?? []), ...(network.DynamicPorts ?? [])].map((port) => ({
+      ...port,
       HostIP: network.IP,
     })),
   );

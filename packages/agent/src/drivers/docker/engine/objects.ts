@@ -43,7 +43,7 @@ export interface ContainerSummary {
 
 export interface ImageInspect {
   readonly Id: string;
-  readonly RepoDigests: readonly string[] | null;
+  readonly RepoTags: readonly string[] | null;
 }
 
 export interface ContainerEvent {

@@ -18,8 +18,11 @@ export interface RegistryLogin {
   readonly serveraddress: string;
 }
 
+/** The daemon expects URL-safe Base64 with padding, and ignores a header without it. */
 export function authHeader(login: RegistryLogin | undefined): Readonly<Record<string, string>> {
-  return login ? { 'X-Registry-Auth': Buffer.from(JSON.stringify(login)).toString('base64url') } : {};
+  if (!login) return {};
+  const base64 = Buffer.from(JSON.stringify(login)).toString('base64');
+  return { 'X-Registry-Auth': base64.replaceAll('+', '-').replaceAll('/', '_') };
 }
 
 /** Undefined: it has no credentials for that server. @throws AppError `denied` when it does not work. */

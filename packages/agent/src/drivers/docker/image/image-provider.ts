@@ -3,24 +3,31 @@
 
 import { dirname, relative } from 'node:path';
 import { AppError, type Clock, type Logger, SafeDir } from '#base';
-import type { StartContext, TaskPaths } from '../../contract.ts';
+import type { StartContext, TaskStart } from '../../contract.ts';
 import type { DockerPluginConfig } from '../config/plugin-config.ts';
 import type { DockerTaskConfig } from '../config/task-config.ts';
 import type { EngineClient } from '../engine/engine-client.ts';
-import { jsonLines } from '../engine/frames.ts';
 import { findLogin } from './credentials.ts';
+import { loadImage, untaggedArchive } from './image-archive.ts';
+import { ImageOwners } from './image-owners.ts';
 import { ImagePuller } from './image-puller.ts';
-import { type ImageReference, isMoving, parseImage } from './image-reference.ts';
+import { type ImageReference, isIdPrefix, isMoving, parseImage } from './image-reference.ts';
 import { ImageStore, type UsedImage } from './image-store.ts';
 
 /** How often an image may be removed just when it is needed. */
 const maxAttempts = 5;
 
 export interface ImageRequest {
-  readonly taskId: string;
+  readonly task: Pick<TaskStart, 'id' | 'owner' | 'paths'>;
   readonly config: DockerTaskConfig;
-  readonly paths: TaskPaths;
   readonly context: StartContext;
+}
+
+/** A pull with a job's own credentials whose image is not recorded yet. */
+interface PrivatePull {
+  readonly name: string;
+  /** IDs of the images that were on the node before, and that the agent had not brought. */
+  readonly preloaded: ReadonlySet<string>;
 }
 
 export class ImageProvider {
@@ -28,24 +35,35 @@ export class ImageProvider {
   readonly #engine: EngineClient;
   readonly #log: Logger;
   readonly #puller: ImagePuller;
+  readonly #owners: ImageOwners;
+  readonly #privatePulls = new Set<PrivatePull>();
   readonly store: ImageStore;
 
   constructor(
     plugin: DockerPluginConfig,
-    deps: { readonly engine: EngineClient; readonly clock: Clock; readonly log: Logger },
+    deps: {
+      readonly engine: EngineClient;
+      readonly clock: Clock;
+      readonly log: Logger;
+      readonly stateDir: string | undefined;
+    },
   ) {
     this.#plugin = plugin;
     this.#engine = deps.engine;
     this.#log = deps.log;
     this.#puller = new ImagePuller(deps);
-    this.store = new ImageStore({ removes: plugin.gc.image, delayMs: plugin.gc.image_delay }, deps);
+    this.#owners = new ImageOwners(deps.stateDir);
+    this.store = new ImageStore(
+      { removes: plugin.gc.image, delayMs: plugin.gc.image_delay },
+      { ...deps, owners: this.#owners },
+    );
   }
 
   /** It stays until `store.release`. @throws AppError that says where it was looked for. */
   async provide(request: ImageRequest): Promise<UsedImage> {
     for (let attempt = 1; attempt <= maxAttempts; attempt++) {
       const image = await this.#find(request);
-      if (await this.store.keep(image, request.taskId)) return image;
+      if (await this.store.keep(image, request.task.id)) return image;
     }
     throw new AppError('unavailable', `the image ${request.config.image} is removed again and again`);
   }
@@ -53,78 +71,90 @@ export class ImageProvider {
   async #find(request: ImageRequest): Promise<UsedImage> {
     const { config } = request;
     const image = parseImage(config.image);
-    const here = await this.store.find(image.name);
-    if (here && !config.force_pull && !isMoving(image)) return used(image, here);
     if (config.load !== '') {
-      await this.#load(request);
-      return {
-        ...(await this.#found(image, `the archive ${JSON.stringify(config.load)}`)),
-        isReplaceable: true,
-      };
+      const id = await this.#load(image, request);
+      return await this.#used(id, id);
     }
+    const cached = await this.#cached(image, request.task.owner.namespace);
+    if (cached !== undefined && !config.force_pull && !isMoving(image))
+      return await this.#used(cached, image.name);
     try {
-      await this.#pull(image, request);
+      return await this.#used(await this.#pull(image, request), image.name);
     } catch (error) {
       // what was built here is in no registry
-      if (!here || config.force_pull || request.context.signal.aborted) throw error;
+      if (cached === undefined || config.force_pull || request.context.signal.aborted) throw error;
       const reason = AppError.from(error).message;
       request.context.tell(`Using the image that is here: ${reason}`, { image: image.name });
-      return used(image, here);
+      return await this.#used(cached, image.name);
     }
-    return await this.#found(image, 'the registry');
   }
 
-  async #found(image: ImageReference, where: string): Promise<UsedImage> {
-    const here = await this.store.find(image.name);
-    if (here) return used(image, here);
-    throw new AppError('invalid', `there is no image ${image.name} in what came from ${where}`);
+  async #used(id: string, name: string): Promise<UsedImage> {
+    return { id, name, isReplaceable: (await this.#owners.all()).has(id) };
   }
 
-  async #pull(image: ImageReference, { config, context }: ImageRequest): Promise<void> {
+  /** Returns the ID of the image on this node, if there is one that the namespace may use without pulling it. */
+  async #cached(image: ImageReference, namespace: string): Promise<string | undefined> {
+    const id = (await this.store.find(image.name))?.Id;
+    if (id === undefined || isIdPrefix(image, id)) return undefined;
+    const pulls = [...this.#privatePulls];
+    const owners = (await this.#owners.all()).get(id);
+    if (owners !== undefined) return owners === 'all' || owners.includes(namespace) ? id : undefined;
+    for (const { name, preloaded } of pulls)
+      if (!preloaded.has(id) && (await this.store.find(name))?.Id === id) return undefined;
+    return id;
+  }
+
+  /** IDs of the images that the operator built or pulled. They are open to all namespaces and never removed. */
+  async #preloaded(): Promise<ReadonlySet<string>> {
+    const recorded = [...(await this.#owners.all()).keys()];
+    const ids = new Set(await this.store.ids());
+    for (const id of [...recorded, ...(await this.#owners.all()).keys()]) ids.delete(id);
+    return ids;
+  }
+
+  /** Returns the image's ID. */
+  async #pull(image: ImageReference, { task, config, context }: ImageRequest): Promise<string> {
     const login = await findLogin(image, config, { sources: this.#plugin.auth, log: this.#log });
+    const isPrivate = config.auth.username !== '' || config.auth.password !== '';
     const details = { image: image.name };
     context.tell('Downloading image', details);
-    await this.#puller.pull({
-      image,
-      login,
-      timeoutMs: config.image_pull_timeout,
-      silenceMs: this.#plugin.pull_activity_timeout,
-      signal: context.signal,
-      tell: (message) => context.tell(message, details),
-    });
-  }
-
-  /** As `docker load` does. The path begins in the task's `local`; tasks may have put links there. */
-  async #load({ config, paths, context }: ImageRequest): Promise<void> {
-    const path = config.load.replace(/^\/?local\//, '');
-    const allocDir = dirname(paths.sharedDir);
-    const archive = await new SafeDir(allocDir).openRead(`${relative(allocDir, paths.localDir)}/${path}`);
-    const stream = archive.createReadStream();
+    const pull = { name: image.name, preloaded: await this.#preloaded() };
+    if (isPrivate) this.#privatePulls.add(pull);
     try {
-      context.tell('Loading image', { archive: config.load });
-      const answer = await this.#engine.open('POST', '/images/load', {
-        what: `loading the image from ${JSON.stringify(config.load)}`,
-        query: { quiet: 1 },
-        stream,
+      await this.#puller.pull({
+        image,
+        login,
+        timeoutMs: config.image_pull_timeout,
+        silenceMs: this.#plugin.pull_activity_timeout,
         signal: context.signal,
+        tell: (message) => context.tell(message, details),
       });
-      for await (const line of jsonLines(answer)) {
-        const { error } = line as { error?: string };
-        if (error)
-          throw new AppError(
-            'invalid',
-            `loading the image from ${JSON.stringify(config.load)} failed: ${error}`,
-          );
-      }
+      const id = (await this.store.find(image.name))?.Id;
+      if (id === undefined)
+        throw new AppError('invalid', `there is no image ${image.name} in what came from the registry`);
+      if (!pull.preloaded.has(id)) await this.#owners.add(id, isPrivate ? [task.owner.namespace] : 'all');
+      return id;
     } finally {
-      stream.destroy();
+      this.#privatePulls.delete(pull);
     }
   }
-}
 
-function used(
-  image: ImageReference,
-  here: { readonly Id: string; readonly RepoDigests: readonly string[] | null },
-): UsedImage {
-  return { id: here.Id, name: image.name, isReplaceable: (here.RepoDigests ?? []).length > 0 };
+  /** Returns the image's ID. The path begins in the task's `local`; tasks may have put links there. */
+  async #load(image: ImageReference, { task, config, context }: ImageRequest): Promise<string> {
+    const path = config.load.replace(/^\/?local\//, '');
+    const allocDir = dirname(task.paths.sharedDir);
+    const preloaded = await this.#preloaded();
+    await using file = await new SafeDir(allocDir).openRead(
+      `${relative(allocDir, task.paths.localDir)}/${path}`,
+    );
+    context.tell('Loading image', { archive: config.load });
+    const what = `the archive ${JSON.stringify(config.load)}`;
+    const id = await loadImage(this.#engine, untaggedArchive(file, { image, what }), {
+      what: `loading the image from ${JSON.stringify(config.load)}`,
+      signal: context.signal,
+    });
+    if (!preloaded.has(id)) await this.#owners.add(id, [task.owner.namespace]);
+    return id;
+  }
 }

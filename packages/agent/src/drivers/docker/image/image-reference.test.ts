@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { nullLogger } from '#base';
 import { parseTaskConfig } from '../config/task-config.ts';
+import { authHeader } from './credential-helper.ts';
 import { findLogin, loginOf, valueFor } from './credentials.ts';
 import { hubIndex, isMoving, parseImage } from './image-reference.ts';
 import { PullProgress } from './pull-progress.ts';
@@ -32,6 +33,15 @@ test('names of images as people write them', () => {
   assert.equal(isMoving(parseImage(`app:latest@${digest}`)), false);
   for (const text of ['', 'a b', 'app:', 'app@sha256:12', 'app:1:2@x@y', '../x?y'])
     assert.throws(() => parseImage(text), /"image" must be like "redis:7"/, text);
+});
+
+test('the login header is padded URL-safe Base64, whatever the length of the password', () => {
+  for (const password of ['???>>>', '???>>>1', '???>>>12']) {
+    const header = authHeader({ password, serveraddress: 'r' })['X-Registry-Auth'] ?? '';
+    assert.match(header, /^[\w-]+=*$/);
+    assert.equal(header.length % 4, 0);
+    assert.ok(Buffer.from(header, 'base64url').includes(password));
+  }
 });
 
 test('credentials of a registry are found under each key that docker has ever written', () => {

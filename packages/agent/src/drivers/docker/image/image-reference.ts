@@ -9,6 +9,12 @@ export const hubIndex = 'https://index.docker.io/v1/';
 /** Names that the Hub has as well. */
 const hubNames = ['index.docker.io', 'registry-1.docker.io', 'registry.hub.docker.com'];
 
+/** `[host[:port]/]path`. Excludes `..`, which would change the API path, and Podman's transports such as `dir:/path`. */
+const repositoryPattern = /^((\w[\w.-]*|\[[\da-fA-F:]+\])(:\d+)?\/)?\w[\w.-]*(\/\w[\w.-]*)*$/;
+/** Podman reads `<transport>:<path>` as an image in the node's file system or storage. */
+const transportPattern =
+  /^(containers-storage|dir|docker-archive|docker-daemon|oci|oci-archive|ostree|sif|tarball):/;
+
 export interface ImageReference {
   /** as the daemon takes it: `redis:7`, `host:5000/team/app@sha256:…` */
   readonly name: string;
@@ -30,7 +36,13 @@ export function parseImage(text: string): ImageReference {
   const tag = colon < 0 ? '' : withTag.slice(colon + 1);
   const isDigest = digest === '' || /^[a-z0-9]+:[0-9a-f]{32,}$/.test(digest);
   const isTag = colon < 0 || /^\w[\w.-]{0,127}$/.test(tag);
-  if (!/^[\w.\-/:[\]]+$/.test(repository) || more.length > 0 || !isDigest || !isTag)
+  if (
+    !repositoryPattern.test(repository) ||
+    transportPattern.test(name) ||
+    more.length > 0 ||
+    !isDigest ||
+    !isTag
+  )
     throw new AppError(
       'invalid',
       `"image" must be like "redis:7" or "registry.example.com/team/app:1.2", not ${JSON.stringify(text)}`,
@@ -40,6 +52,17 @@ export function parseImage(text: string): ImageReference {
   const isHost = rest.length > 0 && (/[.:]/.test(first) || first === 'localhost');
   const registry = isHost && !hubNames.includes(first) ? first : hubHost;
   return { name, registry, repository, tag: tag === '' && digest === '' ? 'latest' : tag, digest };
+}
+
+/** The name without the parts that engines add or leave out, for comparing names. */
+export function shortName({ repository, tag }: ImageReference): string {
+  return `${repository.replace(/^((index\.)?docker\.io|localhost)\//, '').replace(/^library\//, '')}:${tag}`;
+}
+
+/** True if the daemon resolved the name as an abbreviated ID, with which a job could enumerate the node's images. */
+export function isIdPrefix({ name }: ImageReference, id: string): boolean {
+  const [prefix = '', whole = ''] = [name, id].map((text) => text.replace(/^sha256:/, ''));
+  return whole.startsWith(prefix) && whole !== prefix;
 }
 
 /** A tag that moves: what is here may be old. */

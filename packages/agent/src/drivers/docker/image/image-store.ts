@@ -5,6 +5,7 @@ import { AppError, type Clock, type Logger } from '#base';
 import type { EngineClient } from '../engine/engine-client.ts';
 import { isCode } from '../engine/engine-error.ts';
 import type { ImageInspect } from '../engine/objects.ts';
+import type { ImageOwners } from './image-owners.ts';
 
 export interface UsedImage {
   readonly id: string;
@@ -33,12 +34,19 @@ export class ImageStore {
   readonly #engine: EngineClient;
   readonly #clock: Clock;
   readonly #log: Logger;
+  readonly #owners: ImageOwners;
   readonly #entries = new Map<string, Entry>();
 
   constructor(
     options: ImageStoreOptions,
-    deps: { readonly engine: EngineClient; readonly clock: Clock; readonly log: Logger },
+    deps: {
+      readonly engine: EngineClient;
+      readonly clock: Clock;
+      readonly log: Logger;
+      readonly owners: ImageOwners;
+    },
   ) {
+    this.#owners = deps.owners;
     this.#options = options;
     this.#engine = deps.engine;
     this.#clock = deps.clock;
@@ -54,6 +62,14 @@ export class ImageStore {
       if (isCode(error, 'not-found')) return undefined;
       throw error;
     }
+  }
+
+  /** IDs of all images on the node. */
+  async ids(): Promise<ReadonlySet<string>> {
+    const all = await this.#engine.call<readonly ImageInspect[]>('GET', '/images/json', {
+      what: 'listing the images',
+    });
+    return new Set(all.map(({ Id }) => Id));
   }
 
   /** Keeps it for a task. False: it is just being removed, and has to be looked for again. */
@@ -99,7 +115,11 @@ export class ImageStore {
       for (const name of names)
         if ((await this.find(name))?.Id === id)
           await this.#engine.call('DELETE', `/images/${name}`, { what });
-      if (await this.find(id)) await this.#engine.call('DELETE', `/images/${id}`, { what });
+      const left = await this.find(id);
+      // Deleting by ID would also remove a tag that somebody else has set.
+      if (left?.RepoTags?.length) return;
+      if (left) await this.#engine.call('DELETE', `/images/${id}`, { what });
+      await this.#owners.forget(id);
       this.#log.info('removed an image that no task uses', { image: [...names].join(', ') });
     } catch (error) {
       // other containers or names hold it

@@ -3,21 +3,22 @@
 // runs. Containers of the group join it by its name, other tasks by its path.
 
 import { existsSync, readlinkSync, statSync } from 'node:fs';
-import { Readable } from 'node:stream';
 import { AppError, type Clock, type Logger } from '#base';
 import type { NamespaceMaker, NetworkNamespace } from '../../contract.ts';
+import { holderName } from '../config/permissions.ts';
 import type { DockerPluginConfig } from '../config/plugin-config.ts';
 import type { Containers } from '../container/containers.ts';
 import { allocIdLabel, nodeIdLabel } from '../container/labels.ts';
 import type { EngineClient } from '../engine/engine-client.ts';
 import { findLogin } from '../image/credentials.ts';
+import { loadImage } from '../image/image-archive.ts';
 import { ImagePuller } from '../image/image-puller.ts';
 import { parseImage } from '../image/image-reference.ts';
 import type { ImageStore } from '../image/image-store.ts';
-import { networkPath, pauseArchive, pausePath } from './pause-program.ts';
+import { networkPath, pauseImage, pausePath } from './pause-program.ts';
 
-const ownRepository = 'serai/pause';
-const ownTag = '2';
+/** Shown by `docker images`. The agent never looks its image up by this tag, which others can move. */
+const ownTag = { repo: 'serai/pause', tag: '3' };
 /** Looks at whether it has got into its network, and milliseconds between them. */
 const adoptLooks = 500;
 const adoptPauseMs = 2;
@@ -40,8 +41,10 @@ export class PauseContainers implements NamespaceMaker {
   readonly #deps: MakerDependencies;
   readonly #puller: ImagePuller;
   #mayAdopt = true;
-  /** made once, however many groups start */
-  #ownImage: Promise<string> | undefined;
+  /** ID of the image that this agent has loaded. */
+  #ownImage: string | undefined;
+  /** Shared by the groups that start at the same time. */
+  #loading: Promise<string> | undefined;
 
   constructor(plugin: DockerPluginConfig, deps: MakerDependencies) {
     this.#plugin = plugin;
@@ -66,18 +69,18 @@ export class PauseContainers implements NamespaceMaker {
           // no namespace has to be made, which takes Docker longer than all the rest; the program leaves that of the host at once
           NetworkMode: 'host',
           CapAdd: ['SYS_ADMIN'],
-          Binds: [`${path}:${networkPath}:ro`],
+          Mounts: [{ Type: 'bind', Source: path, Target: networkPath, ReadOnly: true }],
         },
       });
       await this.#untilIn(path, (await this.#deps.containers.look(id)).State.Pid);
-      return { path, holder: nameOf(allocId), hostname };
+      return { path, holder: holderName(allocId), hostname };
     } catch (error) {
       const failure = AppError.from(error);
       // the daemon is away: that says nothing of what it can do
       if (failure.code === 'unavailable' && failure.context?.['status'] === undefined) throw error;
       this.#mayAdopt = false;
       log.info('Docker makes the networks of groups itself', { reason: failure.message });
-      await this.#deps.containers.remove(nameOf(allocId));
+      await this.#deps.containers.remove(holderName(allocId));
       return null;
     }
   }
@@ -92,7 +95,7 @@ export class PauseContainers implements NamespaceMaker {
     });
     const { NetworkSettings, State } = await this.#deps.containers.look(id);
     const path = NetworkSettings?.SandboxKey || `/proc/${State.Pid}/ns/net`;
-    return { path, holder: nameOf(allocId), hostname };
+    return { path, holder: holderName(allocId), hostname };
   }
 
   /** True: the container that holds our namespace had ended, with the daemon or by somebody's hand, and there is one again. */
@@ -118,7 +121,7 @@ export class PauseContainers implements NamespaceMaker {
     },
   ): Promise<string> {
     const { engine, containers, nodeId } = this.#deps;
-    const id = await containers.createAs(nameOf(of.allocId), {
+    const id = await containers.createAs(holderName(of.allocId), {
       Image: image,
       ...(of.user === undefined ? {} : { Entrypoint: [pausePath], User: of.user }),
       Hostname: of.hostname,
@@ -151,31 +154,26 @@ export class PauseContainers implements NamespaceMaker {
   }
 
   async destroy(allocId: string, namespace: NetworkNamespace | null): Promise<void> {
-    await this.#deps.containers.remove(namespace?.holder ?? nameOf(allocId));
+    await this.#deps.containers.remove(namespace?.holder ?? holderName(allocId));
   }
 
+  /** Returns the ID that the daemon computed from the image's content, which is the same for each load. */
   async #makeImage(): Promise<string> {
-    const name = `${ownRepository}:${ownTag}`;
-    const here = await this.#deps.images.find(name);
-    if (here) return here.Id;
-    this.#ownImage ??= this.#import(name).finally(() => {
-      this.#ownImage = undefined;
+    const known = this.#ownImage;
+    if (known !== undefined && (await this.#deps.images.find(known))) return known;
+    this.#loading ??= this.#loadImage().finally(() => {
+      this.#loading = undefined;
     });
-    return await this.#ownImage;
+    return await this.#loading;
   }
 
-  async #import(name: string): Promise<string> {
-    const { engine, images } = this.#deps;
-    const { arch } = await engine.info();
-    const answer = await engine.open('POST', '/images/create', {
-      what: 'making the image for the networks of groups',
-      query: { fromSrc: '-', repo: ownRepository, tag: ownTag },
-      stream: Readable.from([pauseArchive(arch)]),
-    });
-    for await (const _ of answer); // it is there at the end
-    const made = await images.find(name);
-    if (made) return made.Id;
-    throw new AppError('unavailable', `the image ${name} could not be made`);
+  async #loadImage(): Promise<string> {
+    const { engine } = this.#deps;
+    const what = 'loading the image for the networks of groups';
+    const id = await loadImage(engine, [pauseImage((await engine.info()).arch)], { what });
+    await engine.call('POST', `/images/${id}/tag`, { what, query: ownTag });
+    this.#ownImage = id;
+    return id;
   }
 
   /** The one that is here is good enough, so that a node without internet can be given it by hand. */
@@ -197,5 +195,3 @@ export class PauseContainers implements NamespaceMaker {
     return image.name;
   }
 }
-
-const nameOf = (allocId: string): string => `serai-network-${allocId}`;

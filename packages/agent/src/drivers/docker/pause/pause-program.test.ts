@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { systemClock } from '#base';
-import { pauseArchive, pauseProgram } from './pause-program.ts';
+import { pauseImage, pauseProgram } from './pause-program.ts';
 
 /** Runs it until it sleeps in a call to the kernel, then ends it. */
 async function sleeps(t: TestContext, arch: string, emulator: readonly string[]): Promise<void> {
@@ -41,6 +41,6 @@ const skip = spawnSync(emulator, ['--version']).status === 0 ? false : `needs ${
 test('… and on the other one', { skip }, (t) => sleeps(t, 'arm64', [emulator]));
 
 test('its archive is whole blocks; for another processor there is none', () => {
-  assert.equal(pauseArchive('amd64').length % 512, 0);
+  assert.equal(pauseImage('amd64').length % 512, 0);
   assert.throws(() => pauseProgram('riscv64'), /set "infra_image" of plugin "docker"/);
 });

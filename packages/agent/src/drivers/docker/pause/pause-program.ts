@@ -3,7 +3,9 @@
 // namespace at `networkPath`, it goes there first and gives up all rights. Written here byte by byte: some 300 bytes that need
 // no compiler, no download and no image of anybody's. Pure.
 
-import { AppError, tarEnd, tarHeader, tarPadding } from '#base';
+import { createHash } from 'node:crypto';
+import { AppError, tarEnd } from '#base';
+import { archiveEnd, tarFile } from '../image/image-archive.ts';
 
 export const pausePath = '/pause';
 export const networkPath = '/network';
@@ -76,18 +78,18 @@ export function pauseProgram(arch: string): Buffer {
   return elf;
 }
 
-/** A root directory with nothing else in it. */
-export function pauseArchive(arch: string): Buffer {
-  const program = pauseProgram(arch);
-  const entry = {
-    path: pausePath.slice(1),
-    kind: 'file',
-    sizeBytes: program.length,
-    mode: 0o755,
-    uid: 0,
-    gid: 0,
-    modifiedMs: 0,
-    target: '',
-  } as const;
-  return Buffer.concat([tarHeader(entry), program, tarPadding(program.length), tarEnd]);
+/** An image archive, in the format of `docker save`, that contains only the program. */
+export function pauseImage(arch: string): Buffer {
+  const layer = Buffer.concat([tarFile(pausePath.slice(1), pauseProgram(arch), 0o755), tarEnd]);
+  const config = {
+    architecture: arch,
+    os: 'linux',
+    config: { Entrypoint: [pausePath] },
+    rootfs: { type: 'layers', diff_ids: [`sha256:${createHash('sha256').update(layer).digest('hex')}`] },
+  };
+  return Buffer.concat([
+    tarFile('layer', layer),
+    tarFile('config', Buffer.from(JSON.stringify(config))),
+    archiveEnd('config', ['layer']),
+  ]);
 }

@@ -1,0 +1,151 @@
+// SPDX-License-Identifier: MPL-2.0
+// Loads image archives without their tags. Tags are shared by the whole node, so an archive that kept them could replace
+// the image of another namespace's job.
+
+import type { FileHandle } from 'node:fs/promises';
+import { posix } from 'node:path';
+import { pipeline, Readable } from 'node:stream';
+import { json } from 'node:stream/consumers';
+import { createGunzip, createZstdDecompress } from 'node:zlib';
+import { AppError, readTar, tarEnd, tarHeader, tarPadding } from '#base';
+import type { Call, EngineClient } from '../engine/engine-client.ts';
+import { jsonLines } from '../engine/frames.ts';
+import { type ImageReference, parseImage, shortName } from './image-reference.ts';
+
+/** Maximum number of entries in an image archive; an image has up to four for each layer. */
+const maxImageArchiveEntries = 10_000;
+/** Maximum length of a path in an image archive, in characters. */
+const maxImageArchivePathLength = 512;
+/** Maximum size of the `manifest.json` of an image archive, in bytes. */
+const maxImageManifestBytes = 1024 * 1024;
+
+const manifestName = 'manifest.json';
+
+/** An image in the `manifest.json` of `docker save`. */
+interface ManifestItem {
+  readonly Config?: unknown;
+  readonly RepoTags?: unknown;
+  readonly Layers?: unknown;
+}
+
+interface Wanted {
+  readonly image: ImageReference;
+  /** Names the archive in messages. */
+  readonly what: string;
+}
+
+/** Sends an archive with one untagged image to the daemon, and returns the image's ID. */
+export async function loadImage(
+  engine: EngineClient,
+  archive: Iterable<Buffer> | AsyncIterable<Buffer>,
+  call: Pick<Call, 'what' | 'signal'>,
+): Promise<string> {
+  const stream = Readable.from(archive, { objectMode: false });
+  try {
+    let id: string | undefined;
+    const response = await engine.open('POST', '/images/load', { ...call, query: { quiet: 1 }, stream });
+    for await (const line of jsonLines(response)) {
+      const { error, stream: text = '' } = line as { error?: string; stream?: string };
+      if (error) throw new AppError('invalid', `${call.what} failed: ${error}`);
+      id ??= /^Loaded image.*(sha256:[0-9a-f]{64})/.exec(text)?.[1];
+    }
+    if (id === undefined)
+      throw new AppError('invalid', `${call.what} failed: the daemon reported no image ID`);
+    return id;
+  } finally {
+    stream.destroy();
+  }
+}
+
+/**
+ * Rewrites an archive of `docker save` so that it holds only the wanted image, without tags. Every file gets a generated
+ * name, so the daemon finds no index in it, of any format, other than the one written here.
+ * @throws AppError `invalid` for another format, or when the image is not in it.
+ */
+export async function* untaggedArchive(file: FileHandle, wanted: Wanted): AsyncGenerator<Buffer> {
+  const renamed = new Map<string, string>();
+  const links = new Map<string, string>();
+  let manifest: unknown;
+  let entries = 0;
+  try {
+    for await (const { path: given, kind, target, sizeBytes, content } of readTar(await decompressed(file))) {
+      if (++entries > maxImageArchiveEntries)
+        throw new Error(`it has more than ${maxImageArchiveEntries} entries`);
+      if (Math.max(given.length, target.length) > maxImageArchivePathLength)
+        throw new Error('a path is too long');
+      const path = posix.normalize(given);
+      // `docker save` stores a repeated layer as a link to the first copy.
+      if (kind === 'symlink') links.set(path, posix.join(posix.dirname(path), target));
+      if (kind !== 'file') continue;
+      if (path === manifestName) {
+        if (sizeBytes > maxImageManifestBytes) throw new Error(`its ${manifestName} is too large`);
+        manifest = await json(content);
+        continue;
+      }
+      const name = `blob-${entries}`;
+      renamed.set(path, name);
+      yield fileHeader(name, sizeBytes);
+      yield* content;
+      yield tarPadding(sizeBytes);
+    }
+    if (!Array.isArray(manifest)) throw new Error(`it has no ${manifestName}`);
+  } catch (cause) {
+    throw new AppError(
+      'invalid',
+      `${wanted.what} can't be loaded: ${AppError.from(cause).message}; create it with "docker save", uncompressed or compressed with gzip or zstd`,
+      { cause },
+    );
+  }
+  const nameOf = (given: unknown): string => {
+    const path = typeof given === 'string' ? posix.normalize(given) : '';
+    const name = renamed.get(links.get(path) ?? path);
+    if (name !== undefined) return name;
+    throw new AppError(
+      'invalid',
+      `${wanted.what} lacks a file that its ${manifestName} names; save the image again`,
+    );
+  };
+  const { Config, Layers } = itemOf(manifest, wanted);
+  yield archiveEnd(nameOf(Config), listOf(Layers).map(nameOf));
+}
+
+function itemOf(manifest: readonly (ManifestItem | null)[], { image, what }: Wanted): ManifestItem {
+  const isWanted = (tag: unknown): boolean =>
+    typeof tag === 'string' && shortName(parseImage(tag)) === shortName(image);
+  const tagged = manifest.find((item) => listOf(item?.RepoTags).some(isWanted));
+  if (tagged) return tagged;
+  // An image that was saved by its ID or digest has no tag to compare.
+  const [only] = manifest;
+  if (only && manifest.length === 1 && listOf(only.RepoTags).length === 0) return only;
+  throw new AppError('invalid', `there is no image ${image.name} in ${what}`);
+}
+
+const listOf = (value: unknown): readonly unknown[] => (Array.isArray(value) ? value : []);
+
+async function decompressed(file: FileHandle): Promise<Readable> {
+  const { buffer } = await file.read(Buffer.alloc(4), 0, 4, 0);
+  const magic = buffer.toString('hex');
+  const bytes = file.createReadStream({ start: 0 });
+  const decoder = magic.startsWith('1f8b')
+    ? createGunzip()
+    : magic === '28b52ffd'
+      ? createZstdDecompress()
+      : undefined;
+  // The reader of the decoder receives any error.
+  return decoder ? pipeline(bytes, decoder, () => {}) : bytes;
+}
+
+function fileHeader(path: string, sizeBytes: number, mode = 0o644): Buffer {
+  return tarHeader({ path, kind: 'file', sizeBytes, mode, uid: 0, gid: 0, modifiedMs: 0, target: '' });
+}
+
+/** One complete entry of a tar archive. */
+export function tarFile(path: string, content: Buffer, mode?: number): Buffer {
+  return Buffer.concat([fileHeader(path, content.length, mode), content, tarPadding(content.length)]);
+}
+
+/** Ends an archive with the manifest of one untagged image. The arguments are paths in the archive. */
+export function archiveEnd(config: string, layers: readonly string[]): Buffer {
+  const manifest = JSON.stringify([{ Config: config, RepoTags: null, Layers: layers }]);
+  return Buffer.concat([tarFile(manifestName, Buffer.from(manifest)), tarEnd]);
+}

@@ -1,0 +1,67 @@
+// SPDX-License-Identifier: MPL-2.0
+// Records which images the agent has pulled or loaded, and which namespaces may use each without pulling it again. The
+// daemon's image cache has no access control of its own. Images without a record are the operator's.
+
+import { readFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { AppError, writeFileAtomic } from '#base';
+
+/** Namespaces that have obtained the image themselves, or `all` if it was pulled without a job's credentials. */
+export type Owners = readonly string[] | 'all';
+
+export class ImageOwners {
+  readonly #path: string | undefined;
+  #records: Promise<Map<string, Owners>> | undefined;
+
+  /** Without a directory, the records are kept in memory only. */
+  constructor(stateDir: string | undefined) {
+    this.#path = stateDir === undefined ? undefined : join(stateDir, 'docker-images.json');
+  }
+
+  /** By image ID. @throws AppError when the file is unreadable: treating it as empty would open private images. */
+  async all(): Promise<ReadonlyMap<string, Owners>> {
+    return await this.#loaded();
+  }
+
+  async add(id: string, owners: Owners): Promise<void> {
+    const records = await this.#loaded();
+    const before = records.get(id) ?? [];
+    if (before === 'all') return;
+    records.set(id, owners === 'all' ? owners : [...new Set([...before, ...owners])]);
+    await this.#save(records);
+  }
+
+  async forget(id: string): Promise<void> {
+    const records = await this.#loaded();
+    if (records.delete(id)) await this.#save(records);
+  }
+
+  #loaded(): Promise<Map<string, Owners>> {
+    this.#records ??= this.#read().catch((error: unknown) => {
+      this.#records = undefined;
+      throw error;
+    });
+    return this.#records;
+  }
+
+  async #read(): Promise<Map<string, Owners>> {
+    if (this.#path === undefined) return new Map();
+    try {
+      return new Map(
+        Object.entries(JSON.parse(await readFile(this.#path, 'utf8')) as Record<string, Owners>),
+      );
+    } catch (cause) {
+      if ((cause as NodeJS.ErrnoException).code === 'ENOENT') return new Map();
+      throw new AppError(
+        'internal',
+        `the image records in ${this.#path} can't be read: ${AppError.from(cause).message}; restore the file, or delete it along with the node's private images`,
+        { cause },
+      );
+    }
+  }
+
+  async #save(records: ReadonlyMap<string, Owners>): Promise<void> {
+    if (this.#path === undefined) return;
+    await writeFileAtomic(this.#path, JSON.stringify(Object.fromEntries(records)), { directoryMode: 0o700 });
+  }
+}

@@ -170,7 +170,7 @@ export class PauseContainers implements NamespaceMaker {
   async #loadImage(): Promise<string> {
     const { engine } = this.#deps;
     const what = 'loading the image for the networks of groups';
-    const id = await loadImage(engine, [pauseImage((await engine.info()).arch)], { what });
+    const id = await loadImage(engine, [await pauseImage((await engine.info()).arch)], { what });
     await engine.call('POST', `/images/${id}/tag`, { what, query: ownTag });
     this.#ownImage = id;
     return id;

@@ -14,7 +14,7 @@ async function sleeps(t: TestContext, arch: string, emulator: readonly string[])
   const directory = mkdtempSync(join(tmpdir(), 'serai-pause-'));
   t.after(() => rmSync(directory, { recursive: true }));
   const path = join(directory, 'pause');
-  writeFileSync(path, pauseProgram(arch), { mode: 0o755 });
+  writeFileSync(path, await pauseProgram(arch), { mode: 0o755 });
   const [command = '', ...args] = [...emulator, path];
   const child = spawn(command, args, { stdio: 'ignore' });
   const ended = new Promise((resolve) => child.once('exit', (code, signal) => resolve(signal ?? code)));
@@ -40,7 +40,7 @@ const emulator = 'qemu-aarch64-static';
 const skip = spawnSync(emulator, ['--version']).status === 0 ? false : `needs ${emulator}`;
 test('… and on the other one', { skip }, (t) => sleeps(t, 'arm64', [emulator]));
 
-test('its archive is whole blocks; for another processor there is none', () => {
-  assert.equal(pauseImage('amd64').length % 512, 0);
-  assert.throws(() => pauseProgram('riscv64'), /set "infra_image" of plugin "docker"/);
+test('the image is the same each time; for another architecture there is none', async () => {
+  assert.deepEqual(await pauseImage('amd64'), await pauseImage('amd64'));
+  await assert.rejects(pauseProgram('riscv64'), /set "infra_image" of plugin "docker"/);
 });

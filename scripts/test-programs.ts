@@ -32,6 +32,7 @@ const programs: Readonly<Record<string, string>> = {
   java: 'default-jre-headless',
   '/usr/bin/chromium': 'chromium',
   '/usr/lib/cni/bridge': 'containernetworking-plugins',
+  conntrack: 'conntrack',
 };
 
 /** Real peers in their last versions under an open licence, from conda-forge. Tests find them with `peerProgram`. */

@@ -79,6 +79,8 @@ export function pluginVersion(said: string): string {
 async function machineProblem(machine: NetworkMachine): Promise<string | undefined> {
   if (!machine.isRoot) return 'the agent does not run as root';
   if (!(await machine.hasProgram('ip'))) return 'the program "ip" is missing: install the package iproute2';
+  if (!(await machine.hasProgram('nsenter')))
+    return 'the program "nsenter" is missing: install the package util-linux';
   if (!(await machine.hasProgram('iptables-restore')) && !(await machine.hasProgram('nft')))
     return 'iptables and nft are missing: install the package iptables or nftables';
   return (await lacksBridges(machine)) ? 'the kernel has no module "bridge"' : undefined;

@@ -9,20 +9,31 @@ import { AppError, type Logger, type Random } from '#base';
 import type { NamespaceMaker, NetworkNamespace } from '#drivers';
 import { type BridgeOptions, bridgeNetwork, guardBridge } from './bridge-network.ts';
 import { networkStatusOf } from './cni/attachment-result.ts';
+import { type CniNetwork, mapsPorts } from './cni/network-config.ts';
 import { findNetwork } from './cni/network-files.ts';
-import { type Attachment, interfaceName, PluginChain } from './cni/plugin-chain.ts';
+import { interfaceName, PluginChain } from './cni/plugin-chain.ts';
 import { pluginFolders } from './cni/plugin-folders.ts';
 import type { BridgeTraffic, Family } from './firewall/bridge-traffic.ts';
 import { Firewall } from './firewall/firewall.ts';
+import { UdpFlows } from './firewall/udp-flows.ts';
 import { Lanes, Turns, together } from './lanes.ts';
 import type { NetworkMachine } from './machine.ts';
-import { isOurs, makeNamespace, namespacePath, removeNamespace } from './namespaces.ts';
+import { isOurs, makeNamespace, namespacePath, removeNamespace, setParameters } from './namespaces.ts';
 import { type NetworkRecord, NetworkRecords, tornRecord } from './network-record.ts';
-import { hostPorts, openPorts, portMappings, publishedPorts } from './ports.ts';
+import { freeHostPorts, readListeners } from './node-listeners.ts';
+import { type HostPort, hostPorts, openPorts, portMappings, publishedPorts } from './ports.ts';
 import { noFiles, type TaskFiles, writeTaskFiles } from './task-files.ts';
 
 /** Allocations whose plugins run at the same time. */
 const maxAttachmentsAtOnce = 4;
+
+/** What Docker sets in the network namespaces that it creates: any user may bind low ports and send pings. */
+const containerParameters = {
+  'ipv4/ip_unprivileged_port_start': '0',
+  'ipv4/ping_group_range': '0 2147483647',
+};
+/** Without an IPv6 subnet there are no IPv6 rules, so link-local addresses would bypass the firewall. */
+const withoutIpv6 = { [`ipv6/conf/${interfaceName}/disable_ipv6`]: '1' };
 
 export interface NetworkOptions {
   /** absolute; what is needed to take networks down is kept below it */
@@ -73,6 +84,8 @@ export class AllocNetworks {
   readonly #store: NetworkRecords;
   readonly #chain: PluginChain;
   readonly #firewall: Firewall;
+  readonly #flows: UdpFlows;
+  readonly #families: readonly Family[];
   readonly #owner: string;
   /** all that was begun and is not gone */
   readonly #records = new Map<string, NetworkRecord>();
@@ -87,9 +100,10 @@ export class AllocNetworks {
     this.#store = new NetworkRecords(join(options.stateDir, 'networks'), dependencies.log);
     this.#chain = new PluginChain({ folders: pluginFolders(options.cniPath) }, { run });
     this.#owner = createHash('sha256').update(options.stateDir).digest('hex').slice(0, 8);
-    const families: Family[] = options.bridge.subnetIpv6 === '' ? ['ipv4'] : ['ipv4', 'ipv6'];
+    this.#flows = new UdpFlows({ run, log: dependencies.log });
+    this.#families = options.bridge.subnetIpv6 === '' ? ['ipv4'] : ['ipv4', 'ipv6'];
     this.#firewall = new Firewall(
-      { owner: this.#owner, families },
+      { owner: this.#owner, families: this.#families },
       { run, traffic: (family) => this.#traffic(family) },
     );
   }
@@ -156,15 +170,18 @@ export class AllocNetworks {
   async #make(request: NetworkRequest): Promise<GroupNetwork> {
     const { allocId, mode, driver, hostname, servicePorts } = request;
     const isApart = mode !== 'host';
+    const network = await this.#networkOf(mode);
+    const ports = await this.#hostPorts(request, network);
+    const capabilities = { portMappings: portMappings(ports) };
     let record: NetworkRecord = {
       allocId,
       mode,
       driver,
       namespace: isApart && this.#makesNamespace(driver) ? this.#ownNamespace(request) : null,
-      attachment: await this.#attachmentOf(request),
+      attachment: network && { allocId, network, capabilities, args: request.args, result: null },
       status: null,
       files: noFiles,
-      ports: hostPorts(request.ports, this.#options),
+      ports,
       servicePorts,
       ready: false,
     };
@@ -192,6 +209,13 @@ export class AllocNetworks {
     if (!namespace) return undefined;
     await makeNamespace(this.#deps.machine.run, namespace.path);
     if (driver === null) return await this.#connect(record);
+    // Docker creates none of this namespace, so its defaults are set here. They are in place before any task starts.
+    await setParameters(this.#deps.machine.run, namespace.path, containerParameters).catch((error: unknown) =>
+      this.#deps.log.warn('containers need capabilities for low ports and ping in this network', {
+        alloc_id: allocId,
+        error,
+      }),
+    );
     const adopting = this.#deps.makerOf(driver)?.adopt({ allocId, hostname, path: namespace.path });
     const connecting = this.#connect(record);
     await together(connecting, adopting ?? Promise.resolve());
@@ -224,6 +248,10 @@ export class AllocNetworks {
       guardBridge(this.#deps.machine, this.#options.bridge.name, attachment),
       this.#firewall.sync(),
     );
+    if (!this.#families.includes('ipv6'))
+      await setParameters(this.#deps.machine.run, namespace.path, withoutIpv6);
+    for (const family of this.#families)
+      await this.#flows.resetPorts(family, publishedPorts(connected, family));
     return connected;
   }
 
@@ -241,13 +269,18 @@ export class AllocNetworks {
       );
   }
 
-  async #attachmentOf({ allocId, mode, ports, args }: NetworkRequest): Promise<Attachment | null> {
+  async #networkOf(mode: string): Promise<CniNetwork | null> {
     if (mode === 'none' || mode === 'host') return null;
     const { bridge, cniConfigDir } = this.#options;
-    const network =
-      mode === 'bridge' ? bridgeNetwork(bridge) : await findNetwork(cniConfigDir, mode.slice('cni/'.length));
-    const capabilities = { portMappings: portMappings(hostPorts(ports, this.#options)) };
-    return { allocId, network, capabilities, args, result: null };
+    return mode === 'bridge'
+      ? bridgeNetwork(bridge)
+      : await findNetwork(cniConfigDir, mode.slice('cni/'.length));
+  }
+
+  async #hostPorts({ mode, ports }: NetworkRequest, network: CniNetwork | null): Promise<HostPort[]> {
+    const publishes = mode === 'bridge' || network?.plugins.some(mapsPorts);
+    if (!publishes || ports.length === 0) return hostPorts(ports, this.#options);
+    return freeHostPorts(ports, await readListeners(this.#deps.machine), this.#options);
   }
 
   async #writeFiles(record: NetworkRecord, request: NetworkRequest): Promise<TaskFiles> {
@@ -292,6 +325,11 @@ export class AllocNetworks {
       () => {
         this.#records.delete(allocId);
         return mode === 'bridge' && this.#firewall.sync();
+      },
+      async () => {
+        if (mode !== 'bridge' || record.ports.length === 0) return;
+        for (const address of new Set([record.status?.Address, record.status?.AddressIPv6]))
+          if (address) await this.#flows.resetSource(address);
       },
     ];
     let failed = false;

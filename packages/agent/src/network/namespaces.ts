@@ -29,6 +29,21 @@ export async function makeNamespace(run: RunProgram, path: string): Promise<void
   await mustRun(run, { file: 'ip', args: ['-n', name, 'link', 'set', 'lo', 'up'] });
 }
 
+/**
+ * Writes kernel parameters inside a namespace, by their paths below /proc/sys/net. One that this kernel lacks is skipped.
+ * @throws AppError when a write fails.
+ */
+export async function setParameters(
+  run: RunProgram,
+  path: string,
+  parameters: Readonly<Record<string, string>>,
+): Promise<void> {
+  const pairs = Object.entries(parameters).flatMap(([name, value]) => [`/proc/sys/net/${name}`, value]);
+  if (pairs.length === 0) return;
+  const script = 'while [ $# -gt 0 ]; do [ ! -e "$1" ] || echo "$2" >"$1" || exit; shift 2; done';
+  await mustRun(run, { file: 'nsenter', args: [`--net=${path}`, 'sh', '-c', script, 'sh', ...pairs] });
+}
+
 /** What runs in it stays there; the namespace goes with the last process. */
 export async function removeNamespace(
   { run, isNamespace: isThere }: Pick<NetworkMachine, 'run' | 'isNamespace'>,

@@ -22,10 +22,15 @@ const drivers = new FakeDrivers(
   driver('bare', 'none'),
 );
 
-function requestOf(network: Partial<NetworkResource>, names: readonly string[], services: Service[] = []) {
+function requestOf(
+  network: Partial<NetworkResource>,
+  names: readonly string[],
+  services: Service[] = [],
+  ID = '1495040a-0000-4000-8000-000000000001',
+) {
   const tasks = names.map((Driver, index) => fakeTask(`t${index}`, { Driver }));
   const group = { Networks: [make(NetworkResource, network)], Services: services };
-  const alloc = fakeAlloc(tasks, { group });
+  const alloc = { ...fakeAlloc(tasks, { group }), ID };
   const job = alloc.Job;
   const of = job?.TaskGroups?.[0];
   assert.ok(job && of);
@@ -56,7 +61,9 @@ test('a group on the network of the host needs nothing, unless it has resolvers 
 test('names may refer to the allocation; what becomes of them is checked again', () => {
   const request = requestOf({ Mode: 'bridge', Hostname: 'web-${NOMAD_ALLOC_INDEX}' }, ['exec']);
   assert.equal(request?.hostname, 'web-0');
-  assert.match(requestOf({ Mode: 'bridge' }, ['exec'])?.hostname ?? '', /^[0-9a-f]{8}$/);
+  assert.equal(requestOf({ Mode: 'bridge' }, ['exec'])?.hostname, '1495040a');
+  const digits = '14950402-0000-4000-8000-000000000001';
+  assert.equal(requestOf({ Mode: 'bridge' }, ['exec'], [], digits)?.hostname, 'alloc-14950402');
   assert.throws(
     () => requestOf({ Mode: 'bridge', Hostname: '${attr.kernel.name} x' }, ['exec']),
     /not a valid DNS/,

@@ -38,7 +38,7 @@ export function networkRequest(input: GroupNetworkInput): NetworkRequest | undef
     allocId: alloc.ID,
     mode,
     driver: mode === 'host' ? null : namespaceDriver(input, mode),
-    hostname: hostname === '' ? alloc.ID.slice(0, 8) : hostname,
+    hostname: hostname === '' ? defaultHostname(alloc.ID) : hostname,
     dns: network.DNS,
     hosts: extraHosts(input),
     ports: alloc.AllocatedResources?.Shared.Ports ?? [],
@@ -48,6 +48,11 @@ export function networkRequest(input: GroupNetworkInput): NetworkRequest | undef
     ]),
     args: network.CNI?.Args ?? {},
   };
+}
+
+/** The short allocation ID. Resolvers read a name of digits alone as an IPv4 address, so that one gets a prefix. */
+function defaultHostname(allocId: string): string {
+  return allocId.slice(0, 8).replace(/^\d+$/, 'alloc-$&');
 }
 
 function interpolated(input: GroupNetworkInput): NetworkResource | undefined {

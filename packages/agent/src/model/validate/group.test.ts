@@ -185,6 +185,12 @@ test('network modes and host names', () => {
     { Networks: [{ Mode: 'none', DynamicPorts: [{ Label: 'a' }] }] },
     'Network mode none cannot have ports',
   );
+  const shared = [{ Label: 'a', Value: 443, IgnoreCollision: true }];
+  check(
+    { Networks: [{ Mode: 'bridge', ReservedPorts: shared }] },
+    'Port "a" collision may not be ignored on non-host network mode "bridge"',
+  );
+  assert.deepEqual(errorsOf({ Networks: [{ Mode: 'host', ReservedPorts: shared }] }), []);
   assert.deepEqual(errorsOf({ Networks: [{ Mode: 'bridge', Hostname: '${NOMAD_ALLOC_ID}' }] }), []);
 });
 

@@ -61,6 +61,12 @@ function validateMode(errors: ErrorList, network: NetworkResource): void {
     hostname !== '' && !isInterpolated(hostname) && !isHostName(hostname),
     'Hostname is not a valid DNS name',
   );
+  // Outside of host mode the port is published with a NAT rule, which would take over another allocation's traffic.
+  for (const port of portsOf(network))
+    errors.addIf(
+      port.IgnoreCollision === true && network.Mode !== '' && network.Mode !== 'host',
+      `Port ${quote(port.Label)} collision may not be ignored on non-host network mode ${quote(network.Mode)}`,
+    );
   errors.addIf(network.Mode === 'none' && portsOf(network).length > 0, 'Network mode none cannot have ports');
 }
 

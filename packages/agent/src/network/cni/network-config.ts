@@ -24,6 +24,11 @@ const networkName = /^[A-Za-z0-9][A-Za-z0-9_.-]*$/;
 /** It becomes the name of a file in one of the plugin folders. */
 const pluginType = /^[A-Za-z0-9][A-Za-z0-9_.-]*$/;
 
+/** True for a plugin that publishes ports on the node. */
+export function mapsPorts({ capabilities }: PluginConfig): boolean {
+  return isObject(capabilities) && capabilities['portMappings'] === true;
+}
+
 /** @throws AppError `invalid` that says what is wrong in which file. */
 export function parseNetwork(text: string, file: string): CniNetwork {
   const fail = (what: string): never => {

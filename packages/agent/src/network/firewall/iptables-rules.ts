@@ -60,6 +60,10 @@ function filterTable({ family, owner, bridge, subnet, open }: BridgeTraffic): Ta
     [
       forward,
       [
+        // Only other machines and allocations pass this chain, and a port on the loopback is not for them.
+        ...(family === 'ipv4'
+          ? [`-o ${bridge} -m conntrack --ctstate DNAT --ctorigdst 127.0.0.0/8 -j DROP`]
+          : []),
         `-i ${bridge} -j ${adminChain}`,
         `-o ${bridge} -j ${adminChain}`,
         `-o ${bridge} ${known} -j ACCEPT`,
@@ -76,6 +80,7 @@ function filterTable({ family, owner, bridge, subnet, open }: BridgeTraffic): Ta
   if (family === 'ipv4') {
     // Published ports answer on the host's loopback, for which the bridge has to let such addresses pass.
     chains.set(input, [
+      `-s 127.0.0.0/8 -i ${bridge} -j DROP`,
       `-d 127.0.0.0/8 -i ${bridge} -m conntrack ! --ctstate RELATED,ESTABLISHED,DNAT -j DROP`,
     ]);
     jumps.push({ from: 'INPUT', first: true, match: '', to: input });

@@ -58,6 +58,10 @@ function masqueradeRules({ family, bridge, subnet }: BridgeTraffic): string[] {
 function forwardRules({ family, bridge, subnet, open }: BridgeTraffic): string[] {
   const ip = family === 'ipv4' ? 'ip' : 'ip6';
   return [
+    // Only other machines and allocations pass this chain, and a port on the loopback is not for them.
+    ...(family === 'ipv4'
+      ? [`oifname "${bridge}" ct status dnat ct original ip daddr 127.0.0.0/8 drop`]
+      : []),
     `oifname "${bridge}" ct state established,related accept`,
     `oifname "${bridge}" ct status dnat accept`,
     ...open.flatMap(({ address, port }) =>
@@ -74,6 +78,7 @@ function forwardRules({ family, bridge, subnet, open }: BridgeTraffic): string[]
 function inputRules({ family, bridge }: BridgeTraffic): string[] {
   if (family === 'ipv6') return [];
   return [
+    `iifname "${bridge}" ip saddr 127.0.0.0/8 drop`,
     `iifname "${bridge}" ip daddr 127.0.0.0/8 ct state established,related accept`,
     `iifname "${bridge}" ip daddr 127.0.0.0/8 ct status dnat accept`,
     `iifname "${bridge}" ip daddr 127.0.0.0/8 drop`,

@@ -19,11 +19,12 @@ const traffic: BridgeTraffic = {
 const saved = (filter: readonly string[], nat: readonly string[]): string =>
   ['# x', '*filter', ':FORWARD DROP [1:2]', ...filter, 'COMMIT', '*nat', ...nat, 'COMMIT', ''].join('\n');
 
-test('rules that operators have in their chain stay, and are asked first', () => {
+test('rules that operators have in their chain stay, and come before all that accept', () => {
   const input = iptablesInput(saved([':NOMAD-ADMIN - [0:0]', '-A NOMAD-ADMIN -j DROP'], []), owner, traffic);
   assert.ok(!input.includes(':NOMAD-ADMIN'), 'declared again it would be emptied');
   const rules = input.split('\n').filter((line) => line.startsWith(`-A SERAI-FORWARD-${owner}`));
-  assert.match(rules[0] ?? '', /-i nomad -j NOMAD-ADMIN$/);
+  assert.match(rules[0] ?? '', /--ctorigdst 127\.0\.0\.0\/8 -j DROP$/);
+  assert.match(rules[1] ?? '', /-i nomad -j NOMAD-ADMIN$/);
   assert.match(input, new RegExp(`^-I FORWARD 1 -j SERAI-FORWARD-${owner}$`, 'm'));
 });
 

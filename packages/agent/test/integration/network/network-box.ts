@@ -15,6 +15,7 @@ const programs = [
   'ip',
   'iptables',
   'nft',
+  'conntrack',
   'busybox',
   'curl',
   '/usr/lib/cni/bridge',

@@ -3,12 +3,15 @@
 
 import assert from 'node:assert/strict';
 import { execFileSync, spawn, spawnSync } from 'node:child_process';
+import { createSocket } from 'node:dgram';
+import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { AllocatedPortMapping, make } from '@serai/api';
 import { AppError, nullLogger, systemClock, systemRandom } from '#base';
+import type { NamespaceMaker } from '#drivers';
 import {
   AllocNetworks,
   type GroupNetwork,
@@ -27,10 +30,11 @@ const other = '22222222-2222-4222-8222-222222222222';
 interface SetUp {
   readonly options?: Partial<NetworkOptions>;
   readonly machine?: Partial<NetworkMachine>;
+  readonly maker?: NamespaceMaker;
 }
 
 /** An agent on this machine; each call of `agent` is a new life of it. */
-function setUp(t: TestContext, { options, machine }: SetUp = {}) {
+function setUp(t: TestContext, { options, machine, maker }: SetUp = {}) {
   const stateDir = mkdtempSync(join(tmpdir(), 'serai-network-'));
   const agent = async (): Promise<AllocNetworks> => {
     const networks = new AllocNetworks(
@@ -46,7 +50,7 @@ function setUp(t: TestContext, { options, machine }: SetUp = {}) {
         machine: { ...networkMachine, ...machine },
         random: systemRandom,
         log: nullLogger,
-        makerOf: () => undefined,
+        makerOf: () => maker,
       },
     );
     await networks.load();
@@ -123,6 +127,15 @@ function call(path: string, at: string): string | undefined {
 
 const host = '/proc/self/ns/net';
 
+const withoutIptables: NetworkMachine['run'] = async (program) => {
+  if (/^ip6?tables/.test(program.file)) throw new AppError('not-found', 'not on this machine');
+  return await networkMachine.run(program);
+};
+
+const published = (HostIP: string, Value: number): Partial<NetworkRequest> => ({
+  ports: [make(AllocatedPortMapping, { Label: 'p', Value, To: 80, HostIP })],
+});
+
 test('a published port answers everywhere, and nothing else of an allocation does', async (t) => {
   execFileSync('iptables', ['-P', 'FORWARD', 'DROP']);
   t.after(() => execFileSync('iptables', ['-P', 'FORWARD', 'ACCEPT']));
@@ -154,6 +167,75 @@ test('a published port answers everywhere, and nothing else of an allocation doe
   assert.equal(call(ns, '127.0.0.1:7070'), undefined);
 });
 
+for (const [tool, run] of Object.entries({ iptables: networkMachine.run, nft: withoutIptables }))
+  test(`${tool}: a port on the loopback is closed to a machine that routes 127.0.0.1 to the node`, async (t) => {
+    const networks = await setUp(t, { machine: { run } }).agent();
+    const group = await networks.setUp(request(published('127.0.0.1', 8080)));
+    await serve(t, pathOf(group), 80, 'web');
+    const shell = (script: string) => execFileSync(...inside(neighbour, 'sh', '-ec', script));
+    shell('ip address flush dev lo; echo 1 >/proc/sys/net/ipv4/conf/wire/route_localnet');
+    t.after(() => shell('ip address add 127.0.0.1/8 dev lo'));
+    assert.equal(call(host, '127.0.0.1:8080'), 'web');
+    assert.equal(call(neighbour, '127.0.0.1:8080'), undefined);
+  });
+
+test('a published port does not take over a service of the node', async (t) => {
+  const networks = await setUp(t).agent();
+  await serve(t, host, 4647, 'everywhere', '[::]');
+  await serve(t, host, 4646, 'agent', '127.0.0.1');
+  for (const taken of [published(hostAddress, 4647), published('127.0.0.1', 4646)])
+    await assert.rejects(networks.setUp(request(taken)), /a process on the node already listens on port 464/);
+  const group = await networks.setUp(request(published(hostAddress, 4646)));
+  await serve(t, pathOf(group), 80, 'web');
+  assert.equal(call(host, '127.0.0.1:4646'), 'agent');
+  assert.equal(call(neighbour, `${hostAddress}:4646`), 'web');
+});
+
+test('without an IPv6 subnet, an allocation has no link-local address that would bypass the rules', async (t) => {
+  const group = await (await setUp(t).agent()).setUp(request());
+  const addresses = execFileSync(...inside(pathOf(group), 'ip', '-6', '-br', 'address'), {
+    encoding: 'utf8',
+  });
+  assert.match(addresses, /^lo .*::1/);
+  assert.doesNotMatch(addresses, /fe80/);
+});
+
+test('a UDP peer that keeps its socket reaches the allocation that replaces another', async (t) => {
+  const networks = await setUp(t).agent();
+  const peer = createSocket('udp4');
+  const sender = systemClock.every(20, () => peer.send('x', 8125, hostAddress));
+  t.after(() => {
+    sender.cancel();
+    peer.close();
+  });
+  const script = "require('dgram').createSocket('udp4').on('message', () => process.exit(0)).bind(80)";
+  for (const allocId of [web, other]) {
+    const group = await networks.setUp(request({ allocId, ...published(hostAddress, 8125) }));
+    const receiver = spawn(...inside(pathOf(group), process.execPath, '-e', script), { timeout: patienceMs });
+    assert.deepEqual(await once(receiver, 'exit'), [0, null], allocId);
+    await networks.takeDown(allocId);
+  }
+});
+
+test("a namespace that a container driver adopts has Docker's defaults for low ports and ping", async (t) => {
+  const maker: NamespaceMaker = {
+    mayAdopt: true,
+    adopt: async ({ path, hostname }) => ({ path, hostname, holder: 'holder' }),
+    create: () => assert.fail('it adopts'),
+    destroy: async () => {},
+  };
+  const group = await (await setUp(t, { maker }).agent()).setUp(
+    request({ driver: 'docker', mode: 'none', ports: [] }),
+  );
+  const files = ['ip_unprivileged_port_start', 'ping_group_range'].map(
+    (name) => `/proc/sys/net/ipv4/${name}`,
+  );
+  assert.equal(
+    execFileSync(...inside(pathOf(group), 'cat', ...files), { encoding: 'utf8' }),
+    '0\n0\t2147483647\n',
+  );
+});
+
 test('after a kill or a reboot nothing is left of what is gone, and what lives is reached again', async (t) => {
   const { agent } = setUp(t);
   const first = await agent();
@@ -178,12 +260,8 @@ test('after a kill or a reboot nothing is left of what is gone, and what lives i
 });
 
 test('on a host that only has nft, and with addresses of both families', async (t) => {
-  const run: NetworkMachine['run'] = async (program) => {
-    if (/^ip6?tables/.test(program.file)) throw new AppError('not-found', 'not on this machine');
-    return await networkMachine.run(program);
-  };
   const bridge = { name: 'both', subnet: '172.26.96.0/20', subnetIpv6: 'fd00:26::/64', hairpinMode: false };
-  const networks = await setUp(t, { options: { bridge }, machine: { run } }).agent();
+  const networks = await setUp(t, { options: { bridge }, machine: { run: withoutIptables } }).agent();
   const group = await networks.setUp(request());
   await serve(t, pathOf(group), 80, 'web', '[::]');
   assert.match(group.status?.AddressIPv6 ?? '', /^fd00:26::/);

@@ -1,0 +1,67 @@
+// SPDX-License-Identifier: MPL-2.0
+// Keeps published ports away from the node's own services. A port is published with a NAT rule, which needs no socket and
+// would silently take over the traffic of whatever listens there: the agent, sshd, or another namespace's task.
+
+import { SocketAddress } from 'node:net';
+import { endianness } from 'node:os';
+import type { AllocatedPortMapping } from '@serai/api';
+import { AppError } from '#base';
+import type { NetworkMachine } from './machine.ts';
+import { type HostPort, hostPorts } from './ports.ts';
+
+export interface Listener {
+  /** Empty: all addresses. */
+  readonly address: string;
+  readonly port: number;
+}
+
+/** The kernel's socket tables, and the state of a socket that accepts traffic: LISTEN for TCP, unconnected for UDP. */
+const tables = { tcp: '0A', tcp6: '0A', udp: '07', udp6: '07' };
+
+export async function readListeners({ read }: Pick<NetworkMachine, 'read'>): Promise<Listener[]> {
+  const found = await Promise.all(
+    Object.entries(tables).map(async ([name, state]) => {
+      const rows = new RegExp(`^ *\\d+: ([0-9A-F]+):([0-9A-F]{4}) \\S+ ${state} `, 'gm');
+      const text = (await read(`/proc/net/${name}`)) ?? '';
+      return Array.from(text.matchAll(rows), ([, address = '', port = '']) => ({
+        address: addressOf(address),
+        port: Number.parseInt(port, 16),
+      }));
+    }),
+  );
+  return found.flat();
+}
+
+/** Decodes an address of /proc/net: 32-bit words in the machine's byte order. */
+function addressOf(hex: string): string {
+  const bytes = Buffer.from(hex, 'hex');
+  if (endianness() === 'LE') bytes.swap32();
+  const isIpv4 = bytes.length === 4 || bytes.toString('hex').startsWith(`${'0'.repeat(20)}ffff`);
+  const significant = isIpv4 ? bytes.subarray(-4) : bytes;
+  if (significant.every((byte) => byte === 0)) return '';
+  if (isIpv4) return significant.join('.');
+  const address = bytes.toString('hex').replace(/.{4}(?!$)/g, '$&:');
+  return new SocketAddress({ address, family: 'ipv6' }).address;
+}
+
+/**
+ * Returns where to publish the ports. A port that the node uses on other addresses is published only on the address that
+ * the scheduler assigned.
+ * @throws AppError `conflict` when the node already listens on that address.
+ */
+export function freeHostPorts(
+  ports: readonly AllocatedPortMapping[],
+  listeners: readonly Listener[],
+  { publishEverywhere }: { readonly publishEverywhere: boolean },
+): HostPort[] {
+  return ports.flatMap((mapping) => {
+    const { Label, HostIP, Value } = mapping;
+    const others = listeners.filter(({ port }) => port === Value);
+    if (others.some(({ address }) => address === '' || HostIP === '' || address === HostIP))
+      throw new AppError(
+        'conflict',
+        `port "${Label}" can't be published: a process on the node already listens on port ${Value}; choose another port, or stop that process`,
+      );
+    return hostPorts([mapping], { publishEverywhere: publishEverywhere && others.length === 0 });
+  });
+}

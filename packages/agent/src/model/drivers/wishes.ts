@@ -97,7 +97,8 @@ function logWishes(config: Config): Wish[] {
 
 /** Clients that don't publish the list allow every name. */
 function lists(attribute: string, name: string): Wish['isAllowed'] {
-  return (attributes) => (attributes[attribute] ?? '*').split(',').some((each) => each === name || each === '*');
+  return (attributes) =>
+    (attributes[attribute] ?? '*').split(',').some((each) => each === name || each === '*');
 }
 
 /** Drivers that make a container of the machine's own folders. */

@@ -100,7 +100,8 @@ export class VolumePlugins {
     const owner = [uid, gid].map((id) => (id === undefined ? -1 : Number(id)));
     if (owner.some((id) => !Number.isInteger(id) || id < -1))
       throw new AppError('invalid', 'uid and gid of a volume are numbers');
-    await mkdir(this.#options.volumesDir, { recursive: true, mode: 0o711 });
+    // Tasks reach volumes by mounts. Local users must not reach the setuid binaries that a container may leave in them.
+    await mkdir(this.#options.volumesDir, { recursive: true, mode: 0o700 });
     const isNew = await mkdir(path).then(
       () => true,
       (error: NodeJS.ErrnoException) => {

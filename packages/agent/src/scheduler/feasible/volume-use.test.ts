@@ -29,7 +29,7 @@ const stateOf = (
   allocs: readonly Allocation[] = [],
 ) => {
   const RequestedCapabilities = modes.map((AccessMode) => ({ AccessMode, AttachmentMode: 'file-system' }));
-  const volume = decode(HostVolume, { ID: 'v1', Name: 'data', RequestedCapabilities });
+  const volume = decode(HostVolume, { ID: 'v1', Name: 'data', Namespace: 'default', RequestedCapabilities });
   return {
     hostVolume: (id) => (id === 'v1' ? volume : undefined),
     hostVolumesNamed: (name) => (name === 'data' ? [volume] : []),
@@ -52,6 +52,14 @@ test('a volume for one writer has one; readers may come', () => {
   assert.equal(at(shared, {}, [writer]), undefined);
   assert.equal(at(shared, { AccessMode: 'single-node-single-writer' }, [writer]), 'volume data has a writer');
   assert.equal(at(shared, { AccessMode: 'single-node-multi-writer' }, []), 'missing compatible host volumes');
+});
+
+test('a dynamic volume is only for jobs of its namespace', () => {
+  const user = userOf({ ReadOnly: true });
+  const foreign = { ...user, job: { ...user.job, Namespace: 'other' } };
+  const on = (volumeId: string) => ({ node: node('n', volumeId), others: [] });
+  assert.equal(refuseVolumes(stateOf([]), foreign, on('v1')), 'volume data belongs to another namespace');
+  assert.equal(refuseVolumes(stateOf([]), foreign, on('')), undefined, 'a static volume has no namespace');
 });
 
 test('a sticky group goes back to the volume that it had', () => {

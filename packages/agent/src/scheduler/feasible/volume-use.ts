@@ -52,6 +52,8 @@ export function refuseVolumes(
   for (const [name, request] of hostRequests(user.group, user.name)) {
     if (!hasHostVolume(node, name, request)) return missingVolumes;
     const volume = state.hostVolume?.(node.HostVolumes?.[name]?.ID ?? '');
+    if (volume && volume.Namespace !== user.job.Namespace)
+      return `volume ${name} belongs to another namespace`;
     const modes = (volume?.RequestedCapabilities ?? []).map(({ AccessMode }) => AccessMode);
     const asked = request.AccessMode;
     if (asked !== '' && modes.length > 0 && !modes.includes(asked)) return missingVolumes;

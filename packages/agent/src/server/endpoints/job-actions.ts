@@ -14,20 +14,20 @@ import {
 } from '#state';
 import { admitCopy, withLogins } from '../admission/admission.ts';
 import { checkRegistrationAllowed } from '../admission/requests.ts';
-import type { Submitter } from '../admission/rule.ts';
 import { vaultRightsOf } from '../admission/vault-rights.ts';
+import type { Guard } from '../authority/guard.ts';
 import type { ServerContext } from '../context.ts';
 import { jobEvaluation } from '../evaluations.ts';
 import { type Stamp, stampFor } from '../stamp.ts';
 import { type Args, type Endpoint, endpoint, type Reply } from './endpoint.ts';
-import { submitterOf } from './job-rights.ts';
+import { demandJobRights, submitterOf } from './job-rights.ts';
 import { needsEvaluation, registered } from './job-writes.ts';
 import { namespaceOf } from './query.ts';
 
 export function jobActionEndpoints(context: ServerContext): readonly Endpoint[] {
   return [
     endpoint(Job_Evaluate, (args) => evaluate(context, args)),
-    endpoint(Job_Revert, (args, { guard }) => revert(context, args, submitterOf(guard))),
+    endpoint(Job_Revert, (args, { guard }) => revert(context, args, guard)),
     endpoint(Job_Stable, (args) => markStable(context, args)),
   ];
 }
@@ -74,12 +74,15 @@ function forceReschedule(tx: Tx, job: Job, stamp: Stamp): void {
 async function revert(
   context: ServerContext,
   args: Args<typeof Job_Revert>,
-  submitter: Submitter,
+  guard: Guard,
 ): Promise<Reply<typeof Job_Revert>> {
   checkRegistrationAllowed(context.store.snapshot());
   const namespace = namespaceOf(args);
   const stamp = stampFor(context);
   const wanted = revertTarget(context.store.snapshot(), args);
+  // An old version may mount volumes that the caller could not submit.
+  demandJobRights(guard, { job: wanted, override: false });
+  const submitter = submitterOf(guard);
   const vaultRights = await vaultRightsOf(context.vaults, wanted, args.VaultToken);
   const { index, result } = await context.writes.write('revert job', (tx) => {
     const at = stamp();

@@ -84,6 +84,7 @@ test('what can not be mounted fails the start and says what is wrong', async () 
   await assert.rejects(mounted({ missing: '/srv/data' }), /\/srv\/data does not exist/);
   await assert.rejects(mounted({ volume: { Source: 'constructor' } }), /no host volume named "constructor"/);
   await assert.rejects(mounted({ mount: { Volume: 'w' } }), /no volume "w"/);
+  await assert.rejects(mounted({ mount: { Volume: '$' + '{meta.where}' } }), /no volume "\$\{meta.where\}"/);
   await assert.rejects(mounted({ mount: { PropagationMode: 'shared' } }), /"shared" must be private/);
   for (const Destination of ['/', 'a/..', '/x\0'])
     await assert.rejects(mounted({ mount: { Destination } }), /no place for a volume/);

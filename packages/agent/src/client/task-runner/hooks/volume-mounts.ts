@@ -30,7 +30,10 @@ export const volumeMountsHook = ({
         `task driver "${driver.name}" does not support volume_mount: its tasks see the files of the node as they are. Use a driver that isolates, such as exec or docker, or remove the block`,
       );
     const { replace } = taskEnv(env, context);
-    const mounts = asked.map((mount) => mountOf(context, replace(mount), csi.mounts));
+    // The servers authorized the volume and the propagation mode as they are written, so those are not interpolated.
+    const mounts = asked.map((mount) =>
+      mountOf(context, { ...mount, Destination: replace(mount.Destination) }, csi.mounts),
+    );
     for (const { source } of mounts) {
       if (!(await host.exists(source)))
         throw new AppError('unavailable', `volume: ${source} does not exist on this node`);

@@ -43,6 +43,12 @@ const allSchedulers = ['service', 'batch', 'system', 'sysbatch'];
 /** Schedulers that work at once where server.num_schedulers says nothing; fewer on a machine with fewer processors. */
 const maxWorkers = 4;
 
+/** The agent's files and directories, which sandboxed tasks must not see. */
+function privatePaths({ client, tls, files }: CompiledConfig, dataDir: string): string[] {
+  const paths = [dataDir, client.allocDir, client.stateDir, client.hostVolumesDir, tls.keyFile, ...files];
+  return paths.filter((path) => path !== '').map((path) => resolve(path));
+}
+
 /** @throws AppError for a configuration that can't run here. */
 export function agentOptions(config: CompiledConfig, from: FromConfig): AgentOptions {
   if (!config.server.enabled && !config.client.enabled) {
@@ -85,6 +91,8 @@ export function agentOptions(config: CompiledConfig, from: FromConfig): AgentOpt
         Object.entries(config.plugin).map(([name, plugin]) => [name, plainObject(plugin.config)]),
       ),
       chroot: config.client.chrootEnv,
+      clientOptions: config.client.options,
+      privatePaths: privatePaths(config, dataDir),
     },
     artifacts: artifactOptions(config, process.env),
     acl: {

@@ -20,6 +20,10 @@ export interface DriverDependencies {
   readonly stateDir?: string;
   /** the client's `chroot_env`: what tasks with a root of their own see of the machine; empty: the usual folders */
   readonly chroot?: Readonly<Record<string, string>>;
+  /** The client's `options`, which say which users tasks may run as. */
+  readonly clientOptions?: Readonly<Record<string, string>>;
+  /** Absolute paths of the agent's data, keys and configuration, which sandboxes hide. */
+  readonly privatePaths?: readonly string[];
 }
 
 /** @throws AppError `invalid` for a configuration that the driver does not understand. */

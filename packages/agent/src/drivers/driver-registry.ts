@@ -23,11 +23,10 @@ const factories: Readonly<Record<string, DriverFactory>> = {
   raw_exec: rawExecDriver,
 };
 
-export interface DriverRegistryOptions {
+export interface DriverRegistryOptions
+  extends Pick<DriverDependencies, 'chroot' | 'clientOptions' | 'privatePaths'> {
   /** by the plugin's name; names of other drivers are no error */
   readonly plugins: Readonly<Record<string, PluginConfig>>;
-  /** as in `DriverDependencies` */
-  readonly chroot?: Readonly<Record<string, string>>;
 }
 
 export const driverNames: readonly string[] = Object.keys(factories);
@@ -49,8 +48,8 @@ export class DriverRegistry {
 
   /** @throws AppError `invalid` for a plugin block that the driver does not understand. */
   constructor(options: DriverRegistryOptions, deps: DriverDependencies) {
-    const { plugins, chroot = {} } = options;
-    this.#deps = { ...deps, chroot };
+    const { plugins, ...shared } = options;
+    this.#deps = { ...deps, ...shared };
     this.#plugins = plugins;
     for (const [name, make] of Object.entries(factories))
       this.#drivers.set(name, make(plugins[name] ?? {}, this.#depsOf(name)));

@@ -15,6 +15,8 @@ export { annotateDiff } from './diff/annotate.ts';
 export { diffInSlices, diffJobs } from './diff/job.ts';
 export * from './drivers/advice.ts';
 export * from './drivers/devices.ts';
+export * from './drivers/qemu-args.ts';
+export * from './drivers/task-users.ts';
 export * from './drivers/wishes.ts';
 export * from './equality.ts';
 export * from './job-changed.ts';

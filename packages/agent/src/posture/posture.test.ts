@@ -41,6 +41,13 @@ const tls = (fields: Partial<AgentTlsStatus> = {}): AgentTlsStatus =>
     ...fields,
   });
 
+function driverNode(driver: string, attributes: Readonly<Record<string, string>>): Partial<ClusterFacts> {
+  const own = Object.entries(attributes).map(([name, value]) => [`driver.${driver}.${name}`, value]);
+  return {
+    nodes: [make(Node, { Name: 'a', Attributes: { [`driver.${driver}`]: '1', ...Object.fromEntries(own) } })],
+  };
+}
+
 /** As `serai up` makes it. */
 const agent = (fields: Partial<AgentFacts> = {}): AgentFacts =>
   make(AgentFacts, {
@@ -196,6 +203,11 @@ const faults: Readonly<Record<string, Partial<ClusterFacts>>> = {
   'host-paths': agents({ HostPaths: true }),
   capabilities: agents({ Capabilities: ['sys_admin'] }),
   'root-tasks': agents({ DeniedUsers: ['nobody'] }),
+  'sandbox-outdated': driverNode('exec', {}),
+  'sandbox-users': driverNode('java', { 'users.allowed': 'nobody,*' }),
+  'sandbox-host-namespaces': driverNode('exec', { 'host_namespaces.default': 'true' }),
+  'qemu-sandbox': driverNode('qemu', { sandbox: 'false' }),
+  'qemu-args': driverNode('qemu', { args_allowlist: '*' }),
   'templates-confined': agents({ TemplatesEverywhere: true }),
   'template-functions': agents({ TemplateFunctions: true }),
   'artifacts-confined': agents({ ArtifactsUnconfined: true }),

@@ -6,12 +6,14 @@ import type { Check, ClusterFacts, Severity } from './check.ts';
 import { accessChecks } from './checks/access.ts';
 import { jobChecks } from './checks/jobs.ts';
 import { machineChecks } from './checks/machines.ts';
+import { sandboxChecks } from './checks/sandbox.ts';
 import { transportChecks } from './checks/transport.ts';
 
 export const postureChecks: readonly Check[] = [
   ...transportChecks,
   ...accessChecks,
   ...machineChecks,
+  ...sandboxChecks,
   ...jobChecks,
 ];
 

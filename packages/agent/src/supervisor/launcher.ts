@@ -4,7 +4,7 @@
 
 import { type ChildProcess, spawn } from 'node:child_process';
 import { closeSync, constants, openSync, unlinkSync } from 'node:fs';
-import { mkdir } from 'node:fs/promises';
+import { mkdir, writeFile } from 'node:fs/promises';
 import { connect, type Socket } from 'node:net';
 import { join } from 'node:path';
 import type { Duplex } from 'node:stream';
@@ -149,6 +149,9 @@ export class Launcher {
       this.#running = undefined;
     });
     child.stdout.destroy();
+    // Tasks inherit this from the launcher, and must not share the agent's protection from the OOM killer. It fails only
+    // where the agent may not lower its own score, and then the score is above 0.
+    await writeFile(`/proc/${child.pid}/oom_score_adj`, '0').catch(() => {});
     // it must not keep an agent that has nothing more to do
     child.unref();
     (child.stdin as Socket).unref();

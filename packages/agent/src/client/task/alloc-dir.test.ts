@@ -50,7 +50,7 @@ test('a new allocation gets its directories, secrets closed, whatever the umask'
     await dir.build(['web']);
     await dir.buildTask('web');
     assert.deepEqual(await modes(dir.path), expected);
-    assert.equal((await stat(dir.path)).mode & 0o777, 0o711, 'others may not list it');
+    assert.equal((await stat(dir.path)).mode & 0o777, 0o700, 'others may not enter it');
     assert.equal((await stat(dir.taskPaths('web').stateDir)).mode & 0o777, 0o700);
   } finally {
     process.umask(before);

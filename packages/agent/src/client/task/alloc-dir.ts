@@ -17,8 +17,10 @@ import type { SecretsMounts } from './secrets-mounts.ts';
 /** Names that a task can't have, since they mean something in an allocation's directory. */
 export const reservedTaskNames: readonly string[] = ['alloc', 'tmp', 'secrets', 'local', 'private'];
 
-/** May be entered but not listed by others: task users reach their own directory by its full path. */
-const baseMode = 0o711;
+/** Only the agent can enter an allocation directory. Sandboxed tasks and containers reach their part of it by mounts. */
+const baseMode = 0o700;
+/** For tasks that see the host's file system, which reach their directory by its full path. */
+const traversableMode = 0o711;
 /** Tasks of one group may run as different users and share these. */
 const sharedMode = 0o777;
 /** Only the agent writes logs. */
@@ -112,6 +114,11 @@ export class AllocDir {
     for (const { path, mode } of sharedDirs)
       await this.#all.mkdir(`${id}/${path}`, { recursive: true, mode });
     for (const name of taskNames) await this.buildTask(name);
+  }
+
+  /** Lets other users of the host pass through the allocation directory, or stops them. */
+  async setTraversable(isTraversable: boolean): Promise<void> {
+    await chmod(this.path, isTraversable ? traversableMode : baseMode);
   }
 
   /** Before each start: a task may have removed what it found the last time. */

@@ -14,7 +14,7 @@ import { IsolatedDriver } from '../isolated/isolated-driver.ts';
 import { readPlugin, taskFields } from '../isolated/isolation-config.ts';
 
 const name = 'exec';
-const fields = { command: required(stringField()), args: stringListField(), ...taskFields };
+export const fields = { command: required(stringField()), args: stringListField(), ...taskFields };
 type ExecConfig = ConfigOf<typeof fields>;
 
 export class ExecDriver extends IsolatedDriver {

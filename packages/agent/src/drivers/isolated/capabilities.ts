@@ -2,6 +2,7 @@
 // Which capabilities (7) a task gets: what the operator allows, what the job adds and drops, what this agent has itself.
 
 import { AppError } from '#base';
+import { rootCapabilities, settingForUser } from '#model';
 
 /** In the order of their numbers, as in <linux/capability.h>. */
 const known =
@@ -24,6 +25,8 @@ export interface CapabilityWish {
   readonly add: readonly string[];
   readonly drop: readonly string[];
   readonly isRoot: boolean;
+  /** The client lets tasks of this driver run as root. */
+  readonly mayBeRoot: boolean;
 }
 
 /**
@@ -41,6 +44,13 @@ export function capabilitiesOf(wish: CapabilityWish, driver: string): string[] {
       'denied',
       `driver ${driver} does not allow the capabilities ${refused.join(', ')}: ` +
         `this client allows them with plugin "${driver}" { config { allow_caps = [...] } }`,
+    );
+  const asRoot = rootCapabilities.filter((name) => wanted.has(name));
+  if (asRoot.length > 0 && !wish.mayBeRoot)
+    throw new AppError(
+      'denied',
+      `driver ${driver} does not allow the root-equivalent capabilities ${asRoot.join(', ')}: ` +
+        `this client allows them, and root, with ${settingForUser('root')}`,
     );
   const base = (wish.isRoot ? defaultCapabilities : ordinary).filter((name) => allowed.has(name));
   return known.filter((name) => wanted.has(name) || (base.includes(name) && !drop.has(name)));

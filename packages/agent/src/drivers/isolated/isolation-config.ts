@@ -12,10 +12,11 @@ import {
   stringListField,
 } from '../config/config-schema.ts';
 import type { PluginConfig } from '../driver-factory.ts';
+import { absolutePathField } from '../supervised/command-path.ts';
 import { capabilitySet, defaultCapabilities } from './capabilities.ts';
 
 /** Most processes and threads of a task unless the plugin block says else: enough for any server, too few for a fork bomb. */
-const defaultPidsLimit = 4096;
+export const defaultPidsLimit = 4096;
 /** The kernel knows no more processes. */
 const maxPidsLimit = 4_194_304;
 
@@ -44,6 +45,7 @@ export const taskFields = {
   ipc_mode: stringField(),
   cap_add: stringListField(),
   cap_drop: stringListField(),
+  work_dir: absolutePathField,
 };
 
 export type IsolationPlugin = ConfigOf<typeof pluginFields>;

@@ -4,10 +4,10 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { AllocatedTaskResources, make } from '@serai/api';
 import { boundingSet, capabilitiesOf, defaultCapabilities } from './capabilities.ts';
-import { behindLink, withMountsBelow } from './root-mounts.ts';
+import { behindLink, maskedPaths, withMountsBelow } from './root-mounts.ts';
 import { limitsOf } from './task-resources.ts';
 
-const usual = { allowed: defaultCapabilities, add: [], drop: [], isRoot: false };
+const usual = { allowed: defaultCapabilities, add: [], drop: [], isRoot: false, mayBeRoot: true };
 
 test('who is not root gets ports below 1024 and what the job adds; root gets what is allowed', () => {
   assert.deepEqual(capabilitiesOf(usual, 'exec'), ['net_bind_service']);
@@ -25,6 +25,25 @@ test('who is not root gets ports below 1024 and what the job adds; root gets wha
   assert.deepEqual(capabilitiesOf({ ...usual, allowed: ['chown', 'kill'], add: ['all'] }, 'exec'), [
     'chown',
     'kill',
+  ]);
+});
+
+test('root-equivalent capabilities need a client that allows root, whatever allow_caps says', () => {
+  const request = { ...usual, allowed: ['all'], mayBeRoot: false };
+  assert.throws(() => capabilitiesOf({ ...request, add: ['setuid'] }, 'exec'), /root-equivalent .* setuid/);
+  assert.deepEqual(capabilitiesOf({ ...request, add: ['net_raw'] }, 'exec'), ['net_bind_service', 'net_raw']);
+});
+
+test("the agent's files are masked wherever a host directory would show them", () => {
+  const mounts = withMountsBelow(
+    [
+      ['/no/usr', '/host/usr'],
+      ['/no/listed', '/listed'],
+    ],
+    [],
+  );
+  assert.deepEqual(maskedPaths(['/no/usr/var/serai', '/no/usr2', '/no/listed'], mounts), [
+    '/host/usr/var/serai',
   ]);
 });
 

@@ -187,6 +187,8 @@ function bindMount({ source, target, readOnly, propagation }: Mount): unknown {
     options: [
       propagation === 'private' ? 'bind' : 'rbind',
       readOnly ? 'ro' : 'rw',
+      // `ro` alone leaves the mounts below a recursive bind writable.
+      ...(readOnly && propagation !== 'private' ? ['rro'] : []),
       'nosuid',
       'nodev',
       propagations[propagation],

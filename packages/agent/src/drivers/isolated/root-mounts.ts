@@ -3,9 +3,10 @@
 // costs the same whatever is in them, and updates of the machine are seen.
 
 import { existsSync, readFileSync, realpathSync } from 'node:fs';
-import { join } from 'node:path';
+import { join, relative, resolve } from 'node:path';
 import { AppError, parseMountInfo } from '#base';
-import type { Mount } from '../contract.ts';
+import type { Mount, TaskPaths } from '../contract.ts';
+import { isWithin } from './mount-points.ts';
 
 /** As in Nomad: from the machine's folder to the task's. */
 const defaultFolders = [
@@ -27,6 +28,7 @@ const secretPaths = [
   '/etc/gshadow-',
   '/etc/ssl/private',
   '/etc/serai',
+  '/etc/serai.d',
   '/etc/nomad.d',
   '/etc/consul.d',
   '/etc/vault.d',
@@ -58,6 +60,24 @@ export function rootFolders(chroot: Readonly<Record<string, string>>): RootFolde
     // what the operator lists is meant to be seen
     masked: own.length > 0 ? [] : secretPaths,
   };
+}
+
+/** Returns where the mounts would show the agent's own files and directories, as paths inside the sandbox. */
+export function maskedPaths(privatePaths: readonly string[], mounts: readonly Mount[]): string[] {
+  const real = (path: string): string => (existsSync(path) ? realpathSync(path) : path);
+  const hidden = privatePaths.map(real);
+  return mounts.flatMap(({ source, target }) => {
+    const shown = real(source);
+    // A path that is itself mounted is one that the operator has listed.
+    const below = hidden.filter((path) => path !== shown && isWithin(path, shown));
+    return below.map((path) => join(target, relative(shown, path)));
+  });
+}
+
+/** Maps a path inside the sandbox to the task's or the shared directory on the host. Pure. */
+export function hostPathOf(path: string, { taskDir, sharedDir }: TaskPaths): string {
+  const inside = resolve('/', path);
+  return isWithin(inside, '/alloc') ? join(sharedDir, relative('/alloc', inside)) : join(taskDir, inside);
 }
 
 /** A mount shows one file system: others that are mounted below it on the machine need their own. Pure. */

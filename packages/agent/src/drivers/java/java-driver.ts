@@ -17,7 +17,7 @@ import { type JavaVersion, parseJavaVersion } from './java-version.ts';
 const name = 'java';
 /** Longest time `java -version` may take; some 200 ms are usual. */
 const versionTimeoutMs = 20_000;
-const fields = {
+export const fields = {
   class: stringField(),
   class_path: stringField(),
   jar_path: stringField(),
@@ -59,9 +59,10 @@ export class JavaDriver extends IsolatedDriver {
   }
 
   protected override async detect(): Promise<Readonly<Record<string, string>>> {
-    await super.detect();
+    const attributes = await super.detect();
     const { version } = await this.#find();
     return {
+      ...attributes,
       'driver.java.version': version.version,
       'driver.java.runtime': version.runtime,
       'driver.java.vm': version.vm,

@@ -11,7 +11,7 @@ function lineOf(config: Readonly<Record<string, unknown>>, more: Partial<Machine
   return machineArguments({
     emulator: '/usr/bin/qemu-system-x86_64',
     config: readQemuConfig({ image_path: 'local/x.img', ...config }, plugin),
-    image: '/data/x.img',
+    image: { path: '/data/x.img' },
     name: 'vm',
     memoryMegabytes: 256,
     cores: 0,
@@ -24,7 +24,7 @@ function lineOf(config: Readonly<Record<string, unknown>>, more: Partial<Machine
 test('a machine without wishes is a plain one', () => {
   assert.equal(
     lineOf({}),
-    '/usr/bin/qemu-system-x86_64 -machine pc -accel tcg -name vm -m 256M -drive file=/data/x.img,if=ide -nographic',
+    '/usr/bin/qemu-system-x86_64 -machine pc -accel tcg -name guest=vm -m 256M -drive file=/data/x.img,if=ide -nographic',
   );
 });
 
@@ -36,6 +36,16 @@ test('what the job says of machine and accelerator is not said twice', () => {
     /^\S+ -machine pc -name .* --accel tcg,thread=multi$/,
   );
   assert.match(lineOf({ accelerator: 'kvm' }, { cores: 2 }), /-accel kvm -cpu host .* -smp 2 /);
+});
+
+test('common arguments that name no file are allowed by default', () => {
+  const args =
+    '-snapshot -nodefaults -smp 2,cores=2 -cpu max,+avx,pmu=off -boot order=c -rtc base=localtime -vga none';
+  const cloudInit = ['-smbios', 'type=1,serial=ds=nocloud;s=http://10.0.2.2/'];
+  assert.match(
+    lineOf({ args: [...args.split(' '), ...cloudInit], machine_type: 'q35' }),
+    /-machine q35 .* -smbios /,
+  );
 });
 
 test('ports of the group lead into the machine', () => {
@@ -50,7 +60,7 @@ test('ports of the group lead into the machine', () => {
 });
 
 test('a comma in a name is part of the name', () => {
-  assert.match(lineOf({}, { image: '/data/a,if=none.img' }), /file=\/data\/a,,if=none\.img,if=ide/);
+  assert.match(lineOf({}, { image: { path: '/data/a,if=none.img' } }), /file=\/data\/a,,if=none\.img,if=ide/);
 });
 
 test('sockets are where only the user of the task gets to them', () => {
@@ -77,6 +87,7 @@ test('what makes no sense or is not allowed is refused by name', () => {
     /does not allow the argument "--drive": .*args_allowlist/,
     allow,
   );
+  refused({ args: ['-smp', '2', '/x'] }, /does not allow the argument "\/x"/, allow);
   assert.deepEqual(readQemuConfig({ image_path: 'x', args: ['--smp', '2'] }, readQemuPlugin(allow)).args, [
     '--smp',
     '2',

@@ -4,6 +4,7 @@
 import type { AllocatedPortMapping } from '@serai/api';
 import { AppError } from '#base';
 import type { QemuConfig } from './qemu-config.ts';
+import type { Image } from './qemu-image.ts';
 
 /** Relative to the task's folder, where the machine is started: so no path is too long for a socket. */
 export const monitorSocket = 'secrets/qemu-monitor.sock';
@@ -12,8 +13,7 @@ const agentSocket = 'secrets/qemu-agent.sock';
 export interface MachineSpec {
   readonly emulator: string;
   readonly config: QemuConfig;
-  /** absolute */
-  readonly image: string;
+  readonly image: Image;
   readonly name: string;
   readonly memoryMegabytes: number;
   /** 0: one */
@@ -24,17 +24,17 @@ export interface MachineSpec {
 }
 
 export function machineArguments(spec: MachineSpec): [string, ...string[]] {
-  const { config } = spec;
+  const { config, image } = spec;
   return [
     spec.emulator,
     ...machineType(config),
     '-name',
-    quote(spec.name),
+    `guest=${quote(spec.name)}`,
     '-m',
     `${spec.memoryMegabytes}M`,
     ...(spec.cores > 0 ? ['-smp', String(spec.cores)] : []),
     '-drive',
-    `file=${quote(spec.image)},if=${config.drive_interface}`,
+    `file=${quote(image.path)},if=${config.drive_interface}${image.format ? `,format=${image.format}` : ''}`,
     '-nographic',
     ...network(spec),
     ...(config.graceful_shutdown ? ['-monitor', `unix:${monitorSocket},server=on,wait=off`] : []),
@@ -53,13 +53,15 @@ const guestAgent = [
 ];
 
 /** What the job's own arguments say of machine and accelerator counts: QEMU refuses two words on one thing. */
-function machineType({ accelerator, args }: QemuConfig): string[] {
+function machineType({ accelerator, args, machine_type }: QemuConfig): string[] {
   const options = args.map((each) => each.replace(/^-+/, '-'));
   const at = options.findIndex((each) => each === '-machine' || each === '-M');
   const choosesAccelerator =
-    options.includes('-accel') || (at >= 0 && /\baccel=/.test(options[at + 1] ?? ''));
+    options.includes('-accel') ||
+    options.includes('-enable-kvm') ||
+    (at >= 0 && /\baccel=/.test(options[at + 1] ?? ''));
   return [
-    ...(at >= 0 ? [] : ['-machine', 'pc']),
+    ...(at >= 0 ? [] : ['-machine', machine_type]),
     ...(choosesAccelerator ? [] : ['-accel', accelerator]),
     ...(accelerator === 'kvm' && !options.includes('-cpu') ? ['-cpu', 'host'] : []),
   ];

@@ -2,6 +2,7 @@
 // The keys of driver qemu, and what they may say on this client.
 
 import { AppError } from '#base';
+import { deniedQemuArgument } from '#model';
 import {
   boolField,
   type ConfigOf,
@@ -21,15 +22,18 @@ const maxPort = 65_535;
 
 const pluginFields = {
   enabled: boolField(true),
+  sandbox: boolField(true),
+  no_pivot_root: boolField(),
   image_paths: stringListField(),
   args_allowlist: stringListField(),
   emulators_allowlist: stringListField(),
 };
-const fields = {
+export const fields = {
   image_path: required(stringField()),
   accelerator: stringField('tcg'),
   drive_interface: stringField('ide'),
   emulator: stringField(),
+  machine_type: stringField('pc'),
   graceful_shutdown: boolField(),
   guest_agent: boolField(),
   args: stringListField(),
@@ -50,6 +54,11 @@ export function readQemuConfig(config: Readonly<Record<string, unknown>>, plugin
   if (parsed.image_path === '') throw new AppError('invalid', `"image_path" in ${what} must not be empty`);
   checkOneOf(parsed.accelerator, accelerators, `"accelerator" in ${what}`);
   checkOneOf(parsed.drive_interface, interfaces, `"drive_interface" in ${what}`);
+  if (!/^[\w.-]+$/.test(parsed.machine_type))
+    throw new AppError(
+      'invalid',
+      `"machine_type" in ${what} must be a name like "q35", not ${JSON.stringify(parsed.machine_type)}`,
+    );
   for (const [label, port] of Object.entries(parsed.port_map))
     if (!/^\d+$/.test(port) || Number(port) < 1 || Number(port) > maxPort)
       throw new AppError(
@@ -69,13 +78,8 @@ function checkOneOf(value: string, allowed: readonly string[], what: string): vo
     );
 }
 
-/** Options alone: what follows one is its value. An empty list allows all. */
 function checkArguments(args: readonly string[], allowed: readonly string[]): void {
-  if (allowed.length === 0) return;
-  // QEMU takes -x and --x
-  const plain = (option: string): string => option.trim().replace(/^-+/, '');
-  const known = allowed.map(plain);
-  const refused = args.find((each) => each.startsWith('-') && !known.includes(plain(each)));
+  const refused = deniedQemuArgument(args, allowed);
   if (refused !== undefined)
     throw new AppError(
       'denied',

@@ -1,17 +1,23 @@
 // SPDX-License-Identifier: MPL-2.0
-// qemu: runs a virtual machine from a disk image. The machine is the isolation; QEMU itself runs as a user without rights.
+// qemu: runs a virtual machine from a disk image. Under an agent that runs as root, QEMU itself runs in the same kind of
+// sandbox as an exec task.
 
-import { stat } from 'node:fs/promises';
+import { realpath, stat } from 'node:fs/promises';
+import { dirname } from 'node:path';
 import { AppError } from '#base';
+import { qemuArgsAttribute, sandboxUser, userAttributes, userPolicy } from '#model';
 import { type Identity, lookUpIdentity } from '#supervisor';
 import type { DriverCapabilities, StartedTask, TaskStart } from '../contract.ts';
 import type { DriverDependencies, DriverFactory } from '../driver-factory.ts';
+import { defaultPidsLimit } from '../isolated/isolation-config.ts';
+import { explainStartFailure, Sandbox } from '../isolated/sandbox.ts';
 import { type Program, SupervisedDriver } from '../supervised/supervised-driver.ts';
 import { machineArguments } from './qemu-arguments.ts';
 import { type QemuConfig, type QemuPlugin, readQemuConfig, readQemuPlugin } from './qemu-config.ts';
-import { takeImage } from './qemu-image.ts';
+import { findImage, giveImage, type Image, pinImage, sandboxedImage } from './qemu-image.ts';
 import { powerDown } from './qemu-monitor.ts';
 import { emulatorVersion, findEmulator, kvmRuns } from './qemu-program.ts';
+import { qemuFolders, withOverhead } from './qemu-sandbox.ts';
 
 const name = 'qemu';
 const kvmDevice = '/dev/kvm';
@@ -20,14 +26,10 @@ const usualMemory = 128;
 
 export class QemuDriver extends SupervisedDriver {
   readonly name = name;
-  readonly capabilities: DriverCapabilities = {
-    sendSignals: true,
-    exec: false,
-    fsIsolation: 'none',
-    mounts: false,
-    networks: true,
-  };
+  readonly capabilities: DriverCapabilities;
   readonly #plugin: QemuPlugin;
+  /** Undefined: QEMU sees the host's files. */
+  readonly #sandbox: Sandbox | undefined;
   /** by task: where the monitor's socket is */
   readonly #folders = new Map<string, string>();
   #version: { readonly path: string; readonly text: string } | undefined;
@@ -36,11 +38,15 @@ export class QemuDriver extends SupervisedDriver {
   constructor(plugin: QemuPlugin, deps: DriverDependencies) {
     super({ enabled: plugin.enabled, noCgroups: false }, deps);
     this.#plugin = plugin;
+    if (plugin.sandbox && process.getuid?.() === 0)
+      this.#sandbox = new Sandbox({ noPivotRoot: plugin.no_pivot_root, pidsLimit: defaultPidsLimit }, deps);
+    const fsIsolation = this.#sandbox ? 'chroot' : 'none';
+    this.capabilities = { sendSignals: true, exec: false, fsIsolation, mounts: false, networks: true };
   }
 
   /** Only root can become somebody else. */
   get defaultUser(): string {
-    return process.getuid?.() === 0 ? 'nobody' : '';
+    return process.getuid?.() === 0 ? sandboxUser : '';
   }
 
   parseConfig(config: Readonly<Record<string, unknown>>): QemuConfig {
@@ -52,7 +58,9 @@ export class QemuDriver extends SupervisedDriver {
   }
 
   override async start(task: TaskStart): Promise<StartedTask> {
-    const started = await super.start(task);
+    const started = await super
+      .start(task)
+      .catch((error: unknown) => explainStartFailure(error, task.paths.stateDir));
     this.#folders.set(task.id, task.paths.taskDir);
     return started;
   }
@@ -91,49 +99,90 @@ export class QemuDriver extends SupervisedDriver {
   protected override async detect(): Promise<Readonly<Record<string, string>>> {
     const path = await findEmulator('');
     if (this.#version?.path !== path) this.#version = { path, text: await emulatorVersion(path) };
-    return { 'driver.qemu.version': this.#version.text };
-  }
-
-  protected override async programOf(task: TaskStart): Promise<Program> {
-    const config = task.config as QemuConfig;
-    const [emulator] = await this.commandOf(config);
-    const user = task.user ?? (this.defaultUser === '' ? null : await lookUpIdentity(this.defaultUser));
-    const image = await takeImage(config.image_path, {
-      paths: task.paths,
-      allowed: this.#plugin.image_paths,
-      user,
-    });
-    const { Cpu: cpu, Memory: memory } = task.resources;
+    await this.#sandbox?.detect();
+    const users = userPolicy(this.deps.clientOptions ?? {}, { driver: name, isSandboxed: true });
     return {
-      command: emulator,
-      args: machineArguments({
-        emulator,
-        config,
-        image,
-        name: task.taskName,
-        memoryMegabytes: memory.MemoryMB || usualMemory,
-        cores: cpu.ReservedCores?.length ?? 0,
-        ports: task.ports,
-        hasNetwork: task.network !== null,
-      }),
-      workDir: task.paths.taskDir,
-      identity: config.accelerator === 'kvm' ? await this.#withKvm(emulator, user) : (user ?? undefined),
-      network: task.network?.path,
+      'driver.qemu.version': this.#version.text,
+      'driver.qemu.sandbox': String(this.#sandbox !== undefined),
+      [qemuArgsAttribute]: this.#plugin.args_allowlist.join(',') || 'default',
+      ...userAttributes(name, users),
     };
   }
 
-  /** The user with access to KVM's device. @throws AppError when machines don't run with it here. */
-  async #withKvm(emulator: string, user: Identity | null): Promise<Identity | undefined> {
+  protected override async prepare(): Promise<void> {
+    await super.prepare();
+    await this.#sandbox?.prove();
+  }
+
+  protected override async cleanUp(taskId: string, stateDir: string): Promise<void> {
+    await this.#sandbox?.remove(taskId, stateDir);
+  }
+
+  protected override async programOf(task: TaskStart, cgroup: string): Promise<Program> {
+    const config = task.config as QemuConfig;
+    const [emulator] = await this.commandOf(config);
+    const user = task.user ?? (this.defaultUser === '' ? null : await lookUpIdentity(this.defaultUser));
+    const usesKvm = config.accelerator === 'kvm';
+    if (usesKvm) await this.#checkKvm(emulator);
+    const memoryMegabytes = task.resources.Memory.MemoryMB || usualMemory;
+    const args = machineArguments({
+      emulator,
+      config,
+      image: await this.#image(task, user),
+      name: task.taskName,
+      memoryMegabytes,
+      cores: task.resources.Cpu.ReservedCores?.length ?? 0,
+      ports: task.ports,
+      hasNetwork: task.network !== null,
+    });
+    if (!this.#sandbox || !user) {
+      const identity = user && usesKvm ? await withKvmGroup(user) : (user ?? undefined);
+      return { command: emulator, args, workDir: task.paths.taskDir, identity, network: task.network?.path };
+    }
+    const command = await realpath(emulator);
+    const devices = [...task.devices, ...(usesKvm ? [kvmDevice] : [])];
+    const container = await this.#sandbox.prepare(
+      { ...task, devices, resources: withOverhead(task.resources, memoryMegabytes) },
+      {
+        user,
+        cgroup,
+        capabilities: [],
+        folders: qemuFolders(dirname(dirname(command)), this.#plugin.image_paths),
+        hostPids: false,
+        hostIpc: false,
+      },
+    );
+    // For `-snapshot`, QEMU replaces a TMPDIR of exactly /tmp with /var/tmp, which the sandbox lacks.
+    const env = { ...task.env, TMPDIR: '/tmp/.' };
+    return { command, args, env, workDir: '/', identity: user, ...container };
+  }
+
+  async #image(task: TaskStart, user: Identity | null): Promise<Image> {
+    const { paths } = task;
+    const { image_paths: allowed, args_allowlist } = this.#plugin;
+    const isSandboxed = this.#sandbox !== undefined;
+    const found = await findImage((task.config as QemuConfig).image_path, { paths, allowed, isSandboxed });
+    if (found.inAlloc !== undefined && user) await giveImage(found.inAlloc, paths, user);
+    if (isSandboxed) return sandboxedImage(found);
+    // A job that may pass any argument can name any file without the help of its image.
+    if (found.inAlloc === undefined || args_allowlist.includes('*')) return { path: found.path };
+    return await pinImage(found.inAlloc, task);
+  }
+
+  /** @throws AppError when virtual machines don't run with KVM on this host. */
+  async #checkKvm(emulator: string): Promise<void> {
     this.#kvm ??= kvmRuns(emulator, this.deps.clock);
     if (!(await this.#kvm))
       throw new AppError(
         'unsupported',
         'virtual machines do not run with KVM on this client: use accelerator = "tcg"',
       );
-    if (!user) return undefined;
-    const { gid } = await stat(kvmDevice);
-    return { ...user, groups: [...user.groups, gid] };
   }
+}
+
+async function withKvmGroup(user: Identity): Promise<Identity> {
+  const { gid } = await stat(kvmDevice);
+  return { ...user, groups: [...user.groups, gid] };
 }
 
 export const qemuDriver: DriverFactory = (config, deps) => new QemuDriver(readQemuPlugin(config), deps);

@@ -1,47 +1,93 @@
 // SPDX-License-Identifier: MPL-2.0
-// The disk of a virtual machine: one that the task brings, or one from a folder that the operator names.
+// Finds the disk image of a virtual machine: one that the task brings, or one in a directory that the operator lists.
 
-import { constants } from 'node:fs';
-import { open, realpath } from 'node:fs/promises';
-import { dirname, resolve } from 'node:path';
-import { AppError } from '#base';
+import { realpath } from 'node:fs/promises';
+import { basename, dirname, join, relative, resolve } from 'node:path';
+import { AppError, SafeDir } from '#base';
 import type { Identity } from '#supervisor';
-import type { TaskPaths } from '../contract.ts';
+import type { TaskPaths, TaskStart } from '../contract.ts';
+import { isWithin } from '../isolated/mount-points.ts';
+import { hostPathOf } from '../isolated/root-mounts.ts';
+import { headerBytes, selfContainedFormat } from './image-format.ts';
+
+export interface Image {
+  /** Absolute, as QEMU sees it. */
+  readonly path: string;
+  /** Absent: QEMU detects the format. */
+  readonly format?: string;
+}
+
+export interface FoundImage {
+  /** Absolute on the host, with all symbolic links resolved. */
+  readonly path: string;
+  /** Relative to the allocation directory; absent for an image of the operator. */
+  readonly inAlloc?: string;
+}
 
 /**
- * Path of the image behind all links. One of the task's own is given to its user, who writes to it.
- * @throws AppError `denied` when it is elsewhere, `not-found` when there is none.
+ * Resolves `image_path`. `isSandboxed`: an absolute path outside of `allowed` is one inside the sandbox.
+ * @throws AppError `denied` when it leads elsewhere, `not-found` when there is no such file.
  */
-export async function takeImage(
+export async function findImage(
   path: string,
-  where: { readonly paths: TaskPaths; readonly allowed: readonly string[]; readonly user: Identity | null },
-): Promise<string> {
-  const { paths, allowed, user } = where;
+  where: { readonly paths: TaskPaths; readonly allowed: readonly string[]; readonly isSandboxed: boolean },
+): Promise<FoundImage> {
+  const { paths, allowed, isSandboxed } = where;
+  const folders = (await Promise.all(allowed.map(existing))).filter((folder) => folder !== undefined);
+  const isListed = (file: string): boolean => folders.some((folder) => isWithin(file, folder));
   const wanted = resolve(paths.taskDir, path);
-  const image = await realpath(wanted).catch(() => {
-    throw new AppError('not-found', `"image_path" of driver qemu: there is no file ${wanted}`);
-  });
+  const onHost = await existing(wanted);
+  if (onHost !== undefined && isListed(onHost)) return { path: onHost };
+  const image = isSandboxed && path.startsWith('/') ? await existing(hostPathOf(path, paths)) : onHost;
   const allocDir = await realpath(dirname(paths.sharedDir));
-  if (isBelow(image, allocDir)) {
-    if (user) await give(image, user);
-    return image;
-  }
-  const folders = await Promise.all(allowed.map((folder) => realpath(folder).catch(() => undefined)));
-  if (folders.some((folder) => folder !== undefined && isBelow(image, folder))) return image;
+  const own = [paths.taskDir, paths.sharedDir].map((directory) => join(allocDir, basename(directory)));
+  if (image !== undefined && own.some((directory) => isWithin(image, directory)))
+    return { path: image, inAlloc: relative(allocDir, image) };
+  // One message for both cases, so that a job can't probe which files the host has.
   throw new AppError(
     'denied',
-    `"image_path" of driver qemu leads to ${image}, out of the allocation: ` +
-      'this client allows its folder with plugin "qemu" { config { image_paths = [...] } }',
+    `"image_path" of driver qemu: there is no file ${JSON.stringify(path)} in the task's directory, the shared ` +
+      'directory, or a directory that this client lists with plugin "qemu" { config { image_paths = [...] } }',
   );
 }
 
-function isBelow(path: string, folder: string): boolean {
-  return path.startsWith(folder === '/' ? '/' : `${folder}/`);
+/** Makes the task's user the owner of an image that the task brings, so that the guest can write to it. */
+export async function giveImage(inAlloc: string, paths: TaskPaths, { uid, gid }: Identity): Promise<void> {
+  await using file = await new SafeDir(dirname(paths.sharedDir)).openRead(inAlloc);
+  const { nlink, uid: owner } = await file.stat();
+  // Another hard link to it may be anywhere on the disk.
+  if (nlink === 1 && owner !== uid) await file.chown(uid, gid);
 }
 
-async function give(image: string, { uid, gid }: Identity): Promise<void> {
-  await using file = await open(image, constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK);
-  const { nlink, uid: owner } = await file.stat();
-  // another name of it may be anywhere on the disk
-  if (nlink === 1 && owner !== uid) await file.chown(uid, gid);
+/** Returns the path of an image inside the sandbox. */
+export function sandboxedImage({ path, inAlloc }: FoundImage): Image {
+  if (inAlloc === undefined) return { path };
+  return { path: inAlloc.startsWith('alloc/') ? `/${inAlloc}` : inAlloc.slice(inAlloc.indexOf('/')) };
+}
+
+/**
+ * Prepares a task's image for a QEMU that sees the host's files. QEMU gets a hard link that tasks can't replace, and the
+ * format, so that it opens what was checked.
+ * @throws AppError `denied` for an image that can refer to other files.
+ */
+export async function pinImage(inAlloc: string, { paths, taskName, siblings }: TaskStart): Promise<Image> {
+  const allocDir = new SafeDir(dirname(paths.sharedDir));
+  const pinned = `.image-${taskName}`;
+  await allocDir.remove(pinned, { recursive: true });
+  await allocDir.link(inAlloc, pinned);
+  await using file = await allocDir.openRead(pinned);
+  const { buffer } = await file.read(Buffer.alloc(headerBytes), 0, headerBytes, 0);
+  const format = selfContainedFormat(buffer);
+  // Another task of the group could add a backing file to a qcow2 header after this check.
+  if (format === undefined || (format === 'qcow2' && siblings > 0))
+    throw new AppError(
+      'denied',
+      '"image_path" of driver qemu: the image can refer to other files, and QEMU has no sandbox on this client; ' +
+        'convert it with "qemu-img convert -O raw", or run the agent as root with the sandbox on',
+    );
+  return { path: join(dirname(paths.sharedDir), pinned), format };
+}
+
+async function existing(path: string): Promise<string | undefined> {
+  return await realpath(path).catch(() => undefined);
 }

@@ -11,13 +11,18 @@ import {
   stringField,
   stringListField,
 } from '../config/config-schema.ts';
-import type { DriverCapabilities } from '../contract.ts';
+import type { DriverCapabilities, TaskStart } from '../contract.ts';
 import type { DriverFactory } from '../driver-factory.ts';
-import { SupervisedDriver } from '../supervised/supervised-driver.ts';
+import { absolutePathField } from '../supervised/command-path.ts';
+import { type Program, SupervisedDriver } from '../supervised/supervised-driver.ts';
 
 const name = 'raw_exec';
 const pluginFields = { enabled: boolField(), no_cgroups: boolField() };
-const fields = { command: required(stringField()), args: stringListField() };
+export const fields = {
+  command: required(stringField()),
+  args: stringListField(),
+  work_dir: absolutePathField,
+};
 type RawExecConfig = ConfigOf<typeof fields>;
 
 export class RawExecDriver extends SupervisedDriver {
@@ -35,6 +40,11 @@ export class RawExecDriver extends SupervisedDriver {
     if (parsed.command === '')
       throw new AppError('invalid', `"command" in config of driver ${name} must not be empty`);
     return parsed;
+  }
+
+  protected override async programOf(task: TaskStart, cgroup: string): Promise<Program> {
+    const program = await super.programOf(task, cgroup);
+    return { ...program, workDir: (task.config as RawExecConfig).work_dir || program.workDir };
   }
 
   protected commandOf(config: unknown): readonly [string, ...string[]] {

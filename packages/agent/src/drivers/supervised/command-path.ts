@@ -3,11 +3,42 @@
 
 import { constants } from 'node:fs';
 import { access, stat } from 'node:fs/promises';
-import { isAbsolute, join } from 'node:path';
-import { AppError } from '#base';
+import { dirname, isAbsolute, join, relative } from 'node:path';
+import { AppError, SafeDir } from '#base';
+import { type Field, stringField } from '../config/config-schema.ts';
+import type { TaskPaths } from '../contract.ts';
 
 /** Where programs are looked for when the task's environment has no PATH; that of a root shell on Linux. */
 const defaultPath = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
+
+/** The `work_dir` of a task; empty: the task's directory. */
+export const absolutePathField: Field<string> = {
+  ...stringField(),
+  expects: 'an absolute path',
+  read: (value) => (typeof value === 'string' && (value === '' || isAbsolute(value)) ? value : undefined),
+};
+
+/**
+ * Makes the first of the candidates that exists in the allocation directory executable, because downloaded files are
+ * not. It follows no symbolic link and skips a file with other hard links, so it never changes a file of the host.
+ */
+export async function makeExecutable(
+  candidates: readonly string[],
+  { sharedDir }: Pick<TaskPaths, 'sharedDir'>,
+): Promise<void> {
+  const allocDir = dirname(sharedDir);
+  for (const candidate of candidates.filter((path) => path.startsWith(`${allocDir}/`))) {
+    if ((await examine(candidate)) === 'missing') continue;
+    try {
+      await using file = await new SafeDir(allocDir).openRead(relative(allocDir, candidate));
+      const { mode, nlink } = await file.stat();
+      if (nlink === 1 && (mode & 0o111) === 0) await file.chmod((mode & 0o777) | ((mode & 0o444) >> 2));
+    } catch {
+      // The start reports that the command is not executable.
+    }
+    return;
+  }
+}
 
 /**
  * Absolute path of the program: as given when absolute; else in the task's `local` directory, in the task's

@@ -17,7 +17,7 @@ import type {
   TaskStart,
 } from '../contract.ts';
 import type { DriverDependencies } from '../driver-factory.ts';
-import { findCommand } from './command-path.ts';
+import { candidatesOf, findCommand, makeExecutable } from './command-path.ts';
 import { ExecSessions } from './exec-sessions.ts';
 import { type CpuSample, resourceUsage } from './resource-usage.ts';
 
@@ -37,7 +37,8 @@ export interface SupervisedOptions {
 export type Program = Pick<
   LaunchSpec,
   'command' | 'args' | 'workDir' | 'identity' | 'network' | 'container' | 'callRules'
->;
+> &
+  Partial<Pick<LaunchSpec, 'env'>>;
 export type BesideProgram = Pick<
   SessionSpec,
   'command' | 'workDir' | 'identity' | 'network' | 'cgroupPath' | 'runtime' | 'callRules'
@@ -95,8 +96,11 @@ export abstract class SupervisedDriver implements TaskDriver {
   /** What the task is, and where it is started. */
   protected async programOf(task: TaskStart, _cgroup: string): Promise<Program> {
     const args = await this.commandOf(task.config);
+    const [command] = args;
+    const where = { ...task.paths, env: task.env };
+    await makeExecutable(command.startsWith('/') ? [command] : candidatesOf(command, where), task.paths);
     return {
-      command: await findCommand(args[0], { ...task.paths, env: task.env }),
+      command: await findCommand(command, where),
       args,
       workDir: task.paths.taskDir,
       identity: task.user ?? undefined,

@@ -4,6 +4,7 @@
 // the client has the last word. Pure.
 
 import type { Node, Task } from '@serai/api';
+import { sandboxRequests } from './sandbox-requests.ts';
 
 type Attributes = Readonly<Record<string, string>>;
 
@@ -13,6 +14,8 @@ export interface DriverWish {
   readonly asked: string;
   /** what allows it, in the `config` of the plugin of that name */
   readonly setting: string;
+  /** `setting` is a complete block of the agent's configuration instead. */
+  readonly isAgentSetting?: boolean;
   /** what clients say that allow it */
   readonly isAllowed: (attributes: Attributes) => boolean;
 }
@@ -23,7 +26,10 @@ type Wish = Omit<DriverWish, 'driver'>;
 const maxShown = 80;
 
 /** In the order of the job; of what is only known on the client, as `${node.datacenter}`, nothing is said. */
-export function driverWishes({ Driver: driver, Config }: Pick<Task, 'Driver' | 'Config'>): DriverWish[] {
+export function driverWishes(
+  task: Pick<Task, 'Driver' | 'Config'> & Partial<Pick<Task, 'User'>>,
+): DriverWish[] {
+  const { Driver: driver, Config } = task;
   const config = Config ?? {};
   const wishes =
     driver === 'docker'
@@ -31,7 +37,7 @@ export function driverWishes({ Driver: driver, Config }: Pick<Task, 'Driver' | '
       : ['exec', 'java'].includes(driver)
         ? ownRootWishes(driver, config)
         : [];
-  return wishes.map((wish) => ({ driver, ...wish }));
+  return [...wishes, ...sandboxRequests(task)].map((wish) => ({ driver, ...wish }));
 }
 
 /** The first wish that the node does not grant. */

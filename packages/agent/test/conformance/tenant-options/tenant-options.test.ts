@@ -22,7 +22,7 @@ import {
 } from './verdicts.ts';
 
 /** Drivers that may still lack a table. */
-const unreviewed = ['docker', 'exec', 'java', 'qemu', 'raw_exec'];
+const unreviewed = ['docker'];
 
 const deps = { clock: new VirtualClock(), log: nullLogger };
 const registry = new DriverRegistry(

@@ -2,7 +2,7 @@
 // What a task in a container can't do, and what it gets: with the runtime of this machine.
 
 import assert from 'node:assert/strict';
-import { spawn } from 'node:child_process';
+import { execFileSync, spawn } from 'node:child_process';
 import {
   chmodSync,
   copyFileSync,
@@ -10,6 +10,8 @@ import {
   mkdirSync,
   readdirSync,
   readFileSync,
+  statSync,
+  symlinkSync,
   writeFileSync,
 } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -19,6 +21,7 @@ import {
   type ExitResult,
   execDriver,
   javaDriver,
+  type Mount,
   qemuDriver,
   type TaskDriver,
   type TaskStart,
@@ -102,6 +105,85 @@ test('a task sees its own files, those of its group and the folders of the machi
   // an other task of the allocation, whose folder is beside this one
   assert.ok(existsSync(join(sandbox.allocDir, 'web')));
   assert.equal(existsSync('/usr/x'), false);
+});
+
+test('a mount can not be redirected by a link, or replace what the runtime relies on', {
+  skip,
+}, async (t) => {
+  const sandbox = new TaskSandbox(t);
+  const source = join(sandbox.base, 'volume');
+  mkdirSync(source);
+  symlinkSync('/dev', join(source, 'link'));
+  const mount = (target: string, propagation: Mount['propagation'] = 'private'): Mount => ({
+    source,
+    target,
+    readOnly: false,
+    propagation,
+  });
+  const refused = (pattern: RegExp, ...mounts: Mount[]): Promise<void> =>
+    assert.rejects(run(t, 'true', { sandbox, start: { mounts } }), pattern);
+  for (const target of ['/dev', '/dev/null', '/dev/serai-supervisor', '/proc/sys', '/sys/fs/cgroup'])
+    await refused(/the sandbox reserves/, mount(target));
+  await refused(/"link" is a symbolic link/, mount('/data'), mount('/data/link'));
+  await refused(/bidirectional mount at \/data/, mount('/data', 'bidirectional'), mount('/data/inner'));
+  symlinkSync('/dev', join(sandbox.allocDir, 'alloc/link'));
+  await refused(/"link" is a symbolic link/, mount('/alloc/link/x'));
+  symlinkSync('/dev', join(sandbox.allocDir, 'web/local/link'));
+  await refused(/"link" is a symbolic link/, mount('/local/link'));
+  for (const name of ['dev', 'data']) symlinkSync('/alloc', join(sandbox.allocDir, 'web', name));
+  const { output } = await run(t, 'ls /data; ls /alloc', { sandbox, start: { mounts: [mount('/data')] } });
+  assert.equal(output, 'link\nlink\nlogs\n');
+});
+
+test('a read-only volume is read-only in the mounts below it', { skip }, async (t) => {
+  const sandbox = new TaskSandbox(t);
+  const source = join(sandbox.base, 'volume');
+  const below = join(source, 'below');
+  mkdirSync(below, { recursive: true });
+  execFileSync('mount', ['-t', 'tmpfs', 'tmpfs', below]);
+  try {
+    const mounts = [{ source, target: '/data', readOnly: true, propagation: 'host-to-task' } as const];
+    const { output } = await run(t, 'touch /data/below/x', { sandbox, start: { mounts } });
+    assert.match(output, /Read-only file system/);
+  } finally {
+    execFileSync('umount', ['-l', below]);
+  }
+});
+
+test('a downloaded command is made executable, unless it is a link, and starts in work_dir', {
+  skip,
+}, async (t) => {
+  const prepare = ({ paths }: TaskStart): void =>
+    writeFileSync(join(paths.localDir, 'run'), '#!/bin/sh\npwd\n');
+  const { output, sandbox } = await run(t, '', {
+    config: { command: 'local/run', work_dir: '/alloc' },
+    prepare,
+  });
+  assert.equal(output, '/alloc\n');
+  const outside = join(sandbox.base, 'outside');
+  writeFileSync(outside, '', { mode: 0o644 });
+  symlinkSync(outside, join(sandbox.allocDir, 'web/local/link'));
+  await assert.rejects(run(t, '', { sandbox, config: { command: 'local/link' } }), /not found/);
+  assert.equal(statSync(outside).mode & 0o111, 0);
+});
+
+test("the agent's files are hidden where they lie in a directory that tasks see", { skip }, async (t) => {
+  const sandbox = new TaskSandbox(t);
+  const privatePaths = ['/etc/passwd', '/usr/share', '/usr/share/missing'];
+  const driver = opener((plugin, deps) => execDriver(plugin, { ...deps, privatePaths }))(sandbox);
+  const task = sandbox.task(driver, { config: shell('cat /etc/passwd; ls /usr/share; echo end') });
+  await driver.start(task);
+  await driver.wait(task.id, never);
+  await driver.destroy(task.id);
+  assert.equal(sandbox.output().toString(), 'end\n');
+});
+
+test('a task does not inherit the OOM score of the agent', { skip }, async (t) => {
+  const file = '/proc/self/oom_score_adj';
+  const before = readFileSync(file);
+  t.after(() => writeFileSync(file, before));
+  writeFileSync(file, '500');
+  assert.equal((await run(t, `cat ${file}`)).output, '0\n');
 });
 
 test('a task sees and signals no process but its own', { skip }, async (t) => {

@@ -7,6 +7,7 @@ import {
   chmodSync,
   chownSync,
   copyFileSync,
+  mkdirSync,
   mkdtempSync,
   readFileSync,
   rmSync,
@@ -22,11 +23,12 @@ import { systemClock } from '#base';
 import { qemuDriver, type TaskDriver, type TaskStart } from '#drivers';
 import { VirtualClock } from '#testing';
 import { kvmRuns } from '../../../src/drivers/qemu/qemu-program.ts';
-import { opener } from '../../conformance/drivers/shell-tasks.ts';
+import { noContainers, opener } from '../../conformance/drivers/shell-tasks.ts';
 import { eventually, TaskSandbox } from '../../conformance/drivers/task-sandbox.ts';
 
 const never = new AbortController().signal;
-const skip = hasQemu() && process.getuid?.() === 0 ? false : 'needs root and qemu-system-x86_64';
+const skip = hasQemu() && !noContainers ? false : 'needs root, runc and qemu-system-x86_64';
+const anyArguments = { args_allowlist: ['*'] };
 
 function hasQemu(): boolean {
   try {
@@ -48,11 +50,42 @@ function machine(
   const image = join(task.paths.localDir, 'disk.img');
   writeFileSync(image, '');
   truncateSync(image, 1024 * 1024);
+  mkdirSync(join(task.paths.taskDir, 'tmp'));
+  chmodSync(join(task.paths.taskDir, 'tmp'), 0o777);
   // as the client does it for the task's user
   chownSync(task.paths.secretsDir, 65_534, 65_534);
   for (const path of [sandbox.base, join(sandbox.base, 'alloc')]) chmodSync(path, 0o711);
   t.after(() => driver.destroy(task.id));
   return { sandbox, driver, task };
+}
+
+/** Waits until the firmware, which writes to the console, has found nothing to boot. */
+async function booted({ sandbox }: { readonly sandbox: TaskSandbox }): Promise<void> {
+  await eventually('the firmware runs', () => {
+    assert.doesNotMatch(sandbox.output('stderr', 'vm').toString(), /qemu-system-x86_64: (?!warning)/);
+    return sandbox.output('stdout', 'vm').includes('SeaBIOS');
+  });
+}
+
+/** A world-readable file of the host, and images in the task's `local` that refer to it. */
+function imagesReferringOutside(t: TestContext, { paths }: TaskStart): void {
+  const folder = mkdtempSync(join(tmpdir(), 'serai-host-'));
+  t.after(() => rmSync(folder, { recursive: true }));
+  chmodSync(folder, 0o755);
+  const outside = join(folder, 'outside.img');
+  const create = (...args: string[]): void =>
+    void execFileSync('qemu-img', ['create', '-q', ...args], { cwd: paths.localDir });
+  create('-f', 'qcow2', '-o', `data_file=${outside}`, 'data-file.img', '1M');
+  chmodSync(outside, 0o666);
+  create('-f', 'qcow2', '-b', outside, '-F', 'raw', 'backing.img');
+  create('-f', 'vmdk', '-o', 'subformat=monolithicFlat', 'extent.img', '1M');
+  const descriptor = join(paths.localDir, 'extent.img');
+  writeFileSync(
+    descriptor,
+    readFileSync(descriptor, 'latin1').replace(/"extent[^"]*"/, `"${outside}"`),
+    'latin1',
+  );
+  create('-f', 'qcow2', 'plain.img', '1M');
 }
 
 /** What QEMU tells of the machine, line by line. */
@@ -70,14 +103,16 @@ function eventsOf(path: string): { readonly text: () => string } {
 test('a machine runs as nobody; its power button is pressed, and then it is switched off', {
   skip,
 }, async (t) => {
-  const folder = mkdtempSync(join(tmpdir(), 'serai-qmp-'));
-  t.after(() => rmSync(folder, { recursive: true }));
-  chownSync(folder, 65_534, 65_534);
-  const socket = join(folder, 'qmp.sock');
-  const args = ['-qmp', `unix:${socket},server=on,wait=off`, '-vga', 'none'];
+  const args = ['-qmp', 'unix:/alloc/qmp.sock,server=on,wait=off', '-vga', 'none'];
   // the monitor's socket then has a longer path than the system takes
   const taskName = `vm-${'x'.repeat(80)}`;
-  const { driver, task, sandbox } = machine(t, { graceful_shutdown: true, args }, { taskName });
+  const { driver, task, sandbox } = machine(
+    t,
+    { graceful_shutdown: true, args },
+    { taskName, plugin: anyArguments },
+  );
+  chmodSync(task.paths.sharedDir, 0o777);
+  const socket = join(task.paths.sharedDir, 'qmp.sock');
   const { handle } = await driver.start(task);
   const pid = /^pid=(\d+)$/m.exec(readFileSync(join(task.paths.stateDir, 'pid'), 'utf8'))?.[1];
   assert.equal(statSync(`/proc/${pid}`).uid, 65_534);
@@ -100,10 +135,7 @@ test('an image out of the allocation is refused unless its folder is allowed', {
   copyFileSync(join(refused.task.paths.localDir, 'disk.img'), image);
   chmodSync(image, 0o644);
   chmodSync(folder, 0o755);
-  await assert.rejects(
-    refused.driver.start(refused.task),
-    /leads to .*shared\.img, out of the allocation: .*image_paths/,
-  );
+  await assert.rejects(refused.driver.start(refused.task), /there is no file .*shared\.img.*image_paths/);
   const missing = machine(t, { image_path: 'local/none.img' });
   await assert.rejects(missing.driver.start(missing.task), /there is no file .*local\/none\.img/);
   const allowed = machine(
@@ -112,9 +144,39 @@ test('an image out of the allocation is refused unless its folder is allowed', {
     { plugin: { image_paths: [folder] } },
   );
   await allowed.driver.start(allowed.task);
+  await booted(allowed);
   await allowed.driver.stop(allowed.task.id, { signal: 'SIGKILL', timeoutMs: 5000 });
   assert.equal((await allowed.driver.wait(allowed.task.id, never)).signal, 9);
   assert.equal(statSync(image).uid, 0);
+});
+
+test('an image can not reach a file of the host, with or without the sandbox', { skip }, async (t) => {
+  for (const name of ['backing', 'data-file', 'extent']) {
+    const image_path = `local/${name}.img`;
+    const { driver, task, sandbox } = machine(t, { image_path });
+    imagesReferringOutside(t, task);
+    await driver.start(task);
+    assert.equal((await driver.wait(task.id, never)).exitCode, 1);
+    assert.match(sandbox.output('stderr', 'vm').toString(), /outside\.img.*No such file/);
+    const unconfined = opener(qemuDriver, { sandbox: false })(sandbox);
+    await assert.rejects(unconfined.start(task), /the image can refer to other files/);
+  }
+});
+
+test('a self-contained image boots, with or without the sandbox', { skip }, async (t) => {
+  for (const sandbox of [true, false]) {
+    const vm = machine(
+      t,
+      { image_path: sandbox ? '/local/plain.img' : 'local/plain.img' },
+      { plugin: { sandbox } },
+    );
+    imagesReferringOutside(t, vm.task);
+    if (!sandbox)
+      await assert.rejects(vm.driver.start({ ...vm.task, siblings: 1 }), /can refer to other files/);
+    await vm.driver.start(vm.task);
+    await booted(vm);
+    await vm.driver.destroy(vm.task.id);
+  }
 });
 
 test('KVM counts only when a machine comes to its end with it in time', async (t) => {

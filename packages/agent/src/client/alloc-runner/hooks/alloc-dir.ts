@@ -1,14 +1,19 @@
 // SPDX-License-Identifier: MPL-2.0
+import type { TaskDrivers } from '../../options.ts';
 import type { AllocHook } from '../alloc-hook.ts';
 
-export const allocDirHook: AllocHook = {
+export const allocDirHook = ({ drivers }: { readonly drivers: TaskDrivers }): AllocHook => ({
   name: 'alloc_dir',
   prerun: async ({ dir, group }) => {
-    await dir.build((group.Tasks ?? []).map((task) => task.Name));
+    const tasks = group.Tasks ?? [];
+    await dir.build(tasks.map((task) => task.Name));
+    const seesHost = (driver: string): boolean =>
+      drivers.names.includes(driver) && drivers.get(driver).capabilities.fsIsolation === 'none';
+    await dir.setTraversable(tasks.some((task) => seesHost(task.Driver)));
     return {};
   },
   // What its tasks knew ends with them.
   postrun: async ({ dir, group }) => {
     await dir.dropSecrets((group.Tasks ?? []).map((task) => task.Name));
   },
-};
+});

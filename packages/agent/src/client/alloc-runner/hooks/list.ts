@@ -13,7 +13,7 @@ import { shutdownDelayHook } from './shutdown-delay.ts';
 export interface AllocHookNeeds extends NetworkHookNeeds, CsiHookNeeds {}
 
 export const allocHooks = (needs: AllocHookNeeds): readonly AllocHook[] => [
-  allocDirHook,
+  allocDirHook(needs),
   previousAllocHook,
   csiVolumesHook(needs),
   networkHook(needs),

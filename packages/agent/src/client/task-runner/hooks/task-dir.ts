@@ -7,10 +7,10 @@ export const taskDirHook: TaskHook = {
   prestart: async ({ allocDir, task, driver, emit, first }) => {
     if (first) emit(taskEvents.buildingTaskDir());
     await allocDir.buildTask(task.Name);
-    await allocDir.mountSecrets(task.Name, {
-      sizeMb: task.Resources?.SecretsMB ?? 0,
-      seesMachine: driver.capabilities.fsIsolation === 'none',
-    });
+    const seesMachine = driver.capabilities.fsIsolation === 'none';
+    // A reload may have turned the driver's sandbox off since the allocation directory was made.
+    if (seesMachine) await allocDir.setTraversable(true);
+    await allocDir.mountSecrets(task.Name, { sizeMb: task.Resources?.SecretsMB ?? 0, seesMachine });
     return {};
   },
 };

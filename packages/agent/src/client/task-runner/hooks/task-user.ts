@@ -16,11 +16,9 @@ export async function userOf(context: TaskContext, env: TaskSetup['env']): Promi
 
 export const taskUserHook: TaskHook = {
   name: 'task_user',
-  prestart: async (context, { env }) => {
-    const user = await userOf(context, env);
-    const { allocDir, task, driver } = context;
+  prestart: async ({ allocDir, task, driver }, { user }) => {
     if (user) await allocDir.giveSecrets(task.Name, user);
     if (driver.capabilities.fsIsolation === 'image') await allocDir.giveToImage(task.Name);
-    return { user };
+    return {};
   },
 };

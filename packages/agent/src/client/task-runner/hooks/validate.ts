@@ -2,42 +2,32 @@
 // What this client refuses to run, whatever the servers placed here: the user's and operator's last line.
 
 import { AppError } from '#base';
+import { optionDenyingUser, userPolicy } from '#model';
+import { taskEnv } from '../../task/env-builder.ts';
 import type { TaskHook } from '../task-hook.ts';
 import { userOf } from './task-user.ts';
-
-const defaultDeniedUsers = 'root,Administrator';
-/** Beside all drivers whose tasks have the machine's own users in a root of their own. */
-const alwaysChecked = ['qemu'];
 
 export const validateHook = ({
   options,
 }: {
   readonly options: Readonly<Record<string, string>>;
-}): TaskHook => {
-  const checked = options['user.checked_drivers'];
-  const denied = names(options['user.denylist'] ?? options['user.blacklist'] ?? defaultDeniedUsers);
-  return {
-    name: 'validate',
-    prestart: async (context, { env }) => {
-      const { task, driver } = context;
-      const isChecked =
-        checked === undefined
-          ? driver.capabilities.fsIsolation === 'chroot' || alwaysChecked.includes(task.Driver)
-          : names(checked).includes(task.Driver);
-      if (!isChecked) return {};
-      const user = await userOf(context, env);
-      // whoever has the number 0 is root, whatever the name
-      const calledBy = [task.User, user?.name, String(user?.uid), user?.uid === 0 ? 'root' : undefined];
-      if (calledBy.some((name) => name !== undefined && denied.includes(name)))
-        throw new AppError(
-          'denied',
-          `running as user "${task.User}" is disallowed: this client allows it without that name in its option "user.denylist"`,
-        );
-      return {};
-    },
-  };
-};
-
-function names(text: string): string[] {
-  return text.split(',').map((name) => name.trim());
-}
+}): TaskHook => ({
+  name: 'validate',
+  prestart: async (context, { env }) => {
+    const { task, driver } = context;
+    // QEMU confines its guest even where it has no sandbox of its own.
+    const isSandboxed = driver.capabilities.fsIsolation === 'chroot' || task.Driver === 'qemu';
+    const policy = userPolicy(options, { driver: task.Driver, isSandboxed });
+    const name = taskEnv(env, context).replace(task.User);
+    const user = await userOf(context, env);
+    const option = optionDenyingUser(policy, name, user ?? undefined);
+    if (option !== undefined)
+      throw new AppError(
+        'denied',
+        `running as user "${name}" is disallowed: this client allows it ` +
+          `${option === 'user.denylist' ? 'without' : 'with'} that name in its option "${option}"`,
+      );
+    // Resolved only here: later hooks add variables, with which `user` could name another account.
+    return { user };
+  },
+});

@@ -14,8 +14,8 @@ import { validateLogs, validateTaskResources } from './task-resources.ts';
 
 /** A task's name is a directory's name: bytes. */
 const maxTaskNameBytes = 128;
-/** `alloc` is the directory that the group's tasks share. */
-const reservedNames = new Set(['alloc', '.', '..']);
+/** Names of directories in an allocation. Those that begin with a dot belong to the client as well. */
+const reservedNames = new Set(['alloc', 'local', 'private', 'secrets', 'tmp']);
 
 export function validateTask(errors: ErrorList, task: Task, group: TaskGroup): void {
   validateTaskName(errors, task.Name);
@@ -44,7 +44,7 @@ function validateTaskName(errors: ErrorList, name: string): void {
   }
   errors.addIf(/[/\\]/.test(name), 'Task name cannot include slashes');
   errors.addIf(hasNull(name), 'Task name contains a null character');
-  errors.addIf(reservedNames.has(name), `Task name ${quote(name)} is reserved`);
+  errors.addIf(reservedNames.has(name) || name.startsWith('.'), `Task name ${quote(name)} is reserved`);
   errors.addIf(
     Buffer.byteLength(name) > maxTaskNameBytes,
     `Task name is longer than ${maxTaskNameBytes} bytes`,

@@ -1,0 +1,156 @@
+// SPDX-License-Identifier: MPL-2.0
+// The container in which the exec, java and qemu drivers run a task: the task's directory as its root, with its own
+// processes, limits and system call filter. An OCI runtime creates it.
+
+import { readFileSync, statSync } from 'node:fs';
+import { mkdir } from 'node:fs/promises';
+import { AppError } from '#base';
+import type { Identity } from '#supervisor';
+import type { Mount, TaskStart } from '../contract.ts';
+import type { DriverDependencies } from '../driver-factory.ts';
+import { type BesideProgram, cgroupName, type Program } from '../supervised/supervised-driver.ts';
+import { boundingSet } from './capabilities.ts';
+import { tryContainer } from './container-probe.ts';
+import {
+  besideContainer,
+  callRulesOf,
+  findRuntime,
+  prepareContainer,
+  removeContainer,
+  runtimeComplaint,
+} from './container-runtime.ts';
+import { checkMountPoints } from './mount-points.ts';
+import { type ContainerDevice, ociConfig } from './oci-config.ts';
+import { maskedPaths, type RootFolders } from './root-mounts.ts';
+import { callFilter } from './seccomp/call-filter.ts';
+import { limitsOf } from './task-resources.ts';
+
+export interface SandboxOptions {
+  readonly noPivotRoot: boolean;
+  /** Maximum number of processes and threads of a task; 0: no limit. */
+  readonly pidsLimit: number;
+}
+
+/** What a driver decides about the container of one task. */
+export interface SandboxSpec {
+  readonly user: Identity;
+  readonly cgroup: string;
+  /** Lower case, without `CAP_`. */
+  readonly capabilities: readonly string[];
+  /** What the task sees of the host. */
+  readonly folders: RootFolders;
+  readonly hostPids: boolean;
+  readonly hostIpc: boolean;
+}
+
+export class Sandbox {
+  readonly #options: SandboxOptions;
+  readonly #deps: DriverDependencies;
+  /** The runtime that the last fingerprint found. */
+  #runtime: string | undefined;
+  /** The runtime that has created a container on this host. */
+  #proven: string | undefined;
+  #lastRules: { readonly of: string; readonly callRules: string | undefined } | undefined;
+
+  constructor(options: SandboxOptions, deps: DriverDependencies) {
+    this.#options = options;
+    this.#deps = deps;
+  }
+
+  /** @throws AppError that says what the host lacks. */
+  async detect(): Promise<void> {
+    if (process.getuid?.() !== 0)
+      throw new AppError('denied', 'only an agent that runs as root can make containers: start it as root');
+    this.#runtime = await findRuntime(process.env['PATH']);
+  }
+
+  /** Creates a trial container, once for each runtime. @throws AppError with the runtime's error. */
+  async prove(): Promise<void> {
+    const runtime = await this.#findRuntime();
+    if (this.#proven === runtime) return;
+    await tryContainer(this.#deps.supervisor, { runtime, noPivotRoot: this.#options.noPivotRoot });
+    this.#proven = runtime;
+  }
+
+  /** Writes the container's configuration, and returns how the supervisor starts it. */
+  async prepare(task: TaskStart, spec: SandboxSpec): Promise<Pick<Program, 'container' | 'callRules'>> {
+    const { paths } = task;
+    const { user, folders, hostPids, hostIpc } = spec;
+    const { noPivotRoot, pidsLimit } = this.#options;
+    const shared: Mount = {
+      source: paths.sharedDir,
+      target: '/alloc',
+      readOnly: false,
+      propagation: 'private',
+    };
+    const mounts = { host: folders.mounts, task: [shared, ...task.mounts] };
+    const [runtime, own] = await Promise.all([
+      this.#findRuntime(),
+      this.#deps.supervisor.forRuntime(spec.cgroup),
+      mkdir(paths.stateDir, { recursive: true, mode: 0o700 }),
+      checkMountPoints(paths.taskDir, mounts),
+    ]);
+    const bounding = boundingSet(readFileSync('/proc/self/status', 'latin1'));
+    const capabilities = spec.capabilities.filter((name) => bounding.has(name));
+    const callRules = this.#callRules(capabilities);
+    const config = ociConfig({
+      rootDir: paths.taskDir,
+      helper: own.helper,
+      user,
+      capabilities,
+      mounts: [...mounts.host, ...mounts.task],
+      masked: [...folders.masked, ...maskedPaths(this.#deps.privatePaths ?? [], folders.mounts)],
+      devices: task.devices.map(deviceOf),
+      network: task.network,
+      hostPids,
+      hostIpc,
+      cgroup: own.cgroup?.name,
+      limits: limitsOf(task.resources, { processes: pidsLimit, noSwap: own.cgroup?.canLimitSwap ?? false }),
+      callRules,
+    });
+    const container = await prepareContainer(paths.stateDir, { runtime, config, callRules, noPivotRoot });
+    return { container, callRules };
+  }
+
+  /** Returns how the supervisor starts another process in a task's container. */
+  async enter(stateDir: string): Promise<Pick<BesideProgram, 'runtime' | 'callRules'>> {
+    return {
+      runtime: besideContainer(stateDir, await this.#findRuntime()),
+      callRules: await callRulesOf(stateDir),
+    };
+  }
+
+  async remove(taskId: string, stateDir: string): Promise<void> {
+    await removeContainer(stateDir);
+    await this.#deps.supervisor.removeCgroup(cgroupName(taskId));
+  }
+
+  /** Caches the last filter, because nearly all tasks have the same capabilities. */
+  #callRules(capabilities: readonly string[]): string | undefined {
+    const of = capabilities.join();
+    if (this.#lastRules?.of !== of)
+      this.#lastRules = { of, callRules: callFilter(capabilities, process.arch) };
+    return this.#lastRules.callRules;
+  }
+
+  async #findRuntime(): Promise<string> {
+    this.#runtime ??= await findRuntime(process.env['PATH']);
+    return this.#runtime;
+  }
+}
+
+/** Rethrows the error of a failed start, with the runtime's own message if the runtime caused it. */
+export async function explainStartFailure(error: unknown, stateDir: string): Promise<never> {
+  const failure = AppError.from(error);
+  if (failure.context?.['step'] !== 'runtime') throw error;
+  const reason = (await runtimeComplaint(stateDir)) || failure.message;
+  throw new AppError('unavailable', `the task's container could not be made: ${reason}`, { cause: error });
+}
+
+/** @throws AppError `unavailable` when the device is gone. */
+function deviceOf(path: string): ContainerDevice {
+  const stats = statSync(path, { throwIfNoEntry: false });
+  if (!stats?.isCharacterDevice()) throw new AppError('unavailable', `the device ${path} is gone`);
+  const { rdev } = stats;
+  return { path, major: (rdev >> 8) & 0xfff, minor: (rdev & 0xff) | ((rdev >> 12) & 0xfff00) };
+}

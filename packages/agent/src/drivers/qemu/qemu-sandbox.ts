@@ -1,0 +1,37 @@
+// SPDX-License-Identifier: MPL-2.0
+// What QEMU gets in its sandbox.
+
+import { existsSync, realpathSync } from 'node:fs';
+import { resolve } from 'node:path';
+import type { AllocatedTaskResources } from '@serai/api';
+import type { Mount } from '../contract.ts';
+import { type RootFolders, rootFolders } from '../isolated/root-mounts.ts';
+
+/** Memory that QEMU may use on top of the guest's, in MB: up to 1 GB of translated code, and its own data. */
+export const maxQemuOverheadMb = 1280;
+
+/** Binaries, libraries, firmware, and what the resolver of QEMU's user-mode network reads. */
+const hostPaths =
+  `/bin /lib /lib32 /lib64 /sbin /usr /etc/alternatives /etc/hosts /etc/ld.so.cache /etc/localtime
+/etc/nsswitch.conf /etc/qemu /etc/resolv.conf`.split(/\s+/);
+
+/** `prefix`: where QEMU is installed. `imagePaths` stay as writable as their file permissions make them. */
+export function qemuFolders(prefix: string, imagePaths: readonly string[]): RootFolders {
+  const own = prefix === '/' || `${prefix}/`.startsWith('/usr/') ? [] : [prefix];
+  const paths = [...hostPaths, ...own].filter((path) => existsSync(path));
+  const { mounts, masked } = rootFolders(Object.fromEntries(paths.map((path) => [path, path])));
+  // An overlay may name its backing file by either path.
+  const images = imagePaths
+    .filter((path) => existsSync(path))
+    .flatMap((path) => [resolve(path), realpathSync(path)]);
+  const writable = [...new Set(images)].map(
+    (path): Mount => ({ source: path, target: path, readOnly: false, propagation: 'host-to-task' }),
+  );
+  return { mounts: [...mounts, ...writable], masked };
+}
+
+/** The limits of the QEMU process for a guest with this much memory. */
+export function withOverhead(resources: AllocatedTaskResources, guestMb: number): AllocatedTaskResources {
+  const most = Math.max(guestMb, resources.Memory.MemoryMaxMB) + maxQemuOverheadMb;
+  return { ...resources, Memory: { ...resources.Memory, MemoryMB: guestMb, MemoryMaxMB: most } };
+}

@@ -1,0 +1,83 @@
+// SPDX-License-Identifier: MPL-2.0
+// Privilege requests of exec, java and qemu tasks that depend on a client's user policy or QEMU allowlist. Pure.
+
+import type { Task } from '@serai/api';
+import { deniedQemuArgument, qemuArgsAttribute } from './qemu-args.ts';
+import {
+  allowsRoot,
+  optionDenyingUser,
+  publishedUserPolicy,
+  rootCapabilities,
+  settingForUser,
+} from './task-users.ts';
+
+export interface SandboxRequest {
+  readonly asked: string;
+  readonly setting: string;
+  /** `setting` is a complete block of the agent's configuration, not a key of the plugin's `config`. */
+  readonly isAgentSetting?: boolean;
+  readonly isAllowed: (attributes: Readonly<Record<string, string>>) => boolean;
+}
+
+/** Maximum number of characters of a job's value that a message repeats. */
+const maxShownLength = 80;
+
+/** Values with `${…}` are known only on the client, which checks them when it starts the task. */
+export function sandboxRequests(
+  task: Pick<Task, 'Driver' | 'Config'> & Partial<Pick<Task, 'User'>>,
+): SandboxRequest[] {
+  const { Driver: driver, Config: config, User: user = '' } = task;
+  if (driver === 'qemu') return [...userRequests(driver, user), ...qemuRequests(strings(config?.['args']))];
+  if (driver !== 'exec' && driver !== 'java') return [];
+  return [...userRequests(driver, user), ...capabilityRequests(driver, strings(config?.['cap_add']))];
+}
+
+function userRequests(driver: string, user: string): SandboxRequest[] {
+  if (user === '' || user.includes('${')) return [];
+  return [
+    {
+      asked: `user = ${JSON.stringify(shown(user))}`,
+      setting: settingForUser(shown(user)),
+      isAgentSetting: true,
+      isAllowed: (attributes) => !optionDenyingUser(publishedUserPolicy(driver, attributes), user),
+    },
+  ];
+}
+
+function capabilityRequests(driver: string, added: readonly string[]): SandboxRequest[] {
+  const found = added.find((name) =>
+    rootCapabilities.includes(name.trim().toLowerCase().replace(/^cap_/, '')),
+  );
+  if (found === undefined) return [];
+  return [
+    {
+      asked: `the root-equivalent cap_add = [${JSON.stringify(shown(found))}]`,
+      setting: settingForUser('root'),
+      isAgentSetting: true,
+      isAllowed: (attributes) => allowsRoot(publishedUserPolicy(driver, attributes)),
+    },
+  ];
+}
+
+function qemuRequests(args: readonly string[]): SandboxRequest[] {
+  if (args.length === 0 || args.some((argument) => argument.includes('${'))) return [];
+  const unusual = deniedQemuArgument(args, []);
+  return [
+    {
+      asked: `the QEMU ${unusual === undefined ? 'arguments' : 'argument'} ${JSON.stringify(shown(unusual ?? args.join(' ')))}`,
+      setting: 'args_allowlist = [...]',
+      isAllowed: (attributes) => {
+        const list = attributes[qemuArgsAttribute] ?? '*';
+        return (list === 'default' ? unusual : deniedQemuArgument(args, list.split(','))) === undefined;
+      },
+    },
+  ];
+}
+
+function strings(value: unknown): string[] {
+  return value === undefined || value === null ? [] : [value].flat().map(String);
+}
+
+function shown(text: string): string {
+  return text.length > maxShownLength ? `${text.slice(0, maxShownLength)}…` : text;
+}

@@ -1,0 +1,93 @@
+// SPDX-License-Identifier: MPL-2.0
+// Node settings that weaken the sandbox of exec, java and qemu tasks, read from the attributes that nodes publish.
+
+import type { Check, Weakness } from '../check.ts';
+
+/** Looks at each driver of each node. `attribute` reads `driver.<driver>.<name>`. */
+function ofDrivers(
+  drivers: readonly string[],
+  find: (attribute: (name: string) => string, driver: string) => Omit<Weakness, 'where'> | false,
+): Check['find'] {
+  return ({ nodes }) =>
+    nodes.flatMap(({ Name, Attributes }) =>
+      drivers.flatMap((driver) => {
+        if (Attributes?.[`driver.${driver}`] === undefined) return [];
+        const found = find((name) => Attributes[`driver.${driver}.${name}`] ?? '', driver);
+        return found ? [{ where: `node ${Name}`, ...found }] : [];
+      }),
+    );
+}
+
+export const sandboxChecks: readonly Check[] = [
+  {
+    id: 'sandbox-outdated',
+    severity: 'high',
+    title: 'Nodes confine exec, java and qemu tasks',
+    why: 'on older clients a job can become root, or open the files of other tasks',
+    find: ofDrivers(
+      ['exec', 'java', 'qemu'],
+      (attribute, driver) =>
+        attribute('users.allowed') === '' && {
+          what: `driver ${driver} publishes no user policy, so the client is older than this server`,
+          fix: 'upgrade the client: docs/guides/upgrading.md',
+        },
+    ),
+  },
+  {
+    id: 'sandbox-users',
+    severity: 'medium',
+    title: 'Tasks run only as users that the operator lists',
+    why: "a task that runs as a service's account reads that service's files in /etc",
+    find: ofDrivers(
+      ['exec', 'java', 'qemu'],
+      (attribute, driver) =>
+        attribute('users.allowed').split(',').includes('*') && {
+          what: `${driver} tasks may run as any account of the host`,
+          fix: 'name the accounts in the client option "user.allowlist", and keep the driver in "user.checked_drivers"',
+        },
+    ),
+  },
+  {
+    id: 'sandbox-host-namespaces',
+    severity: 'medium',
+    title: 'Tasks have their own PID and IPC namespaces',
+    why: 'tasks of all namespaces run as the same user, so one can then signal the others and read their memory',
+    find: ofDrivers(
+      ['exec', 'java'],
+      (attribute, driver) =>
+        [attribute('host_namespaces.enabled'), attribute('host_namespaces.default')].includes('true') && {
+          what: `${driver} tasks may share the PID or IPC namespace of the host`,
+          fix: `remove allow_host_namespaces, default_pid_mode and default_ipc_mode from plugin "${driver}"`,
+        },
+    ),
+  },
+  {
+    id: 'qemu-sandbox',
+    severity: 'medium',
+    title: 'QEMU runs in a sandbox',
+    why: "a guest that exploits QEMU gets the files and processes of QEMU's user",
+    find: ofDrivers(
+      ['qemu'],
+      (attribute) =>
+        attribute('sandbox') === 'false' && {
+          what: 'QEMU runs without a sandbox',
+          fix: 'run the agent as root without sandbox = false, or plugin "qemu" { config { enabled = false } }',
+        },
+    ),
+  },
+  {
+    id: 'qemu-args',
+    severity: 'low',
+    title: 'Jobs pass only the default arguments to QEMU',
+    why: 'other arguments open files and run commands wherever QEMU can',
+    find: ofDrivers(
+      ['qemu'],
+      (attribute) =>
+        !['', 'default'].includes(attribute('args_allowlist')) && {
+          what: `args_allowlist is ${attribute('args_allowlist')}`,
+          fix: 'remove args_allowlist from plugin "qemu"',
+          ...(attribute('sandbox') === 'true' ? {} : { severity: 'high' as const }),
+        },
+    ),
+  },
+];

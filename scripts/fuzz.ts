@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // `npm run fuzz -- [--requests N] [--inputs N] [--seed S]`: sends malformed requests to every HTTP route of an agent, then
-// runs generated Sentinel policies, Compose files and DNS queries under a heap limit. The seed is printed, so that a
-// failing run can be repeated.
+// runs generated Sentinel policies, Compose files, DNS queries and templates under a heap limit. The seed is printed,
+// so that a failing run can be repeated.
 
 import { spawnSync } from 'node:child_process';
 import { dirname } from 'node:path';
@@ -15,7 +15,8 @@ const { values } = parseArgs({
 const seed = values.seed ?? String(Date.now() % 1_000_000);
 const requests = values.requests ?? '100000';
 const inputs = values.inputs ?? '2000';
-const files = ['http/endpoints', 'bounded/bounded'].map((name) => `packages/agent/test/fuzz/${name}.test.ts`);
+const suites = ['http/endpoints', 'bounded/bounded', 'template/limits'];
+const files = suites.map((name) => `packages/agent/test/fuzz/${name}.test.ts`);
 console.log(`fuzz: ${requests} requests, ${inputs} inputs, seed ${seed}`);
 const result = spawnSync(process.execPath, ['--test', ...files], {
   stdio: 'inherit',

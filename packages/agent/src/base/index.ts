@@ -9,6 +9,7 @@ export * from './fs/mounts.ts';
 export * from './lifecycle.ts';
 export * from './load/own-bytes.ts';
 export * from './load/regex-size.ts';
+export * from './load/semaphore.ts';
 export * from './load/slices.ts';
 export * from './load/turn-budget.ts';
 export * from './log.ts';

@@ -51,3 +51,5 @@ export const maxUiFileBytes = 16 * 1024 * 1024;
 export const maxJsonContainers = 250_000;
 /** Pipelined requests that wait for an earlier response on their connection. More: the connection is closed. */
 export const maxPipelinedRequests = 256;
+/** Requests with a large job that are decoded and handled at the same time; further ones wait. Small jobs never wait. */
+export const maxLargeJobRequests = 1;

@@ -15,7 +15,14 @@ const tooLarge: Readonly<Record<string, readonly [Input<JobSpec>, RegExp]>> = {
     { TaskGroups: times(1_000, { Tasks: times(1_000, {}) }) },
     /more than 25000 blocks/,
   ],
-  'a huge map': [{ Meta: Object.fromEntries(times(10_001, 0).map((_, i) => [i, ''])) }, /10000 entries/],
+  'a huge map': [{ Meta: Object.fromEntries(times(2_001, 0).map((_, i) => [i, ''])) }, /2000 entries/],
+  'meta that many tasks inherit': [
+    {
+      Meta: Object.fromEntries(times(1_000, 0).map((_, i) => [i, ''])),
+      TaskGroups: [{ Tasks: times(100, {}) }],
+    },
+    /inherit more than/,
+  ],
   'a long group name': [{ TaskGroups: [{ Name: 'g'.repeat(2_000) }] }, /1024 characters/],
   'a service name that repeats the job name': [
     { Name: 'n'.repeat(1_000), TaskGroups: [{ Services: [{ Name: '${JOB}'.repeat(100_000) }] }] },

@@ -13,7 +13,9 @@ export const maxJobBlocks = 25_000;
 /** Repeatable blocks of one task group. */
 export const maxGroupBlocks = 5_000;
 /** Entries of one map in a job, such as `meta` or `env`. */
-export const maxMapEntries = 10_000;
+export const maxMapEntries = 2_000;
+/** `meta` entries that the tasks of one group inherit together: each becomes two environment variables. */
+export const maxInheritedMeta = 50_000;
 /** Characters of all strings and map keys in a job, with defaults filled in. */
 export const maxJobLength = 16 * 1024 * 1024;
 /** Characters of a group name or a port label; each allocation stores a copy. */
@@ -44,6 +46,7 @@ export function* checkJobSize(job: Input<JobSpec>): Slices<void> {
   const size: Size = { blocks: 0, length: 0, values: 0 };
   measure({ ...job, TaskGroups: null }, size);
   const inherited = placementCost(job);
+  const jobMeta = Object.keys(job.Meta ?? {}).length;
   let placement = 0;
   for (const [i, group] of present(job.TaskGroups).entries()) {
     const before = size.blocks;
@@ -51,6 +54,11 @@ export function* checkJobSize(job: Input<JobSpec>): Slices<void> {
     if (size.blocks - before > maxGroupBlocks)
       throw tooLarge(`Job.TaskGroups[${i}] has more than ${maxGroupBlocks} blocks`, 'split the group');
     checkLabels(group, i);
+    if ((jobMeta + Object.keys(group.Meta ?? {}).length) * (group.Tasks?.length ?? 0) > maxInheritedMeta)
+      throw tooLarge(
+        `the tasks of Job.TaskGroups[${i}] inherit more than ${maxInheritedMeta} meta entries together`,
+        'set meta on the tasks that need it',
+      );
     size.length += serviceNamesLength(group, (job.Name || job.ID || '').length);
     checkTotals(size);
     placement += [group, ...present(group.Tasks)].reduce((sum, each) => sum + placementCost(each), inherited);

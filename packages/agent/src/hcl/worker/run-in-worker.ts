@@ -6,7 +6,7 @@
 // never see it: they are parsed at once, and only when a limit is reached is the work done again in a thread.
 
 import { Worker } from 'node:worker_threads';
-import { AppError, type Clock } from '#base';
+import { AppError, type Clock, Semaphore } from '#base';
 
 export interface WorkerTask {
   /** A module that calls `answerParent`. */
@@ -34,20 +34,11 @@ export type WorkerReply =
 
 /** Threads that parse HCL at the same time, each with its own heap; further requests wait. */
 const maxHclThreads = 2;
-let running = 0;
-/** Bounded by the HTTP API's limit on concurrent expensive calls. */
-const waiting: (() => void)[] = [];
+const threads = new Semaphore(maxHclThreads);
 
-export async function runInWorker(task: WorkerTask, options: WorkerOptions): Promise<unknown> {
-  if (running < maxHclThreads) running += 1;
-  else await new Promise<void>((resume) => waiting.push(resume));
-  try {
-    return await runThread(task, options);
-  } finally {
-    const next = waiting.shift();
-    if (next) next();
-    else running -= 1;
-  }
+export function runInWorker(task: WorkerTask, options: WorkerOptions): Promise<unknown> {
+  // `runThread` reports a cancellation, and starts no thread then.
+  return threads.run(new AbortController().signal, () => runThread(task, options));
 }
 
 function runThread(task: WorkerTask, options: WorkerOptions): Promise<unknown> {

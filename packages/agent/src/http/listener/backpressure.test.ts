@@ -7,7 +7,7 @@ import { IncomingMessage, ServerResponse } from 'node:http';
 import { connect, type Socket } from 'node:net';
 import { Duplex } from 'node:stream';
 import { type TestContext, test } from 'node:test';
-import { Status_Leader } from '@serai/api';
+import { Job_Validate, Status_Leader, zero } from '@serai/api';
 import { testHttp, until, VirtualClock } from '#testing';
 import { maxJsonContainers, maxPipelinedRequests } from '../limits.ts';
 import { acceptWebSocket } from '../websocket/upgrade.ts';
@@ -58,6 +58,25 @@ test('a body with too many JSON objects is rejected; brackets in strings do not 
   const body = JSON.stringify({ JobHCL: '\\"{['.repeat(maxJsonContainers) });
   const { text } = await ask('PUT /v1/jobs/parse', { body });
   assert.doesNotMatch(text, /JSON objects and arrays/);
+});
+
+test('large jobs are handled one at a time, and small ones do not wait for them', async (t) => {
+  const { ask, rpc } = await testHttp(t);
+  const release = Promise.withResolvers<void>();
+  rpc.on(Job_Validate, async ({ Job }) => {
+    if (Job?.ID === 'large') await release.promise;
+    return zero(Job_Validate.reply);
+  });
+  const validate = (ID: string, tasks: number) => {
+    const body = JSON.stringify({ Job: { ID, TaskGroups: [{ Tasks: new Array(tasks).fill({}) }] } });
+    return ask('PUT /v1/validate/job', { body });
+  };
+  const large = [validate('large', 1_000), validate('large', 1_000)];
+  await until(() => rpc.calls.length >= 1);
+  for (let i = 0; i < 3; i++) assert.equal((await validate('small', 1)).status, 200);
+  assert.equal(rpc.calls.length, 4);
+  release.resolve();
+  for (const { status } of await Promise.all(large)) assert.equal(status, 200);
 });
 
 test('pings from a WebSocket peer that does not read queue one pong', async (t) => {

@@ -4,12 +4,20 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { formatDuration, type HttpMethod } from '@serai/api';
 import { type AuditRecord, failedOutcome } from '#audit';
-import { AppError } from '#base';
+import { AppError, Semaphore } from '#base';
 import type { PeerIdentity } from '#pki';
 import type { HttpApi } from '../dialects/dialect.ts';
 import type { Credentials, HttpDependencies, Identity } from '../doors.ts';
+import { maxLargeJobRequests } from '../limits.ts';
 import { auditedCall, createdToken, subjectOf } from '../request/audited.ts';
-import { BodyRefused, checkDeclaredLength, decodeBody, readBody, streamBody } from '../request/body.ts';
+import {
+  BodyRefused,
+  checkDeclaredLength,
+  decodeBody,
+  isLargeJob,
+  readBody,
+  streamBody,
+} from '../request/body.ts';
 import { needsToken } from '../request/browser-gate.ts';
 import { Call, type CallParts, type Entry } from '../request/call.ts';
 import { Gate } from '../request/gate.ts';
@@ -62,6 +70,7 @@ export class Pipeline {
   readonly #parts: PipelineParts;
   readonly #table: RouteTable<Entry>;
   readonly #gate = new Gate();
+  readonly #largeJobs = new Semaphore(maxLargeJobRequests);
   readonly #rates: Rates;
   /** ends the reads that are being answered */
   readonly #reads = new Set<() => void>();
@@ -187,8 +196,12 @@ export class Pipeline {
     if (request.method === 'GET') this.#reads.add(abort);
     const asked = { credentials: known.credentials, route: entry.route };
     const enough = whileAllowed(asked, dependencies, (error) => gone.abort(error));
+    let release: (() => void) | undefined;
     try {
-      const body = await this.#readBody(exchange, entry);
+      const spec = entry.route.request;
+      const bytes = await this.#readBody(exchange, entry);
+      if (bytes && isLargeJob(spec, bytes)) release = await this.#largeJobs.acquire(gone.signal);
+      const body = bytes && (await decodeBody(spec, bytes));
       const subject = body !== undefined && subjectOf(body, requestedNamespace(known.search) || 'default');
       if (subject) known.record.about(subject);
       const call = new Call({
@@ -222,21 +235,21 @@ export class Pipeline {
       request.socket.once('close', abort);
       await outcome.serve(await acceptWebSocket(exchange, upgrade, dependencies.clock));
     } finally {
+      release?.();
       enough();
       response.off('close', abort);
       this.#reads.delete(abort);
     }
   }
 
-  async #readBody(exchange: Exchange, entry: Entry): Promise<unknown> {
+  async #readBody(exchange: Exchange, entry: Entry): Promise<Buffer | undefined> {
     const { request, response } = exchange;
     const { kind } = entry.route.request;
     // A body that nobody asked for is thrown away by the server once the answer is out.
     if (kind === 'none') return undefined;
     if (request.headers.expect) response.writeContinue();
     if (kind === 'stream') return undefined;
-    const bytes = await readBody(request, limitOf(entry), this.#parts.dependencies.clock);
-    return await decodeBody(entry.route.request, bytes);
+    return await readBody(request, limitOf(entry), this.#parts.dependencies.clock);
   }
 
   /** Paths that are no routes: the UI, and nothing. */

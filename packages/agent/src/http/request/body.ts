@@ -114,9 +114,17 @@ export async function keyProblemsOf(body: object): Promise<readonly string[]> {
   return text === undefined ? [] : await inTurns(jobKeyProblemsInSlices(text));
 }
 
-/** Parsing allocates about 100 bytes for each `[` or `{`, so they are counted first. */
-function checkContainerCount(bytes: Buffer): void {
-  if (bytes.length <= maxJsonContainers) return;
+/** Whether a job in this body needs so much memory that it waits for a turn: see `maxLargeJobRequests`. */
+export function isLargeJob(spec: RequestSpec, bytes: Buffer): boolean {
+  if (spec.kind !== 'json' || !spec.sparse) return false;
+  return bytes.length > largeJobBytes || containerCount(bytes) > largeJobContainers;
+}
+
+const largeJobBytes = 512 * 1024;
+const largeJobContainers = 1_000;
+
+/** Counts the objects and arrays of a JSON text without parsing it. */
+function containerCount(bytes: Buffer): number {
   const [quote, backslash, bracket, brace] = [0x22, 0x5c, 0x5b, 0x7b];
   let count = 0;
   let inString = false;
@@ -126,6 +134,12 @@ function checkContainerCount(bytes: Buffer): void {
     else if (inString) at += byte === backslash ? 1 : 0;
     else if (byte === bracket || byte === brace) count += 1;
   }
+  return count;
+}
+
+/** Parsing allocates about 100 bytes for each `[` or `{`, so they are counted first. */
+function checkContainerCount(bytes: Buffer): void {
+  const count = bytes.length > maxJsonContainers ? containerCount(bytes) : 0;
   if (count > maxJsonContainers)
     throw new AppError(
       'limit',

@@ -1,17 +1,17 @@
 // SPDX-License-Identifier: MPL-2.0
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Slots } from './slots.ts';
+import { Semaphore } from './semaphore.ts';
 
 const { signal: never } = new AbortController();
 const tick = () => new Promise<void>((resolve) => setImmediate(resolve));
 
 test('no more than so many at a time, the others in their order', async () => {
-  const slots = new Slots(2);
+  const semaphore = new Semaphore(2);
   const log: string[] = [];
   const gates = Array.from({ length: 4 }, () => Promise.withResolvers<void>());
   const all = gates.map((gate, i) =>
-    slots.run(never, async () => {
+    semaphore.run(never, async () => {
       log.push(`+${i}`);
       await gate.promise;
       log.push(`-${i}`);
@@ -28,28 +28,28 @@ test('no more than so many at a time, the others in their order', async () => {
 });
 
 test('work that fails gives its place back', async () => {
-  const slots = new Slots(1);
+  const semaphore = new Semaphore(1);
   await assert.rejects(
-    slots.run(never, () => Promise.reject(new Error('no'))),
+    semaphore.run(never, () => Promise.reject(new Error('no'))),
     /no/,
   );
-  assert.equal(await slots.run(never, async () => 'next'), 'next');
+  assert.equal(await semaphore.run(never, async () => 'next'), 'next');
 });
 
 test('who gives up waiting takes no place', async () => {
-  const slots = new Slots(1);
+  const semaphore = new Semaphore(1);
   const gate = Promise.withResolvers<void>();
-  const first = slots.run(never, () => gate.promise);
+  const first = semaphore.run(never, () => gate.promise);
   const end = new AbortController();
-  const second = slots.run(end.signal, async () => 'second');
-  const third = slots.run(never, async () => 'third');
+  const second = semaphore.run(end.signal, async () => 'second');
+  const third = semaphore.run(never, async () => 'third');
   end.abort(new Error('enough'));
   await assert.rejects(second, /enough/);
   gate.resolve();
   await first;
   assert.equal(await third, 'third');
   await assert.rejects(
-    slots.run(AbortSignal.abort(new Error('too late')), async () => 'x'),
+    semaphore.run(AbortSignal.abort(new Error('too late')), async () => 'x'),
     /too late/,
   );
 });

@@ -14,7 +14,7 @@ interface Step {
 }
 
 const steps: readonly Step[] = [
-  { name: 'fuzz of the HTTP API', args: ['scripts/fuzz.ts', '--requests', '300000'] },
+  { name: 'fuzz tests', args: ['scripts/fuzz.ts', '--requests', '300000'] },
   {
     name: 'packages on fresh machines',
     args: ['scripts/test.ts', 'packages/agent/test/e2e/machines/packages.test.ts'],

@@ -56,16 +56,15 @@ test('strings of a value are replaced at any depth, keys and other types stay', 
 
 test('a text can not be blown up without end by long values', () => {
   const long = 'x'.repeat(maxInterpolatedLength / 4);
-  const out = interpolate('${v}'.repeat(100), () => long);
-  assert.ok(out.length <= maxInterpolatedLength + 100 * 4);
-  assert.ok(out.endsWith('${v}'));
+  assert.equal(interpolate('${v}'.repeat(4), () => long).length, maxInterpolatedLength);
+  assert.throws(() => interpolate('${v}'.repeat(5), () => long), /interpolating \$\{v\} exceeds the limit/);
 });
 
 test('all strings of a value share the limit on what variables may add', () => {
   const long = 'x'.repeat(maxInterpolatedLength / 4);
   const texts = Array.from({ length: 100 }, () => '${v}');
   for (const replace of [interpolateValue, interpolateConfig])
-    assert.equal(replace(texts, () => long).filter((text) => text === long).length, 4);
+    assert.throws(() => replace(texts, () => long), /exceeds the limit/);
 });
 
 test('names with a key in brackets are split', () => {

@@ -1,20 +1,25 @@
 // SPDX-License-Identifier: MPL-2.0
 // `${...}` at run time. What is unknown stays as it is written, as in Nomad.
 
+import { AppError } from '#base';
+
 /** Looks up what stands between `${` and `}`; undefined: unknown. */
 export type Lookup = (name: string) => string | undefined;
 
-/** Characters that variables may add to a task's meta, its env, its driver configuration or its services; further ones stay unexpanded. */
+/** Characters that variables may add to a task's meta, its env, its driver configuration or its services; more fails the task. */
 export const maxInterpolatedLength = 256 * 1024;
 
-/** Returns a lookup that treats variables as unknown once their values add up to `maxInterpolatedLength`. */
+/** Returns a lookup that throws an AppError once the values it has returned add up to `maxInterpolatedLength`. */
 export function limitedLookup(lookup: Lookup): Lookup {
   let left = maxInterpolatedLength;
   return (name) => {
     const value = lookup(name);
-    if (value === undefined || value.length > left) return undefined;
-    left -= value.length;
-    return value;
+    left -= value?.length ?? 0;
+    if (left >= 0) return value;
+    throw new AppError(
+      'invalid',
+      `interpolating \${${name.slice(0, 100)}} exceeds the limit of ${maxInterpolatedLength} characters that variables may add; pass large values in a template file`,
+    );
   };
 }
 

@@ -149,7 +149,7 @@ const context = {
   node: make(Node, { Attributes: found.attributes }),
   region: 'global',
   driver: drivers.get('echo'),
-  allocDir: { buildTask: async () => {}, mountSecrets: async () => {} },
+  allocDir: { buildTask: async () => {}, setTraversable: async () => {}, mountSecrets: async () => {} },
   paths: {},
   log: nullLogger,
   signal: new AbortController().signal,

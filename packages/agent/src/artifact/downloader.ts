@@ -103,7 +103,7 @@ export class Downloader {
       owner: place.owner,
       isRoot: process.getuid?.() === 0,
       extraPaths,
-      env: isolated ? env : { HOME: homedir(), ...env },
+      env,
     };
     return isolated ? walled(options) : unwalled(options);
   }

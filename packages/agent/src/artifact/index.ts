@@ -6,3 +6,4 @@ export * from './downloader.ts';
 export { staysInside } from './fetch/links.ts';
 export { type FetchLimits, fetchedName } from './protocol.ts';
 export { shown as shownSource } from './source/detect.ts';
+export { walkTree } from './tree.ts';

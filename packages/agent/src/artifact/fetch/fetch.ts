@@ -3,8 +3,8 @@
 
 import { createHash } from 'node:crypto';
 import { createReadStream } from 'node:fs';
-import { glob, mkdir, readdir, realpath, rename, rm, stat } from 'node:fs/promises';
-import { basename, dirname, join } from 'node:path';
+import { glob, mkdir, open, readdir, realpath, rename, rm, stat } from 'node:fs/promises';
+import { basename, join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { AppError, type Clock } from '#base';
 import { type FetchOrder, type FetchReport, fetchedName, scratchName } from '../protocol.ts';
@@ -12,14 +12,18 @@ import { type ArtifactSource, parseSource } from '../source/artifact-source.ts';
 import { type Checksum, findChecksum, type KnownHash } from '../source/checksum-text.ts';
 import { shown } from '../source/detect.ts';
 import { Budget } from './budget.ts';
+import { decompressed } from './decompress.ts';
 import { cloneRepository } from './git.ts';
 import { downloadFile, downloadText, type HttpOrder, HttpRefusal } from './http-download.ts';
 import { entryPath } from './links.ts';
 import { openBucket } from './s3.ts';
+import { TreeWriter } from './tree-writer.ts';
 import { unpack } from './unpack.ts';
 
 /** Bytes between two reports of progress. */
 const reportBytes = 1024 * 1024;
+
+const gzipName = /\.t?gz$/i;
 
 export interface FetchDependencies {
   readonly clock: Clock;
@@ -90,14 +94,15 @@ class Work {
       }
     }
     const prefix = `${bucket.key.replace(/\/$/, '')}/`;
+    await mkdir(this.#content);
+    const writer = new TreeWriter(this.#content, this.#budget);
     let found = 0;
     for await (const key of bucket.list(prefix)) {
       // some stores keep folders as objects
       if (key.endsWith('/')) continue;
-      const path = join(this.#content, entryPath(key.slice(prefix.length)));
-      await mkdir(dirname(path), { recursive: true });
       this.#budget.add('files', 1);
-      await this.#get(await bucket.order(key), path);
+      const path = await writer.prepare(entryPath(key.slice(prefix.length)));
+      await this.#get(await bucket.order(key), path, gzipName.test(key));
       found += 1;
     }
     const name = shown(this.#source.url.href);
@@ -118,7 +123,7 @@ class Work {
         `${shown(from.url.href)} is one file: mode = "dir" is for archives and folders; use "file" or "any"`,
       );
     const file = join(this.scratch, 'download');
-    await this.#get(from, file);
+    await this.#get(from, file, archive?.compression === 'gz' || gzipName.test(fileName));
     if (checksum) await this.#verify(file, checksum);
     const name = this.#order.fileName || fileName;
     if (!archive) return await this.#takeFile(file, name);
@@ -129,11 +134,11 @@ class Work {
     await this.#takeFolder(into);
   }
 
-  async #get(from: HttpOrder, path: string): Promise<void> {
+  async #get(from: HttpOrder, path: string, expectsGzip: boolean): Promise<void> {
     // the first bytes are told at once
     let reported = Number.NEGATIVE_INFINITY;
     const before = this.#received;
-    await downloadFile(from, path, (count, total) => {
+    const { isGzipEncoded } = await downloadFile(from, path, (count, total) => {
       this.#received += count;
       this.#budget.add('downloadBytes', count);
       if (total !== null) this.#budget.check('downloadBytes', before + total);
@@ -145,6 +150,7 @@ class Work {
         totalBytes: total === null ? null : before + total,
       });
     });
+    if (isGzipEncoded) await decodeGzip(path, { scratch: this.scratch, expectsGzip, budget: this.#budget });
   }
 
   async #verify(file: string, checksum: Checksum): Promise<void> {
@@ -204,6 +210,36 @@ class Work {
     if (!path.startsWith(`${await realpath(root)}/`)) throw problem('leads out of it');
     return path;
   }
+}
+
+/** Undoes `Content-Encoding: gzip` in place. The decoded bytes count as downloaded. */
+async function decodeGzip(
+  path: string,
+  {
+    scratch,
+    expectsGzip,
+    budget,
+  }: { readonly scratch: string; readonly expectsGzip: boolean; readonly budget: Budget },
+): Promise<void> {
+  const decoded = join(scratch, 'decoded');
+  // Some servers label every .gz file as encoded. It was only encoded if there is another gzip layer inside.
+  let isFirst = true;
+  await using file = await open(decoded, 'w', 0o644);
+  try {
+    for await (const chunk of decompressed(path, 'gz')) {
+      if (isFirst && expectsGzip && !(chunk[0] === 0x1f && chunk[1] === 0x8b)) return;
+      isFirst = false;
+      budget.add('downloadBytes', chunk.length);
+      await file.writeFile(chunk);
+    }
+  } catch (error) {
+    if (error instanceof AppError) throw error;
+    throw new AppError(
+      'unavailable',
+      `the server sent Content-Encoding: gzip, but decoding failed: ${(error as Error).message}`,
+    );
+  }
+  await rename(decoded, path);
 }
 
 async function onlyFile(folder: string): Promise<string> {

@@ -2,15 +2,17 @@
 // Repositories, by the machine's own git.
 
 import { spawn } from 'node:child_process';
-import { mkdir, readdir, stat, writeFile } from 'node:fs/promises';
-import { join } from 'node:path';
 import { AppError, type Clock } from '#base';
 import type { ArtifactSource } from '../source/artifact-source.ts';
 import { shown } from '../source/detect.ts';
+import { walkTree } from '../tree.ts';
 import type { Budget } from './budget.ts';
+import { gitEnvironment } from './git-environment.ts';
 
 /** How often the size of what comes in is looked at. */
 const lookMs = 2_000;
+/** Most files and directories of a cloned repository, including its submodules. */
+const maxRepositoryEntries = 1_000_000;
 /** Bytes of git's complaint that are told to users. */
 const maxComplaint = 500;
 
@@ -34,7 +36,8 @@ export async function cloneRepository(order: CloneOrder, clock: Clock): Promise<
     throw new AppError('invalid', `${JSON.stringify(ref)} is no name of a branch, tag or commit`);
   if (depth !== '' && !/^\d{1,9}$/.test(depth))
     throw new AppError('invalid', `depth = ${JSON.stringify(depth)} is no number`);
-  const env = await environment(order);
+  checkAuthority(source.url);
+  const env = await gitEnvironment({ ...order, sshKey: source.options.get('sshkey') ?? '' });
   const ended = new AbortController();
   const tooLarge = watchSize({ path: into, budget, onSize, clock, signal: ended.signal });
   const run = (...args: string[]): Promise<void> => git(args, { source, env, signal: ended.signal });
@@ -52,44 +55,21 @@ export async function cloneRepository(order: CloneOrder, clock: Clock): Promise<
   };
   try {
     await Promise.race([work(), tooLarge]);
+    await checkSize(into, budget);
   } finally {
     ended.abort();
   }
 }
 
-async function environment({
-  source,
-  privateDir,
-  knownHosts,
-  insecure,
-}: CloneOrder): Promise<NodeJS.ProcessEnv> {
-  await mkdir(privateDir, { recursive: true, mode: 0o700 });
-  const hosts = join(privateDir, 'known_hosts');
-  await writeFile(hosts, knownHosts, { mode: 0o600 });
-  const ssh = ['ssh', '-o', 'BatchMode=yes', '-o', `UserKnownHostsFile=${hosts}`];
-  const key = source.options.get('sshkey') ?? '';
-  if (key !== '') {
-    const file = join(privateDir, 'key');
-    await writeFile(file, decodeKey(key), { mode: 0o600 });
-    ssh.push('-i', file, '-o', 'IdentitiesOnly=yes');
-  }
-  return {
-    ...process.env,
-    GIT_TERMINAL_PROMPT: '0',
-    GIT_SSH_COMMAND: ssh.map((word) => `'${word}'`).join(' '),
-    ...(insecure ? { GIT_SSL_NO_VERIFY: '1' } : {}),
-  };
-}
-
-/** Base64 of a private key; in a URL its `+` have become spaces. */
-function decodeKey(text: string): string {
-  const key = Buffer.from(text.trim().replaceAll(' ', '+'), 'base64').toString('latin1');
-  if (!key.startsWith('-----BEGIN '))
+/** Git passes the user and host of an SSH address to ssh, whose configuration may pass them to a shell. */
+function checkAuthority({ protocol, username, hostname, href }: URL): void {
+  const isPlain =
+    /^(\w[\w.-]*|\[[\da-f:.]+\])$/i.test(hostname) && /^([\w~]([\w.+~-]|%40)*)?$/.test(username);
+  if (!/^https?:$/.test(protocol) && !isPlain)
     throw new AppError(
       'invalid',
-      'sshkey is the private key in base64: sshkey = "$(base64 -w0 ~/.ssh/id_ed25519)"',
+      `the user or host name of ${shown(href)} has characters that are not allowed`,
     );
-  return key.endsWith('\n') ? key : `${key}\n`;
 }
 
 function git(
@@ -162,21 +142,22 @@ async function watchSize({
 }): Promise<never> {
   for (;;) {
     await clock.sleep(lookMs, signal).catch(() => new Promise<never>(() => {}));
-    const bytes = await sizeOf(path);
-    onSize(bytes);
-    budget.check('downloadBytes', bytes);
+    onSize(await checkSize(path, budget));
   }
 }
 
-async function sizeOf(path: string): Promise<number> {
-  let bytes = 0;
-  const entries = await readdir(path, { recursive: true, withFileTypes: true }).catch(() => []);
-  for (const entry of entries) {
-    if (!entry.isFile()) continue;
-    bytes += await stat(join(entry.parentPath, entry.name)).then(
-      ({ size }) => size,
-      () => 0,
-    );
+/** Returns the bytes of a working tree and its history. @throws AppError `invalid` if it exceeds a limit. */
+export async function checkSize(
+  path: string,
+  budget: Budget,
+  maxEntries = maxRepositoryEntries,
+): Promise<number> {
+  let [bytes, entries] = [0, 0];
+  for await (const { stats } of walkTree(path)) {
+    if (stats.isFile()) bytes += stats.size;
+    budget.check('downloadBytes', bytes);
+    if (++entries > maxEntries)
+      throw new AppError('invalid', `the repository has more than ${maxEntries} files and directories`);
   }
   return bytes;
 }

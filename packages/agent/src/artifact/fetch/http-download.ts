@@ -1,12 +1,16 @@
 // SPDX-License-Identifier: MPL-2.0
 // A file by http or https, written as it arrives. Proxies are those of the environment.
 
+import { lookup } from 'node:dns';
 import { createWriteStream } from 'node:fs';
 import { Agent as HttpAgent, request as httpRequest, type IncomingMessage } from 'node:http';
 import { Agent as HttpsAgent, request as httpsRequest } from 'node:https';
+import { type BlockList, isIP, type LookupFunction } from 'node:net';
 import { pipeline } from 'node:stream/promises';
+import { gunzipSync } from 'node:zlib';
 import { AppError } from '#base';
 import { shown } from '../source/detect.ts';
+import { metadataAddresses } from './metadata-addresses.ts';
 
 /** Redirects that are followed; browsers and Go's client stop at about as many. */
 const maxRedirects = 10;
@@ -18,6 +22,8 @@ export interface HttpOrder {
   readonly headers: Readonly<Record<string, string>>;
   /** certificates are not checked */
   readonly insecure: boolean;
+  /** Addresses that are never contacted. Default: those of cloud metadata services. */
+  readonly denied?: BlockList;
 }
 
 /** `unavailable`: it may come; the status of an answer is in its context. */
@@ -34,7 +40,7 @@ export async function downloadFile(
   order: HttpOrder,
   path: string,
   onBytes: (count: number, total: number | null) => void,
-): Promise<void> {
+): Promise<{ readonly isGzipEncoded: boolean }> {
   const answer = await open(order);
   const length = Number(answer.headers['content-length'] ?? Number.NaN);
   const total = Number.isSafeInteger(length) ? length : null;
@@ -51,18 +57,29 @@ export async function downloadFile(
     if (error instanceof AppError) throw error;
     throw new AppError('unavailable', `the download of ${shown(order.url.href)} broke off: ${textOf(error)}`);
   });
+  return { isGzipEncoded: isGzipEncoded(answer, order) };
+}
+
+/** As with Go's HTTP client, a job that sets Accept-Encoding itself gets the body as it was sent. */
+function isGzipEncoded(answer: IncomingMessage, { headers }: HttpOrder): boolean {
+  const isRequested = Object.keys(headers).some((name) => name.toLowerCase() === 'accept-encoding');
+  return !isRequested && /^(x-)?gzip$/i.test(answer.headers['content-encoding'] ?? '');
 }
 
 export async function downloadText(order: HttpOrder): Promise<string> {
   const pieces: Buffer[] = [];
   let length = 0;
-  for await (const piece of await open(order)) {
+  const answer = await open(order);
+  for await (const piece of answer) {
     length += (piece as Buffer).length;
     if (length > maxTextBytes)
       throw new AppError('invalid', `${shown(order.url.href)} has more than ${maxTextBytes} bytes`);
     pieces.push(piece as Buffer);
   }
-  return Buffer.concat(pieces).toString('utf8');
+  const body = Buffer.concat(pieces);
+  return (isGzipEncoded(answer, order) ? gunzipSync(body, { maxOutputLength: maxTextBytes }) : body).toString(
+    'utf8',
+  );
 }
 
 async function open(order: HttpOrder): Promise<IncomingMessage> {
@@ -91,10 +108,34 @@ async function open(order: HttpOrder): Promise<IncomingMessage> {
   }
 }
 
-function ask({ url, headers, insecure }: HttpOrder): Promise<IncomingMessage> {
+/** Checks the addresses that the connection will use, so that a name cannot resolve differently in between. */
+function checkedLookup(check: (address: string) => AppError | undefined): LookupFunction {
+  return (hostname, options, callback) =>
+    lookup(hostname, options, (error, found, family) => {
+      const addresses = Array.isArray(found) ? found.map(({ address }) => address) : [found];
+      callback(error ?? addresses.map(check).find(Boolean) ?? null, found, family);
+    });
+}
+
+async function ask({
+  url,
+  headers,
+  insecure,
+  denied = metadataAddresses,
+}: HttpOrder): Promise<IncomingMessage> {
+  const check = (address: string): AppError | undefined =>
+    isIP(address) !== 0 && denied.check(address, isIP(address) === 6 ? 'ipv6' : 'ipv4')
+      ? new AppError(
+          'denied',
+          `${shown(url.href)} is a cloud metadata service (${address}), which artifacts may not use`,
+        )
+      : undefined;
+  const refusal = check(url.hostname.replace(/^\[|\]$/g, ''));
+  if (refusal) throw refusal;
   const { username, password } = url;
   const user = `${decodeURIComponent(username)}:${decodeURIComponent(password)}`;
   const options = {
+    lookup: checkedLookup(check),
     headers: {
       'user-agent': 'serai',
       accept: '*/*',
@@ -103,7 +144,7 @@ function ask({ url, headers, insecure }: HttpOrder): Promise<IncomingMessage> {
     },
   };
   const proxyEnv = process.env;
-  return new Promise((resolve, reject) => {
+  return await new Promise((resolve, reject) => {
     const request =
       url.protocol === 'https:'
         ? httpsRequest(url, {
@@ -113,7 +154,11 @@ function ask({ url, headers, insecure }: HttpOrder): Promise<IncomingMessage> {
         : httpRequest(url, { ...options, agent: new HttpAgent({ proxyEnv }) });
     request.on('response', resolve);
     request.on('error', (error) =>
-      reject(new AppError('unavailable', `can't reach ${shown(url.href)}: ${textOf(error)}`)),
+      reject(
+        error instanceof AppError
+          ? error
+          : new AppError('unavailable', `can't reach ${shown(url.href)}: ${textOf(error)}`),
+      ),
     );
     request.end();
   });

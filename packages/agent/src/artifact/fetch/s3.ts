@@ -26,9 +26,7 @@ export function openBucket(
   }: { readonly insecure: boolean; readonly env: Readonly<Record<string, string | undefined>> },
 ): Bucket {
   const { origin, path, key, region } = placeOf(source.url);
-  const option = (name: string, variable: string): string => source.options.get(name) || env[variable] || '';
-  const accessKeyId = option('aws_access_key_id', 'AWS_ACCESS_KEY_ID');
-  const secretAccessKey = option('aws_access_key_secret', 'AWS_SECRET_ACCESS_KEY');
+  const { accessKeyId, secretAccessKey, sessionToken } = credentialsFor(new URL(origin), source.options, env);
   if (source.options.has('aws_profile'))
     throw new AppError(
       'unsupported',
@@ -38,7 +36,6 @@ export function openBucket(
     throw new AppError('invalid', 'a key for S3 has two parts: aws_access_key_id and aws_access_key_secret');
   const signed = async (url: URL): Promise<HttpOrder> => {
     if (accessKeyId === '') return { url, headers: {}, insecure };
-    const sessionToken = option('aws_access_token', 'AWS_SESSION_TOKEN');
     const signer = new AwsV4Signer({
       url: url.href,
       accessKeyId,
@@ -73,6 +70,27 @@ export function openBucket(
       }
     },
   };
+}
+
+/**
+ * The job's credentials if it has any, else the node's; never a mixture. The job chooses the host, so the node's go only to
+ * Amazon S3 over TLS and to the endpoint that the operator names.
+ */
+export function credentialsFor(
+  store: URL,
+  options: ReadonlyMap<string, string>,
+  env: Readonly<Record<string, string | undefined>>,
+): { readonly accessKeyId: string; readonly secretAccessKey: string; readonly sessionToken: string } {
+  const own = ['aws_access_key_id', 'aws_access_key_secret', 'aws_access_token'].map((name) =>
+    options.get(name),
+  );
+  const nodes = ['AWS_ACCESS_KEY_ID', 'AWS_SECRET_ACCESS_KEY', 'AWS_SESSION_TOKEN'].map((name) => env[name]);
+  const isTrusted =
+    /^https:\/\/(.+\.)?s3(\.dualstack)?([.-][a-z0-9-]+)?\.amazonaws\.com$/.test(store.origin) ||
+    URL.parse(env['AWS_ENDPOINT_URL'] ?? '')?.origin === store.origin;
+  const [accessKeyId = '', secretAccessKey = '', sessionToken = ''] =
+    isTrusted && !own.some(Boolean) ? nodes : own;
+  return { accessKeyId, secretAccessKey, sessionToken };
 }
 
 /** `path` ends in `/`; below it are the keys. */

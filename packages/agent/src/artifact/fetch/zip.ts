@@ -2,9 +2,10 @@
 // Entries of a zip file, one by one.
 
 import { Readable } from 'node:stream';
+import { crc32 } from 'node:zlib';
 import { type Entry, openPromise, type ZipFile } from 'yauzl';
 import { AppError } from '#base';
-import type { ArchiveEntry } from './unpack.ts';
+import type { ArchiveEntry } from './tree-writer.ts';
 
 /** Where the permissions of Unix are in what DOS keeps there. */
 const modeShift = 16;
@@ -33,12 +34,22 @@ async function entryOf(zip: ZipFile, entry: Entry): Promise<ArchiveEntry> {
   if (entry.fileName.endsWith('/')) return { ...base, kind: 'directory', mode: mode === 0 ? 0o755 : mode };
   if (entry.isEncrypted())
     throw new AppError('invalid', 'the archive is encrypted: it needs one without a password');
-  const content = await zip.openReadStreamPromise(entry);
+  const content = verified(await zip.openReadStreamPromise(entry), entry);
   if ((mode & fileTypeMask) !== symlinkType)
     return { ...base, kind: 'file', mode: mode === 0 ? 0o644 : mode, content };
-  const pieces: Buffer[] = [];
+  const pieces: Uint8Array[] = [];
   if (entry.uncompressedSize > maxTargetBytes)
-    throw new AppError('invalid', 'the archive has a link without an end');
-  for await (const piece of content) pieces.push(piece as Buffer);
+    throw new AppError('invalid', `the archive has a link whose target exceeds ${maxTargetBytes} bytes`);
+  for await (const piece of content) pieces.push(piece);
   return { ...base, kind: 'symlink', mode, target: Buffer.concat(pieces).toString('utf8') };
+}
+
+/** yauzl checks sizes, but not checksums. */
+async function* verified(content: AsyncIterable<Uint8Array>, entry: Entry): AsyncGenerator<Uint8Array> {
+  let checksum = 0;
+  for await (const chunk of content) {
+    checksum = crc32(chunk, checksum);
+    yield chunk;
+  }
+  if (checksum !== entry.crc32) throw new Error(`${JSON.stringify(entry.fileName)} has a wrong checksum`);
 }

@@ -21,6 +21,8 @@ export interface ProgramFiles {
   readonly build: string;
   /** entry of a worker thread, by its source below packages/agent/src, without ending */
   readonly worker: (source: string) => URL;
+  /** A file that is shipped unchanged, by its path below packages/agent/src. scripts/bundle.mjs copies it. */
+  readonly asset: (source: string) => string;
 }
 
 /** @param module where a module of `base` lies, as source or in the bundle */
@@ -40,6 +42,7 @@ export function programFilesOf(module: string): ProgramFiles {
     build: isSource ? join(root, 'package.json') : join(dist, 'build.json'),
     worker: (source) =>
       pathToFileURL(isSource ? join(sources, `${source}.ts`) : join(dist, `${basename(source)}.mjs`)),
+    asset: (source) => (isSource ? join(sources, source) : join(dist, basename(source))),
   };
 }
 

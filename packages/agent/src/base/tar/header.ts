@@ -115,13 +115,10 @@ export function parseTarBlock(header: Buffer): TarBlock | undefined {
     const end = bytes.indexOf(0);
     return bytes.toString('utf8', 0, end === -1 ? length : end);
   };
-  const octal = (field: Field): number => {
-    const digits = text(field).trim();
-    if (!/^[0-7]*$/.test(digits)) throw new AppError('invalid', 'an archive has a number that is none');
-    return digits === '' ? 0 : Number.parseInt(digits, 8);
-  };
-  if (octal(fields.checksum) !== checksum(header)) throw new AppError('invalid', 'this is no tar archive');
-  const prefix = text(fields.magic).startsWith('ustar') ? text(fields.prefix) : '';
+  const octal = ({ at, length }: Field): number => parseTarNumber(header.subarray(at, at + length));
+  if (octal(fields.checksum) !== checksum(header)) throw new AppError('invalid', 'this is not a tar archive');
+  // The GNU format, whose magic ends in spaces, keeps other data there.
+  const prefix = text(fields.magic) === 'ustar' ? text(fields.prefix) : '';
   const name = text(fields.name);
   return {
     type: text(fields.type) || '0',
@@ -135,6 +132,15 @@ export function parseTarBlock(header: Buffer): TarBlock | undefined {
       target: text(fields.target),
     },
   };
+}
+
+/** Parses a numeric field: octal text, or GNU's base-256 if the highest bit is set. @throws AppError `invalid` */
+export function parseTarNumber(field: Buffer): number {
+  if ((field[0] ?? 0) & 0x80)
+    return Number(BigInt.asIntN(field.length * 8 - 1, BigInt(`0x${field.toString('hex')}`)));
+  const digits = (field.toString('latin1').split('\0')[0] ?? '').trim();
+  if (!/^[0-7]*$/.test(digits)) throw new AppError('invalid', 'an archive has an invalid number');
+  return digits === '' ? 0 : Number.parseInt(digits, 8);
 }
 
 /** @throws AppError `invalid` */

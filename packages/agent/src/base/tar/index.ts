@@ -3,3 +3,4 @@
 
 export * from './header.ts';
 export * from './reader.ts';
+export type { SparseMap } from './sparse.ts';

@@ -1,60 +1,139 @@
 // SPDX-License-Identifier: MPL-2.0
-// Reads an archive as it arrives. Files, directories and symbolic links; all else is passed over.
+// Reads a tar archive as a stream: the V7, ustar, pax and GNU formats.
 
 import { AppError } from '../errors.ts';
-import { parsePax, parseTarBlock, type TarEntry, tarBlockBytes } from './header.ts';
+import { parsePax, parseTarBlock, type TarBlock, type TarEntry, tarBlockBytes } from './header.ts';
+import { readGnuSparseMap, readPaxSparseMap, type SparseMap } from './sparse.ts';
 
-/** Most bytes of pax records for one entry. */
-const maxPaxBytes = 64 * 1024;
+/** Most bytes of the pax records or the long name of one entry. */
+const maxPaxBytes = 1024 * 1024;
 
 export interface TarItem extends TarEntry {
-  /** Of a file, to be read before the next item is asked for; what is left of it is skipped. */
+  /** A file's data. It must be read before the next item is requested; the rest is skipped. */
   readonly content: AsyncIterable<Buffer>;
 }
 
-/** @throws AppError `invalid` when the archive is broken or ends too early */
+export interface ForeignTarItem extends Omit<TarItem, 'kind'> {
+  /** `special`: a device, FIFO or volume label. */
+  readonly kind: TarEntry['kind'] | 'hardlink' | 'special';
+  /** If set, `content` and `sizeBytes` cover only the data regions. */
+  readonly sparse: SparseMap | undefined;
+}
+
+/**
+ * Reads an archive that Serai wrote: files, directories and symbolic links, up to the end marker. Other entries are skipped.
+ * @throws AppError `invalid` if the archive is broken or truncated.
+ */
 export async function* readTar(source: AsyncIterable<Uint8Array>): AsyncGenerator<TarItem> {
   await using bytes = new ByteReader(source);
-  let pax: ReadonlyMap<string, string> = new Map();
-  for (;;) {
-    const block = parseTarBlock(await bytes.exactly(tarBlockBytes));
-    if (!block) return;
-    const number = (key: string, value: number): number => {
-      const told = Number(pax.get(key) ?? value);
-      if (!Number.isSafeInteger(told) || told < 0)
-        throw new AppError('invalid', `an archive has a ${key} that is no number`);
-      return told;
-    };
-    const sizeBytes = number('size', block.entry.sizeBytes);
-    const padding = (tarBlockBytes - (sizeBytes % tarBlockBytes)) % tarBlockBytes;
-    if (block.type === 'x') {
-      if (sizeBytes > maxPaxBytes) throw new AppError('limit', 'an archive has too many pax records');
-      pax = parsePax(await bytes.exactly(sizeBytes));
-      await bytes.exactly(padding);
-      continue;
-    }
-    const kind = kinds[block.type];
-    const left = { bytes: sizeBytes };
-    const content = bytes.part(left);
-    if (kind) {
-      yield {
-        ...block.entry,
-        kind,
-        sizeBytes,
-        path: pax.get('path') ?? block.entry.path,
-        target: pax.get('linkpath') ?? block.entry.target,
-        uid: number('uid', block.entry.uid),
-        gid: number('gid', block.entry.gid),
-        content,
-      };
-    }
-    pax = new Map();
-    for await (const _ of bytes.part(left));
-    await bytes.exactly(padding);
+  for await (const { kind, sparse, ...item } of untilEndMarker(bytes, { isRequired: true })) {
+    if (sparse) throw new AppError('invalid', 'an archive has an unexpected sparse file');
+    if (kind !== 'hardlink' && kind !== 'special') yield { ...item, kind };
   }
 }
 
-const kinds: Readonly<Record<string, TarEntry['kind']>> = { '0': 'file', '2': 'symlink', '5': 'directory' };
+/**
+ * Reads an archive from any tool. The end marker is optional, and the source is read to its end, so that a decompressor
+ * verifies its checksum. @throws AppError `invalid` if the archive is broken or has an entry of an unknown type.
+ */
+export async function* readForeignTar(source: AsyncIterable<Uint8Array>): AsyncGenerator<ForeignTarItem> {
+  await using bytes = new ByteReader(source);
+  if (await bytes.isAtEnd()) throw new AppError('invalid', 'the archive is empty');
+  while (!(await bytes.isAtEnd())) yield* untilEndMarker(bytes, { isRequired: false });
+}
+
+const kinds: Readonly<Record<string, ForeignTarItem['kind']>> = {
+  '0': 'file',
+  '1': 'hardlink',
+  '2': 'symlink',
+  '3': 'special',
+  '4': 'special',
+  '5': 'directory',
+  '6': 'special',
+  '7': 'file',
+  D: 'directory',
+  S: 'file',
+  V: 'special',
+};
+
+const paddingOf = (sizeBytes: number): number =>
+  (tarBlockBytes - (sizeBytes % tarBlockBytes)) % tarBlockBytes;
+
+async function* untilEndMarker(
+  bytes: ByteReader,
+  { isRequired }: { readonly isRequired: boolean },
+): AsyncGenerator<ForeignTarItem> {
+  let pax = new Map<string, string>();
+  while (isRequired || pax.size > 0 || !(await bytes.isAtEnd())) {
+    const header = await bytes.exactly(tarBlockBytes);
+    const block = parseTarBlock(header);
+    if (!block) return;
+    if ('xgLK'.includes(block.type)) {
+      pax = await readExtension(bytes, block, pax);
+      continue;
+    }
+    const entry = entryOf(block, pax);
+    const left = { bytes: entry.sizeBytes };
+    const sparse =
+      block.type === 'S'
+        ? await readGnuSparseMap(header, () => bytes.exactly(tarBlockBytes))
+        : await readPaxSparseMap(pax, () => {
+            left.bytes -= tarBlockBytes;
+            return bytes.exactly(tarBlockBytes);
+          });
+    if (sparse && sparse.regions.reduce((sum, { length }) => sum + length, 0) !== left.bytes)
+      throw new AppError('invalid', 'an archive has a sparse file whose map does not match its data');
+    yield { ...entry, sizeBytes: left.bytes, sparse, content: bytes.part(left) };
+    pax = new Map();
+    for await (const _ of bytes.part(left));
+    await bytes.exactly(paddingOf(entry.sizeBytes));
+  }
+}
+
+/** Reads pax records or a GNU long name, and returns what applies to the next entry. Global records are ignored. */
+async function readExtension(
+  bytes: ByteReader,
+  { type, entry: { sizeBytes } }: TarBlock,
+  pax: Map<string, string>,
+): Promise<Map<string, string>> {
+  if (sizeBytes < 0 || sizeBytes > maxPaxBytes)
+    throw new AppError('limit', `an archive has an extended header of more than ${maxPaxBytes} bytes`);
+  const body = await bytes.exactly(sizeBytes);
+  await bytes.exactly(paddingOf(sizeBytes));
+  if (type === 'g') return pax;
+  if (type === 'x') return new Map(parsePax(body));
+  return pax.set(type === 'L' ? 'path' : 'linkpath', body.toString('utf8').split('\0')[0] ?? '');
+}
+
+function entryOf(
+  { type, entry }: TarBlock,
+  pax: ReadonlyMap<string, string>,
+): Omit<ForeignTarItem, 'content' | 'sparse'> {
+  const number = (key: string, value: number): number => {
+    const stated = Number(pax.get(key) ?? value);
+    if (!Number.isSafeInteger(stated) || stated < 0)
+      throw new AppError('invalid', `an archive has an invalid ${key}`);
+    return stated;
+  };
+  const path = pax.get('GNU.sparse.name') ?? pax.get('path') ?? entry.path;
+  // The V7 format marks directories only by their name.
+  const kind = type === '0' && path.endsWith('/') && entry.sizeBytes === 0 ? 'directory' : kinds[type];
+  if (!kind)
+    throw new AppError(
+      'invalid',
+      `an archive has an entry ${JSON.stringify(path)} of the unsupported type ${JSON.stringify(type)}`,
+    );
+  return {
+    ...entry,
+    kind,
+    path,
+    // Links, devices and directories have no data, whatever their size says.
+    sizeBytes: '123456'.includes(type) ? 0 : number('size', entry.sizeBytes),
+    target: pax.get('linkpath') ?? entry.target,
+    uid: Number(pax.get('uid') ?? entry.uid) >>> 0,
+    gid: Number(pax.get('gid') ?? entry.gid) >>> 0,
+  };
+}
 
 class ByteReader {
   readonly #source: AsyncIterator<Uint8Array>;
@@ -68,6 +147,15 @@ class ByteReader {
     await this.#source.return?.();
   }
 
+  async isAtEnd(): Promise<boolean> {
+    while (this.#piece.length === 0) {
+      const next = await this.#source.next();
+      if (next.done) return true;
+      this.#piece = Buffer.from(next.value.buffer, next.value.byteOffset, next.value.byteLength);
+    }
+    return false;
+  }
+
   async exactly(count: number): Promise<Buffer> {
     const pieces: Buffer[] = [];
     for await (const piece of this.part({ bytes: count })) pieces.push(piece);
@@ -77,12 +165,7 @@ class ByteReader {
   /** The next bytes; counts down what is left of them. */
   async *part(left: { bytes: number }): AsyncGenerator<Buffer> {
     while (left.bytes > 0) {
-      if (this.#piece.length === 0) {
-        const next = await this.#source.next();
-        if (next.done) throw new AppError('invalid', 'an archive ends too early');
-        this.#piece = Buffer.from(next.value.buffer, next.value.byteOffset, next.value.byteLength);
-        continue;
-      }
+      if (await this.isAtEnd()) throw new AppError('invalid', 'an archive ends too early');
       const piece = this.#piece.subarray(0, left.bytes);
       this.#piece = this.#piece.subarray(piece.length);
       left.bytes -= piece.length;

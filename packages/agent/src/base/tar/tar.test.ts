@@ -113,7 +113,7 @@ test('tar reads ours, and we read what tar writes', async (t) => {
 test('what is broken is an error, never a crash', async () => {
   const whole = archiveOf({ text: 'x'.repeat(600) });
   await assert.rejects(read(whole.subarray(0, 900)), /ends too early/);
-  await assert.rejects(read(Buffer.alloc(1024, 7)), /is none|no tar archive/);
+  await assert.rejects(read(Buffer.alloc(1024, 7)), /invalid number|not a tar archive/);
   await fc.assert(
     fc.asyncProperty(fc.nat({ max: 1023 }), fc.nat({ max: 255 }), async (at, byte) => {
       const changed = Buffer.from(archiveOf({ path: 'y'.repeat(200), text: 'x' }));

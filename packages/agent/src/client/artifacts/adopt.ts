@@ -1,51 +1,138 @@
 // SPDX-License-Identifier: MPL-2.0
-// What was downloaded becomes the task's: looked through once, then moved to its place.
+// Inspects a finished download and moves it into the task's directories.
 
-import { staysInside } from '#artifact';
-import { AppError, type SafeDir, type SafeOwner } from '#base';
+import { readdir, readlink } from 'node:fs/promises';
+import { join, posix } from 'node:path';
+import { staysInside, walkTree } from '#artifact';
+import { AppError, SafeDir, type SafeOwner, type SafeStat } from '#base';
 
 export interface Adoption {
-  /** both relative to the allocation's directory */
+  /** Relative to the allocation directory, in a directory that only the agent can enter. */
   readonly from: string;
+  /** Relative to the allocation directory. */
   readonly to: string;
-  /** of folders that are made on the way; undefined: the agent's user */
+  /** The task's secrets directory: its path in the allocation directory, and where it really is. */
+  readonly secrets: { readonly path: string; readonly location: string };
+  /** The owner of directories created on the way. Undefined: the agent's user. */
   readonly owner: SafeOwner | undefined;
-  /** links that lead out of the allocation are refused */
+  /** Whether links that leave the allocation are refused. */
   readonly inspect: boolean;
 }
 
-/** @throws AppError `invalid` that names the link; then nothing was moved. */
-export async function adopt(dir: SafeDir, adoption: Adoption): Promise<void> {
-  const { from, to, owner } = adoption;
-  if (adoption.inspect) await inspect(dir, from, to);
-  if (!(await dir.exists(to)))
-    await dir.mkdir(to, { recursive: true, mode: 0o755, ...(owner ? { owner } : {}) });
-  await moveInto(dir, from, to);
+const setuidOrSetgid = 0o6000;
+
+/**
+ * Returns the first path that was put into the secrets directory, if any, relative to the allocation directory.
+ * @throws AppError `invalid` that names the unsafe entry.
+ */
+export async function adopt(dir: SafeDir, adoption: Adoption): Promise<string | undefined> {
+  await inspect(dir, adoption);
+  const move = new Move(dir, adoption);
+  await move.into(adoption.from, posix.normalize(adoption.to).replace(/\/$/, ''));
+  return move.firstSecret;
 }
 
-async function inspect(dir: SafeDir, from: string, to: string): Promise<void> {
-  for (const { name, kind } of await dir.list(from)) {
-    if (kind === 'directory') await inspect(dir, `${from}/${name}`, `${to}/${name}`);
-    if (kind !== 'symlink') continue;
-    const target = await dir.readlink(`${from}/${name}`);
-    if (!staysInside(`${to}/${name}`, target))
-      throw new AppError(
-        'invalid',
-        `it has a link ${JSON.stringify(name)} to ${JSON.stringify(target)}, outside of the allocation; client { artifact { disable_artifact_inspection = true } } allows that`,
+/** Does not trust the fetcher, which has run parsers on untrusted input. */
+async function inspect(dir: SafeDir, { from, to, secrets, inspect: checksLinks }: Adoption): Promise<void> {
+  for await (const { path, relative, stats } of walkTree(join(dir.root, from))) {
+    const place = posix.join(to, relative);
+    const refuse = (problem: string): never => {
+      throw new AppError('invalid', `${JSON.stringify(relative || '.')} ${problem}`);
+    };
+    if (stats.isDirectory()) continue;
+    // Drivers mount these directories by path, so a link in their place would expose its target.
+    if (relative === '' || isLayout(place)) refuse(`would replace the directory ${JSON.stringify(place)}`);
+    if (stats.isFile()) {
+      if (stats.mode & setuidOrSetgid) refuse('has the setuid or setgid bit');
+      continue;
+    }
+    if (!stats.isSymbolicLink()) refuse('is not a file, directory or symbolic link');
+    const target = await readlink(path);
+    // The secrets directory may be located elsewhere, where `..` means something else.
+    const inSecrets = below(secrets.path, place);
+    if (checksLinks && !staysInside(inSecrets ?? place, target))
+      refuse(
+        `is a link to ${JSON.stringify(target)}, outside of the ${inSecrets === undefined ? 'allocation' : 'secrets directory'}; client { artifact { disable_artifact_inspection = true } } allows that`,
       );
   }
 }
 
-/** Folders that are there already get what is new in them; of files the new one counts. */
-async function moveInto(dir: SafeDir, from: string, to: string): Promise<void> {
-  for (const { name, kind } of await dir.list(from)) {
-    const [source, target] = [`${from}/${name}`, `${to}/${name}`];
-    const there = (await dir.exists(target)) ? (await dir.stat(target)).kind : undefined;
-    if (kind === 'directory' && there === 'directory') {
-      await moveInto(dir, source, target);
-      continue;
+/** Whether a path is one of the directories that every allocation has. */
+function isLayout(path: string): boolean {
+  return /^(alloc(\/(data|logs|tmp))?|(?!alloc\/)[^/]+(\/(local|secrets|tmp))?)$/.test(path);
+}
+
+/** `path` relative to `directory`, or undefined if it is outside. */
+function below(directory: string, path: string): string | undefined {
+  return `${path}/`.startsWith(`${directory}/`) ? path.slice(directory.length + 1) : undefined;
+}
+
+class Move {
+  firstSecret: string | undefined;
+  readonly #dir: SafeDir;
+  readonly #adoption: Adoption;
+
+  constructor(dir: SafeDir, adoption: Adoption) {
+    this.#dir = dir;
+    this.#adoption = adoption;
+  }
+
+  /** Merges one directory into another. A new file replaces an existing one. */
+  async into(from: string, to: string): Promise<void> {
+    const { owner, secrets } = this.#adoption;
+    const parent = this.#locate(to);
+    if (!(await parent.dir.exists(parent.path)))
+      await parent.dir.mkdir(parent.path, { recursive: true, mode: 0o755, ...(owner ? { owner } : {}) });
+    const entries = await this.#dir.list(from);
+    // The listing leaves out such names, and they would be lost without notice.
+    if (entries.length !== (await readdir(join(this.#dir.root, from))).length)
+      throw new AppError('invalid', `a file for ${JSON.stringify(to)} has a name that is not UTF-8`);
+    for (const entry of entries) {
+      const [source, target] = [`${from}/${entry.name}`, posix.join(to, entry.name)];
+      const { dir, path } = this.#locate(target);
+      const existing = (await dir.exists(path)) ? (await dir.stat(path)).kind : undefined;
+      if (entry.kind === 'directory' && existing === 'directory') {
+        await this.into(source, target);
+        continue;
+      }
+      if (existing !== undefined) await dir.remove(path, { recursive: true });
+      if (below(secrets.path, target) === undefined) await dir.rename(source, target);
+      else await this.#copy(entry, source, target);
     }
-    if (there !== undefined) await dir.remove(target, { recursive: true });
-    await dir.rename(source, target);
+  }
+
+  /** The secrets directory is usually another file system, which a rename cannot reach. */
+  async #copy(entry: SafeStat, source: string, target: string): Promise<void> {
+    const { dir, path } = this.#locate(target);
+    this.firstSecret ??= target;
+    const attributes = { mode: entry.mode & 0o777, owner: { uid: entry.uid, gid: entry.gid } };
+    if (entry.kind === 'symlink') return await dir.symlink(await this.#dir.readlink(source), path);
+    if (entry.kind === 'directory') {
+      await dir.mkdir(path, attributes);
+      return await this.into(source, target);
+    }
+    await using input = await this.#dir.openRead(source);
+    await using output = await dir.openWrite(path, { how: 'exclusive', ...attributes });
+    try {
+      for await (const chunk of input.createReadStream({ autoClose: false })) await output.writeFile(chunk);
+    } catch (cause) {
+      await dir.remove(path);
+      if ((cause as NodeJS.ErrnoException).code !== 'ENOSPC') throw cause;
+      const advice = 'raise resources { secrets = <MB> }, or use another destination';
+      throw new AppError(
+        'invalid',
+        `${JSON.stringify(path)} does not fit into the secrets directory: ${advice}`,
+        { cause },
+      );
+    }
+  }
+
+  #locate(target: string): { readonly dir: SafeDir; readonly path: string } {
+    const { secrets } = this.#adoption;
+    const path = below(secrets.path, target);
+    if (path === undefined) return { dir: this.#dir, path: target };
+    // A task can replace the directory in its usual place, so there it must not be trusted as a root.
+    const isInPlace = secrets.location === join(this.#dir.root, secrets.path);
+    return isInPlace ? { dir: this.#dir, path: target } : { dir: new SafeDir(secrets.location), path };
   }
 }

@@ -9,7 +9,7 @@ import { nullLogger, systemClock, systemRandom } from '#base';
 import { Supervisor } from '#supervisor';
 import { Downloader, type DownloaderOptions, type DownloadPlace } from '../../../src/artifact/index.ts';
 import { walled } from '../../../src/artifact/wall.ts';
-import { makeFolder, openSite } from './site.ts';
+import { makeFolder, makeRepository, openSite } from './site.ts';
 
 const isRoot = process.getuid?.() === 0;
 const never = new AbortController().signal;
@@ -63,6 +63,33 @@ test('without the wall it works as well, where the operator says so', async (t) 
   assert.equal(readFileSync(join(directory, 'content/file'), 'utf8'), 'content');
 });
 
+test('a repository is cloned behind the wall', async (t) => {
+  const site = await openSite(t);
+  makeRepository(t, site);
+  const { get, directory } = scene(t);
+  await get(`git::${site.url}/repo.git`);
+  assert.equal(readFileSync(join(directory, 'content/dir/file'), 'utf8'), 'two');
+});
+
+test("without the wall, git reads the agent's home only if the operator passes HOME on", async (t) => {
+  const headers = new Set<unknown>();
+  const site = await openSite(t, {
+    '*': (request, response) => {
+      headers.add(request.headers['x-node']);
+      response.writeHead(404).end();
+    },
+  });
+  const HOME = makeFolder(t);
+  writeFileSync(join(HOME, '.gitconfig'), '[http]\nextraHeader = X-Node: secret\n');
+  const before = process.env['HOME'];
+  t.after(() => Object.assign(process.env, { HOME: before }));
+  process.env['HOME'] = HOME;
+  await assert.rejects(scene(t, { isolated: false }).get(`git::${site.url}/repo.git`));
+  assert.deepEqual([...headers], [undefined]);
+  await assert.rejects(scene(t, { isolated: false, env: { HOME } }).get(`git::${site.url}/repo.git`));
+  assert.deepEqual([...headers], [undefined, 'secret']);
+});
+
 test('what is wrong is told as it is; what takes too long is ended', async (t) => {
   const site = await openSite(t, { '/slow': () => {} });
   const { get } = scene(t);
@@ -102,6 +129,9 @@ console.log(JSON.stringify({
   processes: fs.readdirSync('/proc').filter((name) => /^\\d+$/.test(name)).length,
   secret: attempt(() => fs.readFileSync(process.env.SECRET, 'utf8')),
   shadow: attempt(() => fs.readFileSync('/etc/shadow', 'utf8')),
+  gitconfig: fs.existsSync('/etc/gitconfig'),
+  tlsKeys: fs.existsSync('/etc/ssl/private') ? fs.readdirSync('/etc/ssl/private') : [],
+  oomScore: fs.readFileSync('/proc/self/oom_score_adj', 'utf8').trim(),
   random: attempt(() => fs.readSync(fs.openSync('/dev/urandom'), Buffer.alloc(8))),
   programs: fs.readdirSync('/usr').sort(),
   program: attempt(() => fs.writeFileSync('/program/x', '')),
@@ -147,6 +177,9 @@ test('behind the wall there is nothing of the node but its programs', {
     user: 61_200,
     secret: 'ENOENT',
     shadow: 'ENOENT',
+    gitconfig: false,
+    tlsKeys: [],
+    oomScore: '1000',
     random: 8,
     // with the helpers of git, wherever a distribution has them: lib/git-core, libexec/git-core
     programs: readdirSync('/usr').sort(),

@@ -5,42 +5,19 @@ import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { lstatSync, mkdirSync, readdirSync, readFileSync, readlinkSync, writeFileSync } from 'node:fs';
+import { BlockList } from 'node:net';
 import { join } from 'node:path';
-import { type TestContext, test } from 'node:test';
+import { test } from 'node:test';
 import { gzipSync } from 'node:zlib';
-import { type Header, pack } from 'tar-stream';
-import { systemClock } from '#base';
-import { fetchArtifact } from '../../../src/artifact/fetch/fetch.ts';
-import type { FetchOrder, FetchReport } from '../../../src/artifact/protocol.ts';
-import { makeFolder, openSite, type Site } from './site.ts';
+import { Budget } from '../../../src/artifact/fetch/budget.ts';
+import { checkSize } from '../../../src/artifact/fetch/git.ts';
+import { downloadText } from '../../../src/artifact/fetch/http-download.ts';
+import type { FetchOrder } from '../../../src/artifact/protocol.ts';
+import { get, type Item, mib, names, tar } from './in-process.ts';
+import { makeFolder, makeRepository, openSite } from './site.ts';
 
 const fixtures = join(import.meta.dirname, '../../fixtures/artifact');
 const fixture = (name: string): Buffer => readFileSync(join(fixtures, name));
-const mib = 1024 * 1024;
-
-/** Gets it, and gives the folder with what was wanted. */
-async function get(t: TestContext, source: string, order: Partial<FetchOrder> = {}): Promise<string> {
-  const folder = makeFolder(t);
-  const reports: FetchReport[] = [];
-  await fetchArtifact(
-    {
-      source,
-      options: {},
-      headers: {},
-      mode: 'any',
-      fileName: order.mode === 'file' ? 'wanted' : '',
-      insecure: false,
-      knownHosts: '',
-      limits: { downloadBytes: mib, unpackedBytes: mib, files: 20 },
-      ...order,
-    },
-    folder,
-    { clock: systemClock, report: (report) => reports.push(report), privateDir: join(folder, 'private') },
-  );
-  return join(folder, 'content');
-}
-
-const names = (folder: string): string[] => readdirSync(folder, { recursive: true }).map(String).sort();
 
 test('archives of every kind give the same files, with their permissions and links', async (t) => {
   const kinds = ['tar.gz', 'tar.bz2', 'tar.xz', 'tar.zst', 'zip'];
@@ -114,10 +91,13 @@ test('headers go to the site that the job names, and to no other', async (t) => 
       response.writeHead(302, { location: `${other.url}/file` }).end();
     },
     '/loop': (_, response) => void response.writeHead(302, { location: '/loop' }).end(),
+    '/local': (_, response) =>
+      void response.writeHead(302, { location: `file://${import.meta.filename}` }).end(),
     '/closed': (_, response) => void response.writeHead(403).end(),
   });
   await get(t, `${site.url}/file`, { headers: { 'PRIVATE-TOKEN': 'hush' } });
   assert.deepEqual(seen, ['site hush', 'other undefined']);
+  await assert.rejects(get(t, `${site.url}/local`), /redirects to what is no web address/);
   await assert.rejects(get(t, `${site.url}/loop`), /redirects more than 10 times/);
   await assert.rejects(get(t, `${site.url}/closed?key=hush`), /closed answers 403: it wants another token/);
 });
@@ -136,6 +116,7 @@ test('limits end a download that has no end, and an archive that grows without o
     },
     '/bomb.gz': gzipSync(large),
     '/bomb.tar.gz': gzipSync(await tar([{ name: 'large' }, large])),
+    '/deep.tar': await tar([{ name: `${'d/'.repeat(30)}f` }, '']),
     '/many.tar': await tar(...Array.from({ length: 30 }, (_, i): Item => [{ name: `f${i}` }, ''])),
   });
   await assert.rejects(
@@ -145,19 +126,9 @@ test('limits end a download that has no end, and an archive that grows without o
   await assert.rejects(get(t, `${site.url}/untold`), /http_max_size/);
   await assert.rejects(get(t, `${site.url}/bomb.gz`), /client\.artifact\.decompression_size_limit/);
   await assert.rejects(get(t, `${site.url}/bomb.tar.gz`), /client\.artifact\.decompression_size_limit/);
+  await assert.rejects(get(t, `${site.url}/deep.tar`), /decompression_file_count_limit/);
   await assert.rejects(get(t, `${site.url}/many.tar`), /more than 20 files.*decompression_file_count_limit/);
 });
-
-type Item = readonly [Partial<Header>, string | Buffer];
-
-async function tar(...items: readonly Item[]): Promise<Buffer> {
-  const archive = pack();
-  for (const [header, data] of items) archive.entry(header as Header, data as Buffer);
-  archive.finalize();
-  const pieces: Buffer[] = [];
-  for await (const piece of archive) pieces.push(piece as Buffer);
-  return Buffer.concat(pieces);
-}
 
 test('no name and no link of an archive leads out of it', async (t) => {
   const link = (name: string, linkname: string, type: 'symlink' | 'link' = 'symlink'): Item => [
@@ -171,6 +142,10 @@ test('no name and no link of an archive leads out of it', async (t) => {
     [link('l', '..')],
     [link('a/l', '../../out')],
     [link('deep/er/up', '../..'), link('l', 'deep/er/up/..')],
+    [link('...', '.'), link('x', '.../.../.../../../..')],
+    [link('....', '.'), link('x', './..../..')],
+    [link('a/b/up', '../..'), link('a/b/up/l', '../..')],
+    [link('a/up', '..'), link('a/up/l', '..'), [{ name: 'l/out' }, 'x']],
     [link('hard', '../out', 'link')],
     [link('d/l', '../x'), link('h', 'd/l', 'link')],
   ];
@@ -183,6 +158,21 @@ test('no name and no link of an archive leads out of it', async (t) => {
   const content = await get(t, `${site.url}/a.tar`);
   assert.deepEqual(names(content), ['abs', 'same']);
   assert.equal(lstatSync(join(content, 'abs')).mode & 0o7777, 0o755, 'nothing that gives rights');
+  const special = (['fifo', 'character-device', 'block-device'] as const).map(
+    (type): Item => [{ name: type, type }, ''],
+  );
+  site.pages.set(
+    '/a.tar',
+    await tar(...special, [{ name: '.../f' }, 'x'], link('l', '...'), [{ name: 'l/g' }, 'y']),
+  );
+  const harmless = await get(t, `${site.url}/a.tar`);
+  assert.deepEqual(
+    [readdirSync(harmless).sort(), names(join(harmless, '...'))],
+    [
+      ['...', 'l'],
+      ['f', 'g'],
+    ],
+  );
   site.pages.set('/a.tar', 'no archive');
   await assert.rejects(get(t, `${site.url}/a.tar`), /can't be unpacked as tar.*archive = false/);
 });
@@ -195,6 +185,18 @@ test('a repository is cloned at a branch, tag or commit', async (t) => {
   for (const ref of ['v1', commits[0] ?? '', (commits[0] ?? '').slice(0, 8)])
     assert.equal(readFileSync(join(await get(t, `${source}//dir?ref=${ref}`), 'file'), 'utf8'), 'one', ref);
   await assert.rejects(get(t, `${source}?ref=--upload-pack=x`), /no name of a branch/);
+  const tiny = { limits: { downloadBytes: 100, unpackedBytes: 0, files: 0 } };
+  await assert.rejects(
+    get(t, source, tiny),
+    /http_max_size/,
+    'also when the clone ends before the first look',
+  );
+  for (const authority of ['-oName=x', 'a;b@127.0.0.1', 'git@a$(b)'])
+    await assert.rejects(
+      get(t, `git::ssh://${authority}/repo`),
+      /characters that are not allowed/,
+      authority,
+    );
   await assert.rejects(get(t, `${source}?ref=nowhere`), /git can't get .*nowhere/);
   await assert.rejects(get(t, source, { options: { sshkey: 'eA==' } }), /private key in base64/);
   await assert.rejects(get(t, source, { options: { checksum: '0'.repeat(32) } }), /name a commit/);
@@ -206,6 +208,7 @@ port=22
 while :; do
   case $1 in
     -o) case $2 in UserKnownHostsFile=*) known=\${2#*=} ;; esac; shift 2 ;;
+    -F) shift 2 ;;
     -p) port=$2; shift 2 ;;
     -*) shift ;;
     *) break ;;
@@ -241,27 +244,60 @@ test('a repository over SSH needs a host whose key is known; the error names it 
   await assert.rejects(clone('AAAAnew'), /HEAD/, 'the host is asked, and its repository is empty');
 });
 
-/** Two commits, the first with the tag v1, as a plain web server has them. */
-function makeRepository(t: TestContext, site: Site): string[] {
-  const folder = makeFolder(t);
-  const git = (...args: string[]): string =>
-    execFileSync('git', ['-c', 'user.name=n', '-c', 'user.email=e@x.test', '-C', folder, ...args], {
-      encoding: 'utf8',
-      stdio: ['ignore', 'pipe', 'ignore'],
-    }).trim();
-  git('init', '--quiet', '--initial-branch=main');
-  mkdirSync(join(folder, 'dir'));
-  const commits = ['one', 'two'].map((text) => {
-    writeFileSync(join(folder, 'dir/file'), text);
-    git('add', '.');
-    git('commit', '--quiet', '-m', text);
-    if (text === 'one') git('tag', 'v1');
-    return git('rev-parse', 'HEAD');
+test('a submodule cannot be a local path, even where git is configured to allow it', async (t) => {
+  const site = await openSite(t);
+  const local = makeFolder(t);
+  execFileSync('git', ['init', '--quiet', local]);
+  const settings = {
+    GIT_CONFIG_COUNT: '1',
+    GIT_CONFIG_KEY_0: 'protocol.file.allow',
+    GIT_CONFIG_VALUE_0: 'always',
+  };
+  const before = { ...process.env };
+  Object.assign(process.env, settings);
+  t.after(() => {
+    for (const name of Object.keys(settings)) delete process.env[name];
+    Object.assign(process.env, before);
   });
-  git('update-server-info');
-  for (const name of readdirSync(join(folder, '.git'), { recursive: true }).map(String)) {
-    const path = join(folder, '.git', name);
-    if (lstatSync(path).isFile()) site.pages.set(`/repo.git/${name}`, readFileSync(path));
-  }
-  return commits;
-}
+  makeRepository(t, site, local);
+  await assert.rejects(get(t, `git::${site.url}/repo.git`), /transport 'file' not allowed/);
+});
+
+test('the size of a repository includes names that are not UTF-8, and its entries are limited', async (t) => {
+  const folder = makeFolder(t);
+  const odd = Buffer.concat([Buffer.from(`${folder}/`), Buffer.of(0xff)]);
+  mkdirSync(odd);
+  writeFileSync(Buffer.concat([odd, Buffer.from('/file')]), 'four');
+  const budget = new Budget({ downloadBytes: mib, unpackedBytes: 0, files: 0 });
+  assert.equal(await checkSize(folder, budget), 4);
+  await assert.rejects(checkSize(folder, budget, 2), /more than 2 files and directories/);
+});
+
+test('a denied address is not contacted: directly, by name or after a redirect', async (t) => {
+  let requests = 0;
+  const closed = await openSite(t, { '*': (_, response) => void response.end(String(++requests)) });
+  const { port } = new URL(closed.url);
+  const redirecting = await openSite(
+    t,
+    { '*': (_, response) => void response.writeHead(302, { location: closed.url }).end() },
+    '127.0.0.2',
+  );
+  const denied = new BlockList();
+  denied.addAddress('127.0.0.1');
+  for (const url of [
+    closed.url,
+    `http://localhost:${port}`,
+    `http://[::ffff:127.0.0.1]:${port}`,
+    redirecting.url,
+  ])
+    await assert.rejects(
+      downloadText({ url: new URL(url), headers: {}, insecure: false, denied }),
+      { code: 'denied' },
+      url,
+    );
+  assert.equal(requests, 0);
+  assert.equal(
+    await downloadText({ url: new URL(`http://localhost:${port}`), headers: {}, insecure: false }),
+    '1',
+  );
+});

@@ -9,6 +9,7 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { systemClock } from '#base';
 import { fetchArtifact } from '../../../src/artifact/fetch/fetch.ts';
+import { credentialsFor } from '../../../src/artifact/fetch/s3.ts';
 import { makeFolder, openSite } from './site.ts';
 
 const keyId = 'AKIDEXAMPLE';
@@ -87,4 +88,29 @@ test('objects and folders of a store are read with signed requests', async (t) =
   );
   await assert.rejects(get(t, `s3::${site.url}/bucket/x`, { aws_access_key_id: keyId }), /two parts/);
   await assert.rejects(get(t, `s3::${site.url}/key`, keys), /s3::https:\/\/<host>\/<bucket>\/<key>/);
+});
+
+test("the node's keys go only to Amazon S3 and the operator's endpoint, and are never mixed with the job's", () => {
+  const env = {
+    AWS_ACCESS_KEY_ID: 'node-id',
+    AWS_SECRET_ACCESS_KEY: 'node-secret',
+    AWS_SESSION_TOKEN: 'node-token',
+    AWS_ENDPOINT_URL: 'https://store.test:9000/',
+  };
+  const used = (store: string, options: Record<string, string> = {}): string =>
+    Object.values(credentialsFor(new URL(store), new Map(Object.entries(options)), env)).join();
+  for (const store of [
+    'https://s3.amazonaws.com',
+    'https://b.s3.eu-north-1.amazonaws.com',
+    'https://store.test:9000',
+  ])
+    assert.equal(used(store), 'node-id,node-secret,node-token', store);
+  for (const store of [
+    'http://s3.amazonaws.com',
+    'https://s3.amazonaws.com.x.test',
+    'https://x.elb.amazonaws.com',
+    'https://store.test',
+  ])
+    assert.equal(used(store), ',,', store);
+  assert.equal(used('https://store.test:9000', { aws_access_key_id: 'job' }), 'job,,');
 });

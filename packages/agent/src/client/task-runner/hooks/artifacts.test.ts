@@ -1,6 +1,15 @@
 // SPDX-License-Identifier: MPL-2.0
 import assert from 'node:assert/strict';
-import { existsSync, lstatSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { execFileSync } from 'node:child_process';
+import {
+  chmodSync,
+  lstatSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
@@ -90,7 +99,7 @@ test('artifacts are where the task wants them, and are downloaded once', async (
     events.map(({ type }) => type),
     ['Downloading Artifacts'],
   );
-  assert.ok(!existsSync(join(allocDir.path, '.artifact-web-0')), 'nothing stays behind');
+  assert.deepEqual(readdirSync(allocDir.path).sort(), ['alloc', 'other', 'web'], 'nothing stays behind');
   writeFileSync(join(allocDir.path, 'web/local/file'), 'changed');
   await start(...artifacts);
   assert.equal(sources.length, 4);
@@ -145,6 +154,117 @@ test('no destination and no link leads out', async (t) => {
   const trusting = await scene(t, pretend, false);
   await trusting.start({ GetterSource: 'https://x.test/?link=/usr/bin' });
   assert.ok(lstatSync(join(trusting.allocDir.path, 'web/local/file')).isSymbolicLink());
+});
+
+/** A download that `fill` writes into the given directory. */
+const made =
+  (fill: (content: string) => void): Get =>
+  async (_, { directory }) => {
+    mkdirSync(join(directory, 'content'));
+    fill(join(directory, 'content'));
+  };
+
+test('a download cannot replace the directories that drivers mount', async (t) => {
+  const cases = [
+    ['.', 'local'],
+    ['.', 'secrets'],
+    ['.', 'tmp'],
+    ['../alloc', 'logs'],
+    ['../alloc/', 'data'],
+  ] as const;
+  for (const [RelativeDest, name] of cases) {
+    const { start } = await scene(
+      t,
+      made((content) => symlinkSync('..', join(content, name))),
+      false,
+    );
+    await assert.rejects(
+      start({ GetterSource: 'https://x.test/a', RelativeDest }),
+      /would replace the directory/,
+      name,
+    );
+  }
+  const { start } = await scene(t);
+  await assert.rejects(
+    start({ GetterSource: 'https://x.test/a', GetterMode: 'file', RelativeDest: '.' }),
+    /would replace/,
+  );
+});
+
+test('inspection refuses what a fetcher must never leave, whatever its name', async (t) => {
+  const notUtf8 = (directory: string): Buffer =>
+    Buffer.concat([Buffer.from(`${directory}/`), Buffer.of(0xff)]);
+  const cases: readonly [RegExp, (content: string) => void][] = [
+    [
+      /outside of the allocation/,
+      (content) => {
+        mkdirSync(join(content, 'dir'));
+        symlinkSync('/etc', notUtf8(join(content, 'dir')));
+      },
+    ],
+    [/outside of the allocation/, (content) => symlinkSync('.../..', join(content, 'x'))],
+    [/not UTF-8/, (content) => writeFileSync(notUtf8(content), '')],
+    [
+      /is not a file, directory or symbolic link/,
+      (content) => execFileSync('mkfifo', [join(content, 'pipe')]),
+    ],
+    [
+      /setuid/,
+      (content) => {
+        writeFileSync(join(content, 'program'), '');
+        chmodSync(join(content, 'program'), 0o4755);
+      },
+    ],
+  ];
+  for (const [expected, fill] of cases) {
+    const { start, allocDir } = await scene(t, made(fill));
+    await assert.rejects(start({ GetterSource: 'https://x.test/a' }), expected);
+    assert.deepEqual(readdirSync(join(allocDir.path, 'web/local')), []);
+  }
+});
+
+test("the fetcher's directory is closed to tasks, and its path holds nothing of the job", async (t) => {
+  const { start, allocDir } = await scene(t, async (order, place) => {
+    assert.match(place.directory.slice(allocDir.path.length), /^\/\.artifact-[0-9a-f]+-0\/work$/);
+    assert.equal(lstatSync(dirname(place.directory)).mode & 0o777, 0o700);
+    await pretend(order, place);
+  });
+  await start({ GetterSource: 'https://x.test/a', Chown: true });
+});
+
+test('an artifact reaches a secrets directory on another file system, and its links stay in there', async (t) => {
+  const elsewhere = await mkdtemp('/dev/shm/serai-secrets-');
+  t.after(() => rm(elsewhere, { recursive: true }));
+  let target = '../file';
+  const { start, allocDir } = await scene(
+    t,
+    made((content) => {
+      mkdirSync(join(content, 'dir'));
+      writeFileSync(join(content, 'file'), 'key', { mode: 0o640 });
+      symlinkSync(target, join(content, 'dir/link'));
+    }),
+  );
+  t.mock.method(allocDir, 'secretsDir', () => elsewhere);
+  await start({ GetterSource: 'https://x.test/a', RelativeDest: 'secrets/tls' });
+  assert.equal(readFileSync(join(elsewhere, 'tls/dir/link'), 'utf8'), 'key');
+  assert.equal(lstatSync(join(elsewhere, 'tls/file')).mode & 0o777, 0o640);
+  target = '../../other';
+  await assert.rejects(
+    start({ GetterSource: 'https://x.test/b', RelativeDest: 'secrets' }),
+    /outside of the secrets directory/,
+  );
+});
+
+test('an artifact in the secrets directory is downloaded again once that has been emptied', async (t) => {
+  const { start, sources, allocDir, read } = await scene(t);
+  const artifact = { GetterSource: 'https://x.test/a', RelativeDest: 'secrets/' };
+  await start(artifact);
+  await start(artifact);
+  assert.equal(sources.length, 1);
+  await rm(join(allocDir.path, 'web/secrets'), { recursive: true });
+  mkdirSync(join(allocDir.path, 'web/secrets'));
+  await start(artifact);
+  assert.equal(read('web/secrets/file'), 'https://x.test/a');
 });
 
 test('of a long download the task tells now and then', async (t) => {

@@ -2,7 +2,7 @@
 // Downloads the task's artifacts before its first start. A restart finds them as the task has left them.
 
 import { createHash } from 'node:crypto';
-import { readFile } from 'node:fs/promises';
+import { lstat, readFile } from 'node:fs/promises';
 import { join, posix } from 'node:path';
 import type { TaskArtifact } from '@serai/api';
 import { fetchedName, shownSource } from '#artifact';
@@ -22,6 +22,8 @@ import type { TaskContext, TaskHook } from '../task-hook.ts';
 export const maxDownloadsAtOnce = 16;
 /** In the allocation's directory: where downloads lie until they are whole. No task has such a name. */
 const waitingRoom = '.artifact';
+/** The fetcher's directory in there. It changes its owner, while the one around it stays closed to tasks. */
+const workName = 'work';
 
 export interface ArtifactNeeds {
   readonly clock: Clock;
@@ -45,10 +47,10 @@ export const artifactsHook = ({ artifacts, clock }: ArtifactNeeds): TaskHook => 
     if (!artifacts) throw new AppError('unsupported', 'this client gets no artifacts');
     const { artifact, room } = wanted;
     const { GetterSource: source, GetterMode: mode } = artifact;
-    const directory = join(context.allocDir.path, room);
+    const directory = join(context.allocDir.path, room, workName);
     const dir = new SafeDir(context.allocDir.path);
     await dir.remove(room, { recursive: true });
-    await dir.mkdir(room, { recursive: true, mode: 0o700 });
+    await dir.mkdir(`${room}/${workName}`, { recursive: true, mode: 0o700 });
     const tell = (text: string): void => context.emit(taskEvents.downloading(text));
     await slots.run(context.signal, async () => {
       const progress = followProgress(shownSource(source), { clock, tell });
@@ -80,10 +82,13 @@ export const artifactsHook = ({ artifacts, clock }: ArtifactNeeds): TaskHook => 
       const noted = join(context.paths.stateDir, 'artifacts.json');
       const done = new Set(await readDone(noted));
       const wanted = asked.map((artifact, index) => wantedOf(artifact, { index, context, setup }));
+      await forgetLostSecrets(done, context);
       const missing = wanted.filter(({ key }) => !done.has(key));
       if (missing.length === 0) return {};
       context.emit(taskEvents.downloading('Client is downloading artifacts'));
       const dir = new SafeDir(context.allocDir.path);
+      const { Name: task } = context.task;
+      const secrets = { path: `${task}/secrets`, location: context.allocDir.secretsDir(task) };
       const ownerOf = ({ Chown }: TaskArtifact): TaskSetup['user'] => (Chown ? setup.user : null);
       const results = await Promise.allSettled(
         missing.map((each) => download(each, context, ownerOf(each.artifact))),
@@ -95,10 +100,17 @@ export const artifactsHook = ({ artifacts, clock }: ArtifactNeeds): TaskHook => 
           if (result?.status === 'rejected') throw failed(artifact, result.reason);
           const owner = ownerOf(artifact) ?? undefined;
           const inspect = artifacts?.inspect ?? true;
-          await adopt(dir, { from: `${room}/${fetchedName}`, to, owner, inspect }).catch((error: unknown) => {
+          const secret = await adopt(dir, {
+            from: `${room}/${workName}/${fetchedName}`,
+            to,
+            secrets,
+            owner,
+            inspect,
+          }).catch((error: unknown) => {
             throw failed(artifact, error);
           });
           done.add(key);
+          if (secret !== undefined) done.add(`${key} ${secret}`);
         }
       } catch (error) {
         context.emit(taskEvents.downloadFailed(AppError.from(error).message));
@@ -126,10 +138,26 @@ function wantedOf(
   return {
     artifact,
     key: createHash('sha256').update(JSON.stringify(artifact)).digest('hex'),
-    room: `${waitingRoom}-${task.Name}-${index}`,
+    // Hashed, because the path ends up in options of git and ssh.
+    room: `${waitingRoom}-${createHash('sha256').update(task.Name).digest('hex').slice(0, 16)}-${index}`,
     to: isFile ? posix.dirname(place) : place,
     fileName: isFile ? posix.basename(place) : '',
   };
+}
+
+/**
+ * The secrets directory is in memory, so a reboot empties it. An artifact that went there has a second entry, `<key> <path>`,
+ * and is downloaded again if that path is gone.
+ */
+async function forgetLostSecrets(done: Set<string>, { allocDir, task }: TaskContext): Promise<void> {
+  for (const entry of done) {
+    const [, key, place] = /^(\w+) (.+)$/s.exec(entry) ?? [];
+    if (key === undefined || place === undefined) continue;
+    const path = join(allocDir.secretsDir(task.Name), posix.relative(`${task.Name}/secrets`, place));
+    if (await lstat(path).catch(() => undefined)) continue;
+    done.delete(key);
+    done.delete(entry);
+  }
 }
 
 function failed({ GetterSource }: TaskArtifact, reason: unknown): AppError {

@@ -354,7 +354,6 @@ test('an archive sets no tags, so it replaces nothing and no other job finds its
   mkdirSync(local, { recursive: true });
   daemon.import(daemon.imageRoot, 'mine:1', ['echo', 'from the archive']);
   const idOf = (name: string): string => daemon.docker('inspect', '-f', '{{.Id}}', name);
-  const mine = idOf('mine:1');
   daemon.docker('tag', 'mine:1', 'victim:1');
   daemon.docker('save', '-o', join(local, 'i.tar'), 'mine:1', 'victim:1');
   writeFileSync(join(local, 'i.tgz'), gzipSync(readFileSync(join(local, 'i.tar')), { level: 1 }));
@@ -363,6 +362,7 @@ test('an archive sets no tags, so it replaces nothing and no other job finds its
   const { output } = await docker.run('', { image: 'victim:1', load: 'i.tgz', command: '', args: [] });
   assert.equal(output, 'from the archive\n');
   assert.equal(idOf('victim:1'), idOf(testImage));
+  const mine = daemon.docker('inspect', '-f', '{{.Image}}', `web-${docker.sandbox.allocId}`);
   assert.equal(daemon.docker('inspect', '-f', '{{.RepoTags}}', mine), '[]');
   writeFileSync(join(local, 'text'), 'not an archive');
   await assert.rejects(docker.begin({ load: 'text' }), /the archive "text" can't be loaded: .*docker save/);

@@ -21,9 +21,6 @@ import {
   type Verdict,
 } from './verdicts.ts';
 
-/** Drivers that may still lack a table. */
-const unreviewed = ['docker'];
-
 const deps = { clock: new VirtualClock(), log: nullLogger };
 const registry = new DriverRegistry(
   { plugins: { docker: { endpoint: 'unix:///nonexistent/docker.sock' } } },
@@ -32,7 +29,6 @@ const registry = new DriverRegistry(
 
 for (const name of registry.names) {
   const file = join(import.meta.dirname, `${name.replaceAll('_', '-')}.table.ts`);
-  if (unreviewed.includes(name) && !existsSync(file)) continue;
   test(`${name}: every task option has a verdict that holds`, async (t) => {
     assert.ok(existsSync(file), `driver ${name} needs a table of verdicts in ${file}`);
     const { table } = (await import(file)) as { readonly table: OptionTable<unknown> };

@@ -10,6 +10,8 @@ export interface AuditRecord {
   readonly ready: Promise<void> | undefined;
   /** What the call is about, where that is known later than that it came. */
   about(subject: AuditedSubject): void;
+  /** Reports that a session was authorized and is now running. */
+  running?(): void;
   end(outcome: AuditedOutcome): void;
 }
 

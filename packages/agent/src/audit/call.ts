@@ -41,6 +41,8 @@ export interface AuditedCall extends AuditedSubject {
   readonly capability: string;
   /** that is run in a task, without its arguments: these may be secret */
   readonly program?: string;
+  /** ID of the job in which an exec session runs. */
+  readonly job?: string;
   /** HTTP method, or RPC */
   readonly verb: string;
   /** path without query, or RPC method */

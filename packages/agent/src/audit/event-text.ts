@@ -40,7 +40,7 @@ export function callText(id: string, call: AuditedCall): CallText {
     `,"request_meta":{"remote_address":${quoted(caller.address)}${optional('user_agent', caller.userAgent)}}`;
   const action =
     `"action":{"name":${quoted(call.operation)},"entry":"${call.entry}"` +
-    `,"capability":${quoted(call.capability)}${optional('object', call.object)}${optional('program', call.program)}`;
+    `,"capability":${quoted(call.capability)}${optional('object', call.object)}${optional('job', call.job)}${optional('program', call.program)}`;
   return { id, middle: `${auth}},${request}},${action}}` };
 }
 

@@ -46,6 +46,7 @@ export class RecentCalls implements Auditor {
     const record = this.#auditor.begin(call);
     if (call.caller.accessorId === '' && call.caller.holder !== undefined) return record;
     let subject: AuditedSubject = call;
+    let running: LoggedCall | undefined;
     return {
       id: record.id,
       ready: record.ready,
@@ -53,8 +54,16 @@ export class RecentCalls implements Auditor {
         subject = known;
         record.about(known);
       },
+      running: () => {
+        running ??= this.#add(call, { id: record.id, subject, outcome: { status: 0 } });
+      },
       end: (outcome) => {
         record.end(outcome);
+        if (running) {
+          const ended = { ...running, ...resultOf(outcome) };
+          this.#calls = this.#calls.map((each) => (each === running ? ended : each));
+          return;
+        }
         const isChange = isWrite(call.verb) && call.weight !== 'none' && call.weight !== 'read';
         if (isChange || outcome.failure !== undefined || notable.test(call.operation))
           this.#add(call, { id: record.id, subject, outcome });
@@ -65,13 +74,11 @@ export class RecentCalls implements Auditor {
   #add(
     call: AuditedCall,
     of: { readonly id: string; readonly subject: AuditedSubject; readonly outcome: AuditedOutcome },
-  ): void {
+  ): LoggedCall {
     const { caller } = call;
-    const { failure, status, explanation = '', rights = [] } = of.outcome;
-    this.#calls.push({
+    const added = {
       id: of.id || systemRandom.uuid(),
       time: this.#clock.nowIso(),
-      stage: stages.complete,
       accessorId: caller.accessorId || 'anonymous',
       name: caller.name ?? '',
       certificate: caller.certificate ?? '',
@@ -82,14 +89,21 @@ export class RecentCalls implements Auditor {
       capability: call.capability,
       object: of.subject.object,
       namespace: of.subject.namespace,
-      status,
-      error: failure === undefined ? '' : failureTexts[failure],
-      explanationId: explanation,
-      rights,
-    });
+      job: call.job ?? '',
+      program: call.program ?? '',
+      ...resultOf(of.outcome),
+    };
+    this.#calls.push(added);
     // Cut now and then, not for each call.
     if (this.#calls.length > maxRecentCalls * 1.2) this.#calls = this.#calls.slice(-maxRecentCalls);
+    return added;
   }
+}
+
+/** The fields of a logged call that describe its outcome. Status 0 means that it is still running. */
+function resultOf({ failure, status, explanation = '', rights = [] }: AuditedOutcome): Pick<LoggedCall, 'stage' | 'status' | 'error' | 'explanationId' | 'rights'> {
+  const stage = status === 0 ? stages.received : stages.complete;
+  return { stage, status, error: failure === undefined ? '' : failureTexts[failure], explanationId: explanation, rights };
 }
 
 const isWrite = (verb: string): boolean => verb !== 'GET' && verb !== 'HEAD';

@@ -5,6 +5,7 @@ import type {
   AgentMember,
   AgentTls,
   AgentTlsStatus,
+  Allocation,
   GossipKeyring,
   Input,
   JobSpec,
@@ -155,6 +156,8 @@ export interface HttpDependencies extends Services {
   /** Whether a token proves a task of this region where there are no ACLs: throws an AppError when not. Without it none does. */
   readonly checkTask?: (token: string) => Promise<void>;
   readonly auditor: Auditor;
+  /** Looks up an allocation for the audit log. Only servers can. */
+  readonly findAllocation?: (id: string) => Pick<Allocation, 'Namespace' | 'JobID'> | undefined;
   readonly metrics: Metrics;
   /** Decides whether the port speaks HTTPS; without it the port is plain. */
   readonly tls?: TlsStore;

@@ -135,7 +135,7 @@ export function registerEndpoints(router: Router, context: ServerContext): void 
           return reply;
         };
         return (await context.servers.answer(of, () =>
-          recorded(context.auditor, { ...of, guard: guardOf(context, of) }, answer),
+          recorded(context.auditor, { ...of, guard: guardOf(context, of), sources: context }, answer),
         )) as ReplyOf<RpcMethod>;
       } finally {
         context.metrics.sample(metric, context.clock.monotonicMs() - startMs);
@@ -146,15 +146,15 @@ export function registerEndpoints(router: Router, context: ServerContext): void 
     router.handleStream(method, async (args, stream, rpc) => {
       const of = { method, args, rpc };
       checkPeer(context, of);
-      const answer = async (guard: Guard): Promise<void> => {
+      const answer = async (guard: Guard, running?: () => void): Promise<void> => {
         guard.enter();
         context.rates.check(of, guard);
         await context.holds.run(guard, rpc.signal, async (signal) => {
-          await handler(args, guardedStream(stream, guard), { ...rpc, signal, guard });
+          await handler(args, guardedStream(stream, guard, running), { ...rpc, signal, guard });
         });
       };
       await context.servers.answerStream({ ...of, stream }, () =>
-        recorded(context.auditor, { ...of, guard: guardOf(context, of) }, answer),
+        recorded(context.auditor, { ...of, guard: guardOf(context, of), sources: context }, answer),
       );
     });
   }
@@ -177,10 +177,11 @@ function waits(args: unknown): boolean {
 }
 
 /** Nothing goes out before the handler has asked for what it has to ask. */
-function guardedStream(stream: RpcStream, guard: Guard): RpcStream {
+function guardedStream(stream: RpcStream, guard: Guard, running?: () => void): RpcStream {
   return {
     send: (frame) => {
       guard.leave();
+      running?.();
       return stream.send(frame);
     },
     frames: () => stream.frames(),

@@ -39,8 +39,8 @@ export interface Access {
   readonly global?: 'always' | 'by-token' | 'by-auth-method';
   /** It depends on the caller's certificate or connection, so servers pass it on in the request of this method. */
   readonly envelope?: string;
-  /** A browser sends its token when the HTTP request was recorded already: only the server knows who it is. */
-  readonly lateToken?: true;
+  /** An interactive session. The server sends the heartbeat `{}` as soon as it has authorized the caller. */
+  readonly session?: true;
 }
 
 /** Reads of one object or of a list in a namespace. */

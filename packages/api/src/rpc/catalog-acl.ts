@@ -83,6 +83,8 @@ export const CatalogACL_Rights = method('CatalogACL.Rights', open, {
     Rights: any,
     /** '' : the catalog has no token for the caller */
     AccessorID: str,
+    /** The token's description. */
+    Description: str,
     ExpirationTime: ptr(time),
     ...queryMeta,
   }),

@@ -76,7 +76,7 @@ export const Allocations_GarbageCollectAll = method('Allocations.GarbageCollectA
 /** Output payloads are JSON: {"stdout":{"data":base64}}, {"exited":true,"result":{"exit_code":n}}. */
 export const Allocations_Exec = streamMethod(
   'Allocations.Exec',
-  { ...toNode(writes('alloc-exec', 'object')), rate: 'stream', lateToken: true },
+  { ...toNode(writes('alloc-exec', 'object')), rate: 'stream', session: true },
   {
     request: struct('AllocExecRequest', {
       AllocID: str,

@@ -192,6 +192,7 @@ export const auditTexts = {
     'The servers remember their last calls here. The files of the log have everything: serai audit search',
   silent: (names: string): string => `These servers did not answer: ${names}`,
   ok: 'done',
+  running: 'running',
   anonymous: 'without a token',
   times: (count: number): string => counted(count, 'time'),
   more: (count: number): string => `Show ${count} more`,

@@ -141,6 +141,7 @@ export async function buildAgent(
     authenticator: withMovedDisks(authenticatorOf(base, rpc, side?.server), client),
     checkTask: new TaskTokens(options.region, { rpc, clock }).check,
     auditor: audit.auditor,
+    findAllocation: (id) => side?.server.context.store.snapshot().alloc(id),
     clock,
     log: base.hub.logger('http'),
     metrics: base.metrics,

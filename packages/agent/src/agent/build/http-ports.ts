@@ -8,8 +8,8 @@ import {
   type HttpOptions,
   HttpServer,
   nomadApi,
-  openAuthenticator,
 } from '#http';
+import { CatalogAuthenticator } from '../callers/catalog-authenticator.ts';
 import type { AgentOptions } from '../options.ts';
 import { MovableListener } from '../reload/movable-listener.ts';
 import type { AgentBase } from './agent-base.ts';
@@ -21,19 +21,21 @@ export interface HttpPort {
   /** Without an address it is off. */
   readonly options: (agent: AgentOptions) => HttpOptions;
   /** where this API knows its callers by other tokens, or speaks plainly beside an encrypted port */
-  readonly with?: (dependencies: HttpDependencies) => HttpDependencies;
+  readonly with?: (dependencies: HttpDependencies, agent: AgentOptions) => HttpDependencies;
 }
 
 /** Who calls Consul's API is asked for Consul's tokens, by the servers and by the routes of the agent. */
-const ownTokens = ({ checkTask: _, ...dependencies }: HttpDependencies): HttpDependencies => ({
+const ownTokens = ({ checkTask: _, ...dependencies }: HttpDependencies, { region }: AgentOptions): HttpDependencies => ({
   ...dependencies,
-  authenticator: openAuthenticator,
+  authenticator: new CatalogAuthenticator(region, { ...dependencies, defaultToken: () => dependencies.catalog?.defaultToken() ?? '' }),
 });
 const plain = ({ tls: _, ...dependencies }: HttpDependencies): HttpDependencies => dependencies;
 
 const catalogHttp = (options: AgentOptions, at: 'http' | 'https'): HttpOptions => {
   const { uiDirectory: _, browserAddresses: _b, ...http } = options.http;
-  return { ...http, addresses: options.catalog?.[at] ?? [] };
+  // A storage backend or a proxy sends all its traffic with one token, so only addresses are rate limited.
+  const rates = http.rates && { rates: { ...http.rates, perToken: 0 } };
+  return { ...http, ...rates, addresses: options.catalog?.[at] ?? [] };
 };
 
 /** Commands, browsers and tasks speak to the first. */
@@ -43,7 +45,7 @@ const httpPorts: readonly [HttpPort, ...HttpPort[]] = [
     name: 'catalog http',
     api: consulApi,
     options: (options) => catalogHttp(options, 'http'),
-    with: (dependencies) => plain(ownTokens(dependencies)),
+    with: (dependencies, options) => plain(ownTokens(dependencies, options)),
   },
   {
     name: 'catalog https',
@@ -66,7 +68,7 @@ export class HttpPorts {
       new HttpServer(
         { ...port.options(options), addresses },
         port.api,
-        port.with?.(dependencies) ?? dependencies,
+        port.with?.(dependencies, options) ?? dependencies,
       );
     const [nomad, ...others] = httpPorts;
     for (const port of options.catalog ? others : []) {

@@ -18,6 +18,9 @@ export interface LoggedCall {
   readonly endpoint: string;
   readonly capability: string;
   readonly object: string;
+  /** Job and command, without arguments, of an exec session; '' for other calls. */
+  readonly job: string;
+  readonly program: string;
   readonly namespace: string;
   /** 0 while the call is not complete */
   readonly status: number;
@@ -85,12 +88,20 @@ export function readCall(line: string): LoggedCall | undefined {
     endpoint: textOf(request.endpoint),
     capability: textOf(action['capability']),
     object: textOf(action['object']),
+    job: textOf(action['job']),
+    program: textOf(action['program']),
     namespace: textOf(request.namespace?.id),
     status: Number(response['status_code'] ?? 0),
     error: textOf(response['error']),
     explanationId: textOf(response['explanation_id']),
     rights: textsOf(response['rights']),
   };
+}
+
+/** The object of a call for display. An exec session also shows its job and command. */
+export function objectText({ object, job, program }: LoggedCall): string {
+  const details = [job && `job ${job}`, program].filter(Boolean).join(': ');
+  return details === '' ? object : `${object} (${details})`;
 }
 
 /** Says of each call whether it is asked for. */

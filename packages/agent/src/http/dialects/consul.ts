@@ -10,7 +10,7 @@ import type { Dialect, PlainAnswer } from './dialect.ts';
 
 export const consulDialect: Dialect = {
   tokenHeader: 'X-Consul-Token',
-  token: readToken,
+  token: (headers, search) => search.get('token') || readToken(headers),
   meta: metaHeaders,
   failure: describe,
   warned: (value) => value,

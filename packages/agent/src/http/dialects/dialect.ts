@@ -18,7 +18,7 @@ export interface Dialect {
   /** Header with a token that pages of other origins may send, where a route is open to them. */
   readonly tokenHeader: string;
   /** The secret that a request carries; '' for none. */
-  readonly token: (headers: IncomingHttpHeaders) => string;
+  readonly token: (headers: IncomingHttpHeaders, search: URLSearchParams) => string;
   /** Headers that tell the index of an answer and what else is known about it: name, value, name, value. */
   readonly meta: (meta: Meta | undefined) => readonly string[];
   /** Status and text of an answer that says no. */

@@ -3,13 +3,12 @@
 
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { formatDuration, type HttpMethod } from '@serai/api';
-import { type AuditRecord, failedOutcome } from '#audit';
 import { AppError, Semaphore } from '#base';
 import type { PeerIdentity } from '#pki';
 import type { HttpApi } from '../dialects/dialect.ts';
-import type { Credentials, HttpDependencies, Identity } from '../doors.ts';
+import type { Credentials, HttpDependencies } from '../doors.ts';
 import { maxLargeJobRequests } from '../limits.ts';
-import { auditedCall, createdToken, subjectOf } from '../request/audited.ts';
+import { createdToken, subjectOf } from '../request/audited.ts';
 import {
   BodyRefused,
   checkDeclaredLength,
@@ -33,6 +32,7 @@ import { parseSearch, parseTarget, type Target } from '../request/target.ts';
 import { takesGzip } from '../response/compression.ts';
 import { acceptWebSocket, checkUpgrade, type Upgrade } from '../websocket/upgrade.ts';
 import type { AnswerWriter } from './answer-writer.ts';
+import { RequestAudit } from './request-audit.ts';
 import type { UiFiles } from './ui-files.ts';
 
 export interface PipelineParts {
@@ -135,41 +135,34 @@ export class Pipeline {
     checkDeclaredLength(request, route.request.kind === 'none' ? Number.MAX_SAFE_INTEGER : limitOf(entry));
     if (!('encrypted' in request.socket)) checkHost(request.headers, this.#parts.hostNames);
     checkOrigin(effectiveMethod(request.method), request.headers, route);
-    const token = api.dialect.token(request.headers);
     const search = parseSearch(target.search);
+    const token = api.dialect.token(request.headers, search);
     const namespace = requestedNamespace(search) || 'default';
     const credentials = credentialsOf(exchange, { token, namespace, object: params['id'] ?? '' });
-    const begin = (identity: Identity): AuditRecord =>
-      dependencies.auditor.begin(
-        auditedCall({
-          request,
-          route,
-          path: target.path,
-          params,
-          namespace,
-          identity,
-          peer: exchange.peer,
-        }),
-      );
-    const rights = new Set<string>();
-    let record: AuditRecord | undefined;
+    const audit = new RequestAudit(
+      { request, route, path: target.path, params, namespace, peer: exchange.peer },
+      { auditor: dependencies.auditor, findAllocation: dependencies.findAllocation, dialect: api.dialect },
+    );
     try {
       if (exchange.browsers) needsToken(token, route);
-      const identity = await dependencies.authenticator.authenticate(credentials, route);
+      audit.identity = await dependencies.authenticator.authenticate(credentials, route);
       // Nobody in particular: the region has no ACLs, or the token was not looked at.
-      if (exchange.tasks && identity.accessorId === '') await this.#checkTask(token);
-      this.#rates.ofToken(identity, route.security.rate);
-      record = begin(identity);
-      if (record.ready) await record.ready;
-      await this.#answer(exchange, entry, { params, search, token, credentials, record, rights });
-      record.end({ status: response.statusCode, rights: [...rights] });
+      if (exchange.tasks && audit.identity.accessorId === '') await this.#checkTask(token);
+      this.#rates.ofToken(audit.identity, route.security.rate);
+      // A session starts its record itself, after the handshake that may carry its token.
+      const ready = route.response.kind === 'websocket' ? undefined : audit.begin().ready;
+      if (ready) await ready;
+      await this.#answer(exchange, entry, { params, search, token, credentials, audit });
+      audit.succeeded(response.statusCode);
     } catch (error) {
-      const outcome = { ...failedOutcome(error, api.dialect.failure(error)), rights: [...rights] };
-      // Whoever asks too much is counted; the log must not fill up with it.
-      if (record || outcome.failure !== 'limit') (record ?? begin(nobody)).end(outcome);
-      if (outcome.failure === 'unauthenticated') this.#rates.wrongToken(request.socket.remoteAddress ?? '');
+      this.#recordFailure(request, audit, error);
       throw error;
     }
+  }
+
+  #recordFailure(request: IncomingMessage, audit: RequestAudit, error: unknown): void {
+    const { failure } = audit.failed(error);
+    if (failure === 'unauthenticated') this.#rates.wrongToken(request.socket.remoteAddress ?? '');
   }
 
   async #checkTask(token: string): Promise<void> {
@@ -183,8 +176,7 @@ export class Pipeline {
     entry: Entry,
     known: Pick<CallParts, 'params' | 'search' | 'token'> & {
       readonly credentials: Credentials;
-      readonly record: AuditRecord;
-      readonly rights: Set<string>;
+      readonly audit: RequestAudit;
     },
   ): Promise<void> {
     const { request, response } = exchange;
@@ -203,7 +195,7 @@ export class Pipeline {
       if (bytes && isLargeJob(spec, bytes)) release = await this.#largeJobs.acquire(gone.signal);
       const body = bytes && (await decodeBody(spec, bytes));
       const subject = body !== undefined && subjectOf(body, requestedNamespace(known.search) || 'default');
-      if (subject) known.record.about(subject);
+      if (subject) known.audit.about(subject);
       const call = new Call({
         params: known.params,
         search: known.search,
@@ -223,17 +215,21 @@ export class Pipeline {
           browser: request.headers['user-agent'] ?? '',
         },
         signal: gone.signal,
-        services: notingRights(dependencies, known.rights),
+        services: notingRights(dependencies, known.audit.rights),
       });
       const upgrade =
         entry.route.response.kind === 'websocket' ? checkUpgrade(request, exchange.upgrade) : undefined;
       const outcome = await entry.handle(call);
       const made = createdToken(outcome);
-      if (made !== undefined) known.record.about({ object: made, namespace: known.credentials.namespace });
+      if (made !== undefined) known.audit.about({ object: made, namespace: known.credentials.namespace });
       if (outcome.kind !== 'websocket' || !upgrade)
         return await writer.write(exchange, outcome, known.search.get('pretty'));
       request.socket.once('close', abort);
-      await outcome.serve(await acceptWebSocket(exchange, upgrade, dependencies.clock));
+      const session = known.audit.session(
+        async (token) => dependencies.authenticator.authenticate({ ...known.credentials, token }, entry.route),
+        (error) => this.#recordFailure(request, known.audit, error),
+      );
+      await outcome.serve(await acceptWebSocket(exchange, upgrade, dependencies.clock), session);
     } finally {
       release?.();
       enough();
@@ -307,9 +303,6 @@ function credentialsOf(
   const remoteAddress = request.socket.remoteAddress ?? '';
   return { ...known, remoteAddress, ...(peer === undefined ? {} : { peer }) };
 }
-
-/** Whoever could not say who they are. */
-const nobody: Identity = { accessorId: '' };
 
 /** Without the query, which may say more than a log should know. */
 function pathOf(request: IncomingMessage): string {

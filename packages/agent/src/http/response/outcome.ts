@@ -61,7 +61,28 @@ export type Outcome =
       readonly headers?: Readonly<Record<string, string>>;
     }
   /** Takes over the connection, and closes it. */
-  | { readonly kind: 'websocket'; readonly serve: (socket: WebSocketSession) => Promise<void> };
+  | {
+      readonly kind: 'websocket';
+      readonly serve: (socket: WebSocketSession, audit: SessionAudit) => Promise<void>;
+    };
+
+/** What an exec session runs. Unknown parts are ''. */
+export interface SessionSubject {
+  readonly allocId: string;
+  readonly job: string;
+  /** The command without its arguments, or the name of the action. */
+  readonly program: string;
+}
+
+/** The audit record of a WebSocket session. Neither the caller nor the outcome is known at the time of the upgrade. */
+export interface SessionAudit {
+  /** Starts the record. Rejects if the token is invalid or the record can't be written; the session must not start then. */
+  begin(token: string, subject: SessionSubject): Promise<void>;
+  /** Reports that the servers authorized the session. */
+  running(): void;
+  /** Reports that the command was not run, and why. */
+  failed(error: unknown): void;
+}
 
 export function json(value: unknown, meta?: Meta): Outcome {
   return { kind: 'json', value, meta };

@@ -6,7 +6,7 @@ import { AppError } from '#base';
 import { payloads, type RpcStream } from '#rpc';
 import type { Services } from '../doors.ts';
 import { describeFailure } from '../response/failure.ts';
-import type { Outcome } from '../response/outcome.ts';
+import type { Outcome, SessionAudit, SessionSubject } from '../response/outcome.ts';
 import { closeCodes, type WebSocketSession } from '../websocket/web-socket-session.ts';
 
 /** What is run, besides the fields of every read. */
@@ -20,7 +20,7 @@ export interface ExecTarget {
 }
 
 /** What to run, when that has to be asked for first, with the token of the handshake. */
-export interface LateTarget {
+export interface LateTarget extends Pick<ExecTarget, 'JobID' | 'Action'> {
   readonly tty: boolean;
   readonly find: (token: string) => Promise<Omit<ExecTarget, 'Tty'>>;
 }
@@ -31,18 +31,30 @@ export interface ExecCall {
   read(): QueryOptions;
 }
 
+/** How far a session got, which decides its outcome in the audit log. */
+interface Progress {
+  authorized: boolean;
+  /** The command produced output, or the caller broke off an authorized session. */
+  ran: boolean;
+}
+
 /** `handshake`: the first message brings the token, since a browser can't send it as a header. */
 export function execOutcome(call: ExecCall, target: ExecTarget | LateTarget, handshake: boolean): Outcome {
   const options = call.read();
   return {
     kind: 'websocket',
-    serve: async (socket) => {
+    serve: async (socket, audit) => {
+      const progress: Progress = { authorized: false, ran: false };
       try {
-        await run(call, { socket, handshake, options, target });
+        await run(call, { socket, handshake, options, target, audit, progress });
+        if (!progress.authorized) audit.failed(new AppError('canceled', 'the caller left before the session started'));
         if (call.signal.aborted) throw new AppError('unavailable', 'the agent is shutting down');
         await socket.close(closeCodes.normal);
       } catch (error) {
         const { status, text, requestId } = describeFailure(error);
+        // A session that is cut short, for example because its token was deleted, has still run.
+        const wasCutShort = progress.authorized && (status === 403 || call.signal.aborted);
+        if (!progress.ran && !wasCutShort) audit.failed(error);
         // A close has no headers: what X-Request-Id says elsewhere is in its reason.
         const reason = requestId === undefined ? text : `${text} (serai acl explain ${requestId} says why)`;
         if (call.signal.aborted) await socket.close(closeCodes.goingAway, 'the agent is shutting down');
@@ -72,11 +84,14 @@ async function run(
     readonly handshake: boolean;
     readonly options: QueryOptions;
     readonly target: ExecTarget | LateTarget;
+    readonly audit: SessionAudit;
+    readonly progress: Progress;
   },
 ): Promise<void> {
-  const { socket, options, target } = session;
+  const { socket, options, target, audit, progress } = session;
   const messages = socket.messages();
   const AuthToken = session.handshake ? await readHandshake(messages) : options.AuthToken;
+  await audit.begin(AuthToken, subjectOf(target));
   const what = 'find' in target ? { ...(await target.find(AuthToken)), Tty: target.tty } : target;
   const stream = await call.services.rpc.stream(
     Allocations_Exec,
@@ -89,13 +104,29 @@ async function run(
     stream.close();
   });
   try {
-    for await (const payload of payloads(stream)) await socket.send(payload);
+    for await (const payload of payloads(stream)) {
+      // Nomad's servers send no heartbeat first: there, the first output shows that the session was authorized.
+      if (!progress.authorized) audit.running();
+      progress.authorized = true;
+      if (heartbeat.equals(payload)) continue;
+      progress.ran = true;
+      await socket.send(payload);
+    }
+    progress.ran = progress.authorized;
     if (broken !== undefined) throw broken;
   } finally {
     stream.close();
     void messages.return(undefined);
     void input;
   }
+}
+
+const heartbeat = Buffer.from('{}');
+
+function subjectOf(target: ExecTarget | LateTarget): SessionSubject {
+  const { JobID: job, Action: action } = target;
+  if ('find' in target) return { allocId: '', job, program: action };
+  return { allocId: target.AllocID, job, program: target.Cmd[0] ?? action };
 }
 
 /** `{"version":1,"auth_token":"…"}` */

@@ -8,6 +8,7 @@ import { multiregion } from './rules/multiregion.ts';
 import { namespace } from './rules/namespace.ts';
 import { nodePool } from './rules/node-pool.ts';
 import { region } from './rules/region.ts';
+import { reservedService } from './rules/reserved-service.ts';
 import { sentinel } from './rules/sentinel.ts';
 import { specification } from './rules/specification.ts';
 import { totalCount } from './rules/total-count.ts';
@@ -22,6 +23,7 @@ export const admissionRules: readonly AdmissionRule[] = [
   multiregion,
   region,
   clients,
+  reservedService,
   sentinel,
   vault,
 ];

@@ -55,6 +55,19 @@ export class Guard {
     return this.#caller;
   }
 
+  /**
+   * The caller, or undefined if the region does not know the token and the method is open to anyone. The catalog's methods
+   * are of that kind: they authorize their own tokens.
+   */
+  get knownCaller(): Caller | undefined {
+    try {
+      return this.caller;
+    } catch (error) {
+      if (this.#call.method.access.callers.includes('anyone')) return undefined;
+      throw error;
+    }
+  }
+
   /** What can be said before the object is known. @throws AppError `denied` */
   enter(): void {
     const {

@@ -53,7 +53,7 @@ export class Holds {
   }
 
   #untilExpiry(guard: Guard, check: () => void): Timer | undefined {
-    const { expiresMs, kind } = guard.caller;
+    const { expiresMs, kind } = guard.knownCaller ?? {};
     // A task is somebody only while it runs.
     const most = kind === 'workload' ? workloadCheckMs : longestWaitMs;
     if (expiresMs === undefined && kind !== 'workload') return undefined;

@@ -11,24 +11,39 @@ import {
   operationName,
 } from '#audit';
 import { AppError } from '#base';
+import type { StateStore } from '#state';
 import type { IncomingCall } from '../incoming-call.ts';
 import { anonymousId, type Caller } from './caller.ts';
+
+/** Where a record gets what the request itself does not say. */
+export interface RecordSources {
+  readonly store: Pick<StateStore, 'snapshot'>;
+  readonly catalogAuthority: { resolve(token: string): { readonly accessorId: string; readonly management: boolean } };
+}
 
 /** Runs a call once it is recorded that it came, and records how it ended. */
 export async function recorded<T, G extends { readonly caller: Caller }>(
   auditor: Auditor,
-  call: IncomingCall & { readonly guard: G },
-  run: (guard: G) => Promise<T>,
+  call: IncomingCall & { readonly guard: G; readonly sources?: RecordSources },
+  run: (guard: G, running?: () => void) => Promise<T>,
 ): Promise<T> {
-  if (call.rpc.origin === 'local' && !call.method.access.lateToken) return await run(call.guard);
-  const record = auditor.begin(auditedCall(call, callerOf(call.guard)));
+  if (call.rpc.origin === 'local') return await run(call.guard);
+  const record = auditor.begin(auditedCall(call, callerOf(call.guard), call.sources));
+  let isRunning = false;
+  // Called for each frame of a stream.
+  const running = (): void => {
+    if (!isRunning && call.method.access.session) record.running?.();
+    isRunning = true;
+  };
   try {
     if (record.ready) await record.ready;
-    const result = await run(call.guard);
+    const result = await run(call.guard, running);
     record.end({ status: 200 });
     return result;
   } catch (error) {
-    record.end(outcomeOf(error));
+    // A stream that loses its permission midway was still allowed, and has delivered data.
+    const outcome = outcomeOf(error);
+    record.end(isRunning && outcome.status === 403 ? { status: 200 } : outcome);
     throw error;
   }
 }
@@ -52,8 +67,11 @@ function callerOf(who: { readonly caller: Caller }): Caller | undefined {
   }
 }
 
-function auditedCall({ method, args, rpc }: IncomingCall, caller: Caller | undefined): AuditedCall {
-  const { Namespace: namespace } = args as { readonly Namespace?: string };
+function auditedCall({ method, args, rpc }: IncomingCall, caller: Caller | undefined, sources?: RecordSources): AuditedCall {
+  const { Namespace: namespace, AllocID = '', AuthToken = '' } = args as Readonly<Record<string, string | undefined>>;
+  const alloc = method.access.session ? sources?.store.snapshot().alloc(AllocID) : undefined;
+  // Without ACLs in the region every token resolves to the anonymous caller, also a token of the catalog.
+  const identity = caller && caller.id !== anonymousId ? identityOf(caller) : catalogIdentityOf(AuthToken, sources);
   return {
     entry: 'rpc',
     weight: method.access.audit,
@@ -61,15 +79,27 @@ function auditedCall({ method, args, rpc }: IncomingCall, caller: Caller | undef
     capability: requirementText(method.access.capability),
     object: objectOf(args),
     ...programOf(args),
-    namespace: namespace || 'default',
+    ...(alloc && { job: alloc.JobID }),
+    namespace: alloc?.Namespace ?? (namespace || 'default'),
     verb: 'RPC',
     endpoint: method.name,
-    caller: { ...identityOf(caller), ...certificateOf(rpc), address: rpc.remoteAddress },
+    caller: { ...identity, ...certificateOf(rpc), address: rpc.remoteAddress },
   };
 }
 
-function identityOf(caller: Caller | undefined): Pick<AuditedCaller, 'accessorId' | 'name' | 'management'> {
-  if (!caller || caller.id === anonymousId) return { accessorId: '' };
+type Identity = Pick<AuditedCaller, 'accessorId' | 'name' | 'management'>;
+
+function catalogIdentityOf(token: string, sources: RecordSources | undefined): Identity {
+  if (token === '' || !sources) return { accessorId: '' };
+  try {
+    const { accessorId, management } = sources.catalogAuthority.resolve(token);
+    return { accessorId, management };
+  } catch {
+    return { accessorId: '' };
+  }
+}
+
+function identityOf(caller: Caller): Identity {
   return { accessorId: caller.id, name: caller.name, management: caller.acl.management };
 }
 

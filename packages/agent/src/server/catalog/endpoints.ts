@@ -7,6 +7,7 @@ import { coordinateEndpoints, userEventEndpoints } from './events.ts';
 import { kvEndpoints } from './kv.ts';
 import { preparedQueryEndpoints } from './queries.ts';
 import { catalogReadEndpoints } from './reads.ts';
+import { reauthorized } from './rights.ts';
 import { sessionEndpoints } from './sessions.ts';
 import { catalogWriteEndpoints } from './writes.ts';
 
@@ -20,5 +21,5 @@ export function catalogEndpoints(context: ServerContext): readonly Endpoint[] {
     ...preparedQueryEndpoints(context),
     ...coordinateEndpoints(context),
     ...userEventEndpoints(context),
-  ];
+  ].map((each) => reauthorized(context, each));
 }

@@ -3,6 +3,7 @@
 
 import type { Authorizer } from '#catalog';
 import type { ServerContext } from '../context.ts';
+import { type Endpoint, endpoint } from '../endpoints/endpoint.ts';
 
 /** Of the token that a request carries. @throws AppError `denied` for one that nobody has */
 export function rightsOf(
@@ -10,6 +11,24 @@ export function rightsOf(
   args: { readonly AuthToken: string },
 ): Authorizer {
   return catalogAuthority.rights(args.AuthToken);
+}
+
+/**
+ * Makes a blocking query respond with the permissions that its token has when the wait ends. If they changed meanwhile, the
+ * result is discarded and read again; a deleted or expired token is denied.
+ */
+export function reauthorized(
+  context: Pick<ServerContext, 'catalogAuthority'>,
+  { method, handler }: Endpoint,
+): Endpoint {
+  return endpoint(method, async (args, rpc) => {
+    const query = args as { readonly AuthToken: string; readonly MinQueryIndex?: number };
+    if (!query.MinQueryIndex) return (await handler(args, rpc)) as never;
+    const before = rightsOf(context, query);
+    const reply = await handler(args, rpc);
+    if (rightsOf(context, query) === before) return reply as never;
+    return (await handler({ ...query, MinQueryIndex: 0 } as never, rpc)) as never;
+  });
 }
 
 /** What the caller may see; the same array when that is all. */

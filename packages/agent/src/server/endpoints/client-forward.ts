@@ -112,6 +112,8 @@ function streamToAlloc(context: ServerContext, method: StreamMethod): StreamEndp
     if (method === Allocations_Exec) {
       const node = must(context.store.snapshot().node(alloc.NodeID), 'node of the allocation');
       demandExecRights(rpc.guard, { alloc, node, taskName: String(request['Task'] ?? '') });
+      // A heartbeat that tells the caller's agent, for its audit log, that the session is authorized.
+      await stream.send({ Error: null, Payload: Buffer.from('{}') });
     }
     const call = { nodeId: alloc.NodeID, from: method, to: method, args: request, rpc };
     const remote = await streamNode(context, call);

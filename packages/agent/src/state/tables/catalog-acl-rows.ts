@@ -23,7 +23,11 @@ export interface CatalogGrants {
   readonly 'auth-method': CatalogAuthMethod;
   readonly 'binding-rule': CatalogBindingRule;
   /** the index at which the first token was made: whoever knows it and has the data directory may make another */
-  readonly bootstrap: { readonly ResetIndex: number };
+  readonly bootstrap: {
+    readonly ResetIndex: number;
+    /** True if the region's management token or the configuration requested it. Absent if anyone could have. */
+    readonly Authorized?: boolean;
+  };
 }
 export type CatalogGrantKind = keyof CatalogGrants;
 

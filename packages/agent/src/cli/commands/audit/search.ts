@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 
 import { millisecond, parseDuration } from '@serai/api';
-import { type LoggedCall, linesOf, matcher, outcomeOf, readCall, type SearchCriteria, stages } from '#audit';
+import { type LoggedCall, linesOf, matcher, objectText, outcomeOf, readCall, type SearchCriteria, stages } from '#audit';
 import { type Command, type CommandContext, UsageError } from '../../command.ts';
 import type { Flags } from '../../flags.ts';
 import { shortId } from '../../output/format.ts';
@@ -99,7 +99,7 @@ function tableOf(calls: readonly LoggedCall[]): string {
     call.time,
     call.accessorId.includes('-') ? shortId(call.accessorId) : call.accessorId,
     call.operation,
-    call.object || '-',
+    objectText(call) || '-',
     call.namespace,
     outcomeText(call),
     call.address,

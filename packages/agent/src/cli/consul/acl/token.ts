@@ -180,8 +180,11 @@ export const remove = consulCommand({
 export const bootstrap = consulCommand({
   usage: 'acl bootstrap [options] [secret]',
   help: `
-Makes the first token of the catalog, which may do everything. This works once. A secret of your own, a UUID, is read from a
-file, or from standard input for -.
+Creates the catalog's first management token. This works once. To choose the secret, a UUID, name a file that contains it, or -
+for standard input.
+
+If the region has ACLs enabled, as after "serai up", this requires a management token of the region in CONSUL_HTTP_TOKEN. That
+token already manages the catalog, so a bootstrap is optional there.
 
 When the token is lost, the refusal names an index. Write it into the file acl-bootstrap-reset in the directory catalog of the
 leader's data directory, and bootstrap again.`,

@@ -21,9 +21,9 @@ export function agentOf(call: Call): CatalogAgent {
   return must(call.services.catalog, 'catalog of this agent');
 }
 
-/** The parameter wins over the headers; who brings none has the agent's. */
+/** The request's token, or the agent's default token if it has none. */
 export function tokenOf(call: Call): string {
-  return call.search.get('token') || call.token || agentOf(call).defaultToken();
+  return call.token || agentOf(call).defaultToken();
 }
 
 /** A datacenter is a region here; the own one goes by the name of both. */

@@ -111,6 +111,20 @@ export class CatalogAuthority {
     return management ? allowAll : authorizer;
   }
 
+  /**
+   * Checks who may create the catalog's first token: a management token of the region, or anyone if the region has no ACLs.
+   * @returns whether the caller was authenticated. @throws AppError `denied`
+   */
+  authorizeBootstrap(token: string): boolean {
+    const { authority } = this.#deps;
+    if (!authority.enabled) return false;
+    if (managesRegion(authority, token)) return true;
+    throw new AppError(
+      'denied',
+      'Permission denied: the region has ACLs enabled, so bootstrapping the catalog requires a management token of the region',
+    );
+  }
+
   /** For the agent of this server, which has no node of its own. */
   agentToken(node: string): string {
     return this.#deps.keyring.seal(node, agentPurpose);
@@ -126,7 +140,7 @@ export class CatalogAuthority {
     const hash = secretHash(token === '' ? anonymousSecret : token);
     const known = this.#known.get(hash);
     const caller = known ?? this.#find(state, token, hash);
-    if (caller.token && isCatalogTokenExpired(caller.token, clock.nowMs())) throw notFound(state);
+    if (caller.token && isCatalogTokenExpired(caller.token, clock.nowMs())) throw this.#notFound(state);
     // Tokens of jobs and nodes are kept by their own authority.
     if (!known && caller.token) this.#keep(hash, caller);
     return caller;
@@ -170,7 +184,7 @@ export class CatalogAuthority {
   /** Who manages the region manages its catalog; an agent may keep its own node up to date. */
   #ofRegion(state: StateReader, token: string): CatalogCaller {
     const node = state.nodeBySecret(token)?.Name ?? this.#serverOf(token);
-    if (node === undefined && !managesRegion(this.#deps.authority, token)) throw notFound(state);
+    if (node === undefined && !managesRegion(this.#deps.authority, token)) throw this.#notFound(state);
     const rights = node === undefined ? [] : [agentRights(node)];
     const authorizer = this.#compile(rights);
     return { accessorId: '', management: node === undefined, rights, authorizer, token: undefined };
@@ -203,20 +217,20 @@ export class CatalogAuthority {
     return rights;
   }
 
+  /** The error for an unknown token. It suggests a bootstrap only where no token can exist yet. */
+  #notFound(state: StateReader): AppError {
+    const isReady = this.#deps.authority.enabled || catalogGrant(state, 'bootstrap', '') !== undefined;
+    const first =
+      'ACL system must be bootstrapped before making any requests that require authorization: ACL not found';
+    return new AppError('denied', isReady ? 'ACL not found' : first);
+  }
+
   #keep(hash: string, caller: CatalogCaller): void {
     this.#known.set(hash, caller);
     if (this.#known.size <= maxKnownCatalogCallers) return;
     const oldest = this.#known.keys().next().value;
     if (oldest !== undefined) this.#known.delete(oldest);
   }
-}
-
-/** Nobody can have a token before the first one is made. */
-function notFound(state: StateReader): AppError {
-  const isReady = catalogGrant(state, 'bootstrap', '') !== undefined;
-  const first =
-    'ACL system must be bootstrapped before making any requests that require authorization: ACL not found';
-  return new AppError('denied', isReady ? 'ACL not found' : first);
 }
 
 /** Without ACLs of its own the region says so of everybody: that is no right. */

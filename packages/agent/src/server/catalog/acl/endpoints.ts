@@ -39,11 +39,13 @@ export function catalogAclEndpoints(context: ServerContext): readonly Endpoint[]
   };
   return [
     ...catalogAclReads(context),
-    endpoint(CatalogACL_Bootstrap, async ({ BootstrapSecret }) => {
+    endpoint(CatalogACL_Bootstrap, async ({ BootstrapSecret, AuthToken }) => {
       mustBeOn();
+      const authorized = catalogAuthority.authorizeBootstrap(AuthToken);
       if (BootstrapSecret !== '' && !uuid.test(BootstrapSecret))
         throw refuse('Invalid Token: SecretID is not a valid UUID');
-      const { token, index } = await bootstrapToken(context, BootstrapSecret, await resetIndex(context));
+      const how = { resetIndex: await resetIndex(context), authorized };
+      const { token, index } = await bootstrapToken(context, BootstrapSecret, how);
       context.log.info('acl of the catalog bootstrapped', { accessor_id: token.AccessorID });
       return { Token: token, Index: index };
     }),
@@ -85,6 +87,7 @@ export function catalogAclEndpoints(context: ServerContext): readonly Endpoint[]
         DefaultPolicy: allowByDefault ? 'allow' : 'deny',
         Rights: caller?.rights ?? [],
         AccessorID: caller?.accessorId ?? '',
+        Description: caller?.token?.Description ?? '',
         ExpirationTime: caller?.token?.ExpirationTime ?? null,
         ...metaAt(context.store.snapshot().index),
       };

@@ -158,12 +158,12 @@ export async function makeInitialToken(context: ServerContext): Promise<void> {
   const { enabled, initialManagement } = context.catalogAuthority.options;
   const secret = initialManagement?.reveal() ?? '';
   if (!enabled || secret === '' || catalogGrant(context.store.snapshot(), 'bootstrap', '')) return;
-  const { token } = await bootstrapToken(context, secret, 0);
+  const { token } = await bootstrapToken(context, secret, { resetIndex: 0, authorized: true });
   context.log.info('first token of the catalog made', { accessor_id: token.AccessorID });
 }
 
 /** @param secret '' : one is made; that of a configuration may be any text */
-export async function bootstrapToken(context: Context, secret: string, resetIndex: number): Promise<Written> {
+export async function bootstrapToken(context: Context, secret: string, how: { readonly resetIndex: number; readonly authorized: boolean }): Promise<Written> {
   const SecretID = secret === '' ? context.random.uuid() : secret;
   const { ID, Name } = managementPolicy;
   const given = {
@@ -180,7 +180,7 @@ export async function bootstrapToken(context: Context, secret: string, resetInde
   };
   const nowMs = context.clock.nowMs();
   const { index, result } = await context.writes.write('bootstrap catalog ACLs', (tx) =>
-    bootstrapCatalogAcl(tx, row, { resetIndex, nowMs }),
+    bootstrapCatalogAcl(tx, row, { ...how, nowMs }),
   );
   return { token: shownToken(result, SecretID), index };
 }

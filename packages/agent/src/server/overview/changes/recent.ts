@@ -2,7 +2,7 @@
 // What the servers of the region remember of their calls, together.
 
 import { make, Overview_ServerCalls, type RecentCall } from '@serai/api';
-import type { LoggedCall } from '#audit';
+import { type LoggedCall, objectText } from '#audit';
 import type { ServerContext } from '../../context.ts';
 
 /** For another server to say what it remembers. Milliseconds. */
@@ -17,7 +17,7 @@ function shown(call: LoggedCall, agent: string): RecentCall {
     ID: call.id,
     Time: call.time,
     Operation: call.operation,
-    Object: call.object,
+    Object: call.operation === 'alloc.exec' ? objectText(call) : call.object,
     Namespace: call.namespace,
     AccessorID: call.accessorId,
     TokenName: call.name,

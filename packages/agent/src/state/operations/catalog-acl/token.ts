@@ -51,14 +51,15 @@ export function deleteCatalogToken(tx: Tx, accessorId: string): void {
 export function bootstrapCatalogAcl(
   tx: Tx,
   token: NewCatalogToken,
-  at: { readonly resetIndex: number; readonly nowMs: number },
+  at: { readonly resetIndex: number; readonly nowMs: number; readonly authorized: boolean },
 ): CatalogTokenRow {
   const done = catalogGrant(tx, 'bootstrap', '')?.ResetIndex;
   if (done !== undefined && at.resetIndex !== done)
     throw new AppError('denied', `Permission denied: ACL bootstrap no longer allowed (reset index: ${done})`);
   // Two in one batch would share an index.
   if (done === tx.index) tx.defer();
-  tx.put('catalogGrants', { Kind: 'bootstrap', ID: '', Name: '', Value: { ResetIndex: tx.index } });
+  const Value = { ResetIndex: tx.index, Authorized: at.authorized };
+  tx.put('catalogGrants', { Kind: 'bootstrap', ID: '', Name: '', Value });
   return putCatalogToken(tx, token, at.nowMs);
 }
 

@@ -24,6 +24,9 @@ export const serfHealth = 'serfHealth';
 /** The servers themselves are a service. */
 export const serverService = 'consul';
 
+/** Whether a name denotes the servers' own service, which no job may register. Service names ignore case. */
+export const isReservedService = (name: string): boolean => name.toLowerCase() === serverService;
+
 const noCheck = {
   Notes: '',
   ServiceID: '',
@@ -142,7 +145,8 @@ export function followService(tx: Tx, { id, nodeId }: OwnService, nowMs: number)
   const node = tx.byIndex('catalogNodes', 'id', nodeId.toLowerCase())[0]?.Node.Node;
   if (node === undefined) return;
   const registration = tx.serviceRegistration(id);
-  if (registration) {
+  // Checked here, not only at admission: a service name can be interpolated on the client.
+  if (registration && !isReservedService(registration.ServiceName)) {
     putService(tx, node, ofJob(registration), { nowMs, own: true });
     followChecks(tx, { node, id }, nowMs);
   } else if (tx.get('catalogServices', catalogKey(node, id))?.Own) removeService(tx, { node, id }, nowMs);

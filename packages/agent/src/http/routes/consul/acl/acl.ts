@@ -200,7 +200,8 @@ const loginBody = struct('Login', { AuthMethod: str, BearerToken: str });
 export const aclEntries: readonly Entry[] = [
   ...put('/v1/acl/bootstrap', async (call) => {
     const body = await optionalBody(call, struct('Bootstrap', { BootstrapSecret: str }));
-    const args = { ...writeArgs(call), BootstrapSecret: body?.BootstrapSecret ?? '' };
+    // The agent's default token never authorizes a bootstrap.
+    const args = { ...writeArgs(call), AuthToken: call.token, BootstrapSecret: body?.BootstrapSecret ?? '' };
     const { Token } = await call.services.rpc.call(CatalogACL_Bootstrap, args, call);
     return json({ ID: Token?.SecretID ?? '', ...Token });
   }),

@@ -93,7 +93,7 @@ async function register(call: Call): Promise<Outcome> {
   const known = local.service(definition.ID || definition.Name);
   for (const name of [definition.Name, known?.Service]) if (name) demand(rights, 'service:write', name);
   const replaceChecks = ['', 'true', '1'].includes(call.search.get('replace-existing-checks') ?? 'no');
-  const Token = definition.Token || call.search.get('token') || call.token;
+  const Token = definition.Token || call.token;
   await local.registerService({ ...definition, Token }, { replaceChecks });
   return done;
 }
@@ -131,7 +131,8 @@ async function registerCheck(call: Call): Promise<Outcome> {
   const { local } = agentOf(call);
   const of = local.service(definition.ServiceID);
   demandCheck(await rightsOf(call), { ServiceName: of?.Service ?? '', Node: local.options.node });
-  const Token = definition.Token || call.search.get('token') || call.token;
+  await mayChange(call, definition.ID || definition.Name);
+  const Token = definition.Token || call.token;
   await local.registerCheck({ ...definition, Token });
   return done;
 }

@@ -1,0 +1,79 @@
+// SPDX-License-Identifier: MPL-2.0
+// Identifies callers of the catalog's ports for the audit log. It never denies a request: the routes and the servers do.
+
+import { createHash } from 'node:crypto';
+import { CatalogACL_Rights, make, type Route } from '@serai/api';
+import { AppError, type Clock } from '#base';
+import type { Authenticator, Credentials, Identity } from '#http';
+import type { RpcCaller } from '#rpc';
+
+/** Tokens of catalog requests whose identity an agent caches; the oldest are evicted first. */
+export const maxCatalogIdentities = 10_000;
+/** Age in milliseconds at which a cached identity is refreshed in the background. */
+const refreshMs = 10_000;
+/** Time in milliseconds that a server has to identify a token. */
+const lookupTimeoutMs = 3_000;
+
+const anonymous: Identity = { accessorId: '' };
+const unidentified: Identity = { accessorId: '', name: 'unidentified token' };
+
+export interface CatalogAuthenticatorDependencies {
+  readonly rpc: RpcCaller;
+  readonly clock: Clock;
+  /** Identifies tokens of the region, which the catalog accepts or denies without knowing their accessor. */
+  readonly authenticator: Authenticator;
+  /** The token that applies to requests without one; '' for none. */
+  readonly defaultToken: () => string;
+}
+
+export class CatalogAuthenticator implements Authenticator {
+  readonly #region: string;
+  readonly #deps: CatalogAuthenticatorDependencies;
+  readonly #cache = new Map<string, { readonly identity: Identity; readonly atMs: number }>();
+
+  constructor(region: string, dependencies: CatalogAuthenticatorDependencies) {
+    this.#region = region;
+    this.#deps = dependencies;
+  }
+
+  /** A secret keeps its accessor, so a cached identity is used at once: an outage does not delay known tokens. */
+  async authenticate(credentials: Credentials, route: Route): Promise<Identity> {
+    const token = credentials.token || this.#deps.defaultToken();
+    if (token === '') return anonymous;
+    const key = createHash('sha256').update(token).digest('base64');
+    const cached = this.#cache.get(key);
+    if (!cached || this.#deps.clock.monotonicMs() - cached.atMs >= refreshMs) {
+      if (cached) this.#remember(key, cached.identity);
+      const lookup = this.#lookUp({ ...credentials, token }, route).then(
+        (identity) => (identity ? this.#remember(key, identity) : unidentified),
+        () => unidentified,
+      );
+      if (!cached) return await lookup;
+    }
+    return cached.identity;
+  }
+
+  /** Resolves to undefined for a token that nobody knows. Rejects if no server responds. */
+  async #lookUp(credentials: Credentials, route: Route): Promise<Identity | undefined> {
+    const { rpc, authenticator } = this.#deps;
+    const query = { Region: this.#region, AllowStale: true, AuthToken: credentials.token };
+    const reply = await rpc
+      .call(CatalogACL_Rights, make(CatalogACL_Rights.request, query), { timeoutMs: lookupTimeoutMs })
+      .catch((error: unknown) => {
+        if (AppError.from(error).code !== 'denied') throw error;
+      });
+    if (reply?.AccessorID)
+      return { accessorId: reply.AccessorID, name: reply.Description, management: reply.Management };
+    const ofRegion = await authenticator.authenticate(credentials, route);
+    if (ofRegion.accessorId !== '') return ofRegion;
+    return reply?.Enabled === false ? anonymous : undefined;
+  }
+
+  #remember(key: string, identity: Identity): Identity {
+    this.#cache.delete(key);
+    this.#cache.set(key, { identity, atMs: this.#deps.clock.monotonicMs() });
+    const oldest = this.#cache.size > maxCatalogIdentities ? this.#cache.keys().next().value : undefined;
+    if (oldest !== undefined) this.#cache.delete(oldest);
+    return identity;
+  }
+}

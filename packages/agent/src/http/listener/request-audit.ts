@@ -1,0 +1,74 @@
+// SPDX-License-Identifier: MPL-2.0
+// The audit record of one HTTP request: exactly one per request, whether it is answered, denied or upgraded to a session.
+
+import { type AuditedOutcome, type AuditedSubject, type AuditRecord, failedOutcome } from '#audit';
+import type { Dialect } from '../dialects/dialect.ts';
+import type { HttpDependencies, Identity } from '../doors.ts';
+import { type AuditedParts, auditedCall } from '../request/audited.ts';
+import type { SessionAudit, SessionSubject } from '../response/outcome.ts';
+
+export interface RequestAuditDependencies extends Pick<HttpDependencies, 'auditor'> {
+  readonly findAllocation: HttpDependencies['findAllocation'];
+  readonly dialect: Dialect;
+}
+
+export class RequestAudit {
+  /** Permissions that the request used; servers in this process add them while they respond. */
+  readonly rights = new Set<string>();
+  /** The caller, as far as it is known. */
+  identity: Identity = { accessorId: '' };
+  readonly #request: Omit<AuditedParts, 'identity'>;
+  readonly #deps: RequestAuditDependencies;
+  #session: Partial<AuditedSubject & Omit<SessionSubject, 'allocId'>> = {};
+  #record: AuditRecord | undefined;
+  #ended = false;
+
+  constructor(request: Omit<AuditedParts, 'identity'>, dependencies: RequestAuditDependencies) {
+    this.#request = request;
+    this.#deps = dependencies;
+  }
+
+  /** Starts the record, once. The request must wait for its `ready`. */
+  begin(): AuditRecord {
+    this.#record ??= this.#deps.auditor.begin({
+      ...auditedCall({ ...this.#request, identity: this.identity }),
+      ...this.#session,
+    });
+    return this.#record;
+  }
+
+  about(subject: AuditedSubject): void {
+    this.#record?.about(subject);
+  }
+
+  succeeded(status: number): void {
+    this.#end({ status });
+  }
+
+  failed(error: unknown): AuditedOutcome {
+    const outcome = failedOutcome(error, this.#deps.dialect.failure(error));
+    // Rate-limited requests are only counted, so that they can't fill the log.
+    if (this.#record || outcome.failure !== 'limit') this.#end(outcome);
+    return outcome;
+  }
+
+  /** The record as a WebSocket session uses it. `identify` authenticates the token of the session's handshake. */
+  session(identify: (token: string) => Promise<Identity>, failed: (error: unknown) => void): SessionAudit {
+    return {
+      begin: async (token, { allocId, job, program }) => {
+        const alloc = this.#deps.findAllocation?.(allocId);
+        this.#session = { program, job: alloc?.JobID ?? job, ...(alloc && { namespace: alloc.Namespace }) };
+        this.identity = await identify(token);
+        await this.begin().ready;
+      },
+      running: () => this.#record?.running?.(),
+      failed,
+    };
+  }
+
+  #end(outcome: AuditedOutcome): void {
+    if (this.#ended) return;
+    this.#ended = true;
+    this.begin().end({ ...outcome, rights: [...this.rights] });
+  }
+}

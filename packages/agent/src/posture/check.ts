@@ -47,6 +47,32 @@ export interface ClusterFacts {
   /** since when the newest gossip key, and the active root key, are in use */
   readonly gossipKeyMs: number;
   readonly rootKeyMs: number;
+  /** undefined: the catalog is disabled, or the region has no ACLs. */
+  readonly catalog?: CatalogFacts | undefined;
+  /** Vault clusters that tasks log in to with their workload identity. */
+  readonly identityVaults?: readonly { readonly name: string; readonly address: string }[];
+  readonly rawExecExposures?: readonly RawExecExposure[];
+}
+
+/** The catalog's access control in a region that has ACLs. */
+export interface CatalogFacts {
+  /** The catalog's own ACLs are enabled and deny by default. */
+  readonly deniesByDefault: boolean;
+  /** Requests without a token may write something or read the gossip key. */
+  readonly anonymousIsPrivileged: boolean;
+  /** Present if the catalog was bootstrapped without authentication. `accessorId`: its token, if that still exists. */
+  readonly openBootstrap?: { readonly accessorId: string | undefined } | undefined;
+  /** Other catalog tokens that may write ACLs or read the gossip key. */
+  readonly privilegedTokens: readonly { readonly accessorId: string; readonly description: string }[];
+}
+
+/** A namespace in which someone without a management token can run raw_exec tasks. */
+export interface RawExecExposure {
+  readonly namespace: string;
+  /** Descriptions of who may submit jobs: `token 5e2cb6f0 "ci"`. */
+  readonly submitters: readonly string[];
+  /** Names of the nodes with raw_exec that its jobs can be placed on. */
+  readonly nodes: readonly string[];
 }
 
 export type Severity = 'high' | 'medium' | 'low';

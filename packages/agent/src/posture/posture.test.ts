@@ -19,7 +19,7 @@ import {
 } from '@serai/api';
 import { parsePolicy } from '#acl';
 import { mockJob, mockTask, mockTaskGroup } from '#testing';
-import { type ClusterFacts, dayMs } from './check.ts';
+import { type CatalogFacts, type ClusterFacts, dayMs } from './check.ts';
 import { postureChecks, postureReport } from './report.ts';
 import { unusedRights } from './usage.ts';
 
@@ -105,6 +105,9 @@ const inOrder: ClusterFacts = {
 };
 
 const agents = (fields: Partial<AgentFacts>): Partial<ClusterFacts> => ({ agents: [agent(fields)] });
+const catalog = (fields: Partial<CatalogFacts>): Partial<ClusterFacts> => ({
+  catalog: { deniesByDefault: true, anonymousIsPrivileged: false, privilegedTokens: [], ...fields },
+});
 const byHand = (fields: Partial<AgentTlsStatus>): Partial<ClusterFacts> =>
   agents({ TLS: tls({ Auto: false, ...fields }) });
 const files = (Kind: string, Mode: number): Partial<ClusterFacts> =>
@@ -212,6 +215,11 @@ const faults: Readonly<Record<string, Partial<ClusterFacts>>> = {
   'template-functions': agents({ TemplateFunctions: true }),
   'artifacts-confined': agents({ ArtifactsUnconfined: true }),
   'host-volume-machine': agents({ Volumes: [{ Name: 'etc', Path: '/etc', ReadOnly: false }] }),
+  'tenant-raw-exec': { rawExecExposures: [{ namespace: 'dev', submitters: ['token c3a1b2d4'], nodes: ['a'] }] },
+  'catalog-bootstrap': catalog({ openBootstrap: { accessorId: undefined } }),
+  'catalog-management-token': catalog({ privilegedTokens: [{ accessorId: 'c3a1b2d4', description: '' }] }),
+  'catalog-anonymous': catalog({ anonymousIsPrivileged: true }),
+  'vault-role': { identityVaults: [{ name: 'default', address: 'https://vault.example.com' }] },
   'job-secrets': task({ Env: { DB_PASSWORD: 'hunter2' } }),
   'job-privileged': config({ privileged: 'true' }),
   'job-host-network': config({ network_mode: 'host' }),

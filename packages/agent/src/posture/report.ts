@@ -7,11 +7,13 @@ import { accessChecks } from './checks/access.ts';
 import { jobChecks } from './checks/jobs.ts';
 import { machineChecks } from './checks/machines.ts';
 import { sandboxChecks } from './checks/sandbox.ts';
+import { tenantChecks } from './checks/tenants.ts';
 import { transportChecks } from './checks/transport.ts';
 
 export const postureChecks: readonly Check[] = [
   ...transportChecks,
   ...accessChecks,
+  ...tenantChecks,
   ...machineChecks,
   ...sandboxChecks,
   ...jobChecks,

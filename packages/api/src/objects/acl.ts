@@ -78,6 +78,8 @@ export const ACLTokenAnswer = struct('ACLToken', {
   ExpirationTTL: str,
   CreateIndex: uint,
   ModifyIndex: uint,
+  /** Serai only, in the response to a write: risks of the token's policies. */
+  Warnings: opt(list(str)),
 });
 export interface ACLTokenAnswer extends Static<typeof ACLTokenAnswer> {}
 

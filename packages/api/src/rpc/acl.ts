@@ -10,7 +10,7 @@ import {
   OneTimeToken,
 } from '../objects/acl.ts';
 import { manages, managesAll, open, openWrites, readsHeld, readsShared, writes } from '../rights/access.ts';
-import { bool, list, map, ptr, str, struct, uint } from '../schema.ts';
+import { bool, list, map, opt, ptr, str, struct, uint } from '../schema.ts';
 import {
   GenericRequest,
   GenericResponse,
@@ -75,7 +75,7 @@ export const ACL_UpsertTokens = method(
   { ...manages, global: 'by-token' },
   {
     request: struct('ACLTokenUpsertRequest', { Tokens: list(ACLToken), ...writeRequest }),
-    reply: Tokens,
+    reply: struct('ACLTokenUpsertResponse', { ...Tokens.fields, Warnings: opt(list(str)) }),
   },
 );
 export const ACL_DeleteTokens = method(

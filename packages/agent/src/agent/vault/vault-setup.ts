@@ -16,6 +16,8 @@ export interface VaultSetup {
   readonly keyValue: string;
   /** paths that every task may read besides its own */
   readonly reads: readonly string[];
+  /** Shared paths to remove from the policy. Nothing else is ever removed from it. */
+  readonly removedReads: readonly string[];
   /** how the vault checks identities */
   readonly keys:
     | { readonly kind: 'url'; readonly url: string; readonly caPem: string }
@@ -26,7 +28,10 @@ export interface SetupStep {
   readonly what: string;
   /** '' : it is as it should be */
   readonly lacks: string;
-  readonly write: () => Promise<void>;
+  /** undefined: the operator has to fix it. */
+  readonly write: (() => Promise<void>) | undefined;
+  /** What the operator must know after the write. */
+  readonly note?: string;
 }
 
 type Fields = Readonly<Record<string, unknown>>;
@@ -45,9 +50,9 @@ class Vault {
     this.#token = token;
   }
 
-  async read(path: string): Promise<Fields | undefined> {
+  async read(path: string, method: 'GET' | 'LIST' = 'GET'): Promise<Fields | undefined> {
     try {
-      return (await this.#caller.call({ path, token: this.#token })).data;
+      return (await this.#caller.call({ path, method, token: this.#token })).data;
     } catch (error) {
       // An auth method that is not there answers like this, too.
       if (['not-found', 'invalid'].includes(AppError.from(error).code)) return undefined;
@@ -60,7 +65,7 @@ class Vault {
   }
 
   /** A step that writes what differs from the wish. */
-  async step(what: string, target: Target, compared: Fields = target.body): Promise<SetupStep> {
+  async step(what: string, target: Target, compared: Fields = target.body): Promise<SetupStep & { readonly write: () => Promise<void> }> {
     const found = await this.read(target.path);
     const differs = found && Object.keys(compared).filter((key) => !isSame(found[key], compared[key]));
     const lacks = !found ? 'missing' : differs?.length ? `other ${differs.join(', ')}` : '';
@@ -88,11 +93,53 @@ export async function* identitySetup(
     body: { ...keysOf(setup), default_role: role },
   });
   yield { ...keys, write: () => keys.write().catch((error: unknown) => explainKeys(error, setup)) };
-  const policy = policyText(setup, (await accessor()) || 'ACCESSOR');
-  yield await vault.step(`policy ${role}`, { path: `sys/policies/acl/${role}`, body: { policy } });
-  const { body, compared } = roleOf(setup);
-  yield await vault.step(`role ${role}`, { path: `auth/${mount}/role/${role}`, body }, compared);
+  yield await policyStep(vault, setup, (await accessor()) || 'ACCESSOR');
+  yield await roleStep(vault, setup);
+  for (const other of await rolesKeyedOnJobId(vault, mount))
+    if (other !== role)
+      yield { what: `role ${other}`, lacks: `${keyedOnJobId}. Run: ${repairCommand(mount, other)}`, write: undefined };
 }
+
+/** The claim that names a task's entity in Vault. It holds the namespace and the job. */
+const userClaim = 'serai_job';
+const keyedOnJobId = "user_claim is nomad_job_id, so jobs with the same ID in different namespaces can read each other's secrets";
+
+const revokeCommand = (mount: string): string => `vault lease revoke -prefix auth/${mount}/login`;
+const repairCommand = (mount: string, role: string): string =>
+  `vault write auth/${mount}/role/${role} role_type=jwt user_claim=${userClaim} user_claim_json_pointer=false && ${revokeCommand(mount)}`;
+
+async function rolesKeyedOnJobId(vault: Vault, mount: string): Promise<readonly string[]> {
+  const found: string[] = [];
+  for (const name of listOf((await vault.read(`auth/${mount}/role`, 'LIST'))?.['keys'])) {
+    const claim = textOf((await vault.read(`auth/${mount}/role/${name}`))?.['user_claim']);
+    // With user_claim_json_pointer, as in Nomad's tutorial, the claim has a leading slash.
+    if (claim === 'nomad_job_id' || claim === '/nomad_job_id') found.push(name);
+  }
+  return found;
+}
+
+export interface UnsafeVaultRole {
+  /** `auth/jwt-nomad/role/nomad-workloads` */
+  readonly path: string;
+  readonly problem: string;
+  readonly fix: string;
+}
+
+/** Roles of all JWT auth methods that merge jobs of different namespaces into one entity. Rejects if Vault denies a read. */
+export async function unsafeVaultRoles(caller: VaultCaller, token: Secret): Promise<readonly UnsafeVaultRole[]> {
+  const vault = new Vault(caller, token);
+  const found: UnsafeVaultRole[] = [];
+  const { data: methods } = await caller.call({ path: 'sys/auth', token });
+  for (const [path, method] of Object.entries(methods)) {
+    if (!['jwt', 'oidc'].includes(textOf((method as Fields | null)?.['type']))) continue;
+    const mount = path.replace(/\/$/, '');
+    for (const role of await rolesKeyedOnJobId(vault, mount))
+      found.push({ path: `auth/${mount}/role/${role}`, problem: keyedOnJobId, fix: repairCommand(mount, role) });
+  }
+  return found;
+}
+
+const listOf = (value: unknown): string[] => (Array.isArray(value) ? value.map(String) : []);
 
 /** One that can't reach the address, or is so old that it only takes the keys themselves. */
 function explainKeys(error: unknown, { keys }: VaultSetup): never {
@@ -119,35 +166,73 @@ function keysOf({ keys }: VaultSetup): Fields {
 /** Seconds that a token lives after its last renewal. */
 const tokenPeriodSeconds = 1_800;
 
-function roleOf({ audience, role }: VaultSetup): { readonly body: Fields; readonly compared: Fields } {
+/** Creates or repairs the role. Policies, claim mappings and a period that the operator has added are kept. */
+async function roleStep(vault: Vault, { audience, mount, role }: VaultSetup): Promise<SetupStep> {
+  const path = `auth/${mount}/role/${role}`;
+  const found = await vault.read(path);
   const claims = ['nomad_namespace', 'nomad_job_id', 'nomad_task'];
   const checked = {
     role_type: 'jwt',
     bound_audiences: [audience],
-    user_claim: 'nomad_job_id',
-    claim_mappings: Object.fromEntries(claims.map((claim) => [claim, claim])),
+    user_claim: userClaim,
+    claim_mappings: {
+      ...(found?.['claim_mappings'] as Fields | null | undefined),
+      ...Object.fromEntries(claims.map((claim) => [claim, claim])),
+    },
   };
-  // The second line is what versions below 1.2 read.
-  const body = {
-    ...checked,
-    ...{ token_type: 'service', token_policies: [role], token_period: tokenPeriodSeconds },
-    ...{ policies: [role], period: tokenPeriodSeconds },
+  const policies = [...new Set([role, ...listOf(found?.['token_policies']), ...listOf(found?.['policies'])])];
+  const period = Number(found?.['token_period'] ?? found?.['period']) || tokenPeriodSeconds;
+  // Vault before 1.2 reads `policies` and `period`.
+  const body = { ...checked, user_claim_json_pointer: false, token_type: 'service', token_policies: policies, token_period: period, policies, period };
+  const step = await vault.step(`role ${role}`, { path, body }, checked);
+  if (!textOf(found?.['user_claim']).endsWith('nomad_job_id')) return step;
+  return {
+    ...step,
+    lacks: keyedOnJobId,
+    note: `The role was keyed on the job ID alone. Tokens issued before now may still read another namespace's secrets.
+Revoke them; tasks log in again and apply their change_mode:
+
+  ${revokeCommand(mount)}
+
+If two namespaces had jobs with the same ID, rotate the secrets of those jobs.`,
   };
-  return { body, compared: checked };
 }
 
-/** A task reads what lies below its namespace and its job, and what all may read. */
-export function policyText({ keyValue, reads }: VaultSetup, accessor: string): string {
+const rule = (path: string, capability: string): string =>
+  `path ${JSON.stringify(path)} {\n  capabilities = ["${capability}"]\n}`;
+
+/** Adds the missing rules to the policy: a task reads what is under its namespace and job, and the shared paths. */
+async function policyStep(vault: Vault, setup: VaultSetup, accessor: string): Promise<SetupStep> {
+  const { role, keyValue, reads, removedReads } = setup;
+  const path = `sys/policies/acl/${role}`;
   const claim = (name: string): string => `{{identity.entity.aliases.${accessor}.metadata.${name}}}`;
   const own = `${claim('nomad_namespace')}/${claim('nomad_job_id')}`;
-  const rule = (path: string, ...capabilities: readonly string[]): string =>
-    `path ${JSON.stringify(path)} {\n  capabilities = ${JSON.stringify(capabilities)}\n}\n`;
-  return [
+  const wanted = [
     rule(`${keyValue}/data/${own}/*`, 'read'),
     rule(`${keyValue}/data/${own}`, 'read'),
     rule(`${keyValue}/metadata/${own}/*`, 'list'),
-    ...reads.map((path) => rule(path, 'read')),
-  ].join('\n');
+    ...reads.map((each) => rule(each, 'read')),
+  ];
+  const before = textOf((await vault.read(path))?.['policy']).trim();
+  if (before.startsWith('{'))
+    throw new AppError('invalid', `Vault policy ${role} is written in JSON and can't be extended: rewrite it in HCL, or choose another name with -role`);
+  const removed = removedReads.filter((each) => before.includes(JSON.stringify(each)));
+  const kept = removed.reduce((text, each) => text.replaceAll(rule(each, 'read'), ''), before);
+  const edited = removed.find((each) => kept.includes(JSON.stringify(each)));
+  if (edited !== undefined)
+    throw new AppError('invalid', `the rule for ${edited} in Vault policy ${role} was edited by hand: remove it with "vault policy write"`);
+  const missing = wanted.filter((each) => !kept.includes(each));
+  const policy = `${[kept.trim(), ...missing].filter(Boolean).join('\n\n')}\n`;
+  const changes = [
+    ...(missing.length > 0 ? [`${missing.length} of ${wanted.length} rules missing`] : []),
+    ...removed.map((each) => `still allows ${each}`),
+  ];
+  return {
+    what: `policy ${role}`,
+    lacks: before === '' ? 'missing' : changes.join(', '),
+    write: () => vault.write({ path, body: { policy } }),
+    ...(removed.length > 0 && { note: `Removed from the policy: ${removed.join(', ')}` }),
+  };
 }
 
 /** For servers that make the tokens of tasks by one of their own. */

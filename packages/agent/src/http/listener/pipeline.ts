@@ -17,7 +17,7 @@ import {
   readBody,
   streamBody,
 } from '../request/body.ts';
-import { needsToken } from '../request/browser-gate.ts';
+import { denyBootstrap, needsToken } from '../request/browser-gate.ts';
 import { Call, type CallParts, type Entry } from '../request/call.ts';
 import { Gate } from '../request/gate.ts';
 import { checkHost } from '../request/host.ts';
@@ -145,6 +145,7 @@ export class Pipeline {
     );
     try {
       if (exchange.browsers) needsToken(token, route);
+      if (exchange.browsers || exchange.tasks) denyBootstrap(route);
       audit.identity = await dependencies.authenticator.authenticate(credentials, route);
       // Nobody in particular: the region has no ACLs, or the token was not looked at.
       if (exchange.tasks && audit.identity.accessorId === '') await this.#checkTask(token);

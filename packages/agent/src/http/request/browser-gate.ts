@@ -17,6 +17,15 @@ const waysIn: ReadonlySet<string> = new Set([
 /** For Vault, Consul or a cloud that checks an identity of a task: these have no certificate of this cluster either. */
 const publicKeys: ReadonlySet<string> = new Set(['well-known.keys', 'well-known.discovery']);
 
+/**
+ * Denies the ACL bootstrap on ports that ask for no client certificate. The bootstrap ignores the request's token, so there
+ * anyone could win the race for it, also during a reset. @throws AppError `denied`
+ */
+export function denyBootstrap(route: { readonly name: string }): void {
+  if (route.name !== 'acl-tokens.bootstrap') return;
+  throw new AppError('denied', "Permission denied: ACLs can be bootstrapped only on the agent's HTTP API port");
+}
+
 /** @throws AppError `denied` */
 export function needsToken(token: string, route: { readonly name: string }): void {
   if (token !== '' || waysIn.has(route.name) || publicKeys.has(route.name)) return;

@@ -97,7 +97,13 @@ function refused(
 }
 
 /** Without lists every pool is allowed. */
-function allowsPool(namespace: Namespace, pool: string): boolean {
+/** Whether jobs of the namespace may use the task driver. */
+export function allowsDriver({ Capabilities: capabilities }: Namespace, driver: string): boolean {
+  return !capabilities || refused([driver], capabilities.EnabledTaskDrivers, capabilities.DisabledTaskDrivers).length === 0;
+}
+
+/** Whether jobs of the namespace may name the node pool. */
+export function allowsPool(namespace: Namespace, pool: string): boolean {
   const { NodePoolConfiguration: config } = namespace;
   if (!config || pool === '') return true;
   if (listed(config.Allowed)) return config.Allowed?.some((name) => matches(name, pool)) ?? false;

@@ -17,6 +17,8 @@ export interface WorkloadClaims {
   readonly nomad_namespace: string;
   /** a dispatched or periodic job has its parent's */
   readonly nomad_job_id: string;
+  /** Namespace and job in one value, for a Vault role's `user_claim`: see `jobClaim`. */
+  readonly serai_job?: string;
   readonly nomad_allocation_id: string;
   /** missing in the identity of a service */
   readonly nomad_task?: string;
@@ -34,6 +36,8 @@ export interface IdentityRequest {
   readonly taskName: string;
   readonly identity: WorkloadIdentity;
   readonly region: string;
+  /** Extra claims from the servers' configuration. A job that names one of them gets the operator's value. */
+  readonly operatorClaims?: Readonly<Record<string, string>>;
 }
 
 export interface ClaimStamp {
@@ -62,11 +66,29 @@ export function claimsOf(request: IdentityRequest, stamp: ClaimStamp): WorkloadC
     jti: stamp.tokenId,
     nomad_namespace: alloc.Namespace,
     nomad_job_id: jobId,
+    serai_job: jobClaim(alloc.Namespace, jobId),
     nomad_allocation_id: alloc.ID,
     nomad_task: taskName,
     ...vaultClaims(request),
   };
 }
+
+/**
+ * Identifies a job across namespaces: `prod web`. Vault compares alias names without regard to case, so everything but
+ * lowercase letters, digits and `._-` is percent-encoded. The separator is a space because no job ID contains one: the value
+ * can't equal an alias that a role keyed on the job ID has created.
+ */
+export function jobClaim(namespace: string, jobId: string): string {
+  const escaped = (character: string): string => Buffer.from(character).toString('hex').replace(/../g, '%$&');
+  return [namespace, jobId].map((part) => part.replace(/[^a-z0-9._-]/gu, escaped)).join(' ');
+}
+
+/** Claims that verifiers trust to come from the servers. `extra_claims` can't set them, even where an identity lacks them. */
+export const reservedClaims: ReadonlySet<string> = new Set([
+  ...['iss', 'sub', 'aud', 'exp', 'nbf', 'iat', 'jti', 'serai_job'],
+  ...['nomad_namespace', 'nomad_job_id', 'nomad_allocation_id', 'nomad_task', 'nomad_service'],
+  ...['vault_role', 'vault_namespace', 'consul_namespace'],
+]);
 
 /** In the identity that the task logs in to its vault by. */
 function vaultClaims({ alloc, taskName, identity }: IdentityRequest): Pick<WorkloadClaims, 'vault_role'> {
@@ -79,8 +101,9 @@ function vaultClaims({ alloc, taskName, identity }: IdentityRequest): Pick<Workl
 
 export const nameOf = ({ Name }: Pick<WorkloadIdentity, 'Name'>): string => Name || defaultIdentityName;
 
-/** What the job file adds. They stand below the others, so none of those can be replaced. */
-function extraClaims({ alloc, taskName, identity, region }: IdentityRequest, jobId: string): object {
+/** The identity's `extra_claims`, interpolated. */
+function extraClaims(request: IdentityRequest, jobId: string): object {
+  const { alloc, taskName, identity, region, operatorClaims = {} } = request;
   const values: Readonly<Record<string, string>> = {
     'job.region': region,
     'job.namespace': alloc.Namespace,
@@ -91,9 +114,9 @@ function extraClaims({ alloc, taskName, identity, region }: IdentityRequest, job
     'task.name': taskName,
     'node.id': alloc.NodeID,
   };
-  const filled = Object.entries(identity.ExtraClaims ?? {}).map(([key, value]) => [
+  const filled = Object.entries(identity.ExtraClaims ?? {}).filter(([key]) => !reservedClaims.has(key)).map(([key, value]) => [
     key,
-    value.replace(/\$\{([a-z_.]+)\}/g, (text, name: string) => values[name] ?? text),
+    ((Object.hasOwn(operatorClaims, key) ? operatorClaims[key] : undefined) ?? value).replace(/\$\{([a-z_.]+)\}/g, (text, name: string) => values[name] ?? text),
   ]);
   return Object.fromEntries(filled) as object;
 }

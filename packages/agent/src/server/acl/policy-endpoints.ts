@@ -19,6 +19,7 @@ import type { ServerContext } from '../context.ts';
 import { contentHash } from '../endpoints/content-hash.ts';
 import type { Endpoint } from '../endpoints/endpoint.ts';
 import { query } from '../endpoints/query.ts';
+import { rawExecWarnings } from '../posture/raw-exec.ts';
 import { aclEndpoint, refuseIfWrong, someOf } from './acl-endpoint.ts';
 import { holderOf } from './holder.ts';
 import { rulesJson } from './rules-json.ts';
@@ -34,7 +35,9 @@ export function aclPolicyEndpoints(context: ServerContext): readonly Endpoint[] 
       const { index } = await context.writes.write('upsert ACL policies', (tx) =>
         upsertAclPolicies(tx, policies),
       );
-      return { Index: index, Warnings: admissions.flatMap(({ warnings }) => warnings) };
+      const state = context.store.snapshot();
+      const exposing = policies.flatMap(({ Name }) => rawExecWarnings(state, `Policy ${JSON.stringify(Name)}`, [Name]));
+      return { Index: index, Warnings: [...admissions.flatMap(({ warnings }) => warnings), ...exposing] };
     }),
     aclEndpoint(context, ACL_DeletePolicies, async (args) => {
       const names = someOf(args.Names, 'policy');

@@ -24,6 +24,7 @@ import {
 import type { ServerContext } from '../context.ts';
 import type { Endpoint } from '../endpoints/endpoint.ts';
 import { query } from '../endpoints/query.ts';
+import { rawExecWarnings } from '../posture/raw-exec.ts';
 import { aclEndpoint, someOf } from './acl-endpoint.ts';
 import { holderOf } from './holder.ts';
 import { sessionOf } from './session-secret.ts';
@@ -45,7 +46,10 @@ export function aclTokenEndpoints(context: ServerContext): readonly Endpoint[] {
       );
       // The only time that the secret of a new token is told.
       const Tokens = result.map((row, i) => shownToken(row, admitted[i]?.secret));
-      return { Tokens, Index: index };
+      const Warnings = result.flatMap(({ AccessorID }) =>
+        rawExecWarnings(context.store.snapshot(), 'This token', context.authority.byAccessor(AccessorID)?.policies ?? []),
+      );
+      return { Tokens, Index: index, ...(Warnings.length > 0 && { Warnings }) };
     }),
     aclEndpoint(context, ACL_DeleteTokens, async (args) => {
       const ids = someOf(args.AccessorIDs, 'token');

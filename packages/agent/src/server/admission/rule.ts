@@ -28,7 +28,7 @@ export interface Cluster {
   readonly options: ServerOptions;
   readonly submitter: Submitter;
   readonly nowMs: number;
-  readonly vaults: Pick<VaultClusters, 'find'>;
+  readonly vaults: Pick<VaultClusters, 'find' | 'all'>;
   /** undefined: a server makes the job of a stored one, and nobody shows a Vault token */
   readonly vaultRights: VaultRights | undefined;
 }

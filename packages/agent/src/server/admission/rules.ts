@@ -3,6 +3,7 @@
 
 import type { AdmissionRule } from './rule.ts';
 import { clients } from './rules/clients.ts';
+import { identity } from './rules/identity.ts';
 import { keptKind } from './rules/kept-kind.ts';
 import { multiregion } from './rules/multiregion.ts';
 import { namespace } from './rules/namespace.ts';
@@ -24,6 +25,7 @@ export const admissionRules: readonly AdmissionRule[] = [
   region,
   clients,
   reservedService,
+  identity,
   sentinel,
   vault,
 ];

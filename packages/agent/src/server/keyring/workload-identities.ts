@@ -25,6 +25,7 @@ import {
 import { rootKeys, type StateReader } from '#state';
 import type { WorkloadIdentity as ProvenWorkload } from '../authority/authority.ts';
 import type { ServerContext } from '../context.ts';
+import { operatorClaims } from '../vault/job-vault.ts';
 
 /** Identities that one call may ask for: a client asks for those of one task at a time. */
 export const maxIdentitiesAtOnce = 1_000;
@@ -88,7 +89,7 @@ export function publicKey(
 
 /** For the tasks of one node, which proves by its secret that it asks. */
 export function signIdentities(
-  context: Pick<ServerContext, 'store' | 'clock' | 'random' | 'keyring' | 'options'>,
+  context: Pick<ServerContext, 'store' | 'clock' | 'random' | 'keyring' | 'options' | 'vaults'>,
   args: RequestOf<typeof Alloc_SignIdentities>,
 ): Pick<SignReply, 'SignedIdentities' | 'Rejections'> {
   const state = context.store.snapshot();
@@ -137,7 +138,7 @@ export function lastingIdentity(
 }
 
 function sign(
-  context: Pick<ServerContext, 'clock' | 'random' | 'keyring' | 'options'>,
+  context: Pick<ServerContext, 'clock' | 'random' | 'keyring' | 'options' | 'vaults'>,
   alloc: Allocation,
   wanted: Wanted,
 ): { readonly JWT: string; readonly Expiration: string } | string {
@@ -147,7 +148,7 @@ function sign(
   const identity = identitiesOf(alloc, taskName).find((each) => nameOf(each) === wanted.IdentityName);
   if (!identity) return 'identity not found';
   const claims = claimsOf(
-    { alloc, taskName, identity, region: options.region },
+    { alloc, taskName, identity, region: options.region, operatorClaims: operatorClaims(context.vaults.all, nameOf(identity)) },
     { nowMs: clock.nowMs(), tokenId: random.uuid(), issuer: keyring.options.issuer },
   );
   // Others may know RSA only; the default identity is read by this cluster, and EdDSA costs a tenth.

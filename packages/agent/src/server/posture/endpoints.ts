@@ -5,10 +5,13 @@ import { type AgentFacts, Posture_Agent, Posture_Report } from '@serai/api';
 import { AppError } from '#base';
 import { type ClusterFacts, postureReport } from '#posture';
 import type { RpcContext } from '#rpc';
+import type { StateReader } from '#state';
 import type { ServerContext } from '../context.ts';
 import { callTarget } from '../endpoints/agent.ts';
 import { type Args, type Endpoint, endpoint } from '../endpoints/endpoint.ts';
+import { catalogFacts } from './catalog-facts.ts';
 import { factsOfState } from './cluster-facts.ts';
+import { rawExecExposures } from './raw-exec.ts';
 
 /** Agents that are asked at the same time. */
 const maxAsked = 32;
@@ -28,6 +31,7 @@ export function postureEndpoints(context: ServerContext): readonly Endpoint[] {
       const { region } = context.options;
       const Report = postureReport({
         ...factsOfState(state),
+        ...tenantFacts(context, state),
         ...agents,
         region,
         nowMs: context.clock.nowMs(),
@@ -36,6 +40,20 @@ export function postureEndpoints(context: ServerContext): readonly Endpoint[] {
       return { Report, Index: state.index, LastContact: 0, KnownLeader: true, NextToken: '' };
     }),
   ];
+}
+
+function tenantFacts(
+  { authority, catalogAuthority, options, vaults, clock }: ServerContext,
+  state: StateReader,
+): Pick<ClusterFacts, 'catalog' | 'identityVaults' | 'rawExecExposures'> {
+  const identityVaults = vaults.all
+    .filter(({ way }) => way.kind === 'identity')
+    .map(({ name, server }) => ({ name, address: server.address }));
+  // Without ACLs there are no tenants, and another check reports that.
+  if (!authority.enabled) return { identityVaults };
+  const nowMs = clock.nowMs();
+  const catalog = options.catalog ? catalogFacts(state, catalogAuthority, nowMs) : undefined;
+  return { identityVaults, catalog, rawExecExposures: rawExecExposures(state, nowMs) };
 }
 
 type Asked = Pick<ClusterFacts, 'agents' | 'silent'>;

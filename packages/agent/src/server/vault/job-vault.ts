@@ -44,6 +44,20 @@ function withIdentity(task: Task, find: FindVault): Task {
 
 export const vaultIdentityName = (cluster: string): string => `vault_${cluster || 'default'}`;
 
+/**
+ * The `default_identity.extra_claims` of all Vault clusters. A role may trust them, so no identity of a job may choose their
+ * values. Where clusters define the same claim, the cluster that the identity is named for wins.
+ */
+export function operatorClaims(
+  clusters: readonly VaultClusterOptions[],
+  identityName: string,
+): Readonly<Record<string, string>> {
+  const own = clusters.filter(({ name }) => vaultIdentityName(name) === identityName);
+  return Object.fromEntries(
+    [...clusters, ...own].flatMap(({ way }) => (way.kind === 'identity' ? Object.entries(way.identity.extraClaims) : [])),
+  );
+}
+
 function workloadIdentity(Name: string, identity: VaultIdentity): WorkloadIdentity {
   const { audience, ttlMs, env, file, extraClaims } = identity;
   const claims = Object.keys(extraClaims).length > 0 ? { ExtraClaims: { ...extraClaims } } : {};

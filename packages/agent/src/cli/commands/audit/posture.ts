@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 
 import { type PostureFinding, type PostureReport, routes } from '@serai/api';
+import { scoreOf } from '#posture';
 import type { Command, CommandContext } from '../../command.ts';
 import { exactArgs, readDocument } from '../../common-flags.ts';
 import { connect } from '../../connection/api.ts';
@@ -11,6 +12,7 @@ import { paint } from '../../output/ui.ts';
 import { logFlags } from './log-files.ts';
 import { sarifOf } from './sarif.ts';
 import { usageFindings } from './usage.ts';
+import { withVaultRoles } from './vault-roles.ts';
 
 const severities = ['high', 'medium', 'low'] as const;
 type Severity = (typeof severities)[number];
@@ -19,9 +21,9 @@ const colors = { high: 'red', medium: 'yellow', low: 'cyan' } as const;
 export const command: Command = {
   usage: 'audit posture [options]',
   help: `
-Finds weak places of the cluster: asks every agent how it is set up, and looks at tokens, policies, jobs and keys. Each finding says
-where it is, why it matters, and what mends it. Where the audit log of an agent is on this machine, rights that nobody used in 30 days
-are found as well.
+Reports security findings: it checks the configuration of every agent, and the cluster's tokens, policies, jobs and keys. Each finding
+says where it is, why it matters, and how to fix it. If an agent's audit log is on this machine, it also reports permissions that
+nobody has used in 30 days. If tasks log in to Vault, set VAULT_ADDR and VAULT_TOKEN so that Vault's roles can be checked.
 
 Exits with 1 when there is a finding of -fail or worse that the baseline does not accept: for CI and timers.`,
   flags: {
@@ -51,11 +53,12 @@ Exits with 1 when there is a finding of -fail or worse that the baseline does no
     const whole = await client.value(routes.operator.posture, {});
     const usage = await usageFindings(context, flags, api);
     const least = severities.indexOf(severityOf(flags.text('severity'), 'low'));
-    const findings = [...(whole.Findings ?? []), ...usage.findings].filter(
+    const checked = await withVaultRoles(context, whole.Findings ?? []);
+    const findings = [...checked, ...usage.findings].filter(
       (finding) =>
         severities.indexOf(finding.Severity as Severity) <= least && !baseline.has(lineOf(finding)),
     );
-    const report = { ...whole, Findings: findings };
+    const report = { ...whole, Score: scoreOf(checked), Findings: findings };
     if (flags.bool('print-baseline')) context.ui.output(findings.map(lineOf).join('\n'));
     else if (flags.bool('sarif')) context.ui.output(JSON.stringify(sarifOf(report), null, 2));
     else if (!(await printData(context, flags, { value: report, schema: schemaOf(routes.operator.posture) })))

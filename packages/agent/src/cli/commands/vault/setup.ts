@@ -17,13 +17,14 @@ const maxCaBytes = 1024 * 1024;
 export const command: Command = {
   usage: 'vault setup [options]',
   help: `
-Prepares a Vault or an OpenBao for the tasks of this cluster, which log in by their identity: an auth method, a policy by which
-each job reads what lies below its namespace and name, and a role. What is there already and right is left alone.
+Configures Vault or OpenBao for workload identity: a JWT auth method, a role, and a policy that lets each job read the secrets
+under its namespace and job ID. Running it again repairs the role and adds missing rules. It removes no rule from the policy
+unless you pass -remove-read.
 
-Vault is found and opened by VAULT_ADDR, VAULT_TOKEN, VAULT_CACERT, VAULT_CLIENT_CERT, VAULT_CLIENT_KEY, VAULT_TLS_SERVER_NAME,
+The connection to Vault is configured by VAULT_ADDR, VAULT_TOKEN, VAULT_CACERT, VAULT_CLIENT_CERT, VAULT_CLIENT_KEY, VAULT_TLS_SERVER_NAME,
 VAULT_SKIP_VERIFY and VAULT_NAMESPACE, or the same with BAO_.
 
-Exits with 1 when -check finds something missing.`,
+Exits with 1 if -check finds a problem, or if a problem remains that you have to fix yourself.`,
   flags: {
     check: { kind: 'bool', help: 'Change nothing; say what Vault lacks.' },
     'dry-run': { kind: 'bool', help: 'The same.' },
@@ -50,6 +51,7 @@ Exits with 1 when -check finds something missing.`,
       hint: 'path',
       help: 'A path that every task may read as well, e.g. secret/data/database.',
     },
+    'remove-read': { kind: 'list', hint: 'path', help: 'Remove a path that -read has added.' },
     legacy: {
       kind: 'bool',
       help: 'Prepare Vault for servers that make the tokens of tasks instead: policy nomad-server and token role nomad-cluster.',
@@ -65,9 +67,10 @@ Exits with 1 when -check finds something missing.`,
     const steps = legacy
       ? tokenSetup(caller, token, 'nomad-cluster')
       : identitySetup(caller, token, await setupOf(context, flags));
-    const missing = await perform(context, steps, changes);
-    if (missing > 0 && !changes) {
-      context.ui.error(`Vault lacks ${missing} of these: run the command without -check and -dry-run.`);
+    const remaining = await perform(context, steps, changes);
+    if (remaining > 0) {
+      const fix = changes ? 'run the commands shown above' : 'run the command without -check and -dry-run';
+      context.ui.error(`${remaining} of these need to be fixed: ${fix}.`);
       return 1;
     }
     context.ui.output(legacy ? tokenAdvice(address) : identityAdvice(address, flags));
@@ -75,20 +78,23 @@ Exits with 1 when -check finds something missing.`,
   },
 };
 
+/** Returns the number of problems that remain. */
 async function perform(
   { ui }: CommandContext,
   steps: AsyncIterable<SetupStep>,
   changes: boolean,
 ): Promise<number> {
-  let missing = 0;
-  for await (const { what, lacks, write } of steps) {
-    if (lacks !== '') missing += 1;
-    if (lacks !== '' && changes) await write();
+  let remaining = 0;
+  for await (const { what, lacks, write, note } of steps) {
+    const writes = lacks !== '' && changes && write !== undefined;
+    if (writes) await write();
+    else if (lacks !== '') remaining += 1;
     const state =
-      lacks === '' ? paint(ui, 'green', 'as it should be') : changes ? 'written' : paint(ui, 'yellow', lacks);
+      lacks === '' ? paint(ui, 'green', 'as it should be') : writes ? 'written' : paint(ui, 'yellow', lacks);
     ui.output(`${what}: ${state}`);
+    if (writes && note !== undefined) ui.warn(note);
   }
-  return missing;
+  return remaining;
 }
 
 async function setupOf(context: CommandContext, flags: Flags): Promise<VaultSetup> {
@@ -114,6 +120,7 @@ async function setupOf(context: CommandContext, flags: Flags): Promise<VaultSetu
     audience: flags.text('audience'),
     keyValue: plain('kv-path'),
     reads: flags.list('read').map((path) => path.replace(/^\/+/, '')),
+    removedReads: flags.list('remove-read').map((path) => path.replace(/^\/+/, '')),
     keys,
   };
 }

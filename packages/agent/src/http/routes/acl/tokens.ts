@@ -75,6 +75,7 @@ async function put(
   call: Pick<Call, 'write' | 'services' | 'signal'> & { readonly body: ACLToken },
 ): Promise<Outcome> {
   const args = { ...call.write(), Tokens: [call.body] };
-  const { Tokens, Index } = await call.services.rpc.call(ACL_UpsertTokens, args, call);
-  return json((Tokens ?? []).map(tokenAnswer)[0] ?? null, { Index });
+  const { Tokens, Index, Warnings } = await call.services.rpc.call(ACL_UpsertTokens, args, call);
+  const [token = null] = (Tokens ?? []).map(tokenAnswer);
+  return json(token && Warnings?.length ? { ...token, Warnings } : token, { Index });
 }

@@ -47,14 +47,17 @@ export function deleteCatalogToken(tx: Tx, accessorId: string): void {
   tx.delete('catalogTokens', accessorId);
 }
 
-/** The first token, once; or once more with the index that an operator wrote into the reset file. */
+/**
+ * Creates the first management token. It can be repeated with the index from the reset file, or by an authorized caller after
+ * an unauthenticated bootstrap.
+ */
 export function bootstrapCatalogAcl(
   tx: Tx,
   token: NewCatalogToken,
   at: { readonly resetIndex: number; readonly nowMs: number; readonly authorized: boolean },
 ): CatalogTokenRow {
-  const done = catalogGrant(tx, 'bootstrap', '')?.ResetIndex;
-  if (done !== undefined && at.resetIndex !== done)
+  const { ResetIndex: done, Authorized = false } = catalogGrant(tx, 'bootstrap', '') ?? {};
+  if (done !== undefined && at.resetIndex !== done && (Authorized || !at.authorized))
     throw new AppError('denied', `Permission denied: ACL bootstrap no longer allowed (reset index: ${done})`);
   // Two in one batch would share an index.
   if (done === tx.index) tx.defer();

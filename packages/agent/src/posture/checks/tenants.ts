@@ -1,0 +1,107 @@
+// SPDX-License-Identifier: MPL-2.0
+// Checks for ways in which a tenant or a local user gets more access than its policies grant.
+
+import type { Check, ClusterFacts, Weakness } from '../check.ts';
+
+/** Names that a finding lists before it counts the rest. */
+const namesShown = 3;
+
+/** `a, b, c and 2 more` */
+export function someNames(names: readonly string[]): string {
+  const more = names.length > namesShown ? ` and ${names.length - namesShown} more` : '';
+  return names.slice(0, namesShown).join(', ') + more;
+}
+
+/** The command that disables raw_exec in a namespace and keeps its other settings. */
+export const disableRawExec = (namespace: string): string =>
+  `serai namespace inspect ${namespace} | jq '.Capabilities.DisabledTaskDrivers += ["raw_exec"]' | serai namespace apply -json -`;
+
+const deleteToken = (accessorId: string): string => `serai consul acl token delete -id ${accessorId}`;
+
+function openBootstrap({ catalog, region }: ClusterFacts): Weakness[] {
+  const found = catalog?.openBootstrap;
+  if (!found) return [];
+  const steps = [
+    ...(found.accessorId === undefined ? [] : [deleteToken(found.accessorId)]),
+    'serai operator gossip keyring rotate',
+    // An authorized bootstrap replaces the token, and clears this finding.
+    'serai consul acl bootstrap',
+  ];
+  return [
+    {
+      where: `catalog of region ${region}`,
+      what: 'its ACLs were bootstrapped without authentication, which any local user or task could do',
+      fix: `with a management token of the region in CONSUL_HTTP_TOKEN: ${steps.join(' && ')}; then review "serai consul acl token list" and "serai consul acl auth-method list", and on each agent replace the default token: serai consul acl set-agent-token default <secret>`,
+    },
+  ];
+}
+
+export const vaultRoleCheck: Check = {
+  id: 'vault-role',
+  severity: 'high',
+  title: 'Vault roles keep namespaces apart',
+  why: "with a role keyed on the job ID alone, a job can read the secrets of another namespace's job with the same ID",
+  // The servers have no token that may read roles. The CLI replaces this finding if the operator has one.
+  find: ({ identityVaults = [] }) =>
+    identityVaults.map(({ name, address }) => ({
+      where: `vault ${name} at ${address}`,
+      what: 'its roles were not checked, because that requires a Vault token',
+      fix: `VAULT_ADDR=${address} VAULT_TOKEN=<token that may read auth methods> serai audit posture`,
+      severity: 'low',
+    })),
+};
+
+export const tenantChecks: readonly Check[] = [
+  {
+    id: 'tenant-raw-exec',
+    severity: 'high',
+    title: 'Only management tokens can run raw_exec tasks',
+    why: "a raw_exec task runs without isolation as the agent's user, so its submitter controls the node",
+    find: ({ rawExecExposures = [] }) =>
+      rawExecExposures.map(({ namespace, submitters, nodes }) => ({
+        where: `namespace ${namespace}`,
+        what: `${someNames(submitters)} can run raw_exec tasks on ${someNames(nodes)}`,
+        fix: disableRawExec(namespace),
+      })),
+  },
+  {
+    id: 'catalog-bootstrap',
+    severity: 'high',
+    title: "An operator bootstrapped the catalog's ACLs",
+    why: 'the bootstrap token can read every key and the gossip key, create tokens, and set the default token of agents',
+    find: openBootstrap,
+  },
+  {
+    id: 'catalog-management-token',
+    severity: 'low',
+    title: 'Only management tokens of the region manage the catalog',
+    why: 'such a token can read the gossip key, and it is not listed by "serai acl token list"',
+    find: (facts) =>
+      (facts.catalog?.privilegedTokens ?? []).map(({ accessorId, description }) => ({
+        where: `catalog token ${accessorId.slice(0, 8)}${description ? ` ${JSON.stringify(description)}` : ''}`,
+        what: 'it may manage ACLs or read the gossip key; delete it unless you created it',
+        fix: deleteToken(accessorId),
+        ...(openBootstrap(facts).length > 0 && { severity: 'high' as const }),
+      })),
+  },
+  {
+    id: 'catalog-anonymous',
+    severity: 'high',
+    title: 'Changing the catalog requires a token',
+    why: "every local user and every task on the host's network can reach the catalog's port",
+    find: ({ catalog, region }) => {
+      const where = `catalog of region ${region}`;
+      if (catalog && !catalog.deniesByDefault)
+        return [{ where, what: 'it allows requests without a token', fix: 'catalog { acl { enabled = true, default_policy = "deny" } }' }];
+      if (!catalog?.anonymousIsPrivileged) return [];
+      return [
+        {
+          where,
+          what: 'its anonymous token may write, or read the gossip key',
+          fix: 'serai consul acl token update -id 00000000-0000-0000-0000-000000000002 -policy-name <read-only policy>',
+        },
+      ];
+    },
+  },
+  vaultRoleCheck,
+];

@@ -1,0 +1,35 @@
+// SPDX-License-Identifier: MPL-2.0
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { mockAlloc, mockJob } from '#testing';
+import { claimsOf, jobClaim } from './claims.ts';
+
+const stamp = { nowMs: 0, tokenId: 'id', issuer: '' };
+const identity = { Name: 'vault_default', Audience: ['vault.io'], Env: false, File: false };
+
+test('the job claim differs for any two jobs, also when case is ignored', () => {
+  const jobs = ['web', 'Web', '%57eb', 'a/web', 'a:web', 'prod/web', '*', '+', 'é', 'É'];
+  const claims = ['prod', 'Prod', 'a'].flatMap((namespace) => jobs.map((job) => jobClaim(namespace, job)));
+  assert.equal(new Set(claims.map((claim) => claim.toLowerCase())).size, claims.length);
+  assert.equal(jobClaim('prod', 'web'), 'prod web');
+});
+
+test('a periodic or dispatched child has the job claim of its parent', () => {
+  const Job = mockJob({ ID: 'web/dispatch-1-a', ParentID: 'web' });
+  const alloc = mockAlloc({ Job, JobID: Job.ID, Namespace: 'prod' });
+  assert.equal(claimsOf({ alloc, taskName: 'web', identity, region: 'global' }, stamp).serai_job, 'prod web');
+});
+
+test("a job can set neither reserved claims nor those of the operator's configuration", () => {
+  const ExtraClaims = { serai_job: 'x', iss: 'x', vault_role: 'x', nomad_service: 'x', tenant: 'x', own: 'x' };
+  const request = {
+    alloc: mockAlloc({ Namespace: 'dev' }),
+    taskName: 'web',
+    identity: { ...identity, ExtraClaims },
+    region: 'global',
+    operatorClaims: { tenant: '${job.namespace}' },
+  };
+  const claims = Object.entries(claimsOf(request, stamp));
+  assert.deepEqual(claims.filter(([, value]) => value === 'x'), [['own', 'x']]);
+  assert.equal(new Map(claims).get('tenant'), 'dev');
+});

@@ -1,0 +1,37 @@
+// SPDX-License-Identifier: MPL-2.0
+import type { Task } from '@serai/api';
+import { nameOf, reservedClaims } from '#secrets';
+import { operatorClaims, vaultIdentityName } from '../../vault/job-vault.ts';
+import type { AdmissionRule, Cluster } from '../rule.ts';
+
+/** A job ID that acts as a pattern once Vault has put it into the path of a templated policy. */
+const vaultPattern = /\*|(^|\/)\+(\/|$)/;
+
+/** Checks what a job can put into the claims of its workload identities. */
+export const identity: AdmissionRule = {
+  name: 'identity',
+  once: true,
+  check: (job, cluster) => {
+    const tasks = (job.TaskGroups ?? []).flatMap(({ Tasks }) => Tasks ?? []);
+    const logsIn = tasks.some(({ Vault, Identities }) =>
+      Vault && Identities?.some(({ Name }) => Name === vaultIdentityName(Vault.Cluster ?? '')),
+    );
+    const errors =
+      logsIn && vaultPattern.test(job.ParentID || job.ID)
+        ? [`job ID ${JSON.stringify(job.ID)} can't be used with Vault, where "*" and "+" are wildcards in policy paths: rename the job`]
+        : [];
+    return { errors, warnings: tasks.flatMap((task) => ignoredClaims(task, cluster)) };
+  },
+};
+
+function ignoredClaims(task: Task, { vaults }: Cluster): string[] {
+  return [...(task.Identity ? [task.Identity] : []), ...(task.Identities ?? [])].flatMap((each) => {
+    const fixed = operatorClaims(vaults.all, nameOf(each));
+    return Object.entries(each.ExtraClaims ?? {})
+      .filter(([key, value]) => reservedClaims.has(key) || (Object.hasOwn(fixed, key) && fixed[key] !== value))
+      .map(
+        ([key]) =>
+          `Task ${JSON.stringify(task.Name)}: extra claim ${JSON.stringify(key)} is ignored because the servers control it: remove it or use another name`,
+      );
+  });
+}

@@ -1,0 +1,34 @@
+// SPDX-License-Identifier: MPL-2.0
+// The state of the catalog's access control, for the posture checks.
+
+import { allows } from '#catalog';
+import type { CatalogFacts } from '#posture';
+import { type CatalogTokenRow, catalogGrant, isCatalogTokenExpired, type StateReader, secretHash } from '#state';
+import { anonymousId } from '../catalog/acl/built-in.ts';
+import type { CatalogAuthority } from '../catalog/acl/catalog-authority.ts';
+
+export function catalogFacts(state: StateReader, authority: CatalogAuthority, nowMs: number): CatalogFacts {
+  const { enabled, allowByDefault, initialManagement } = authority.options;
+  const tokens = [...state.list('catalogTokens')].filter((token) => !isCatalogTokenExpired(token, nowMs));
+  const isPrivileged = (token: CatalogTokenRow): boolean => {
+    const { authorizer } = authority.ofToken(state, token);
+    return allows(authorizer.acl(), 'write') || (!allowByDefault && allows(authorizer.keyring(), 'read'));
+  };
+  const bootstrap = catalogGrant(state, 'bootstrap', '');
+  const first = tokens.find(
+    ({ CreateIndex, AccessorID }) => CreateIndex === bootstrap?.ResetIndex && AccessorID !== anonymousId,
+  );
+  // Older releases did not record who bootstrapped, but a token from the configuration is the operator's.
+  const isConfigured = initialManagement !== null && first?.SecretHash === secretHash(initialManagement.reveal());
+  const isOpen = bootstrap !== undefined && !bootstrap.Authorized && !isConfigured;
+  const anonymous = tokens.find(({ AccessorID }) => AccessorID === anonymousId);
+  const anonymousRules = anonymous ? authority.ofToken(state, anonymous).rights.flatMap(({ rules }) => rules) : [];
+  return {
+    deniesByDefault: enabled && !allowByDefault,
+    anonymousIsPrivileged: anonymousRules.some(({ on, level }) => level === 'write' || (on === 'keyring' && level !== 'deny')),
+    openBootstrap: isOpen ? { accessorId: first?.AccessorID } : undefined,
+    privilegedTokens: tokens
+      .filter((token) => token !== anonymous && !(isOpen && token === first) && isPrivileged(token))
+      .map(({ AccessorID, Description }) => ({ accessorId: AccessorID, description: Description })),
+  };
+}

@@ -1,0 +1,61 @@
+// SPDX-License-Identifier: MPL-2.0
+// Posture findings and warnings that come from the state: raw_exec, and what an unauthenticated catalog bootstrap leaves.
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { CatalogACL_Bootstrap, DriverInfo, make } from '@serai/api';
+import { aclCluster, mockNode } from '#testing';
+import { bootstrapToken } from '../catalog/acl/token-writes.ts';
+import { catalogFacts } from './catalog-facts.ts';
+import { rawExecExposures } from './raw-exec.ts';
+
+test('raw_exec is reported for exactly the namespaces in which a tenant can reach it', async (t) => {
+  const { cluster, root, value, token } = await aclCluster(t);
+  const { context } = cluster.server;
+  const Drivers = { raw_exec: make(DriverInfo, { Detected: true, Healthy: true }) };
+  await context.writes.write('setup', (tx) => tx.put('nodes', mockNode({ Name: 'n1', NodePool: 'default', Drivers })));
+  const namespaces = {
+    open: {},
+    disabled: { Capabilities: { DisabledTaskDrivers: ['raw_exec'] } },
+    listed: { Capabilities: { EnabledTaskDrivers: ['exec'] } },
+    elsewhere: { NodePoolConfiguration: { Default: 'other', Allowed: ['other'] } },
+    'pool-all': { NodePoolConfiguration: { Default: 'other', Denied: ['default'] } },
+    denied: {},
+  };
+  await value(root, 'PUT /v1/node/pool/other', { Name: 'other' });
+  for (const [Name, fields] of Object.entries(namespaces)) await value(root, `PUT /v1/namespace/${Name}`, { Name, ...fields });
+  const apply = async (Name: string, Rules: string): Promise<string> =>
+    (await value<{ Warnings?: string[] } | undefined>(root, `PUT /v1/acl/policy/${Name}`, { Name, Rules }))?.Warnings?.join() ?? '';
+  const exposed = (): string[] => rawExecExposures(cluster.state, context.clock.nowMs()).map(({ namespace }) => namespace).sort();
+
+  assert.equal(await apply('reader', 'namespace "*" { policy = "read" }'), '');
+  assert.equal(await apply('safe', 'namespace "disabled" { policy = "write" }'), '');
+  assert.equal((await token('reader', 'safe')).Warnings, undefined);
+  const wide = 'namespace "*" { policy = "write" }\nnamespace "denied" { policy = "deny" }';
+  assert.match(await apply('wide', wide), /^Policy "wide" allows raw_exec tasks .* node n1\./);
+  assert.deepEqual(exposed(), [], 'nobody holds the policy yet');
+  assert.match((await token('wide')).Warnings?.join() ?? '', /^This token allows raw_exec/);
+  assert.deepEqual(exposed(), ['default', 'open', 'pool-all']);
+});
+
+test('an unauthenticated catalog bootstrap is reported until the operator repeats it', async (t) => {
+  const { cluster, root } = await aclCluster(t);
+  const { context } = cluster.server;
+  const facts = () => catalogFacts(cluster.state, context.catalogAuthority, context.clock.nowMs());
+  const bootstrap = (AuthToken: string) =>
+    cluster.rpc.call(CatalogACL_Bootstrap, make(CatalogACL_Bootstrap.request, { Region: 'global', AuthToken }));
+  assert.equal(facts().openBootstrap, undefined);
+  const { token } = await bootstrapToken(context, '', { resetIndex: 0, authorized: false });
+  assert.equal(facts().openBootstrap?.accessorId, token.AccessorID);
+  await assert.rejects(bootstrap(token.SecretID), /requires a management token of the region/);
+  await bootstrap(root);
+  assert.equal(facts().openBootstrap, undefined);
+  assert.ok(facts().privilegedTokens.some(({ accessorId }) => accessorId === token.AccessorID));
+  await assert.rejects(bootstrap(root), /no longer allowed/);
+});
+
+test('nobody can bootstrap the catalog before the region has its first token', async (t) => {
+  const { cluster } = await aclCluster(t, { bootstrap: false });
+  const args = make(CatalogACL_Bootstrap.request, { Region: 'global' });
+  await assert.rejects(cluster.rpc.call(CatalogACL_Bootstrap, args), /requires a management token/);
+});

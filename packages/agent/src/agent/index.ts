@@ -22,4 +22,10 @@ export { type FoundTask, NomadClientTakeover } from './takeover/nomad-client.ts'
 export { type HeldTask, NomadReturn } from './takeover/return.ts';
 export { endLeftTasks } from './task-drivers.ts';
 export { vaultOf } from './vault/vault-environment.ts';
-export { identitySetup, type SetupStep, tokenSetup, unsafeVaultRoles, type VaultSetup } from './vault/vault-setup.ts';
+export {
+  identitySetup,
+  type SetupStep,
+  tokenSetup,
+  unsafeVaultRoles,
+  type VaultSetup,
+} from './vault/vault-setup.ts';

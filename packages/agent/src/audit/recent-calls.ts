@@ -101,9 +101,20 @@ export class RecentCalls implements Auditor {
 }
 
 /** The fields of a logged call that describe its outcome. Status 0 means that it is still running. */
-function resultOf({ failure, status, explanation = '', rights = [] }: AuditedOutcome): Pick<LoggedCall, 'stage' | 'status' | 'error' | 'explanationId' | 'rights'> {
+function resultOf({
+  failure,
+  status,
+  explanation = '',
+  rights = [],
+}: AuditedOutcome): Pick<LoggedCall, 'stage' | 'status' | 'error' | 'explanationId' | 'rights'> {
   const stage = status === 0 ? stages.received : stages.complete;
-  return { stage, status, error: failure === undefined ? '' : failureTexts[failure], explanationId: explanation, rights };
+  return {
+    stage,
+    status,
+    error: failure === undefined ? '' : failureTexts[failure],
+    explanationId: explanation,
+    rights,
+  };
 }
 
 const isWrite = (verb: string): boolean => verb !== 'GET' && verb !== 'HEAD';

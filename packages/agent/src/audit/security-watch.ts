@@ -39,7 +39,13 @@ export class SecurityWatch implements Auditor {
       record.end(outcome);
       if (outcome.failure !== undefined) this.#failed(call, record.id, outcome);
     };
-    return { id: record.id, ready: record.ready, about: (subject) => record.about(subject), running: () => record.running?.(), end };
+    return {
+      id: record.id,
+      ready: record.ready,
+      about: (subject) => record.about(subject),
+      running: () => record.running?.(),
+      end,
+    };
   }
 
   #failed(call: AuditedCall, id: string, { failure, explanation }: AuditedOutcome): void {

@@ -215,7 +215,9 @@ const faults: Readonly<Record<string, Partial<ClusterFacts>>> = {
   'template-functions': agents({ TemplateFunctions: true }),
   'artifacts-confined': agents({ ArtifactsUnconfined: true }),
   'host-volume-machine': agents({ Volumes: [{ Name: 'etc', Path: '/etc', ReadOnly: false }] }),
-  'tenant-raw-exec': { rawExecExposures: [{ namespace: 'dev', submitters: ['token c3a1b2d4'], nodes: ['a'] }] },
+  'tenant-raw-exec': {
+    rawExecExposures: [{ namespace: 'dev', submitters: ['token c3a1b2d4'], nodes: ['a'] }],
+  },
   'catalog-bootstrap': catalog({ openBootstrap: { accessorId: undefined } }),
   'catalog-management-token': catalog({ privilegedTokens: [{ accessorId: 'c3a1b2d4', description: '' }] }),
   'catalog-anonymous': catalog({ anonymousIsPrivileged: true }),

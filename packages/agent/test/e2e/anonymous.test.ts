@@ -65,7 +65,10 @@ class Cluster {
     const text = typeof body === 'string' ? body : JSON.stringify(body);
     const request = (isCatalog ? plainRequest : secureRequest)({
       ...{ host: this.address, port: isCatalog ? 8500 : 4649, method, path, rejectUnauthorized: false },
-      headers: { 'content-length': Buffer.byteLength(text), ...(token && { authorization: `Bearer ${token}` }) },
+      headers: {
+        'content-length': Buffer.byteLength(text),
+        ...(token && { authorization: `Bearer ${token}` }),
+      },
     });
     const [response] = (await once(request.end(text), 'response')) as [IncomingMessage];
     const index = String(response.headers['x-consul-index']);
@@ -124,7 +127,35 @@ const inputs: Readonly<Record<string, { readonly query?: string; readonly body?:
 };
 
 /** Lists that are filtered by the caller's permissions, and so are empty. */
-const filtered = ['/v1/agent/members','/v1/catalog/nodes','/v1/catalog/service/:name','/v1/catalog/connect/:name','/v1/catalog/gateway-services/:name','/v1/health/node/:name','/v1/health/checks/:name','/v1/health/state/:name','/v1/health/service/:name','/v1/health/connect/:name','/v1/health/ingress/:name','/v1/session/info/:id','/v1/session/node/:name','/v1/session/list','/v1/query','/v1/query/','/v1/event/list','/v1/coordinate/nodes','/v1/connect/intentions','/v1/config/:kind','/v1/peerings','/v1/exported-services','/v1/internal/ui/oidc-auth-methods','/v1/agent/services','/v1/agent/checks','/v1/catalog/services','/v1/catalog/node/:name'];
+const filtered = [
+  '/v1/agent/members',
+  '/v1/catalog/nodes',
+  '/v1/catalog/service/:name',
+  '/v1/catalog/connect/:name',
+  '/v1/catalog/gateway-services/:name',
+  '/v1/health/node/:name',
+  '/v1/health/checks/:name',
+  '/v1/health/state/:name',
+  '/v1/health/service/:name',
+  '/v1/health/connect/:name',
+  '/v1/health/ingress/:name',
+  '/v1/session/info/:id',
+  '/v1/session/node/:name',
+  '/v1/session/list',
+  '/v1/query',
+  '/v1/query/',
+  '/v1/event/list',
+  '/v1/coordinate/nodes',
+  '/v1/connect/intentions',
+  '/v1/config/:kind',
+  '/v1/peerings',
+  '/v1/exported-services',
+  '/v1/internal/ui/oidc-auth-methods',
+  '/v1/agent/services',
+  '/v1/agent/checks',
+  '/v1/catalog/services',
+  '/v1/catalog/node/:name',
+];
 
 /** Routes that respond without a token, with all that they may return. Every other route must deny the request. */
 const open: Readonly<Record<string, RegExp>> = {
@@ -156,22 +187,39 @@ async function sweepCatalog(cluster: Cluster): Promise<void> {
   await cluster.put('catalog', '/v1/agent/service/register', service);
   await cluster.put('catalog', '/v1/agent/check/register', check);
   await cluster.put('catalog', `/v1/event/fire/${name}`, canary);
-  const external = { Node: name, Address: '127.0.0.1', NodeMeta: { canary }, Service: { Service: name, Tags: [canary] } };
+  const external = {
+    Node: name,
+    Address: '127.0.0.1',
+    NodeMeta: { canary },
+    Service: { Service: name, Tags: [canary] },
+  };
   await cluster.put('catalog', '/v1/catalog/register', external);
   const session = await cluster.put<{ ID: string }>('catalog', '/v1/session/create', { Name: canary });
-  const query = await cluster.http('catalog', 'POST /v1/query', cluster.root, { Name: name, Service: { Service: name } });
+  const query = await cluster.http('catalog', 'POST /v1/query', cluster.root, {
+    Name: name,
+    Service: { Service: name },
+  });
   const ids = { session: session.ID, query: (JSON.parse(query.text) as { ID: string }).ID };
   const unexpected: string[] = [];
   for (const { route } of consulApi.routes) {
     const line = `${route.methods[0]} ${route.path}`;
     const [, area = ''] = /^\/v1\/(session|query)\/.*:(id|uuid)/.exec(route.path) ?? [];
     const { query: search = '', body = route.methods[0] === 'GET' ? '' : {} } = inputs[line] ?? {};
-    const value = route.path.includes(':address') ? cluster.address : (ids[area as 'session'] ?? (route.path.includes(':state') ? 'any' : name));
-    const { status, text } = await cluster.http('catalog', `${line.replace(/:\w+/g, value)}?${search}`, '', body);
+    const value = route.path.includes(':address')
+      ? cluster.address
+      : (ids[area as 'session'] ?? (route.path.includes(':state') ? 'any' : name));
+    const { status, text } = await cluster.http(
+      'catalog',
+      `${line.replace(/:\w+/g, value)}?${search}`,
+      '',
+      body,
+    );
     assert.ok(!text.includes(canary), `${line} returns ${text}`);
     // The variant of a route without its name may also just say that the name is missing.
     const isIncomplete = route.name.endsWith('.none') && status >= 400;
-    const isExpected = open[line]?.test(`${status} ${text.trim()}`) ?? (status === 403 || isIncomplete || (status === 501 && unimplemented.test(line)));
+    const isExpected =
+      open[line]?.test(`${status} ${text.trim()}`) ??
+      (status === 403 || isIncomplete || (status === 501 && unimplemented.test(line)));
     if (!isExpected) unexpected.push(`${line}: ${status} ${text.trim()}`);
   }
   assert.deepEqual(unexpected, []);
@@ -198,18 +246,25 @@ async function sweepBrowserPort(cluster: Cluster): Promise<void> {
   const unexpected: string[] = [];
   const request = async (route: Route, method: string, token: string): Promise<void> => {
     const line = `${method} ${route.path.replace(/:\w+/g, name)}`;
-    const { status, text } = await cluster.http('browser', line, token, route.request.kind === 'json' ? {} : '');
+    const { status, text } = await cluster.http(
+      'browser',
+      line,
+      token,
+      route.request.kind === 'json' ? {} : '',
+    );
     if (token !== '' && ignoresToken.test(route.name)) return;
     if (!(openToBrowsers[route.name] ?? /^403 /).test(`${status} ${text.trim()}`))
       unexpected.push(`${route.name} with token "${token}": ${status} ${text.slice(0, 200)}`);
   };
   for (const { route } of nomadApi.routes)
-    for (const method of route.methods) for (const token of ['', 'invalid']) await request(route, method, token);
+    for (const method of route.methods)
+      for (const token of ['', 'invalid']) await request(route, method, token);
   assert.deepEqual(unexpected, []);
 }
 
 async function bootstrap(cluster: Cluster): Promise<void> {
-  const attempt = (token: string): Promise<Response> => cluster.http('catalog', 'PUT /v1/acl/bootstrap', token);
+  const attempt = (token: string): Promise<Response> =>
+    cluster.http('catalog', 'PUT /v1/acl/bootstrap', token);
   const client = await cluster.put<Token>('browser', '/v1/acl/token', { Type: 'client', Policies: ['none'] });
   for (const token of ['', client.SecretID]) assert.equal((await attempt(token)).status, 403);
   assert.equal((await attempt(cluster.root)).status, 200);
@@ -220,7 +275,10 @@ async function bootstrap(cluster: Cluster): Promise<void> {
 }
 
 async function catalogToken(cluster: Cluster): Promise<void> {
-  await cluster.put('catalog', '/v1/acl/policy', { Name: 'app', Rules: 'key_prefix "app" { policy = "write" }' });
+  await cluster.put('catalog', '/v1/acl/policy', {
+    Name: 'app',
+    Rules: 'key_prefix "app" { policy = "write" }',
+  });
   const token = await cluster.put<Token>('catalog', '/v1/acl/token', { Policies: [{ Name: 'app' }] });
   await cluster.http('catalog', `PUT /v1/kv/app/a?token=${token.SecretID}`, '', 'one');
   const [write] = await cluster.audited(1, ({ endpoint }) => endpoint === '/v1/kv/app/a');
@@ -237,7 +295,9 @@ async function catalogToken(cluster: Cluster): Promise<void> {
     return await waiting;
   };
   assert.equal((await watch(async () => {})).text, 'value 2');
-  const revoked = await watch(() => cluster.http('catalog', `DELETE /v1/acl/token/${token.AccessorID}`, cluster.root));
+  const revoked = await watch(() =>
+    cluster.http('catalog', `DELETE /v1/acl/token/${token.AccessorID}`, cluster.root),
+  );
   assert.deepEqual([revoked.status, revoked.text], [403, 'ACL not found']);
 }
 
@@ -268,19 +328,26 @@ const job = (provider: string): string => `job "web" {
 `;
 
 async function reservedService(cluster: Cluster): Promise<void> {
-  const run = (provider: string): Promise<Result> => cluster.serai(['job', 'run', '-detach', cluster.stage.file('web.nomad.hcl', job(provider))]);
-  const instances = async (of: string): Promise<{ ServiceID: string }[]> => JSON.parse((await cluster.http('catalog', `GET /v1/catalog/service/${of}`, cluster.root)).text);
+  const run = (provider: string): Promise<Result> =>
+    cluster.serai(['job', 'run', '-detach', cluster.stage.file('web.nomad.hcl', job(provider))]);
+  const instances = async (of: string): Promise<{ ServiceID: string }[]> =>
+    JSON.parse((await cluster.http('catalog', `GET /v1/catalog/service/${of}`, cluster.root)).text);
   const rejected = await run('consul');
   assert.deepEqual([rejected.code, /"consul" is reserved/.test(rejected.stderr)], [1, true]);
   const warned = await run('nomad');
   assert.match(warned.stdout + warned.stderr, /will not appear in the catalog/);
   await eventually('the other service', patienceMs, async () => (await instances('web'))[0]);
-  assert.deepEqual((await instances('consul')).map(({ ServiceID }) => ServiceID), ['consul']);
+  assert.deepEqual(
+    (await instances('consul')).map(({ ServiceID }) => ServiceID),
+    ['consul'],
+  );
 }
 
 async function execSessions(cluster: Cluster): Promise<void> {
   const [alloc] = await eventually('a running task', patienceMs, async () => {
-    const allocs = JSON.parse((await cluster.http('browser', 'GET /v1/allocations', cluster.root)).text) as AllocFacts[];
+    const allocs = JSON.parse(
+      (await cluster.http('browser', 'GET /v1/allocations', cluster.root)).text,
+    ) as AllocFacts[];
     return allocs[0]?.ClientStatus === 'running' ? allocs : undefined;
   });
   const tokenWith = async (Name: string, capabilities: readonly string[]): Promise<Token> => {
@@ -293,10 +360,13 @@ async function execSessions(cluster: Cluster): Promise<void> {
   // The upgrade request has the reader's token; the token of the handshake is the one that counts.
   const session = async ({ SecretID }: Token): Promise<unknown> => {
     const query = new URLSearchParams({ task: 't', ws_handshake: 'true', command: '["/bin/sleep","987"]' });
-    const socket = new WebSocket(`wss://${cluster.address}:4649/v1/client/allocation/${alloc?.ID}/exec?${query}`, {
-      rejectUnauthorized: false,
-      headers: { 'x-nomad-token': reader.SecretID },
-    });
+    const socket = new WebSocket(
+      `wss://${cluster.address}:4649/v1/client/allocation/${alloc?.ID}/exec?${query}`,
+      {
+        rejectUnauthorized: false,
+        headers: { 'x-nomad-token': reader.SecretID },
+      },
+    );
     await once(socket, 'open');
     socket.send(JSON.stringify({ version: 1, auth_token: SecretID }));
     return await once(socket, 'close');
@@ -307,7 +377,9 @@ async function execSessions(cluster: Cluster): Promise<void> {
   };
   await session(reader);
   const closed = session(admin);
-  const running = await eventually('a running session', patienceMs, async () => (await recent()).find(({ Status }) => Status === 0));
+  const running = await eventually('a running session', patienceMs, async () =>
+    (await recent()).find(({ Status }) => Status === 0),
+  );
   assert.equal(running.Object, `${alloc?.ID} (job web: /bin/sleep)`);
   await cluster.http('browser', `DELETE /v1/acl/token/${admin.AccessorID}`, cluster.root);
   await closed;
@@ -326,8 +398,12 @@ test('a cluster of serai up', async (t) => {
   await cluster.start();
   await t.test('no route of the catalog gives anything away without a token', () => sweepCatalog(cluster));
   await t.test('no route of the browser port does', () => sweepBrowserPort(cluster));
-  await t.test("only the region's management token bootstraps the catalog, also after a reset", () => bootstrap(cluster));
-  await t.test('a catalog token is audited, and can run blocking queries while it is valid', () => catalogToken(cluster));
+  await t.test("only the region's management token bootstraps the catalog, also after a reset", () =>
+    bootstrap(cluster),
+  );
+  await t.test('a catalog token is audited, and can run blocking queries while it is valid', () =>
+    catalogToken(cluster),
+  );
   await t.test('no job registers the service "consul"', () => reservedService(cluster));
   await t.test('each exec session has one audit record with its true outcome', () => execSessions(cluster));
 });

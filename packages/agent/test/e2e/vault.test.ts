@@ -157,46 +157,85 @@ const tokenHolder = `job "web" {
 }
 `;
 
-test('vault setup repairs a role keyed on the job ID, and keeps what the operator added', options, async (t) => {
-  const { stage, vault, server } = await scene(t, '');
-  const env = { VAULT_ADDR: vault.address, VAULT_TOKEN: vault.root.reveal() };
-  const role = 'auth/jwt-nomad/role/nomad-workloads';
-  const policy = async (): Promise<string> => String((await vault.call('sys/policies/acl/nomad-workloads'))['policy']);
-  const posture = async (given: Record<string, string>): Promise<string> => (await server.serai('audit posture', { env: given })).stdout;
-  await server.ok('vault setup -fixed-keys -read secret/data/a -read secret/data/b', { env });
-  await vault.call(role, { role_type: 'jwt', user_claim: 'nomad_job_id', policies: ['nomad-workloads', 'extra'] });
-
-  const check = await server.serai('vault setup -fixed-keys -check', { env });
-  assert.equal(check.code, 1);
-  assert.match(check.stdout, /policy nomad-workloads: as it should be\nrole nomad-workloads: user_claim is nomad_job_id/);
-  assert.match(await posture({}), /vault-role: .*could not be checked/);
-  assert.match(await posture(env), /vault-role: .*role\/nomad-workloads: user_claim is nomad_job_id/);
-  const repair = await server.serai('vault setup -fixed-keys -remove-read secret/data/b', { env });
-  assert.match(repair.stderr, /Removed from the policy: secret\/data\/b[^]*vault lease revoke -prefix/);
-  assert.deepEqual((await policy()).match(/data\/[ab]"/g), ['data/a"']);
-  assert.match(String((await vault.call(role))['policies']), /extra/);
-  assert.doesNotMatch(await posture(env), /vault-role/);
-
-  const namespaces = ['dev', 'prod'];
-  const tokens: Secret[] = [];
-  for (const namespace of namespaces) {
-    await server.ok(`namespace apply ${namespace}`);
-    await vault.call(`secret/data/${namespace}/web/db`, { data: { password: namespace } });
-    await server.ok(['job', 'run', '-detach', `-namespace=${namespace}`, stage.file('web.nomad.hcl', tokenHolder)]);
-    const [alloc] = await eventually('a running task', patienceMs, async () => {
-      const allocs = await server.json<AllocFacts[]>(`job allocs -json -namespace=${namespace} web`);
-      return allocs[0]?.ClientStatus === 'running' ? allocs : undefined;
+test(
+  'vault setup repairs a role keyed on the job ID, and keeps what the operator added',
+  options,
+  async (t) => {
+    const { stage, vault, server } = await scene(t, '');
+    const env = { VAULT_ADDR: vault.address, VAULT_TOKEN: vault.root.reveal() };
+    const role = 'auth/jwt-nomad/role/nomad-workloads';
+    const policy = async (): Promise<string> =>
+      String((await vault.call('sys/policies/acl/nomad-workloads'))['policy']);
+    const posture = async (given: Record<string, string>): Promise<string> =>
+      (await server.serai('audit posture', { env: given })).stdout;
+    await server.ok('vault setup -fixed-keys -read secret/data/a -read secret/data/b', { env });
+    await vault.call(role, {
+      role_type: 'jwt',
+      user_claim: 'nomad_job_id',
+      policies: ['nomad-workloads', 'extra'],
     });
-    tokens.push(new Secret(readFileSync(join(stage.directory, 'client', 'alloc', alloc?.ID ?? '', 't/secrets/vault_token'), 'utf8')));
-  }
-  const reads = tokens.flatMap((token) =>
-    namespaces.map((namespace) => vault.client().call({ path: `secret/data/${namespace}/web/db`, token }).then(() => namespace, () => 'denied')),
-  );
-  assert.deepEqual(await Promise.all(reads), ['dev', 'denied', 'denied', 'prod']);
 
-  const wildcard = await server.serai(['job', 'run', '-detach', stage.file('all.nomad.hcl', tokenHolder.replace('"web"', '"+"'))]);
-  assert.match(wildcard.stderr, /can't be used with Vault/);
-});
+    const check = await server.serai('vault setup -fixed-keys -check', { env });
+    assert.equal(check.code, 1);
+    assert.match(
+      check.stdout,
+      /policy nomad-workloads: as it should be\nrole nomad-workloads: user_claim is nomad_job_id/,
+    );
+    assert.match(await posture({}), /vault-role: .*could not be checked/);
+    assert.match(await posture(env), /vault-role: .*role\/nomad-workloads: user_claim is nomad_job_id/);
+    const repair = await server.serai('vault setup -fixed-keys -remove-read secret/data/b', { env });
+    assert.match(repair.stderr, /Removed from the policy: secret\/data\/b[^]*vault lease revoke -prefix/);
+    assert.deepEqual((await policy()).match(/data\/[ab]"/g), ['data/a"']);
+    assert.match(String((await vault.call(role))['policies']), /extra/);
+    assert.doesNotMatch(await posture(env), /vault-role/);
+
+    const namespaces = ['dev', 'prod'];
+    const tokens: Secret[] = [];
+    for (const namespace of namespaces) {
+      await server.ok(`namespace apply ${namespace}`);
+      await vault.call(`secret/data/${namespace}/web/db`, { data: { password: namespace } });
+      await server.ok([
+        'job',
+        'run',
+        '-detach',
+        `-namespace=${namespace}`,
+        stage.file('web.nomad.hcl', tokenHolder),
+      ]);
+      const [alloc] = await eventually('a running task', patienceMs, async () => {
+        const allocs = await server.json<AllocFacts[]>(`job allocs -json -namespace=${namespace} web`);
+        return allocs[0]?.ClientStatus === 'running' ? allocs : undefined;
+      });
+      tokens.push(
+        new Secret(
+          readFileSync(
+            join(stage.directory, 'client', 'alloc', alloc?.ID ?? '', 't/secrets/vault_token'),
+            'utf8',
+          ),
+        ),
+      );
+    }
+    const reads = tokens.flatMap((token) =>
+      namespaces.map((namespace) =>
+        vault
+          .client()
+          .call({ path: `secret/data/${namespace}/web/db`, token })
+          .then(
+            () => namespace,
+            () => 'denied',
+          ),
+      ),
+    );
+    assert.deepEqual(await Promise.all(reads), ['dev', 'denied', 'denied', 'prod']);
+
+    const wildcard = await server.serai([
+      'job',
+      'run',
+      '-detach',
+      stage.file('all.nomad.hcl', tokenHolder.replace('"web"', '"+"')),
+    ]);
+    assert.match(wildcard.stderr, /can't be used with Vault/);
+  },
+);
 
 /** Neither answers, events and logs, nor files that others can read, have a value or a token. */
 async function nobodyElse(

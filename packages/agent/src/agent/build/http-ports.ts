@@ -25,9 +25,15 @@ export interface HttpPort {
 }
 
 /** Who calls Consul's API is asked for Consul's tokens, by the servers and by the routes of the agent. */
-const ownTokens = ({ checkTask: _, ...dependencies }: HttpDependencies, { region }: AgentOptions): HttpDependencies => ({
+const ownTokens = (
+  { checkTask: _, ...dependencies }: HttpDependencies,
+  { region }: AgentOptions,
+): HttpDependencies => ({
   ...dependencies,
-  authenticator: new CatalogAuthenticator(region, { ...dependencies, defaultToken: () => dependencies.catalog?.defaultToken() ?? '' }),
+  authenticator: new CatalogAuthenticator(region, {
+    ...dependencies,
+    defaultToken: () => dependencies.catalog?.defaultToken() ?? '',
+  }),
 });
 const plain = ({ tls: _, ...dependencies }: HttpDependencies): HttpDependencies => dependencies;
 

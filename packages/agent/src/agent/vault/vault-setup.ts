@@ -65,7 +65,11 @@ class Vault {
   }
 
   /** A step that writes what differs from the wish. */
-  async step(what: string, target: Target, compared: Fields = target.body): Promise<SetupStep & { readonly write: () => Promise<void> }> {
+  async step(
+    what: string,
+    target: Target,
+    compared: Fields = target.body,
+  ): Promise<SetupStep & { readonly write: () => Promise<void> }> {
     const found = await this.read(target.path);
     const differs = found && Object.keys(compared).filter((key) => !isSame(found[key], compared[key]));
     const lacks = !found ? 'missing' : differs?.length ? `other ${differs.join(', ')}` : '';
@@ -97,12 +101,17 @@ export async function* identitySetup(
   yield await roleStep(vault, setup);
   for (const other of await rolesKeyedOnJobId(vault, mount))
     if (other !== role)
-      yield { what: `role ${other}`, lacks: `${keyedOnJobId}. Run: ${repairCommand(mount, other)}`, write: undefined };
+      yield {
+        what: `role ${other}`,
+        lacks: `${keyedOnJobId}. Run: ${repairCommand(mount, other)}`,
+        write: undefined,
+      };
 }
 
 /** The claim that names a task's entity in Vault. It holds the namespace and the job. */
 const userClaim = 'serai_job';
-const keyedOnJobId = "user_claim is nomad_job_id, so jobs with the same ID in different namespaces can read each other's secrets";
+const keyedOnJobId =
+  "user_claim is nomad_job_id, so jobs with the same ID in different namespaces can read each other's secrets";
 
 const revokeCommand = (mount: string): string => `vault lease revoke -prefix auth/${mount}/login`;
 const repairCommand = (mount: string, role: string): string =>
@@ -126,7 +135,10 @@ export interface UnsafeVaultRole {
 }
 
 /** Roles of all JWT auth methods that merge jobs of different namespaces into one entity. Rejects if Vault denies a read. */
-export async function unsafeVaultRoles(caller: VaultCaller, token: Secret): Promise<readonly UnsafeVaultRole[]> {
+export async function unsafeVaultRoles(
+  caller: VaultCaller,
+  token: Secret,
+): Promise<readonly UnsafeVaultRole[]> {
   const vault = new Vault(caller, token);
   const found: UnsafeVaultRole[] = [];
   const { data: methods } = await caller.call({ path: 'sys/auth', token });
@@ -134,7 +146,11 @@ export async function unsafeVaultRoles(caller: VaultCaller, token: Secret): Prom
     if (!['jwt', 'oidc'].includes(textOf((method as Fields | null)?.['type']))) continue;
     const mount = path.replace(/\/$/, '');
     for (const role of await rolesKeyedOnJobId(vault, mount))
-      found.push({ path: `auth/${mount}/role/${role}`, problem: keyedOnJobId, fix: repairCommand(mount, role) });
+      found.push({
+        path: `auth/${mount}/role/${role}`,
+        problem: keyedOnJobId,
+        fix: repairCommand(mount, role),
+      });
   }
   return found;
 }
@@ -183,7 +199,15 @@ async function roleStep(vault: Vault, { audience, mount, role }: VaultSetup): Pr
   const policies = [...new Set([role, ...listOf(found?.['token_policies']), ...listOf(found?.['policies'])])];
   const period = Number(found?.['token_period'] ?? found?.['period']) || tokenPeriodSeconds;
   // Vault before 1.2 reads `policies` and `period`.
-  const body = { ...checked, user_claim_json_pointer: false, token_type: 'service', token_policies: policies, token_period: period, policies, period };
+  const body = {
+    ...checked,
+    user_claim_json_pointer: false,
+    token_type: 'service',
+    token_policies: policies,
+    token_period: period,
+    policies,
+    period,
+  };
   const step = await vault.step(`role ${role}`, { path, body }, checked);
   if (!textOf(found?.['user_claim']).endsWith('nomad_job_id')) return step;
   return {
@@ -215,12 +239,18 @@ async function policyStep(vault: Vault, setup: VaultSetup, accessor: string): Pr
   ];
   const before = textOf((await vault.read(path))?.['policy']).trim();
   if (before.startsWith('{'))
-    throw new AppError('invalid', `Vault policy ${role} is written in JSON and can't be extended: rewrite it in HCL, or choose another name with -role`);
+    throw new AppError(
+      'invalid',
+      `Vault policy ${role} is written in JSON and can't be extended: rewrite it in HCL, or choose another name with -role`,
+    );
   const removed = removedReads.filter((each) => before.includes(JSON.stringify(each)));
   const kept = removed.reduce((text, each) => text.replaceAll(rule(each, 'read'), ''), before);
   const edited = removed.find((each) => kept.includes(JSON.stringify(each)));
   if (edited !== undefined)
-    throw new AppError('invalid', `the rule for ${edited} in Vault policy ${role} was edited by hand: remove it with "vault policy write"`);
+    throw new AppError(
+      'invalid',
+      `the rule for ${edited} in Vault policy ${role} was edited by hand: remove it with "vault policy write"`,
+    );
   const missing = wanted.filter((each) => !kept.includes(each));
   const policy = `${[kept.trim(), ...missing].filter(Boolean).join('\n\n')}\n`;
   const changes = [

@@ -227,7 +227,8 @@ export class Pipeline {
         return await writer.write(exchange, outcome, known.search.get('pretty'));
       request.socket.once('close', abort);
       const session = known.audit.session(
-        async (token) => dependencies.authenticator.authenticate({ ...known.credentials, token }, entry.route),
+        async (token) =>
+          dependencies.authenticator.authenticate({ ...known.credentials, token }, entry.route),
         (error) => this.#recordFailure(request, known.audit, error),
       );
       await outcome.serve(await acceptWebSocket(exchange, upgrade, dependencies.clock), session);

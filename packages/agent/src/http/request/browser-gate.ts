@@ -23,7 +23,10 @@ const publicKeys: ReadonlySet<string> = new Set(['well-known.keys', 'well-known.
  */
 export function denyBootstrap(route: { readonly name: string }): void {
   if (route.name !== 'acl-tokens.bootstrap') return;
-  throw new AppError('denied', "Permission denied: ACLs can be bootstrapped only on the agent's HTTP API port");
+  throw new AppError(
+    'denied',
+    "Permission denied: ACLs can be bootstrapped only on the agent's HTTP API port",
+  );
 }
 
 /** @throws AppError `denied` */

@@ -47,7 +47,8 @@ export function execOutcome(call: ExecCall, target: ExecTarget | LateTarget, han
       const progress: Progress = { authorized: false, ran: false };
       try {
         await run(call, { socket, handshake, options, target, audit, progress });
-        if (!progress.authorized) audit.failed(new AppError('canceled', 'the caller left before the session started'));
+        if (!progress.authorized)
+          audit.failed(new AppError('canceled', 'the caller left before the session started'));
         if (call.signal.aborted) throw new AppError('unavailable', 'the agent is shutting down');
         await socket.close(closeCodes.normal);
       } catch (error) {

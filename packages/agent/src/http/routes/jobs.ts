@@ -137,7 +137,11 @@ export const jobHandlers: HandlersOf<typeof routes.jobs> = {
     const { action = '', allocID = '', group = '', task = '', tty, ws_handshake } = call.query;
     if (action === '') throw new AppError('invalid', 'must provide the name of an action: add action=<name>');
     const wanted = { JobID: call.params.id, action, allocID, group, task };
-    return execOutcome(call, { tty, JobID: wanted.JobID, Action: action, find: (token) => findAction(call, wanted, token) }, ws_handshake);
+    return execOutcome(
+      call,
+      { tty, JobID: wanted.JobID, Action: action, find: (token) => findAction(call, wanted, token) },
+      ws_handshake,
+    );
   },
 
   allocations: async (call) => {

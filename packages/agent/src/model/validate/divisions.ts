@@ -99,7 +99,10 @@ function refused(
 /** Without lists every pool is allowed. */
 /** Whether jobs of the namespace may use the task driver. */
 export function allowsDriver({ Capabilities: capabilities }: Namespace, driver: string): boolean {
-  return !capabilities || refused([driver], capabilities.EnabledTaskDrivers, capabilities.DisabledTaskDrivers).length === 0;
+  return (
+    !capabilities ||
+    refused([driver], capabilities.EnabledTaskDrivers, capabilities.DisabledTaskDrivers).length === 0
+  );
 }
 
 /** Whether jobs of the namespace may name the node pool. */

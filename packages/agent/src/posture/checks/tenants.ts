@@ -92,7 +92,13 @@ export const tenantChecks: readonly Check[] = [
     find: ({ catalog, region }) => {
       const where = `catalog of region ${region}`;
       if (catalog && !catalog.deniesByDefault)
-        return [{ where, what: 'it allows requests without a token', fix: 'catalog { acl { enabled = true, default_policy = "deny" } }' }];
+        return [
+          {
+            where,
+            what: 'it allows requests without a token',
+            fix: 'catalog { acl { enabled = true, default_policy = "deny" } }',
+          },
+        ];
       if (!catalog?.anonymousIsPrivileged) return [];
       return [
         {

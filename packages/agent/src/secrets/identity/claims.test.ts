@@ -21,7 +21,14 @@ test('a periodic or dispatched child has the job claim of its parent', () => {
 });
 
 test("a job can set neither reserved claims nor those of the operator's configuration", () => {
-  const ExtraClaims = { serai_job: 'x', iss: 'x', vault_role: 'x', nomad_service: 'x', tenant: 'x', own: 'x' };
+  const ExtraClaims = {
+    serai_job: 'x',
+    iss: 'x',
+    vault_role: 'x',
+    nomad_service: 'x',
+    tenant: 'x',
+    own: 'x',
+  };
   const request = {
     alloc: mockAlloc({ Namespace: 'dev' }),
     taskName: 'web',
@@ -30,6 +37,9 @@ test("a job can set neither reserved claims nor those of the operator's configur
     operatorClaims: { tenant: '${job.namespace}' },
   };
   const claims = Object.entries(claimsOf(request, stamp));
-  assert.deepEqual(claims.filter(([, value]) => value === 'x'), [['own', 'x']]);
+  assert.deepEqual(
+    claims.filter(([, value]) => value === 'x'),
+    [['own', 'x']],
+  );
   assert.equal(new Map(claims).get('tenant'), 'dev');
 });

@@ -114,10 +114,15 @@ function extraClaims(request: IdentityRequest, jobId: string): object {
     'task.name': taskName,
     'node.id': alloc.NodeID,
   };
-  const filled = Object.entries(identity.ExtraClaims ?? {}).filter(([key]) => !reservedClaims.has(key)).map(([key, value]) => [
-    key,
-    ((Object.hasOwn(operatorClaims, key) ? operatorClaims[key] : undefined) ?? value).replace(/\$\{([a-z_.]+)\}/g, (text, name: string) => values[name] ?? text),
-  ]);
+  const filled = Object.entries(identity.ExtraClaims ?? {})
+    .filter(([key]) => !reservedClaims.has(key))
+    .map(([key, value]) => [
+      key,
+      ((Object.hasOwn(operatorClaims, key) ? operatorClaims[key] : undefined) ?? value).replace(
+        /\$\{([a-z_.]+)\}/g,
+        (text, name: string) => values[name] ?? text,
+      ),
+    ]);
   return Object.fromEntries(filled) as object;
 }
 

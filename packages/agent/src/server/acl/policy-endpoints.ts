@@ -36,7 +36,9 @@ export function aclPolicyEndpoints(context: ServerContext): readonly Endpoint[] 
         upsertAclPolicies(tx, policies),
       );
       const state = context.store.snapshot();
-      const exposing = policies.flatMap(({ Name }) => rawExecWarnings(state, `Policy ${JSON.stringify(Name)}`, [Name]));
+      const exposing = policies.flatMap(({ Name }) =>
+        rawExecWarnings(state, `Policy ${JSON.stringify(Name)}`, [Name]),
+      );
       return { Index: index, Warnings: [...admissions.flatMap(({ warnings }) => warnings), ...exposing] };
     }),
     aclEndpoint(context, ACL_DeletePolicies, async (args) => {

@@ -47,7 +47,11 @@ export function aclTokenEndpoints(context: ServerContext): readonly Endpoint[] {
       // The only time that the secret of a new token is told.
       const Tokens = result.map((row, i) => shownToken(row, admitted[i]?.secret));
       const Warnings = result.flatMap(({ AccessorID }) =>
-        rawExecWarnings(context.store.snapshot(), 'This token', context.authority.byAccessor(AccessorID)?.policies ?? []),
+        rawExecWarnings(
+          context.store.snapshot(),
+          'This token',
+          context.authority.byAccessor(AccessorID)?.policies ?? [],
+        ),
       );
       return { Tokens, Index: index, ...(Warnings.length > 0 && { Warnings }) };
     }),

@@ -94,13 +94,12 @@ test('what cannot be recorded does not run; what comes from this process is reco
   assert.deepEqual(auditor.calls, []);
 });
 
-test('who runs a program in a task is recorded here also for this agent, without the arguments', async () => {
+test('an exec session through another agent is recorded with its command, without the arguments', async () => {
   const auditor = new FakeAuditor();
   const exec = {
     ...call,
     method: Allocations_Exec,
     args: { AllocID: 'a1', Cmd: ['/bin/sh', '-c', 'echo canary'] },
-    rpc: { ...call.rpc, origin: 'local', remoteAddress: '' },
   } as const;
   await recorded(auditor, exec, async () => {});
   const [found] = auditor.calls;

@@ -18,7 +18,9 @@ import { anonymousId, type Caller } from './caller.ts';
 /** Where a record gets what the request itself does not say. */
 export interface RecordSources {
   readonly store: Pick<StateStore, 'snapshot'>;
-  readonly catalogAuthority: { resolve(token: string): { readonly accessorId: string; readonly management: boolean } };
+  readonly catalogAuthority: {
+    resolve(token: string): { readonly accessorId: string; readonly management: boolean };
+  };
 }
 
 /** Runs a call once it is recorded that it came, and records how it ended. */
@@ -67,11 +69,20 @@ function callerOf(who: { readonly caller: Caller }): Caller | undefined {
   }
 }
 
-function auditedCall({ method, args, rpc }: IncomingCall, caller: Caller | undefined, sources?: RecordSources): AuditedCall {
-  const { Namespace: namespace, AllocID = '', AuthToken = '' } = args as Readonly<Record<string, string | undefined>>;
+function auditedCall(
+  { method, args, rpc }: IncomingCall,
+  caller: Caller | undefined,
+  sources?: RecordSources,
+): AuditedCall {
+  const {
+    Namespace: namespace,
+    AllocID = '',
+    AuthToken = '',
+  } = args as Readonly<Record<string, string | undefined>>;
   const alloc = method.access.session ? sources?.store.snapshot().alloc(AllocID) : undefined;
   // Without ACLs in the region every token resolves to the anonymous caller, also a token of the catalog.
-  const identity = caller && caller.id !== anonymousId ? identityOf(caller) : catalogIdentityOf(AuthToken, sources);
+  const identity =
+    caller && caller.id !== anonymousId ? identityOf(caller) : catalogIdentityOf(AuthToken, sources);
   return {
     entry: 'rpc',
     weight: method.access.audit,

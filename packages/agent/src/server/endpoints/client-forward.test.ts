@@ -164,7 +164,7 @@ test('a program that a user looks at: input goes to the client, output comes bac
     await stream.send({ Setup: null, Stdin: { Data: Buffer.from(text), Close: false }, TtySize: null });
   const texts: string[] = [];
   for await (const piece of payloads(stream)) texts.push(Buffer.from(piece).toString());
-  assert.deepEqual(texts, ['got hello', 'got bye']);
+  assert.deepEqual(texts, ['{}', 'got hello', 'got bye'], 'a heartbeat confirms the authorization');
 });
 
 test('a user who goes away ends the program at the client', async (t) => {

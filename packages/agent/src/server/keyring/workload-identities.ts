@@ -148,7 +148,13 @@ function sign(
   const identity = identitiesOf(alloc, taskName).find((each) => nameOf(each) === wanted.IdentityName);
   if (!identity) return 'identity not found';
   const claims = claimsOf(
-    { alloc, taskName, identity, region: options.region, operatorClaims: operatorClaims(context.vaults.all, nameOf(identity)) },
+    {
+      alloc,
+      taskName,
+      identity,
+      region: options.region,
+      operatorClaims: operatorClaims(context.vaults.all, nameOf(identity)),
+    },
     { nowMs: clock.nowMs(), tokenId: random.uuid(), issuer: keyring.options.issuer },
   );
   // Others may know RSA only; the default identity is read by this cluster, and EdDSA costs a tenth.

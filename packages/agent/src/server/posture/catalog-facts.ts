@@ -3,7 +3,13 @@
 
 import { allows } from '#catalog';
 import type { CatalogFacts } from '#posture';
-import { type CatalogTokenRow, catalogGrant, isCatalogTokenExpired, type StateReader, secretHash } from '#state';
+import {
+  type CatalogTokenRow,
+  catalogGrant,
+  isCatalogTokenExpired,
+  type StateReader,
+  secretHash,
+} from '#state';
 import { anonymousId } from '../catalog/acl/built-in.ts';
 import type { CatalogAuthority } from '../catalog/acl/catalog-authority.ts';
 
@@ -19,13 +25,18 @@ export function catalogFacts(state: StateReader, authority: CatalogAuthority, no
     ({ CreateIndex, AccessorID }) => CreateIndex === bootstrap?.ResetIndex && AccessorID !== anonymousId,
   );
   // Older releases did not record who bootstrapped, but a token from the configuration is the operator's.
-  const isConfigured = initialManagement !== null && first?.SecretHash === secretHash(initialManagement.reveal());
+  const isConfigured =
+    initialManagement !== null && first?.SecretHash === secretHash(initialManagement.reveal());
   const isOpen = bootstrap !== undefined && !bootstrap.Authorized && !isConfigured;
   const anonymous = tokens.find(({ AccessorID }) => AccessorID === anonymousId);
-  const anonymousRules = anonymous ? authority.ofToken(state, anonymous).rights.flatMap(({ rules }) => rules) : [];
+  const anonymousRules = anonymous
+    ? authority.ofToken(state, anonymous).rights.flatMap(({ rules }) => rules)
+    : [];
   return {
     deniesByDefault: enabled && !allowByDefault,
-    anonymousIsPrivileged: anonymousRules.some(({ on, level }) => level === 'write' || (on === 'keyring' && level !== 'deny')),
+    anonymousIsPrivileged: anonymousRules.some(
+      ({ on, level }) => level === 'write' || (on === 'keyring' && level !== 'deny'),
+    ),
     openBootstrap: isOpen ? { accessorId: first?.AccessorID } : undefined,
     privilegedTokens: tokens
       .filter((token) => token !== anonymous && !(isOpen && token === first) && isPrivileged(token))

@@ -16,7 +16,9 @@ function reachingNamespaces(state: StateReader): Reach[] {
   const pools = [...new Set(nodes.map(({ NodePool }) => NodePool))];
   return [...state.list('namespaces')].flatMap((namespace) => {
     // A job in the built-in pool "all" can be placed on any node.
-    const allowed = new Set(pools.filter((pool) => allowsPool(namespace, 'all') || allowsPool(namespace, pool)));
+    const allowed = new Set(
+      pools.filter((pool) => allowsPool(namespace, 'all') || allowsPool(namespace, pool)),
+    );
     if (allowed.size === 0 || !allowsDriver(namespace, 'raw_exec')) return [];
     const names = nodes.filter(({ NodePool }) => allowed.has(NodePool)).map(({ Name }) => Name);
     return [{ namespace: namespace.Name, nodes: names }];
@@ -40,11 +42,13 @@ function* policyHolders(state: StateReader, nowMs: number): Generator<readonly [
   for (const { AuthMethod, BindType, BindName } of state.list('aclBindingRules')) {
     // A name with a claim in it can become any name that has the same beginning.
     const [prefix = '', claim] = BindName.split('${');
-    const isBound = ({ Name }: { readonly Name: string }): boolean => (claim === undefined ? Name === BindName : Name.startsWith(prefix));
+    const isBound = ({ Name }: { readonly Name: string }): boolean =>
+      claim === undefined ? Name === BindName : Name.startsWith(prefix);
     const who = `logins with ${AuthMethod}`;
     if (BindType === 'policy') for (const { Name } of policies.filter(isBound)) yield [who, [Name]];
     if (BindType === 'role')
-      for (const { Policies } of [...state.list('aclRoles')].filter(isBound)) yield [who, (Policies ?? []).map(({ Name }) => Name)];
+      for (const { Policies } of [...state.list('aclRoles')].filter(isBound))
+        yield [who, (Policies ?? []).map(({ Name }) => Name)];
   }
 }
 
@@ -54,7 +58,9 @@ export function rawExecExposures(state: StateReader, nowMs: number): RawExecExpo
   const rights = new PolicyRights();
   const holders = Map.groupBy(policyHolders(state, nowMs), ([, policies]) => rights.of(state, policies));
   return reaching.flatMap((reach) => {
-    const names = [...holders].flatMap(([acl, all]) => (maySubmit(acl, reach.namespace) ? all.map(([name]) => name) : []));
+    const names = [...holders].flatMap(([acl, all]) =>
+      maySubmit(acl, reach.namespace) ? all.map(([name]) => name) : [],
+    );
     return names.length > 0 ? [{ ...reach, submitters: [...new Set(names)] }] : [];
   });
 }

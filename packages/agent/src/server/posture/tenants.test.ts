@@ -13,7 +13,9 @@ test('raw_exec is reported for exactly the namespaces in which a tenant can reac
   const { cluster, root, value, token } = await aclCluster(t);
   const { context } = cluster.server;
   const Drivers = { raw_exec: make(DriverInfo, { Detected: true, Healthy: true }) };
-  await context.writes.write('setup', (tx) => tx.put('nodes', mockNode({ Name: 'n1', NodePool: 'default', Drivers })));
+  await context.writes.write('setup', (tx) =>
+    tx.put('nodes', mockNode({ Name: 'n1', NodePool: 'default', Drivers })),
+  );
   const namespaces = {
     open: {},
     disabled: { Capabilities: { DisabledTaskDrivers: ['raw_exec'] } },
@@ -23,10 +25,16 @@ test('raw_exec is reported for exactly the namespaces in which a tenant can reac
     denied: {},
   };
   await value(root, 'PUT /v1/node/pool/other', { Name: 'other' });
-  for (const [Name, fields] of Object.entries(namespaces)) await value(root, `PUT /v1/namespace/${Name}`, { Name, ...fields });
+  for (const [Name, fields] of Object.entries(namespaces))
+    await value(root, `PUT /v1/namespace/${Name}`, { Name, ...fields });
   const apply = async (Name: string, Rules: string): Promise<string> =>
-    (await value<{ Warnings?: string[] } | undefined>(root, `PUT /v1/acl/policy/${Name}`, { Name, Rules }))?.Warnings?.join() ?? '';
-  const exposed = (): string[] => rawExecExposures(cluster.state, context.clock.nowMs()).map(({ namespace }) => namespace).sort();
+    (
+      await value<{ Warnings?: string[] } | undefined>(root, `PUT /v1/acl/policy/${Name}`, { Name, Rules })
+    )?.Warnings?.join() ?? '';
+  const exposed = (): string[] =>
+    rawExecExposures(cluster.state, context.clock.nowMs())
+      .map(({ namespace }) => namespace)
+      .sort();
 
   assert.equal(await apply('reader', 'namespace "*" { policy = "read" }'), '');
   assert.equal(await apply('safe', 'namespace "disabled" { policy = "write" }'), '');
@@ -43,7 +51,10 @@ test('an unauthenticated catalog bootstrap is reported until the operator repeat
   const { context } = cluster.server;
   const facts = () => catalogFacts(cluster.state, context.catalogAuthority, context.clock.nowMs());
   const bootstrap = (AuthToken: string) =>
-    cluster.rpc.call(CatalogACL_Bootstrap, make(CatalogACL_Bootstrap.request, { Region: 'global', AuthToken }));
+    cluster.rpc.call(
+      CatalogACL_Bootstrap,
+      make(CatalogACL_Bootstrap.request, { Region: 'global', AuthToken }),
+    );
   assert.equal(facts().openBootstrap, undefined);
   const { token } = await bootstrapToken(context, '', { resetIndex: 0, authorized: false });
   assert.equal(facts().openBootstrap?.accessorId, token.AccessorID);

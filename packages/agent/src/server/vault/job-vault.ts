@@ -54,7 +54,9 @@ export function operatorClaims(
 ): Readonly<Record<string, string>> {
   const own = clusters.filter(({ name }) => vaultIdentityName(name) === identityName);
   return Object.fromEntries(
-    [...clusters, ...own].flatMap(({ way }) => (way.kind === 'identity' ? Object.entries(way.identity.extraClaims) : [])),
+    [...clusters, ...own].flatMap(({ way }) =>
+      way.kind === 'identity' ? Object.entries(way.identity.extraClaims) : [],
+    ),
   );
 }
 

@@ -131,9 +131,9 @@ test('a vault that asks for the keys itself is given their address, whatever it 
   const url = { kind: 'url', url: 'https://serai.example.com/.well-known/jwks.json', caPem: 'PEM' } as const;
   const setUp = async (keys: VaultSetup['keys']): Promise<string | undefined> => {
     const of = { mount: 'jwt-nomad', role: 'web', audience: 'vault.io', keyValue: 'secret', reads: [], keys };
-    for await (const { what, lacks, write } of identitySetup(vault, token, of)) {
+    for await (const { what, lacks, write } of identitySetup(vault, token, { ...of, removedReads: [] })) {
       if (!what.startsWith('keys')) continue;
-      if (lacks !== '') await write();
+      if (lacks !== '') await write?.();
       return lacks;
     }
     return undefined;

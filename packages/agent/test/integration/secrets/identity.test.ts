@@ -92,6 +92,7 @@ test('the default identity says whose it is and opens this cluster while its tas
     nomad_job_id: 'shop',
     nomad_allocation_id: allocId,
     nomad_task: 'web',
+    serai_job: 'default shop',
   });
   assert.equal(part(token, 0)['alg'], 'EdDSA');
   assert.ok(jti && iat && nbf);

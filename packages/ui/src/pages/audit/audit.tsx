@@ -172,7 +172,8 @@ function whoText({ TokenName, AccessorID }: RecentCall): string {
 }
 
 function Outcome({ call }: { readonly call: RecentCall }): JSX.Element {
-  if (call.Error === '') return <Badge plain tone="good" word={call.Status === 0 ? texts.running : texts.ok} />;
+  if (call.Error === '')
+    return <Badge plain tone="good" word={call.Status === 0 ? texts.running : texts.ok} />;
   const badge = <Badge plain tone="bad" word={call.Error} />;
   if (call.ExplanationID === '') return badge;
   return (

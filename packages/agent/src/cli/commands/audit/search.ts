@@ -1,7 +1,16 @@
 // SPDX-License-Identifier: MPL-2.0
 
 import { millisecond, parseDuration } from '@serai/api';
-import { type LoggedCall, linesOf, matcher, objectText, outcomeOf, readCall, type SearchCriteria, stages } from '#audit';
+import {
+  type LoggedCall,
+  linesOf,
+  matcher,
+  objectText,
+  outcomeOf,
+  readCall,
+  type SearchCriteria,
+  stages,
+} from '#audit';
 import { type Command, type CommandContext, UsageError } from '../../command.ts';
 import type { Flags } from '../../flags.ts';
 import { shortId } from '../../output/format.ts';

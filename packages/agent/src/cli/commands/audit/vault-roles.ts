@@ -35,6 +35,12 @@ async function checked({ env, clock }: CommandContext, finding: PostureFinding):
     }));
   } catch (error) {
     // Medium fails the command by default: an unknown result must not pass.
-    return [{ ...finding, Severity: 'medium', What: `its roles could not be checked: ${AppError.from(error).message}` }];
+    return [
+      {
+        ...finding,
+        Severity: 'medium',
+        What: `its roles could not be checked: ${AppError.from(error).message}`,
+      },
+    ];
   }
 }

@@ -13,12 +13,15 @@ export const identity: AdmissionRule = {
   once: true,
   check: (job, cluster) => {
     const tasks = (job.TaskGroups ?? []).flatMap(({ Tasks }) => Tasks ?? []);
-    const logsIn = tasks.some(({ Vault, Identities }) =>
-      Vault && Identities?.some(({ Name }) => Name === vaultIdentityName(Vault.Cluster ?? '')),
+    const logsIn = tasks.some(
+      ({ Vault, Identities }) =>
+        Vault && Identities?.some(({ Name }) => Name === vaultIdentityName(Vault.Cluster ?? '')),
     );
     const errors =
       logsIn && vaultPattern.test(job.ParentID || job.ID)
-        ? [`job ID ${JSON.stringify(job.ID)} can't be used with Vault, where "*" and "+" are wildcards in policy paths: rename the job`]
+        ? [
+            `job ID ${JSON.stringify(job.ID)} can't be used with Vault, where "*" and "+" are wildcards in policy paths: rename the job`,
+          ]
         : [];
     return { errors, warnings: tasks.flatMap((task) => ignoredClaims(task, cluster)) };
   },
@@ -28,7 +31,9 @@ function ignoredClaims(task: Task, { vaults }: Cluster): string[] {
   return [...(task.Identity ? [task.Identity] : []), ...(task.Identities ?? [])].flatMap((each) => {
     const fixed = operatorClaims(vaults.all, nameOf(each));
     return Object.entries(each.ExtraClaims ?? {})
-      .filter(([key, value]) => reservedClaims.has(key) || (Object.hasOwn(fixed, key) && fixed[key] !== value))
+      .filter(
+        ([key, value]) => reservedClaims.has(key) || (Object.hasOwn(fixed, key) && fixed[key] !== value),
+      )
       .map(
         ([key]) =>
           `Task ${JSON.stringify(task.Name)}: extra claim ${JSON.stringify(key)} is ignored because the servers control it: remove it or use another name`,

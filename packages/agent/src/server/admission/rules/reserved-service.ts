@@ -17,7 +17,9 @@ export const reservedService: AdmissionRule = {
     if (reserved.some(({ Provider }) => Provider !== 'nomad'))
       return { errors: [`${problem}: rename the service`] };
     return reserved.length > 0
-      ? { warnings: [`${problem}: the service will not appear in the catalog or in DNS unless you rename it`] }
+      ? {
+          warnings: [`${problem}: the service will not appear in the catalog or in DNS unless you rename it`],
+        }
       : {};
   },
 };

@@ -163,7 +163,11 @@ export async function makeInitialToken(context: ServerContext): Promise<void> {
 }
 
 /** @param secret '' : one is made; that of a configuration may be any text */
-export async function bootstrapToken(context: Context, secret: string, how: { readonly resetIndex: number; readonly authorized: boolean }): Promise<Written> {
+export async function bootstrapToken(
+  context: Context,
+  secret: string,
+  how: { readonly resetIndex: number; readonly authorized: boolean },
+): Promise<Written> {
   const SecretID = secret === '' ? context.random.uuid() : secret;
   const { ID, Name } = managementPolicy;
   const given = {

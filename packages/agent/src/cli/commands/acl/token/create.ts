@@ -44,7 +44,10 @@ than what recognises it.`,
       ExpirationTTL: flags.durationMs('ttl') * 1e6,
     });
     const { client } = connect(context, flags);
-    const { Warnings, ...token } = await attempting('Error creating token', client.value(routes.aclTokens.create, { body }));
+    const { Warnings, ...token } = await attempting(
+      'Error creating token',
+      client.value(routes.aclTokens.create, { body }),
+    );
     for (const warning of Warnings ?? []) context.ui.warn(warning);
     if (await printData(context, flags, { value: token, schema: schemaOf(routes.aclTokens.create) }))
       return 0;

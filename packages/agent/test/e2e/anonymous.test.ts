@@ -41,7 +41,7 @@ class Cluster {
     await this.ok(['down', `-data-dir=${this.data}`]);
     const path = join(this.data, 'serai.hcl');
     const addresses = ['http', 'https', 'dns'].map((name) => `${name} = "${this.address}"`).join('\n');
-    const others = readFileSync(path, 'utf8').replace(/^catalog \{[^]*?^\}/m, '');
+    const others = readFileSync(path, 'utf8').replace(/^catalog \{.*?^\}/ms, '');
     writeFileSync(path, `${others}\ncatalog {\nenabled = true\naddresses {\n${addresses}\n}\n}\n`);
     await this.ok(['up', `-data-dir=${this.data}`]);
     this.root = readFileSync(join(this.data, 'operator-token'), 'utf8').trim();

@@ -184,7 +184,7 @@ test(
     assert.match(await posture({}), /vault-role: .*could not be checked/);
     assert.match(await posture(env), /vault-role: .*role\/nomad-workloads: user_claim is nomad_job_id/);
     const repair = await server.serai('vault setup -fixed-keys -remove-read secret/data/b', { env });
-    assert.match(repair.stderr, /Removed from the policy: secret\/data\/b[^]*vault lease revoke -prefix/);
+    assert.match(repair.stderr, /Removed from the policy: secret\/data\/b.*vault lease revoke -prefix/s);
     assert.deepEqual((await policy()).match(/data\/[ab]"/g), ['data/a"']);
     assert.match(String((await vault.call(role))['policies']), /extra/);
     assert.doesNotMatch(await posture(env), /vault-role/);

@@ -19,7 +19,7 @@ import { buildConsul, Client, takeNodeBack } from '#client';
 import { splitHostPort } from '#config';
 import type { DriverRegistry } from '#drivers';
 import { DirectoryLock, nodeDisk } from '#engine';
-import type { Authenticator, HttpServer } from '#http';
+import type { Authenticator, HttpDependencies, HttpServer } from '#http';
 import { networkMachine } from '#network';
 import { LocalCaller, Router, type RpcCaller, type ServersCaller } from '#rpc';
 import type { Server } from '#server';
@@ -140,8 +140,7 @@ export async function buildAgent(
     parseJob: jobParser({ ...base, region: options.region }),
     authenticator: withMovedDisks(authenticatorOf(base, rpc, side?.server), client),
     checkTask: new TaskTokens(options.region, { rpc, clock }).check,
-    auditor: audit.auditor,
-    findAllocation: (id) => side?.server.context.store.snapshot().alloc(id),
+    ...requestAuditing(audit, side?.server),
     clock,
     log: base.hub.logger('http'),
     metrics: base.metrics,
@@ -187,6 +186,14 @@ function selfReports(
       await tlsStatus(signal),
     );
   return { tlsStatus, facts };
+}
+
+/** What the HTTP ports need to write their audit records. */
+function requestAuditing(
+  { auditor }: Audit,
+  server: Server | undefined,
+): Pick<HttpDependencies, 'auditor' | 'findAllocation'> {
+  return { auditor, findAllocation: (id) => server?.context.store.snapshot().alloc(id) };
 }
 
 async function startCatalog(

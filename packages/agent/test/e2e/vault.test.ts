@@ -234,6 +234,10 @@ test(
       stage.file('all.nomad.hcl', tokenHolder.replace('"web"', '"+"')),
     ]);
     assert.match(wildcard.stderr, /can't be used with Vault/);
+    for (const namespace of namespaces) await server.ok(`job stop -detach -namespace=${namespace} web`);
+    await eventually('stopped tasks', patienceMs, () =>
+      processesOf(join(stage.directory, 'client', 'alloc')).length === 0 ? true : undefined,
+    );
   },
 );
 

@@ -213,7 +213,7 @@ export interface ExecSession {
 export interface TaskDriver {
   readonly name: string;
   readonly capabilities: DriverCapabilities;
-  /** whom tasks run as that name nobody; left out: the agent's own user, or that of the image */
+  /** whom tasks run as that name nobody; left out: the agent's own user, or that of the image; empty: always the agent's */
   readonly defaultUser?: string;
   /**
    * Left out: its tasks join any namespace by path. One driver of a group makes the namespace for all its tasks; those of

@@ -7,8 +7,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { AppError, nullLogger, parseMountInfo, systemRandom } from '#base';
+import { FakeDriver } from '#testing';
 import { mayMount } from '../host/mounter.ts';
-import { AllocDir } from './alloc-dir.ts';
+import { AllocDir, needsTraversal } from './alloc-dir.ts';
 import { SecretsMounts } from './secrets-mounts.ts';
 
 async function setUp(t: TestContext) {
@@ -55,6 +56,19 @@ test('a new allocation gets its directories, secrets closed, whatever the umask'
   } finally {
     process.umask(before);
   }
+});
+
+test('only tasks that see the host as another user need a traversable allocation directory', () => {
+  const needs = (fsIsolation: 'none' | 'chroot' | 'image', more = {}): boolean => {
+    const driver = Object.assign(new FakeDriver(), more);
+    driver.capabilities = { ...driver.capabilities, fsIsolation };
+    return needsTraversal(driver);
+  };
+  assert.deepEqual([needs('none'), needs('none', { defaultUser: 'nobody' })], [true, true]);
+  assert.deepEqual(
+    [needs('chroot'), needs('image'), needs('none', { defaultUser: '' })],
+    [false, false, false],
+  );
 });
 
 test('what a task removed is made again before its next start', async (t) => {

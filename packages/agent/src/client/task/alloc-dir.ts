@@ -10,7 +10,7 @@
 import { chmod, mkdir } from 'node:fs/promises';
 import { dirname, join, posix } from 'node:path';
 import { AppError, SafeDir, type SafeOwner } from '#base';
-import type { TaskPaths } from '#drivers';
+import type { TaskDriver, TaskPaths } from '#drivers';
 import { diskPaths, packDisk, unpackDisk } from './disk-archive.ts';
 import type { SecretsMounts } from './secrets-mounts.ts';
 
@@ -50,6 +50,11 @@ function taskDirs(name: string): DirSpec[] {
     { path: `${name}/tmp`, mode: sharedMode },
     { path: `${name}/secrets`, mode: secretsMode },
   ];
+}
+
+/** Whether tasks of the driver may reach their directory by its path on the host, as a user other than the agent's. */
+export function needsTraversal({ capabilities, defaultUser }: TaskDriver): boolean {
+  return capabilities.fsIsolation === 'none' && defaultUser !== '';
 }
 
 export interface AllocDirOptions {

@@ -4,7 +4,14 @@
 import { AppError } from '#base';
 import { allowsRoot, sandboxUser, type UserPolicy, userAttributes, userPolicy } from '#model';
 import { lookUpIdentity } from '#supervisor';
-import type { DriverCapabilities, Mount, StartedTask, TaskExec, TaskStart } from '../contract.ts';
+import type {
+  DriverCapabilities,
+  Mount,
+  StartContext,
+  StartedTask,
+  TaskExec,
+  TaskStart,
+} from '../contract.ts';
 import type { DriverDependencies } from '../driver-factory.ts';
 import { candidatesOf, makeExecutable } from '../supervised/command-path.ts';
 import {
@@ -15,6 +22,7 @@ import {
 } from '../supervised/supervised-driver.ts';
 import { capabilitiesOf } from './capabilities.ts';
 import { type IsolationConfig, type IsolationPlugin, taskIsolation } from './isolation-config.ts';
+import { coveredTargets } from './mount-points.ts';
 import { hostPathOf, rootFolders } from './root-mounts.ts';
 import { explainStartFailure, Sandbox, type SandboxSpec } from './sandbox.ts';
 
@@ -67,7 +75,10 @@ export abstract class IsolatedDriver extends SupervisedDriver {
     await this.#sandbox.prove();
   }
 
-  override async start(task: TaskStart): Promise<StartedTask> {
+  override async start(task: TaskStart, context?: StartContext): Promise<StartedTask> {
+    const covered = await coveredTargets(task.paths.taskDir, rootFolders(this.deps.chroot ?? {}).mounts);
+    if (covered.length > 0)
+      context?.tell(`The host's ${covered.join(', ')} hides the task's own files there: put them in local/`);
     return await super.start(task).catch((error: unknown) => explainStartFailure(error, task.paths.stateDir));
   }
 

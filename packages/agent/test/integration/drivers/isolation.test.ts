@@ -178,6 +178,18 @@ test("the agent's files are hidden where they lie in a directory that tasks see"
   assert.equal(sandbox.output().toString(), 'end\n');
 });
 
+test('a task is told when a directory of the host hides its files', { skip }, async (t) => {
+  const sandbox = new TaskSandbox(t);
+  const driver = opener(execDriver)(sandbox);
+  const task = sandbox.task(driver, { config: shell('true') });
+  for (const name of ['etc', 'usr']) mkdirSync(join(task.paths.taskDir, name));
+  writeFileSync(join(task.paths.taskDir, 'etc/app.conf'), '');
+  const events: string[] = [];
+  await driver.start(task, { signal: never, tell: (message) => void events.push(message) });
+  await driver.destroy(task.id);
+  assert.deepEqual(events, ["The host's /etc hides the task's own files there: put them in local/"]);
+});
+
 test('a task does not inherit the OOM score of the agent', { skip }, async (t) => {
   const file = '/proc/self/oom_score_adj';
   const before = readFileSync(file);

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
 import type { TaskDrivers } from '../../options.ts';
+import { needsTraversal } from '../../task/alloc-dir.ts';
 import type { AllocHook } from '../alloc-hook.ts';
 
 export const allocDirHook = ({ drivers }: { readonly drivers: TaskDrivers }): AllocHook => ({
@@ -8,7 +9,7 @@ export const allocDirHook = ({ drivers }: { readonly drivers: TaskDrivers }): Al
     const tasks = group.Tasks ?? [];
     await dir.build(tasks.map((task) => task.Name));
     const seesHost = (driver: string): boolean =>
-      drivers.names.includes(driver) && drivers.get(driver).capabilities.fsIsolation === 'none';
+      drivers.names.includes(driver) && needsTraversal(drivers.get(driver));
     await dir.setTraversable(tasks.some((task) => seesHost(task.Driver)));
     return {};
   },

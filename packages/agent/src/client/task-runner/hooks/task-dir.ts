@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
+import { needsTraversal } from '../../task/alloc-dir.ts';
 import { taskEvents } from '../../task/task-events.ts';
 import type { TaskHook } from '../task-hook.ts';
 
@@ -9,7 +10,7 @@ export const taskDirHook: TaskHook = {
     await allocDir.buildTask(task.Name);
     const seesMachine = driver.capabilities.fsIsolation === 'none';
     // A reload may have turned the driver's sandbox off since the allocation directory was made.
-    if (seesMachine) await allocDir.setTraversable(true);
+    if (needsTraversal(driver)) await allocDir.setTraversable(true);
     await allocDir.mountSecrets(task.Name, { sizeMb: task.Resources?.SecretsMB ?? 0, seesMachine });
     return {};
   },

@@ -18,7 +18,7 @@ const expectedPages = {
   canary: 'guides/jobs',
   'blue/green': 'guides/jobs',
   cron: 'guides/jobs',
-  'log rotation': 'guides/jobs',
+  'log rotation': ['guides/jobs', 'guides/operating'],
   backup: 'guides/state',
   'persistent storage': 'guides/volumes',
   'dynamic host volume': 'guides/volumes',

@@ -16,6 +16,7 @@ export {
 export * from './contract.ts';
 export * from './devices/device.ts';
 export * from './devices/device-scout.ts';
+export { parsePluginConfig as parseDockerPlugin } from './docker/config/plugin-config.ts';
 export * from './docker/docker-driver.ts';
 export { adoptedContainer } from './docker/docker-handle.ts';
 export * from './driver-factory.ts';

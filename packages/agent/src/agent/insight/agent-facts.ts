@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { AgentFacts, type AgentTlsStatus, make, type PostureFile } from '@serai/api';
 import type { Clock } from '#base';
 import { nameFilter } from '#client';
+import { boolField, parseDockerPlugin } from '#drivers';
 import type { AgentOptions } from '../options.ts';
 import type { PendingChanges } from '../reload/reloadable.ts';
 
@@ -34,7 +35,8 @@ export async function agentFacts(
   tls: AgentTlsStatus,
 ): Promise<AgentFacts> {
   const { server, client, audit, http } = options;
-  const docker = pluginOf(options, 'docker');
+  // Parsed as the drivers do: blocks are lists, and "true" is a boolean.
+  const docker = parseDockerPlugin(client ? pluginOf(options, 'docker') : {});
   const rates = http.rates;
   return make(AgentFacts, {
     Name: options.name,
@@ -64,10 +66,10 @@ export async function agentFacts(
     GossipKeyInFile: options.gossip?.key !== null && options.gossip !== null,
     RawExec:
       client !== null &&
-      pluginOf(options, 'raw_exec')['enabled'] === true &&
+      boolField().read(pluginOf(options, 'raw_exec')['enabled']) === true &&
       nameFilter(client.options, 'driver')('raw_exec'),
-    Privileged: docker['allow_privileged'] === true,
-    HostPaths: (docker['volumes'] as Plugin | undefined)?.['enabled'] === true,
+    Privileged: docker.allow_privileged,
+    HostPaths: docker.volumes.enabled,
     Capabilities: capabilitiesOf(options),
     DeniedUsers: (client?.options['user.denylist'] ?? 'root,Administrator')
       .split(',')

@@ -37,9 +37,13 @@ export function readAgent(layout: Layout, environment: Environment): KnownAgent 
   });
   return {
     ...describeAgent(config, layout),
-    // One server is what was asked for.
-    warnings: warnings.map(warningText).filter((text) => !text.includes('Bootstrap mode enabled')),
+    warnings: withoutBootstrapWarning(warnings.map(warningText)),
   };
+}
+
+/** Drops Nomad's warning about a single server, which is what "serai up" creates and what a reload cannot change. */
+export function withoutBootstrapWarning(warnings: readonly string[]): string[] {
+  return warnings.filter((text) => !text.includes('Bootstrap mode enabled'));
 }
 
 /** On one line. A summary that says no more than that it is about the configuration is left out. */

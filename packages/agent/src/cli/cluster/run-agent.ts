@@ -9,6 +9,7 @@ import type { CommandContext } from '../command.ts';
 import type { FlagSpecs } from '../flags.ts';
 import { nomadVersion } from '../version.ts';
 import { StatusFile } from './agent-status.ts';
+import { withoutBootstrapWarning } from './known-agent.ts';
 
 export const downgradeFlag: FlagSpecs = {
   'allow-security-downgrade': {
@@ -99,7 +100,10 @@ async function oneAgent(context: CommandContext, config: CompiledConfig, run: Ag
   );
   const source: ConfigSource = {
     initial: config,
-    read: run.readAgain,
+    read: () => {
+      const loaded = run.readAgain();
+      return { ...loaded, warnings: withoutBootstrapWarning(loaded.warnings) };
+    },
     toOptions: (each) => agentOptions(each, thisProgram),
     onReload: (running, error) => status.reloaded(running, error),
   };

@@ -235,10 +235,9 @@ export async function readTlsTexts(
       throw bad(file, `tls.${what} can not be read: ${reason}`);
     }
   };
-  const [ca, certificate, key] = await Promise.all([
-    one('ca_file', files.ca),
-    one('cert_file', files.certificate),
-    one('key_file', files.key),
-  ]);
+  // One after the other, so that the same file is reported each time when several are missing.
+  const ca = await one('ca_file', files.ca);
+  const certificate = await one('cert_file', files.certificate);
+  const key = await one('key_file', files.key);
   return { ca, certificate, key };
 }

@@ -57,6 +57,9 @@ after(() => rmSync(directory, { recursive: true, force: true, maxRetries: 10 }))
 async function machine(t: TestContext, lower: string): Promise<CleanRoot> {
   const clean = await CleanRoot.boot(lower);
   t.after(() => clean.off());
+  // The packaged configuration needs an address to advertise.
+  for (const line of ['link add eth0 type bridge', 'addr add 10.77.0.1/24 dev eth0', 'link set eth0 up'])
+    clean.outside(['ip', ...line.split(' ')]);
   return clean;
 }
 
@@ -121,7 +124,6 @@ test('the steps of installing.md keep the same secured cluster', { skip: skip ||
   clean.copy(join(import.meta.dirname, 'stage/systemctl.sh'));
   clean.ok(`set -e; rm -rf /run/systemd /etc/serai /var/lib/serai; dpkg -i ./serai_*.deb
     install systemctl.sh /usr/sbin/systemctl
-    ip link add eth0 type bridge; ip addr add 10.77.0.1/24 dev eth0; ip link set eth0 up
     serai up -no-client; serai var put app/db password=hush`);
   const page = pages().find(({ path }) => path === 'docs/guides/installing.md');
   const steps = page ? codeBlocks(page).filter(({ info }) => info === 'sh') : [];

@@ -151,7 +151,7 @@ async function machine(t: TestContext): Promise<GuideMachine> {
   cpSync(join(root, 'examples'), guide.path('examples'), { recursive: true });
   for (const [name, text] of Object.entries(readersFiles)) guide.file(name, text);
   chmodSync(guide.path('migrate.sh'), 0o755);
-  guide.file('serai.hcl', ownConfiguration().replace('"/var/lib/serai"', JSON.stringify(guide.path('data'))));
+  guide.file('serai.hcl', ownConfiguration().replace('"/var/lib/serai"', JSON.stringify(guide.path('own'))));
   return guide;
 }
 

@@ -301,6 +301,18 @@ async function catalogToken(cluster: Cluster): Promise<void> {
   assert.deepEqual([revoked.status, revoked.text], [403, 'ACL not found']);
 }
 
+async function foreignCheck(cluster: Cluster): Promise<void> {
+  await cluster.put('catalog', '/v1/agent/service/register', { Name: 'own' });
+  await cluster.put('catalog', '/v1/agent/check/register', { Name: 'of-node', TTL: '1h' });
+  const ServiceIdentities = [{ ServiceName: 'own' }];
+  const { SecretID } = await cluster.put<Token>('catalog', '/v1/acl/token', { ServiceIdentities });
+  const register = async (Name: string): Promise<number> => {
+    const body = { Name, ServiceID: 'own', TTL: '1h' };
+    return (await cluster.http('catalog', 'PUT /v1/agent/check/register', SecretID, body)).status;
+  };
+  assert.deepEqual([await register('of-own'), await register('of-node')], [200, 403]);
+}
+
 const job = (provider: string): string => `job "web" {
   group "g" {
     network {
@@ -404,6 +416,7 @@ test('a cluster of serai up', async (t) => {
   await t.test('a catalog token is audited, and can run blocking queries while it is valid', () =>
     catalogToken(cluster),
   );
+  await t.test("a service's token can't replace a check of the node", () => foreignCheck(cluster));
   await t.test('no job registers the service "consul"', () => reservedService(cluster));
   await t.test('each exec session has one audit record with its true outcome', () => execSessions(cluster));
 });

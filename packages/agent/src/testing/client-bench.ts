@@ -20,6 +20,7 @@ import {
 } from '@serai/api';
 import { MetricsRegistry, nullLogger, seededRandom } from '#base';
 import { Client, type ClientOptions, clientDefaults } from '#client';
+import type { Device } from '#drivers';
 import type { NetworkMachine } from '#network';
 import { LocalCaller, Router } from '#rpc';
 import { advanceUntil } from './advance-until.ts';
@@ -39,6 +40,8 @@ export class ClientBench {
   readonly host = new FakeHost();
   /** what runs on the machine: outlives the client */
   readonly tasks = new FakeTasks();
+  /** Devices that tasks can be given. */
+  readonly devices: Device[] = [];
   readonly dir: string;
   readonly metrics = new MetricsRegistry({ nowMs: () => this.clock.nowMs() });
   router = new Router();
@@ -135,6 +138,10 @@ export class ClientBench {
         metrics: this.metrics,
         drivers: new FakeDrivers(this.driver),
         host: this.host,
+        devices: {
+          find: async () => this.devices,
+          get: async ({ id }) => this.devices.find((each) => each.id === id),
+        },
         templateEvaluator: inlineEvaluator,
         ...(this.#networkMachine && { networkMachine: this.#networkMachine }),
       },

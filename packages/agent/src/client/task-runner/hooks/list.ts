@@ -58,4 +58,6 @@ export const taskHooks = (needs: HookNeeds): readonly TaskHook[] => [
   dispatchPayloadHook,
   artifactsHook(needs),
   templatesHook(needs),
+  // Again, because the variables that select a container's devices must win over those of an env template.
+  devicesHook(needs),
 ];

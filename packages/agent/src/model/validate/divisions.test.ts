@@ -151,6 +151,7 @@ describe('a job in a namespace', () => {
       ]);
     }
     assert.equal(checkJobInNamespace(job('exec', '', 'prod-1'), pools({ Denied: ['prod-*'] })).length, 1);
+    assert.equal(checkJobInNamespace(job('exec', '', 'all'), pools({ Denied: ['prod-*'] })).length, 1);
     assert.equal(checkJobInNamespace(job('exec', '', 'dev-1'), pools({ Denied: ['prod-*'] })).length, 0);
   });
 });

@@ -96,7 +96,6 @@ function refused(
   return [...new Set(bad)].sort();
 }
 
-/** Without lists every pool is allowed. */
 /** Whether jobs of the namespace may use the task driver. */
 export function allowsDriver({ Capabilities: capabilities }: Namespace, driver: string): boolean {
   return (
@@ -105,12 +104,13 @@ export function allowsDriver({ Capabilities: capabilities }: Namespace, driver: 
   );
 }
 
-/** Whether jobs of the namespace may name the node pool. */
+/** Whether jobs of the namespace may name the node pool. Without lists, every pool is allowed. */
 export function allowsPool(namespace: Namespace, pool: string): boolean {
   const { NodePoolConfiguration: config } = namespace;
   if (!config || pool === '') return true;
   if (listed(config.Allowed)) return config.Allowed?.some((name) => matches(name, pool)) ?? false;
-  return !config.Denied?.some((name) => matches(name, pool));
+  // The built-in pool `all` contains the nodes of the denied pools.
+  return !config.Denied?.some((name) => pool === 'all' || matches(name, pool));
 }
 
 /** `gpu-*` matches every name that begins so. */

@@ -21,7 +21,8 @@ test('raw_exec is reported for exactly the namespaces in which a tenant can reac
     disabled: { Capabilities: { DisabledTaskDrivers: ['raw_exec'] } },
     listed: { Capabilities: { EnabledTaskDrivers: ['exec'] } },
     elsewhere: { NodePoolConfiguration: { Default: 'other', Allowed: ['other'] } },
-    'pool-all': { NodePoolConfiguration: { Default: 'other', Denied: ['default'] } },
+    'pool-all': { NodePoolConfiguration: { Default: 'other', Allowed: ['other', 'all'] } },
+    'pool-denied': { NodePoolConfiguration: { Default: 'other', Denied: ['default'] } },
     denied: {},
   };
   await value(root, 'PUT /v1/node/pool/other', { Name: 'other' });

@@ -4,13 +4,12 @@
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { HostStats, Node } from '@serai/api';
-import { Lifecycle, type Logger, makeDirectory, must, TaskSet } from '#base';
+import { Lifecycle, type Logger, makeDirectory, must, Semaphore, TaskSet } from '#base';
 import { noInsight, type Router } from '#rpc';
 import { isMigrateToken } from '#secrets';
 import { allocHooks } from './alloc-runner/hooks/list.ts';
 import { Allocs } from './allocs.ts';
 import { maxChecksAtOnce } from './checks/check-runner.ts';
-import { Slots } from './checks/slots.ts';
 import { mustStop } from './disconnect-stop.ts';
 import { registerClient } from './endpoints/list.ts';
 import { DriverFingerprints } from './fingerprint/driver-fingerprints.ts';
@@ -375,7 +374,12 @@ export class Client {
         secrets: openSecrets(allocDir, { ...this.#deps, mounter: csi.mounter, log }),
         readDisk: diskReader({ region, secretId: () => this.node.SecretID }, this.#deps),
         sync,
-        services: { sync: services, slots: new Slots(maxChecksAtOnce), catalog, consul: consul?.services },
+        services: {
+          sync: services,
+          slots: new Semaphore(maxChecksAtOnce),
+          catalog,
+          consul: consul?.services,
+        },
       },
     );
   }

@@ -2,6 +2,7 @@
 // One check of one allocation: tries it at its interval as long as its service is offered, and keeps what it found.
 
 import { CheckQueryResult, make } from '@serai/api';
+import type { Semaphore } from '#base';
 import { AppError, type Clock } from '#base';
 import {
   askRestart,
@@ -14,7 +15,6 @@ import {
 import type { PlannedCheck } from './planned-check.ts';
 import { probe } from './probe.ts';
 import type { ScriptRunner } from './script-probe.ts';
-import type { Slots } from './slots.ts';
 
 /** Checks that are tried at the same time on a node; the others wait for their turn. */
 export const maxChecksAtOnce = 64;
@@ -27,7 +27,7 @@ export interface CheckHealth {
 
 export interface CheckRunnerDependencies {
   readonly clock: Clock;
-  readonly slots: Slots;
+  readonly slots: Semaphore;
   readonly runScript: ScriptRunner;
   /** when the task, or the youngest of all, started; undefined: not all run */
   readonly taskStartedMs: (task: string) => number | undefined;

@@ -3,6 +3,7 @@
 // end. Told of every change of the allocation and of its tasks; decides anew each time.
 
 import type { Allocation, CheckQueryResult, Node, ServiceCheckState } from '@serai/api';
+import type { Semaphore } from '#base';
 import { AppError, type Clock, type Logger, TaskSet } from '#base';
 import type { DriverNetwork } from '#drivers';
 import { findTaskGroup } from '#model';
@@ -10,7 +11,6 @@ import { type CheckHealth, CheckRunner, type CheckRunnerDependencies } from '../
 import type { CheckOutcome } from '../checks/check-state.ts';
 import type { PlannedCheck } from '../checks/planned-check.ts';
 import type { ScriptRunner } from '../checks/script-probe.ts';
-import type { Slots } from '../checks/slots.ts';
 import type { VisiblePaths } from '../task/env-builder.ts';
 import type { TaskView } from '../task/task-view.ts';
 import { DriverNetworks } from './driver-networks.ts';
@@ -24,7 +24,7 @@ export const maxWithdrawMs = 1_000;
 /** What all allocations of a node share. */
 export interface ServiceBook {
   readonly sync: Pick<RegistrationSync, 'set' | 'untilRemoved'>;
-  readonly slots: Slots;
+  readonly slots: Semaphore;
   /** the region has a catalog: it is told of all services, and how their checks are */
   readonly catalog?: boolean | undefined;
   /** takes services of provider consul; left out: they are in the region's catalog, if it has one */

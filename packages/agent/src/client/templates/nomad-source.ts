@@ -8,10 +8,9 @@ import {
   Variables_List,
   Variables_Read,
 } from '@serai/api';
-import { AppError } from '#base';
+import { AppError, Semaphore } from '#base';
 import type { RpcCaller } from '#rpc';
 import { type Dependency, keyOf, type Reading, type TemplateSource } from '#template';
-import { Slots } from '../checks/slots.ts';
 import { VariableList } from './variable-list.ts';
 
 /** Beyond the time that a server may hold a question: then the call counts as lost. */
@@ -48,7 +47,7 @@ interface Question {
 export class NomadSource implements TemplateSource {
   readonly #options: NomadSourceOptions;
   readonly #deps: NomadSourceDependencies;
-  readonly #slots = new Slots(maxReads);
+  readonly #slots = new Semaphore(maxReads);
   /** variables with a question of their own */
   readonly #own = new Set<string>();
   readonly #lists = new Map<string, VariableList>();

@@ -4,10 +4,10 @@
 
 import { posix } from 'node:path';
 import type { Template } from '@serai/api';
+import type { Semaphore } from '#base';
 import { AppError, type Clock, type Random } from '#base';
 import type { TaskSetup } from '#drivers';
 import { bytesOfText, type TemplateEvaluator, type TemplateSource, textOfBytes } from '#template';
-import type { Slots } from '../checks/slots.ts';
 import { nodeVariables, taskEnv } from '../task/env-builder.ts';
 import { taskEvents } from '../task/task-events.ts';
 import type { TaskContext, TaskRun } from '../task-runner/task-hook.ts';
@@ -42,7 +42,7 @@ export interface TemplateNeeds {
 /** What the templates of all tasks on a client share. */
 export interface SharedTemplateNeeds extends TemplateNeeds {
   readonly budgets: NamespaceBudgets;
-  readonly fileReads: Slots;
+  readonly fileReads: Semaphore;
 }
 
 interface TaskFile {

@@ -6,12 +6,11 @@ import { lstat, readFile } from 'node:fs/promises';
 import { join, posix } from 'node:path';
 import type { TaskArtifact } from '@serai/api';
 import { fetchedName, shownSource } from '#artifact';
-import { AppError, type Clock, SafeDir, writeFileAtomic } from '#base';
+import { AppError, type Clock, SafeDir, Semaphore, writeFileAtomic } from '#base';
 import type { TaskSetup } from '#drivers';
 import { adopt } from '../../artifacts/adopt.ts';
 import { followProgress } from '../../artifacts/progress.ts';
 import type { TaskDownloads } from '../../artifacts/task-downloads.ts';
-import { Slots } from '../../checks/slots.ts';
 import { taskEnv } from '../../task/env-builder.ts';
 import { placeInAlloc } from '../../task/place-in-alloc.ts';
 import { taskEvents } from '../../task/task-events.ts';
@@ -42,7 +41,7 @@ interface Wanted {
 }
 
 export const artifactsHook = ({ artifacts, clock }: ArtifactNeeds): TaskHook => {
-  const slots = new Slots(maxDownloadsAtOnce);
+  const slots = new Semaphore(maxDownloadsAtOnce);
   const download = async (wanted: Wanted, context: TaskContext, owner: TaskSetup['user']): Promise<void> => {
     if (!artifacts) throw new AppError('unsupported', 'this client gets no artifacts');
     const { artifact, room } = wanted;

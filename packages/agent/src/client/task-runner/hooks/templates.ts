@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
 // Files and variables from templates: before each start, and while the process runs.
 
-import { AppError } from '#base';
+import { AppError, Semaphore } from '#base';
 import type { TaskSetup } from '#drivers';
-import { Slots } from '../../checks/slots.ts';
 import { taskEvents } from '../../task/task-events.ts';
 import { NamespaceBudgets } from '../../templates/memory-budget.ts';
 import { TaskTemplates, type TemplateNeeds } from '../../templates/task-templates.ts';
@@ -13,7 +12,7 @@ import type { TaskContext, TaskHook } from '../task-hook.ts';
 export const maxTemplateFileReads = 2;
 
 export const templatesHook = (given: TemplateNeeds): TaskHook => {
-  const needs = { ...given, budgets: new NamespaceBudgets(), fileReads: new Slots(maxTemplateFileReads) };
+  const needs = { ...given, budgets: new NamespaceBudgets(), fileReads: new Semaphore(maxTemplateFileReads) };
   /** from the first start of a task to its end: what is known is not asked for at each start */
   const open = new Map<string, TaskTemplates>();
   const keyOf = ({ alloc, task }: Pick<TaskContext, 'alloc' | 'task'>): string => `${alloc.ID}/${task.Name}`;

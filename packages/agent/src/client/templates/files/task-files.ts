@@ -4,9 +4,8 @@
 
 import { realpath, stat } from 'node:fs/promises';
 import { posix } from 'node:path';
-import { AppError, type Clock, SafeDir, type SafeOwner } from '#base';
+import { AppError, type Clock, SafeDir, type SafeOwner, Semaphore } from '#base';
 import type { Dependency, Reading, TemplateSource } from '#template';
-import { Slots } from '../../checks/slots.ts';
 import { insidePath } from '../../task/inside-path.ts';
 import { visiblePaths } from '../../task/visible-paths.ts';
 import type { TaskContext } from '../../task-runner/task-hook.ts';
@@ -44,8 +43,8 @@ export class TaskFiles implements TemplateSource {
   readonly #context: Pick<TaskContext, 'allocDir' | 'task' | 'paths' | 'driver'>;
   readonly #sandbox: boolean;
   readonly #clock: Clock;
-  readonly #taskReads = new Slots(1);
-  readonly #clientReads: Slots;
+  readonly #taskReads = new Semaphore(1);
+  readonly #clientReads: Semaphore;
 
   constructor(
     context: Pick<TaskContext, 'allocDir' | 'task' | 'paths' | 'driver'>,
@@ -53,7 +52,7 @@ export class TaskFiles implements TemplateSource {
       sandbox,
       clock,
       fileReads,
-    }: { readonly sandbox: boolean; readonly clock: Clock; readonly fileReads: Slots },
+    }: { readonly sandbox: boolean; readonly clock: Clock; readonly fileReads: Semaphore },
   ) {
     this.#context = context;
     this.#sandbox = sandbox;

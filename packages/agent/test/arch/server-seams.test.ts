@@ -64,9 +64,9 @@ test('an API with a dialect, on a port of its own', async (t) => {
     import { noAuditor } from '#audit';
     import { nullLogger, nullMetrics, systemClock } from '#base';
     import { FakeAgentInfo, FakeRpc } from './testing/index.ts';
-    import { startHttpPorts } from './agent/build/http-ports.ts';
+    import { HttpPorts } from './agent/build/http-ports.ts';
     const ports = new Map();
-    const lifecycle = { start: async (name, port) => { await port.start(); ports.set(name, port); } };
+    const lifecycle = { start: async (name, port) => { await port.start(); ports.set(name, port.server ?? port); } };
     const tokens = [];
     const authenticator = {
       authenticate: ({ token }) => {
@@ -76,8 +76,8 @@ test('an API with a dialect, on a port of its own', async (t) => {
       },
     };
     const http = { addresses: [{ host: '127.0.0.1', port: 0 }], region: 'global' };
-    await startHttpPorts(
-      { options: { http }, lifecycle },
+    await new HttpPorts().start(
+      { options: { http, catalog: {} }, lifecycle },
       {
         rpc: new FakeRpc(), agent: new FakeAgentInfo(), parseJob: () => ({}), authenticator, auditor: noAuditor,
         clock: systemClock, log: nullLogger, metrics: nullMetrics,

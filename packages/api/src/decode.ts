@@ -16,7 +16,7 @@ export class DecodeError extends Error {
   }
 }
 
-/** Nesting allowed below the top of a decoded body. */
+/** Maximum nesting depth of a decoded JSON body. Deeper bodies are rejected. */
 export const maxDecodeDepth = 100;
 
 /** Every field present: what is missing gets its zero value. */

@@ -19,7 +19,7 @@ const units: Readonly<Record<string, number>> = {
   h: hour,
 };
 
-/** Largest duration Go can hold, in nanoseconds (292 years). */
+/** Upper bound of a Go duration, in nanoseconds (292 years). Longer durations are invalid. */
 const maxDuration = 2 ** 63;
 
 /** Nanoseconds, or undefined when Go's time.ParseDuration would refuse the text. */

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Nomad's API objects, one declaration each, with the decoder that follows Go's rules. Isomorphic: no Node, no DOM.
+// Nomad's API objects, each declared once, and a decoder that follows Go's rules. Runs in Node and in browsers, so it
+// must not depend on Node or the DOM.
 
 export * from './client/index.ts';
 export * from './decode.ts';

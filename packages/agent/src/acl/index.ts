@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Access control: the policy language, what its words allow, and the one place where a decision is made and explained.
-// Pure: knows neither tokens in the state nor requests.
+// Access control: parses ACL policies, compiles them into capabilities, and makes and explains every authorization
+// decision. Pure: must not know about stored tokens or requests.
 
 export { describeAction, parseAction } from './action-text.ts';
 export { type LoggedNeed, rightsOfLine } from './audited-rights.ts';

@@ -40,7 +40,10 @@ export interface FromConfig {
 
 const defaultRpcPort = 4647;
 const allSchedulers = ['service', 'batch', 'system', 'sysbatch'];
-/** Schedulers that work at once where server.num_schedulers says nothing; fewer on a machine with fewer processors. */
+/**
+ * Maximum number of scheduler workers when `server.num_schedulers` is not set. A machine with fewer CPUs runs one per
+ * CPU.
+ */
 const maxWorkers = 4;
 
 /** The agent's files and directories, which sandboxed tasks must not see. */

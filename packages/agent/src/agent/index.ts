@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// The agent: builds server, client and HTTP API from the compiled configuration and runs them. The only module that
-// knows all others; it decides nothing itself.
+// The composition root: builds the server, the client and the HTTP API from the compiled configuration and runs them.
+// It may know the other modules, but must not contain their domain logic.
 
 export { type AdoptedTask, holdTasks } from '#supervisor';
 export { Agent } from './agent.ts';

@@ -3,7 +3,7 @@
 
 import { formatJson, formatText, type LogHub, type LogLevel } from '#base';
 
-/** Lines a slow listener may be behind; further ones are dropped and counted. */
+/** Maximum number of log lines buffered for a slow log monitor. Further ones are dropped and counted. */
 export const maxBufferedLines = 512;
 
 export async function* monitorLog(

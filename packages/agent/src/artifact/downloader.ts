@@ -44,7 +44,7 @@ export interface DownloadPlace {
 
 /** Users that systemd keeps free for processes without one, all below 65,536: containers have no others. */
 const uids = { first: 61_184, count: 4_336 };
-/** Bytes of a fetcher's complaint that are kept. */
+/** Approximate number of characters kept of an artifact fetcher's error output. The rest is dropped. */
 const maxComplaint = 2_000;
 const timeoutKeys = { http: 'http_read_timeout', git: 'git_timeout', s3: 's3_timeout' } as const;
 

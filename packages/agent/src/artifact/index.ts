@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Gets what jobs name as artifacts: files, archives, repositories, objects of S3. Each by a process of its own, behind a wall.
-// Knows addresses, archives and limits; must not know jobs, tasks or where things go in the end.
+// Downloads job artifacts (files, archives, Git repositories, S3 objects), each in its own sandboxed process. Handles
+// URLs, archives and limits. Must not know about jobs, tasks or an artifact's final destination.
 
 export * from './downloader.ts';
 export { staysInside } from './fetch/links.ts';

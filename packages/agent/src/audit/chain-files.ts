@@ -11,7 +11,9 @@ export const keyFile = 'signing-key.pem';
 export const publicKeyFile = 'public-key.pem';
 const headFile = 'head.json';
 
-/** Bytes at the end of a log that are searched for its last line. */
+/**
+ * Maximum number of bytes at the end of an audit log that are searched for its last line. Earlier bytes are not read.
+ */
 const maxTailBytes = 64 * 1024;
 
 /** Makes the key when there is none. */

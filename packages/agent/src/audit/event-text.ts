@@ -4,7 +4,10 @@
 
 import { type AuditedCall, type AuditedOutcome, failureTexts, stages } from './call.ts';
 
-/** Characters of one value that are kept: whoever calls may choose some of them. */
+/**
+ * Maximum length in characters of one value in an audit event, since callers control some values. Longer ones are
+ * truncated.
+ */
 const maxValueLength = 512;
 
 const quoted = (value: string): string =>

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
-// The audit log: who called what and how it ended, as chained lines in files, syslog or standard output, and what reads
-// them again. Knows neither HTTP nor RPC nor tokens: whoever takes calls describes them. A call may go on when `ready`
-// has resolved.
+// The audit log: records who made each call and its outcome as hash-chained lines in files, syslog or standard output,
+// and reads them back. Must not know about HTTP, RPC or tokens: the layer that accepts a call describes it. A call may
+// proceed once `ready` has resolved.
 
 export * from './audit-log.ts';
 export * from './auditor.ts';

@@ -7,7 +7,7 @@ import type { Auditor, AuditRecord } from './auditor.ts';
 import { type AuditedCall, type AuditedOutcome, type AuditedSubject, failureTexts, stages } from './call.ts';
 import { type LoggedCall, readCall } from './reading/search.ts';
 
-/** Calls that are remembered; the oldest go first. */
+/** Maximum number of recent audited calls kept in memory. The oldest are dropped first. */
 export const maxRecentCalls = 5_000;
 
 /** Reads that show something secret, or go into a machine. */

@@ -5,7 +5,10 @@ import type { Clock, Logger, Metrics } from '#base';
 import type { Auditor, AuditRecord } from './auditor.ts';
 import { type AuditedCall, type AuditedOutcome, failureTexts } from './call.ts';
 
-/** Lines about refused calls in one second; whoever knocks more often can't fill the disk with them. */
+/**
+ * Maximum number of log lines about denied calls per second. Further ones are suppressed, so that a caller can't fill
+ * the disk.
+ */
 export const maxRefusalLines = 20;
 const windowMs = 1_000;
 

@@ -22,7 +22,7 @@ export interface Clock {
   sleep(delayMs: number, signal?: AbortSignal): Promise<void>;
 }
 
-/** Longest delay setTimeout keeps exactly (2^31-1 ms); longer ones are clamped to it. */
+/** Maximum timer delay in milliseconds that setTimeout supports (2^31-1). Longer delays are clamped to it. */
 const maxDelayMs = 2_147_483_647;
 
 class SystemClock implements Clock {

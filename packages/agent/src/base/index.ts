@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// What every module may use: clock, randomness, errors, logging, metrics, lifecycle. Knows nothing of Nomad's objects.
+// Utilities that every module may use: clock, randomness, errors, logging, metrics and lifecycle. Must not know about
+// Nomad's objects.
 
 export * from './clock.ts';
 export * from './errors.ts';

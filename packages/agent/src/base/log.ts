@@ -101,7 +101,7 @@ export function formatJson(entry: LogEntry): string {
   })}\n`;
 }
 
-/** Longest value printed in a line, in characters. */
+/** Maximum length in characters of a value in a log line. Longer ones are truncated. */
 const maxValueLength = 4096;
 
 function plain(value: unknown): unknown {

@@ -57,7 +57,10 @@ export function allGauges({
   return ofTable ? gauges.concat(ofTable) : gauges;
 }
 
-/** Different series kept of each kind; later ones are dropped, so that a label can't eat the memory. */
+/**
+ * Maximum number of metric series of each kind. New series beyond it are dropped, so that label values can't exhaust
+ * memory.
+ */
 export const maxSeries = 20_000;
 /** Of these so many are kept for the agent's own, that belong to no job and no allocation. */
 export const ownSeries = 4_000;

@@ -4,7 +4,10 @@
 import type { Clock } from './clock.ts';
 import { AppError } from './errors.ts';
 
-/** Callers that are remembered; who was not seen for longest is forgotten, with a full bucket. */
+/**
+ * Maximum number of callers that a rate limiter tracks. The least recently seen is evicted and starts again with a full
+ * bucket.
+ */
 export const maxRateBuckets = 20_000;
 /** Seconds of its rate that a caller may use up at once. */
 const burstSeconds = 10;

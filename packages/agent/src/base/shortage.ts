@@ -13,7 +13,7 @@ const shortages: ReadonlySet<unknown> = new Set([
   'ENOSPC',
   'EDQUOT',
 ]);
-/** Longest chain of causes that is looked through. */
+/** Maximum number of nested error causes inspected to detect resource exhaustion. Deeper causes are ignored. */
 const maxCauses = 10;
 
 /** Whether the system refused for lack of something; also as the cause of another error. */

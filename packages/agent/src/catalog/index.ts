@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// The catalog as Consul's users know it: how it is read, who may, the services that are registered at an agent, DNS.
-// Reaches the state through RPC alone: must not know server, client, state or HTTP.
+// The Consul-compatible catalog: reads, ACL permissions, services registered with the local agent, and DNS. Reaches the
+// state only through RPC. Must not know about the server, client, state or HTTP modules.
 
 export type { CatalogAgent } from './agent/catalog-agent.ts';
 export type { AgentIdentity } from './agent/catalog-sync.ts';

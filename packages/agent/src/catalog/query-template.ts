@@ -5,7 +5,7 @@ import type { PreparedQuery } from '@serai/api';
 import { RE2JS } from 're2js';
 import { AppError, checkRegexSize } from '#base';
 
-/** Characters of a regular expression. */
+/** Maximum length in characters of the regular expression in a prepared query template. Longer ones are rejected. */
 const maxPattern = 1_024;
 
 const refuse = (text: string): AppError => new AppError('invalid', text, { status: 500 });

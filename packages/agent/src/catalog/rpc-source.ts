@@ -22,7 +22,10 @@ export interface RpcSourceOptions {
   readonly node: string;
 }
 
-/** Of a read that does not say, in milliseconds. */
+/**
+ * Timeout in milliseconds for a non-blocking catalog read that has no abort signal of its own. After it, the read
+ * fails.
+ */
 const callTimeoutMs = 10_000;
 
 export function rpcSource(options: RpcSourceOptions, { rpc }: { readonly rpc: RpcCaller }): CatalogSource {

@@ -62,7 +62,10 @@ export async function readDocument(
   }
 }
 
-/** Largest file that describes one object other than a job, in bytes; the API takes no more either. */
+/**
+ * Maximum size in bytes of a file that defines one object other than a job, the same as the API's limit. Larger files
+ * are rejected.
+ */
 const maxDocumentBytes = 64 * 1024;
 
 export function exactArgs(args: readonly string[], count: number, what: string): void {

@@ -4,7 +4,7 @@
 import { createReadStream, fstatSync } from 'node:fs';
 import { userText } from '#base';
 
-/** Bytes that are read when the caller names no bound: 64 MiB. */
+/** Default maximum size in bytes of a file or standard input that the CLI reads. Larger input is rejected. */
 const maxInputBytes = 64 * 1024 * 1024;
 
 /** The text of a file, or of standard input for `-`. */

@@ -10,7 +10,7 @@ import { download, isRemote, localPath, type RemoteFile } from './connection/dow
 import { isCanceled } from './failure.ts';
 import type { Flags } from './flags.ts';
 
-/** Largest job file that is read, in bytes; the API refuses larger ones too. */
+/** Maximum size in bytes of a job file that the CLI reads, the same as the API's limit. Larger files are rejected. */
 const maxFileBytes = 4 * 1024 * 1024;
 
 export interface JobFile {

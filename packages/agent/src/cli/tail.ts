@@ -44,7 +44,9 @@ export async function* lastLines(
   }
 }
 
-/** Bytes that are looked through for the lines that were asked for. */
+/**
+ * Maximum number of bytes at the end of a file that are searched for the lines to tail. Earlier lines are not shown.
+ */
 const maxTailBytes = 64 * 1024 * 1024;
 
 /** Reads from further back until all lines are in it: lines may be long. Gives the window and what was in it. */

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: MPL-2.0
-// The client: registers this machine as a node, runs the allocations that the servers place on it, and tells them how
-// it goes. Tasks outlive it; after a restart it finds them again.
+// The client: registers this machine as a node, runs the allocations that the servers place on it, and reports their
+// status. Tasks outlive the client, which reattaches to them after a restart.
 //
-// It must not know: the server's state, the HTTP layer, how a driver starts a process. One event loop, no locks: what
-// happens to one allocation happens in order, allocations are independent of each other.
+// Must not know about the server's state, the HTTP layer or how a driver starts a process. It runs on one event loop
+// without locks: operations on one allocation run in order, and allocations are independent of each other.
 
 // Its parts that speak to the servers, for the simulation of whole clusters: they touch no disk and no process.
 export { type HealthPolicy, healthPolicyOf, healthVerdict } from './alloc-runner/health-verdict.ts';

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Agent configuration: description of every key, files and directories in HCL and JSON, merging, flags, defaults, checks.
-// Knows nothing of what the agent does with it.
+// Agent configuration: the schema of every key, loading of HCL and JSON files and directories, merging, flags, defaults
+// and validation. Must not know how the agent uses the configuration.
 //
 //   const raw = loadConfig({ paths, flags, environment: process.env });      // throws when a path can't be read
 //   const { config, warnings } = compileConfig(raw, { network: systemNetwork() });  // throws an AppError with all mistakes

@@ -22,9 +22,9 @@ export interface PluginFacts {
   readonly node: CSINodeInfo | null;
 }
 
-/** Longest name or id of a plugin's that is taken. Characters. */
+/** Maximum length in characters of a name or ID that a CSI plugin returns. Longer ones are rejected. */
 const maxNameLength = 256;
-/** Most bytes of the places that a node says it can reach. */
+/** Maximum size in bytes of the topology that a CSI node plugin reports, as JSON. Larger ones are rejected. */
 const maxTopologyBytes = 4_096;
 
 type Abilities = ValueOf<(typeof csiMethods.controllerCapabilities)['answer']>;

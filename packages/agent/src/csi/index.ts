@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Calls to volume plugins, as the Container Storage Interface has them: messages, limits, errors that name the plugin.
-// Must not know jobs, allocations or who claims a volume.
+// Client for Container Storage Interface (CSI) volume plugins: messages, limits, and errors that name the plugin. Must
+// not know about jobs, allocations or volume claims.
 
 export * from './capability.ts';
 export * from './facts.ts';

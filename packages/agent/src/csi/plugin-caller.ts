@@ -20,19 +20,22 @@ export interface PluginAddress {
   readonly socket: string;
 }
 
-/** For a plugin to take a connection. Milliseconds. */
+/** Timeout in milliseconds for connecting to a CSI plugin. After it, the attempt fails. */
 const connectTimeoutMs = 5_000;
-/** For an answer about the plugin itself. Milliseconds. */
+/** Timeout in milliseconds for a CSI plugin to respond to a request about itself. After it, the call fails. */
 const askTimeoutMs = 10_000;
-/** For all attempts to do something to a volume, in milliseconds: storage may take its time. */
+/**
+ * Timeout in milliseconds for all attempts at one CSI volume operation, since storage can be slow. After it, the
+ * operation fails.
+ */
 const workTimeoutMs = 120_000;
 /** Between two attempts, in milliseconds; it doubles up to sixteen times that. */
 const retryPauseMs = 250;
-/** Longest answer that is read, in bytes. */
+/** Maximum size in bytes of a CSI plugin's response. Larger ones fail the call. */
 const maxAnswerBytes = 4 * 1024 * 1024;
-/** Longest path that a socket may have: the kernel's limit. Bytes. */
+/** Maximum size in bytes of a CSI plugin's socket path, which is the kernel's limit. Longer paths are an error. */
 export const maxSocketPathBytes = 107;
-/** As much of a plugin's words as goes into a message. Characters. */
+/** Maximum length in characters of a CSI plugin's message when it is quoted in an error. Longer ones are truncated. */
 const maxSaidLength = 500;
 
 const codes: Readonly<Record<number, ErrorCode>> = {

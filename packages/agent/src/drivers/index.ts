@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Task drivers: start, wait, stop and recover tasks. A driver knows nothing of allocations or servers.
+// Task drivers: start, wait for, stop and recover tasks. A driver must not know about allocations or servers.
 
 export {
   boolField,

@@ -4,9 +4,12 @@
 import { AppError } from '#base';
 import type { Change, CommittedBatch } from './contract.ts';
 
-/** Batches and bytes kept for followers that lag. Larger: a follower may pause longer before it must reload. */
+/**
+ * Maximum number of recent batches kept for lagging followers. A follower that falls further behind must reload the
+ * state.
+ */
 const maxBatches = 4096;
-/** Bytes of memory that these batches hold, unless the engine says less. */
+/** Default maximum size in bytes of the recent batches kept for lagging followers. The oldest are dropped first. */
 const defaultMaxBytes = 4 * 1024 * 1024;
 
 export class BatchFeed {

@@ -21,7 +21,10 @@ export const frameKind = {
 export type FrameKind = (typeof frameKind)[keyof typeof frameKind];
 
 export const frameHeaderBytes = 20;
-/** Largest payload believed when reading. A batch is at most 16 MiB. */
+/**
+ * Maximum size in bytes of a frame's payload in a storage file. A header that claims more is treated as invalid. A
+ * batch is at most 16 MiB.
+ */
 export const maxFrameBytes = 64 * 1024 * 1024;
 
 const magic = 0x31465253; // "SRF1"

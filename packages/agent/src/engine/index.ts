@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
-// State engines: an ordered, durable, fenced store of rows, and who leads. Knows keys and bytes; must not know what a
-// job or a node is. One commit at a time; snapshots may be streamed while commits go on.
+// Storage engines (embedded and etcd): an ordered, durable, fenced row store, and leader election. Handles keys and
+// bytes only, and must not know what a job or a node is. Commits run one at a time. Snapshots can be streamed while
+// commits continue.
 
 export * from './contract.ts';
 export { DirectoryLock } from './embedded/directory-lock.ts';

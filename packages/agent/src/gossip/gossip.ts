@@ -26,7 +26,7 @@ import { Exchanger } from './transport/exchanger.ts';
 import { GossipSockets } from './transport/sockets.ts';
 
 const hour = 3_600_000;
-/** Longest time that saying something to all others may take. */
+/** Timeout in milliseconds for a gossip broadcast to be sent often enough. After it, the caller stops waiting. */
 const broadcastTimeoutMs = 5000;
 /** After the last word: others pass it on while this member still answers. */
 const leavePropagateMs = 1000;

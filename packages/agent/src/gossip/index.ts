@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Who is there: members, failures, tags and gossip keys, in the wire format of memberlist and Serf. Knows nothing of
-// Nomad's objects; what membership means for the state is decided by who listens.
+// Gossip: membership, failure detection, tags and gossip keys, in the wire format of memberlist and Serf. Must not know
+// about Nomad's objects: subscribers decide how membership changes affect the state.
 
 export { Gossip, type GossipDependencies, type GossipOptions } from './gossip.ts';
 export { parseJoinAddress } from './join-address.ts';

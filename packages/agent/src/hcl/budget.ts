@@ -4,7 +4,10 @@
 import { LimitError } from './diagnostic.ts';
 import type { HclLimits } from './limits.ts';
 
-/** Levels of nested evaluation (operators in a row count, too). Keeps the recursion well inside the smallest stack. */
+/**
+ * Maximum nesting depth of HCL expression evaluation, where chained operators count too. Deeper expressions are an
+ * error, which keeps recursion within the smallest stack.
+ */
 export const maxEvaluationDepth = 600;
 
 export class Budget {

@@ -18,10 +18,12 @@ export interface Diagnostic {
   readonly limit?: true;
 }
 
-/** Messages per file that are kept; what comes after them is counted only. */
+/** Maximum number of HCL diagnostics kept per file. Further ones are only counted. */
 const maxKept = 50;
 
-/** Widest source line that is printed; longer ones are cut around the caret. Characters. */
+/**
+ * Maximum number of characters of a source line printed in an HCL diagnostic. Longer lines are cut around the caret.
+ */
 const maxLineShown = 120;
 
 /** Collects what is found while parsing, decoding and evaluating. */

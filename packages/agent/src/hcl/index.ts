@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// HCL2: lexer, parser, evaluation, functions, diagnostics, bodies in native and JSON syntax, input variables.
-// Knows nothing of jobs, agents or policies: they describe what they want with a BodySchema.
+// HCL2: lexer, parser, evaluator, functions, diagnostics, bodies in native and JSON syntax, and input variables. Must
+// not know about jobs, agents or policies: callers describe what they expect with a BodySchema.
 //
 // How to read a file:
 //   const diagnostics = new Diagnostics();

@@ -2,23 +2,28 @@
 // What a file may cost. Every limit ends in a diagnostic, never in a hang or a crash.
 
 export interface HclLimits {
-  /** Bytes of one source text. */
+  /** Maximum size in bytes of one HCL source file. Larger files exceed the limit and are not parsed. */
   readonly sourceBytes: number;
-  /** Nested blocks, brackets and templates. Bounds recursion, so also the stack. */
+  /**
+   * Maximum nesting depth of HCL blocks, brackets and templates, which bounds recursion. Deeper nesting is an error.
+   */
   readonly depth: number;
-  /** Syntax tree nodes of one file (expressions, arguments, blocks). */
+  /** Maximum number of syntax tree nodes (expressions, arguments, blocks) in one HCL file. More stop the parser. */
   readonly nodes: number;
-  /** Evaluation steps: one per visited node and per produced element, functions by the size of what they read and write. */
+  /**
+   * Maximum number of HCL evaluation steps. Each visited node and produced element counts one, and functions count by
+   * the size of their input and output. More stop the evaluation.
+   */
   readonly steps: number;
-  /** Characters of one string that an expression produces. */
+  /** Maximum length in characters of a string that an HCL expression produces. A longer one stops the evaluation. */
   readonly stringLength: number;
-  /** Elements of one collection that an expression produces. */
+  /** Maximum number of elements in a collection that an HCL expression produces. More stop the evaluation. */
   readonly collectionLength: number;
 }
 
 /**
- * For text of a user. About 10 million steps take some hundred milliseconds, so a caller on the main thread uses
- * `inlineLimits` first and a worker thread beyond them (see runIsolated).
+ * HCL limits for user input. Reaching them can take several hundred milliseconds, so a caller on the main thread tries
+ * `inlineLimits` first and falls back to a worker thread (see `runInWorker`).
  */
 export const defaultLimits: HclLimits = {
   sourceBytes: 1024 * 1024,
@@ -29,7 +34,7 @@ export const defaultLimits: HclLimits = {
   collectionLength: 200_000,
 };
 
-/** What is certain to end within the 50 ms that the event loop may be held: parse and evaluate together. */
+/** HCL limits under which parsing and evaluation together block the event loop for at most 50 ms. */
 export const inlineLimits: HclLimits = {
   ...defaultLimits,
   sourceBytes: 96 * 1024,

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
-// The HTTP API: listener, a pipeline of fixed order (limit, authenticate, audit, decode, handler), one handler per
-// declared route. Handlers call RpcCaller and the agent's own facts only: must not know server, client, state or
-// jobspec. All of it runs on the event loop of one thread.
+// The HTTP API: the listener, a fixed request pipeline (limit, authenticate, audit, decode, handle) and one handler per
+// declared route. Handlers use only RpcCaller and information about the local agent. Must not know about the server,
+// client, state or jobspec modules. Everything runs on one event loop.
 
 export type { Dialect, HttpApi, PlainAnswer } from './dialects/dialect.ts';
 export * from './doors.ts';

@@ -1,55 +1,87 @@
 // SPDX-License-Identifier: MPL-2.0
 // Every bound of the HTTP listener, with its unit and what happens beyond it. Body limits stand with the routes.
 
-/** Connections of one address (Nomad's limits.http_max_conns_per_client). More: 429 and closed. 0: no limit. */
+/**
+ * Default maximum number of HTTP connections per IP address (`limits.http_max_conns_per_client`, 0 for no limit).
+ * Further ones get a 429 and are closed.
+ */
 export const defaultMaxConnectionsPerClient = 100;
-/** Connections of all addresses of one listener. More are closed at accept. */
+/** Maximum total number of connections to one HTTP listener. Further ones are closed when accepted. */
 export const maxConnections = 16_384;
-/** Bytes of request line and headers. More: 431. */
+/** Maximum size in bytes of an HTTP request line and its headers. Larger requests get a 431. */
 export const maxHeaderBytes = 64 * 1024;
-/** Header lines; further ones are ignored. */
+/** Maximum number of header lines in an HTTP request. Further ones are ignored. */
 export const maxHeaderCount = 128;
-/** Parameters in a query string. More: 400. */
+/** Maximum number of parameters in a query string. Requests with more get a 400. */
 export const maxQueryParameters = 256;
-/** Milliseconds for a TLS handshake (Nomad's limits.https_handshake_timeout). */
+/**
+ * Default timeout in milliseconds for an HTTPS handshake (`limits.https_handshake_timeout`). After it, the connection
+ * is closed.
+ */
 export const defaultHandshakeTimeoutMs = 5_000;
-/** Milliseconds for the whole head of a request to arrive: ends a slow loris. */
+/**
+ * Timeout in milliseconds for an HTTP request's line and headers to arrive. After it, the connection is closed, which
+ * stops slowloris attacks.
+ */
 export const headTimeoutMs = 10_000;
-/** Milliseconds for a JSON body to arrive. More: 408 and closed. */
+/**
+ * Timeout in milliseconds for a JSON request body to arrive. After it, the request gets a 408 and the connection is
+ * closed.
+ */
 export const bodyTimeoutMs = 60_000;
-/** Milliseconds between two pieces of a streamed body (a state archive). */
+/**
+ * Timeout in milliseconds for the next chunk of a streamed request body, such as a snapshot. After it, the request
+ * fails.
+ */
 export const bodyIdleTimeoutMs = 60_000;
-/** Milliseconds an idle connection stays open. */
+/** Timeout in milliseconds for an idle HTTP connection. After it, the connection is closed. */
 export const keepAliveTimeoutMs = 120_000;
-/** Milliseconds a refused body is read and thrown away, so that the sender sees the answer before the close. */
+/**
+ * Time in milliseconds for which a rejected request's body is read and discarded, so that the sender sees the response
+ * before the connection closes.
+ */
 export const lingerMs = 2_000;
-/** Milliseconds a stream waits for a reader that takes nothing. Then the connection is dropped. */
+/** Timeout in milliseconds for a client to read more of a streamed response. After it, the connection is dropped. */
 export const streamStallMs = 60_000;
-/** Milliseconds from stop() until connections that still work are cut. */
+/** Grace period in milliseconds for active HTTP connections at shutdown. After it, they are closed. */
 export const stopGraceMs = 2_000;
-/** Calls at work at one time, by the route's rate class. More: 429. Blocking queries are reads. */
+/**
+ * Maximum number of concurrent HTTP requests per rate class. Further ones get a 429. Blocking queries count as reads.
+ */
 export const maxConcurrentCalls = { read: 16_384, write: 1_024, expensive: 64, stream: 1_024 } as const;
-/** Bytes of encoded answers that are kept for the next reader; the least recently used go first. */
+/** Maximum size in bytes of the cache of encoded HTTP responses. The least recently used are evicted first. */
 export const encodedCacheBytes = 32 * 1024 * 1024;
-/** An encoded answer that nobody has read for this long is dropped, at the latest after twice as long. Milliseconds. */
+/**
+ * Time in milliseconds after which an unread entry in the HTTP response cache may be evicted. It is evicted within
+ * twice this time.
+ */
 export const keptUnreadMs = 10_000;
-/** Bytes of one answer that is still kept. */
+/** Maximum size in bytes of an HTTP response that is cached. Larger ones are not cached. */
 export const maxCachedAnswerBytes = 4 * 1024 * 1024;
-/** Bytes from which an answer is compressed. */
+/** Minimum size in bytes of an HTTP response that is compressed. Smaller ones are sent uncompressed. */
 export const minCompressBytes = 1024;
-/** Bytes of one message on a WebSocket. More: closed with 1009. Input of a program comes in small pieces. */
+/**
+ * Maximum size in bytes of one WebSocket message. A larger one closes the socket with code 1009. Exec input arrives in
+ * small chunks.
+ */
 export const maxSocketMessageBytes = 256 * 1024;
-/** Bytes that may wait for a slow reader of a WebSocket before the sender waits, too. */
+/** Maximum number of bytes buffered for a slow WebSocket reader. Beyond it, the sender waits. */
 export const maxSocketBufferBytes = 256 * 1024;
-/** Milliseconds between pings on a WebSocket. Whoever has not answered by the next one is cut off. */
+/** Interval in milliseconds between WebSocket pings. A peer that has not responded by the next ping is disconnected. */
 export const socketPingMs = 20_000;
-/** Milliseconds the other side of a WebSocket has to answer a goodbye. */
+/** Timeout in milliseconds for a WebSocket peer to acknowledge a close frame. After it, the connection is dropped. */
 export const socketCloseMs = 1_000;
-/** Bytes of one file of the UI. */
+/** Maximum size in bytes of one static file of the web UI. Larger files are not served. */
 export const maxUiFileBytes = 16 * 1024 * 1024;
-/** Objects and arrays in a JSON request body. More: 413. */
+/** Maximum number of objects and arrays in a JSON request body. Requests with more get a 413. */
 export const maxJsonContainers = 250_000;
-/** Pipelined requests that wait for an earlier response on their connection. More: the connection is closed. */
+/**
+ * Maximum number of pipelined requests waiting for an earlier response on their connection. Beyond it, the connection
+ * is closed.
+ */
 export const maxPipelinedRequests = 256;
-/** Requests with a large job that are decoded and handled at the same time; further ones wait. Small jobs never wait. */
+/**
+ * Maximum number of requests with a large job that are decoded and handled concurrently. Further ones wait. Small jobs
+ * never wait.
+ */
 export const maxLargeJobRequests = 1;

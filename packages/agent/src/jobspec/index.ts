@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
-// Job files: HCL2 and JSON to the job that is submitted, files of namespaces and node pools, the formatter of `fmt`, the examples of `job init`, and the
-// job as `job run -output` prints it. Everything is synchronous and pure except parseJobAsync, which may use a worker
-// thread. Must not know servers, clients or state; defaults and validation are the model's.
+// Job specifications: parses HCL2 and JSON job files into the job to submit, and parses namespace and node pool files.
+// Also contains the `fmt` formatter, the `job init` examples and the `job run -output` format. Everything is
+// synchronous and pure except parseJobAsync, which may use a worker thread. Must not know about servers, clients or the
+// state. Defaults and validation belong to the model module.
 
 export { toApiJob } from './api-job.ts';
 export * from './csi-volume-file.ts';

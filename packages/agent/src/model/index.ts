@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
-// Rules about Nomad's objects that do not depend on where they are stored or run: defaults, validation, differences,
-// equality, what an allocation takes from a node. Pure functions from values to values. Must not know state, network,
-// HCL or drivers.
+// Domain rules for Nomad's objects, independent of where they are stored or run: defaults, validation, diffs, equality
+// and the resources that an allocation uses. Pure functions only. Must not know about the state, the network, HCL or
+// drivers.
 
 export * from './alloc.ts';
 export * from './bexpr/filter.ts';

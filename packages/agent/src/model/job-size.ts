@@ -8,21 +8,32 @@ import { present } from './canonicalize/given.ts';
 import { type CanonicalizeOptions, canonicalizeInSlices } from './canonicalize/job.ts';
 import { groupCountError } from './validate/list-lengths.ts';
 
-/** Repeatable blocks of one job together: groups, tasks, services, checks, ports, templates, constraints and so on. */
+/**
+ * Maximum number of repeatable blocks in one job: groups, tasks, services, checks, ports, templates, constraints and so
+ * on. Larger jobs are rejected.
+ */
 export const maxJobBlocks = 25_000;
-/** Repeatable blocks of one task group. */
+/** Maximum number of repeatable blocks in one task group. Jobs with more are rejected. */
 export const maxGroupBlocks = 5_000;
-/** Entries of one map in a job, such as `meta` or `env`. */
+/** Maximum number of entries in one map of a job, such as `meta` or `env`. Jobs with more are rejected. */
 export const maxMapEntries = 2_000;
-/** `meta` entries that the tasks of one group inherit together: each becomes two environment variables. */
+/**
+ * Maximum total number of `meta` entries that the tasks of one group inherit, each of which becomes two environment
+ * variables. Jobs with more are rejected.
+ */
 export const maxInheritedMeta = 50_000;
-/** Characters of all strings and map keys in a job, with defaults filled in. */
+/**
+ * Maximum total length in characters of all strings and map keys in a job, including defaults. Larger jobs are
+ * rejected.
+ */
 export const maxJobLength = 16 * 1024 * 1024;
-/** Characters of a group name or a port label; each allocation stores a copy. */
+/**
+ * Maximum length in characters of a group name or port label, which each allocation copies. Longer ones are rejected.
+ */
 export const maxLabelLength = 1_024;
 /**
- * Cost of a job's constraints, affinities and spreads. Each counts 10 plus its characters, a regular expression also 4
- * per instruction. Those at job level count once for each group.
+ * Maximum cost of a job's constraints, affinities and spreads. Each costs 10 plus its characters, and a regular
+ * expression 4 more per instruction. Those at job level count once per group. Costlier jobs are rejected.
  */
 export const maxPlacementCost = 2_000_000;
 

@@ -4,7 +4,7 @@
 import { fieldName, JobSpec, type Schema } from '@serai/api';
 import { atOnce, didYouMean, type Slices } from '#base';
 
-/** Messages of one text that are kept. */
+/** Maximum number of problems reported about the keys of one JSON document. Further ones are omitted. */
 const maxProblems = 20;
 
 /** Strings, brackets and commas; everything else is a number, a word or a blank. */

@@ -18,9 +18,9 @@ export interface VersionConstraint {
   matches(version: string): boolean;
 }
 
-/** Longest version text looked at, in characters. */
+/** Maximum length in characters of a version string. Longer strings are not valid versions. */
 export const maxVersionLength = 128;
-/** Longest constraint list, in characters. */
+/** Maximum length in characters of a list of version constraints. Longer lists are rejected. */
 export const maxConstraintLength = 512;
 
 const loose =

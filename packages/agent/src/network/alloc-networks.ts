@@ -24,7 +24,7 @@ import { freeHostPorts, readListeners } from './node-listeners.ts';
 import { type HostPort, hostPorts, openPorts, portMappings, publishedPorts } from './ports.ts';
 import { noFiles, type TaskFiles, writeTaskFiles } from './task-files.ts';
 
-/** Allocations whose plugins run at the same time. */
+/** Maximum number of allocations whose CNI plugins run concurrently. Further ones wait. */
 const maxAttachmentsAtOnce = 4;
 
 /** What Docker sets in the network namespaces that it creates: any user may bind low ports and send pings. */

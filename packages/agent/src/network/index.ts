@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Networks of allocations: namespaces, CNI plugins, published ports, host names and resolvers. Runs programs of the
-// machine (ip, iptables or nft, the plugins); must not know jobs, tasks or servers.
+// Allocation networking: network namespaces, CNI plugins, published ports, host names and DNS resolvers. Runs host
+// binaries (ip, iptables or nft, and the plugins). Must not know about jobs, tasks or servers.
 
 export * from './abilities.ts';
 export * from './alloc-networks.ts';

@@ -4,9 +4,12 @@
 import { spawn } from 'node:child_process';
 import { AppError } from '#base';
 
-/** A program that has not ended after this time is killed. Milliseconds. */
+/** Timeout in milliseconds for a networking command or CNI plugin. After it, the process is killed. */
 export const programTimeoutMs = 60_000;
-/** What is kept of each output, in bytes; the rules of a big machine take some megabytes. */
+/**
+ * Maximum number of bytes kept of each output stream of a networking command. The rest is dropped. A large machine's
+ * firewall rules take a few megabytes.
+ */
 export const maxProgramOutputBytes = 32 * 1024 * 1024;
 
 export interface Program {
@@ -76,7 +79,7 @@ export async function mustRun(run: RunProgram, program: Program): Promise<string
   throw new AppError('internal', `${[program.file, ...(program.args ?? [])].join(' ')} failed: ${said}`);
 }
 
-/** As much of a program's words as fits into a message. Characters. */
+/** Maximum length in characters of a networking command's output when it is quoted in an error. The rest is cut off. */
 const maxQuotedLength = 600;
 
 export function shortText(text: string): string {

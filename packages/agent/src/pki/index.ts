@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
-// Certificates: reading them, who they speak for, the TLS rules made of them, and the CA that issues them. Knows nothing
-// of RPC, HTTP or the cluster's state: what is stored where, and who may ask for a certificate, is decided by others.
+// Public key infrastructure: certificate parsing, peer identities, TLS settings, and the CA that issues certificates.
+// Must not know about RPC, HTTP or the cluster state: other modules decide where things are stored and who may request
+// a certificate.
 
 export * from './authority/authority.ts';
 export * from './authority/certificate-request.ts';

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
-// Sentinel, the language of policies: read, run within limits, explain. A run is a function of its input: it reaches
-// neither clock nor network nor files. The language knows nothing of jobs; `nomad/` says how they look to policies.
+// The Sentinel policy language: parses policies, evaluates them within limits and explains the result. Evaluation is
+// pure, with no access to the clock, the network or files. The language must not know about jobs: `nomad/` defines how
+// policies see them.
 
 export type { TracedPart, TracedRule } from './eval/tracer.ts';
 export type { Position } from './fault.ts';

@@ -1,17 +1,26 @@
 // SPDX-License-Identifier: MPL-2.0
 // How much a policy may need. Counted in steps, not in time: a result never depends on the machine.
 
-/** Longest text of a policy, in bytes. Published policies have up to some 10,000. */
+/**
+ * Maximum size in bytes of a Sentinel policy. Larger ones are rejected. Published policies have up to about 10,000
+ * bytes.
+ */
 export const maxPolicyBytes = 256 * 1024;
-/** Levels of brackets, blocks and operators within each other. */
+/** Maximum nesting depth of brackets, blocks and operators in a Sentinel policy. Deeper policies are rejected. */
 export const maxPolicyNesting = 200;
-/** Steps of one run: a value, an operator, an element of a collection, 16 characters of text. Some 0.1 s of one core. */
+/**
+ * Maximum number of steps in one Sentinel run, about 0.1 s of CPU time. A value, an operator, a collection element and
+ * 16 characters each count as one. More are a runtime error.
+ */
 export const maxPolicySteps = 1_000_000;
-/** Calls of functions within each other. */
+/** Maximum nesting depth of function calls in a Sentinel run. Deeper calls are a runtime error. */
 export const maxPolicyCalls = 500;
-/** Levels of evaluation within each other, calls included: the stack of Node.js has room for them. */
+/**
+ * Maximum nesting depth of Sentinel evaluation, including calls, chosen to fit Node's stack. Deeper evaluation is a
+ * runtime error.
+ */
 export const maxPolicyDepth = 2_000;
-/** Longest text that a policy may make, in characters. */
+/** Maximum length in characters of a string that a Sentinel policy creates. Longer strings are a runtime error. */
 export const maxPolicyText = 1024 * 1024;
-/** What `print` may write in one run, in characters; the rest is left out. */
+/** Maximum number of characters that `print` may write in one Sentinel run. The rest is omitted. */
 export const maxPolicyOutput = 64 * 1024;

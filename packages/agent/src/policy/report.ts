@@ -6,9 +6,11 @@ import { positionAt } from './fault.ts';
 import { showValue } from './value/text.ts';
 import { Undefined, type Value } from './value/value.ts';
 
-/** Longest piece of the policy's text in a line, in characters. */
+/**
+ * Maximum length in characters of a source excerpt or value in a line of a Sentinel report. Longer ones are truncated.
+ */
 const maxSource = 100;
-/** Lines of one report. */
+/** Maximum number of lines in one Sentinel report. Further ones are only counted. */
 const maxLines = 60;
 
 /** Each rule that was asked for, `main` first; below it what its value comes from. */

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Weak places of a cluster: checks are functions of facts that others gather. Must not know where facts come from.
+// Security posture checks: pure functions that turn facts about a cluster into security findings. Must not know how the
+// facts are gathered.
 
 export * from './check.ts';
 export { disableRawExec, someNames, vaultRoleCheck } from './checks/tenants.ts';

@@ -23,7 +23,7 @@ export const severities: readonly Severity[] = ['high', 'medium', 'low'];
 /** Points of 100 that a check costs, however often it finds something. */
 const costs: Readonly<Record<Severity, number>> = { high: 20, medium: 7, low: 1 };
 
-/** Findings of one check that are told; what is everywhere need not be told a thousand times. */
+/** Maximum number of findings reported for one security check. Further ones are only counted. */
 const maxFindings = 100;
 
 export function postureReport(facts: ClusterFacts): PostureReport {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
-// Nomad's RPC protocol: selector byte, yamux, msgpack-RPC, streaming calls, reverse calls over the client's connection,
-// connection pool. Knows the shapes of requests and replies, never what they mean: must not know server or client.
-// Everything runs on the event loop of one thread; handlers may run at the same time, one per stream.
+// Nomad's RPC protocol: selector byte, yamux, msgpack-RPC, streaming calls, reverse calls over a client's connection,
+// and the connection pool. Knows the shape of requests and replies but not their meaning, and must not know about the
+// server or client modules. Everything runs on one event loop. Handlers may run concurrently, one per stream.
 
 export * from './caller.ts';
 export * from './context.ts';

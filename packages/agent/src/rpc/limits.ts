@@ -2,11 +2,17 @@
 // Numbers of the RPC protocol and bounds on what a peer can make us hold.
 
 export interface MessageLimits {
-  /** One request, reply or frame in bytes. A job file may have some megabytes, a list of all allocations more. */
+  /**
+   * Maximum size in bytes of one RPC request, reply or stream frame. Larger ones are rejected. A job can take a few
+   * megabytes, and a list of all allocations more.
+   */
   readonly maxMessageBytes: number;
-  /** Levels of nesting in a message. */
+  /** Maximum nesting depth of an RPC message. Deeper messages are rejected. */
   readonly maxDepth: number;
-  /** Bytes of incomplete or unserved messages over all streams of a connection. */
+  /**
+   * Maximum total size in bytes of incomplete or unhandled RPC messages on one connection. The message that exceeds it
+   * is rejected.
+   */
   readonly maxPendingBytes: number;
 }
 
@@ -16,7 +22,10 @@ export const defaultMessageLimits: MessageLimits = {
   maxPendingBytes: 64 * 1024 * 1024,
 };
 
-/** First byte of a connection, and of a stream in a version 2 multiplexed connection. */
+/**
+ * Protocol selector: the value of the first byte of an RPC connection, or of a stream in a version 2 multiplexed
+ * connection.
+ */
 export const selector = {
   rpc: 0x01,
   raft: 0x02,
@@ -31,8 +40,8 @@ export const selector = {
 /** For those who want to see what the port serves. */
 export const tlsSelector: number = selector.tls;
 
-/** Port of the RPC listener where an address names none. */
+/** Default RPC port, used when an address has none. */
 export const defaultRpcPort = 4647;
 
-/** Milliseconds between heartbeats of a log that is followed as JSON. */
+/** Interval in milliseconds between heartbeats in a log that is streamed as JSON. */
 export const streamHeartbeatMs = 1_000;

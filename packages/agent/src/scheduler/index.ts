@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: MPL-2.0
-// The schedulers: service, batch, system, sysbatch. reconcile → feasible → rank → preempt, pure and synchronous:
-// no clock, no randomness, no I/O but what is passed in. Must not know how state is stored or how plans are applied.
+// The service, batch, system and sysbatch schedulers: reconcile → check feasibility → rank → preempt. Pure and
+// synchronous: the time, randomness and I/O are passed in. Must not know how the state is stored or how plans are
+// applied.
 //
-// An evaluation is processed by a generator that yields each plan and is resumed with what became of it, so the same
+// A generator processes each evaluation. It yields each plan and is resumed with the plan's result, so the same
 // scheduler runs in a synchronous harness (`processEvalSync`), in a server's worker (`processEval`) and in `job plan`
-// (answer `acceptPlan(plan)`, commit nothing):
+// (which resumes with `acceptPlan(plan)` and commits nothing):
 //
 //   const outcome = await processEval(evaluation, { state, random, nowNs, fleet, submit: async (plan) => {
 //     const result = await planApplier.submit(plan);
@@ -12,10 +13,10 @@
 //   } });
 //   store(outcome.evaluation, ...outcome.created); if (outcome.reblocked) blockedEvals.block(outcome.evaluation);
 //
-// Keep one fleet per worker (`newFleet()`): it is made equal to the snapshot at the start of each attempt, so a worker
-// must finish one evaluation before it begins the next. A long evaluation yields a breather every 1,000 placements and
-// `processEval` then gives the event loop a turn. The plan applier checks each node of a plan on the newest state with
-// `evaluateNodePlan`; `acceptedPart` says what is left of the plan.
+// Keep one fleet per worker (`newFleet()`). It is synchronized with the snapshot at the start of each attempt, so a
+// worker must finish one evaluation before it begins the next. A long evaluation pauses every 1,000 placements, and
+// `processEval` then yields to the event loop. The plan applier checks each node of a plan against the latest state
+// with `evaluateNodePlan`, and `acceptedPart` returns what remains of the plan.
 
 export { type AcceptedPart, acceptedPart } from './accepted-part.ts';
 export type {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Root keys, what wraps them, what they seal, and the workload identities that they sign. Must not know the state, RPC or
-// HTTP: it is given rows and keys, and hands back text.
+// Secrets: root keys and how they are wrapped, encryption with them, and signing of workload identities. Must not know
+// about the state, RPC or HTTP: it receives rows and keys and returns strings.
 
 export * from './identity/claims.ts';
 export * from './identity/introduction.ts';

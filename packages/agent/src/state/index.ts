@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
-// Nomad's objects in memory: tables with indexes, snapshots, blocking queries, the single writer and its operations.
-// Deterministic: no clock, no randomness inside an operation. Must not know which engine stores the rows, nor HTTP or RPC.
-// Concurrency: a snapshot never changes; writes go through WriteLoop only, one operation after another.
+// The in-memory state store for Nomad's objects: indexed tables, snapshots, blocking queries, and the single writer
+// with its operations. Operations are deterministic and use neither the clock nor randomness. Must not know about HTTP,
+// RPC or which engine stores the rows. Snapshots are immutable, and all writes go through WriteLoop, one operation at a
+// time.
 
 export type { CommittedOperation } from './batch.ts';
 export * from './defaults.ts';

@@ -5,7 +5,7 @@
 import type { Allocation } from '@serai/api';
 import type { RowChange } from './tx.ts';
 
-/** Commits remembered. A scheduler that lags further compares all nodes. */
+/** Maximum number of commits whose node changes are remembered. A scheduler that lags further compares all nodes. */
 const maxCommits = 1024;
 
 export class NodeChanges {

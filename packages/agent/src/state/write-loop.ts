@@ -38,13 +38,16 @@ export interface WriteLoopDependencies {
   readonly onFenced?: () => void;
 }
 
-/** Writes that may wait for the one writer; more are refused with `limit`. */
+/** Default maximum number of writes queued for the write loop. Further ones fail with a `limit` error. */
 export const defaultMaxQueued = 8192;
 /** Rows at which a batch is closed and the next one begun. */
 export const defaultTargetChanges = 1000;
 /** Rows written before others get a turn of the event loop; the operation that reaches it is finished. Some 5 ms of work. */
 const rowsPerTurn = 200;
-/** Rows of others after which a part of a large write has its turn. */
+/**
+ * Maximum number of rows from other writes that may overtake a bulk write. After that, the next part of the bulk write
+ * runs.
+ */
 const maxOvertakingRows = 2_000;
 /** Rows of a batch that are kept free for each allocation. */
 const rowsPerAlloc = 4;

@@ -7,7 +7,10 @@ import type { ProcessRecord } from './state-files.ts';
 
 /** Name of helpers in the list of processes. */
 export const helperArgv0 = 'serai-supervisor';
-/** Longest answer, in bytes; longer ones are not from ours. */
+/**
+ * Maximum size in bytes of a supervisor's reply. Further input is dropped, since a real supervisor never sends that
+ * much.
+ */
 export const maxAnswerBytes = 512;
 
 /** `ok <pid> <start> <supervisor> <its start>` or `error <step> <errno>` */

@@ -12,9 +12,9 @@ export interface DatagramSocketOptions extends HelperBinaryOptions {
   readonly path: string;
 }
 
-/** Bytes of one message (bufferBytes in supervisor.c). */
+/** Maximum size in bytes of one datagram (bufferBytes in supervisor.c). Sending a larger one fails. */
 export const maxDatagramBytes = 64 * 1024;
-/** Longest path of a socket in bytes (maxSocketPath in supervisor.c). */
+/** Maximum size in bytes of a datagram socket's path (maxSocketPath in supervisor.c). Longer paths are rejected. */
 const maxPathBytes = 107;
 
 interface Waiter {

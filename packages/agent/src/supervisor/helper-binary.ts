@@ -16,7 +16,7 @@ const compileFlags = [
   ...['-O2', '-DSERAI_USE_LIBC', '-U_FORTIFY_SOURCE', '-D_FORTIFY_SOURCE=2', '-fPIE', '-pie'],
   ...['-fstack-protector-strong', '-fstack-clash-protection', '-Wl,-z,relro,-z,now,-z,noexecstack'],
 ];
-/** Longest time the C compiler gets; it takes about 0.2 s. */
+/** Timeout in milliseconds for compiling the supervisor, which takes about 0.2 s. After it, the compiler is killed. */
 const compileTimeoutMs = 60_000;
 
 export interface HelperBinaryOptions {

@@ -13,7 +13,7 @@ export interface Identity {
   readonly home: string;
 }
 
-/** Most supplementary groups given to a task (the kernel takes 65,536). */
+/** Maximum number of supplementary groups given to a task. Further ones are ignored. The kernel allows 65,536. */
 const maxGroups = 1024;
 
 /**

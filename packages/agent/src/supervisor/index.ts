@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
-// Keeps task processes alive and records how they ended while no agent runs. One small native helper per task
-// (native/supervisor.c) owns the process; the classes here start helpers, find them again and talk to them.
-// Knows processes, users, log files and cgroups; must not know jobs, allocations or drivers.
+// Task supervision: keeps task processes running and records their exit status while no agent runs. One small native
+// helper per task (native/supervisor.c) owns the process. The classes here start helpers, reattach to them and
+// communicate with them. Handles processes, users, log files and cgroups. Must not know about jobs, allocations or
+// drivers.
 
 export {
   type AdoptedTask,

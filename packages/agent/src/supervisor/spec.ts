@@ -71,12 +71,21 @@ export interface SessionSpec extends ProcessSpec {
   readonly terminal?: TerminalSize | undefined;
 }
 
-/** Longest specification, in bytes (maxSpecBytes in supervisor.c): arguments and environment, nearly all of it. */
+/**
+ * Maximum size in bytes of a supervisor's task specification (maxSpecBytes in supervisor.c), mostly arguments and
+ * environment. Larger ones are rejected.
+ */
 export const maxSpecBytes = 4 * 1024 * 1024;
-/** Longest `LogFiles.name`, in bytes: with kind and index it must stay a file name. */
+/**
+ * Maximum size in bytes of `LogFiles.name`, which must remain a valid file name with the stream and index appended.
+ * Longer names are rejected.
+ */
 export const maxLogNameBytes = 200;
 
-/** Most rows and columns of a terminal: the kernel keeps 16 bits of each. */
+/**
+ * Maximum number of rows and of columns of a terminal, which the kernel stores in 16 bits each. Higher values are
+ * clamped.
+ */
 export const maxTerminalSide = 65_535;
 
 /** @throws AppError `invalid` for what can't be said to a process: NUL bytes, relative paths, too much of it. */

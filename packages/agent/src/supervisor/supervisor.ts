@@ -15,7 +15,10 @@ import { SupervisedTask, type TaskDependencies } from './supervised-task.ts';
 import { type CgroupRoots, Cgroups, detectCgroups, type RuntimeCgroup } from './system/cgroup.ts';
 import { readBootId, readPageBytes } from './system/proc.ts';
 
-/** Longest time a start may take, from fork to exec; a program on a dead network mount could hang for ever. */
+/**
+ * Timeout in milliseconds for starting a process, from fork to exec. After it, the start fails. A binary on a dead
+ * network mount could otherwise hang forever.
+ */
 const startTimeoutMs = 30_000;
 /** Default of `killGraceMs`; a supervisor itself gives processes 5 s to die of SIGKILL. */
 const defaultKillGraceMs = 10_000;

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
-// Templates. `go/` is the language of Go's text/template, as `-t` of the command line takes it: pure, without access to
-// files, environment, clock or network, and with bounds on depth, steps and output. It knows Nomad's objects only by
-// their schemas. `source/` is the contract by which templates of tasks get variables, services, secrets and files.
-// `evaluator/` runs the templates of tasks in child processes with time and memory limits.
+// Templates. `go/` implements Go's text/template language, as the CLI's `-t` flag uses it. It is pure, limits depth,
+// steps and output, and must not access files, the environment, the clock or the network. It knows Nomad's objects only
+// by their schemas. `source/` is the interface through which task templates read variables, services, secrets and
+// files. `evaluator/` runs task templates in child processes with time and memory limits.
 
 export type { Known } from './consul/data.ts';
 export { functionNames, type Rendered, type RenderInput, TaskTemplate } from './consul/task-template.ts';

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Fakes and factories for tests. Imported by tests only.
+// Fakes and factories for tests. Production code must not import this module.
 
 export * from './acl-cluster.ts';
 export * from './advance-until.ts';

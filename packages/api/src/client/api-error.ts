@@ -1,7 +1,10 @@
 // SPDX-License-Identifier: MPL-2.0
 // An answer with a status that says no.
 
-/** Characters of an error body that are kept: a conflict brings the variable that stands in the way. */
+/**
+ * Maximum number of characters kept of an API error's body, enough for the conflicting variable in a conflict response.
+ * The rest is cut off.
+ */
 export const maxErrorTextLength = 512 * 1024;
 
 export class ApiError extends Error {

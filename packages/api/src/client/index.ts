@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Typed client of the HTTP API. Isomorphic: Node's and the browser's transports live with their users.
+// Typed client for the HTTP API. Must not depend on Node or the DOM: callers supply the transport.
 
 export { ApiClient, type ApiClientOptions, type ApiReply, readMeta } from './api-client.ts';
 export { ApiError } from './api-error.ts';

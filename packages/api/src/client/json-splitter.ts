@@ -1,7 +1,10 @@
 // SPDX-License-Identifier: MPL-2.0
 // Cuts a stream of JSON objects, with nothing or white space between them, into the single texts.
 
-/** Longest single object, in characters. A frame carries at most 64 KiB of data. */
+/**
+ * Maximum length in characters of one object in a streamed JSON response. A longer one is an error. A frame carries at
+ * most 64 KiB of data.
+ */
 export const maxObjectLength = 4 * 1024 * 1024;
 
 export class JsonSplitter {

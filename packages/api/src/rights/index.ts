@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Who may call what, in the words of policies.
+// Declares the permissions that API calls require, in terms of ACL policy capabilities. Must not know about tokens or
+// how permissions are enforced.
 
 export * from './access.ts';
 export * from './requirement.ts';

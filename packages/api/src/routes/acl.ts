@@ -47,7 +47,10 @@ import {
   write,
 } from './route.ts';
 
-/** A policy's text, escaped as JSON, and what is said about it: 256 KiB. */
+/**
+ * Maximum size in bytes of a request body that holds an ACL policy, with its rules escaped as JSON. Larger requests get
+ * a 413.
+ */
 export const policyBodyBytes = 256 * 1024;
 
 /** Nomad answers without a body; so do we while there is nothing to say. */

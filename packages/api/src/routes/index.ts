@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// The HTTP API, one declaration per route. Server, api client and tests read the same table.
+// The HTTP API's route table, with one declaration per route, shared by the agent, the API client and tests. Must not
+// know how routes are handled.
 
 export * from './acl.ts';
 export * from './acl-login.ts';

@@ -48,17 +48,29 @@ export interface Security {
   readonly audit: 'none' | 'read' | 'write' | 'critical' | 'rescue';
 }
 
-/** A list or a single object of a few hundred bytes never needs more: 64 KiB. */
+/** Maximum size in bytes of a request body that holds a list or one small object. Larger requests get a 413. */
 export const smallBodyBytes = 64 * 1024;
-/** The payload of a dispatched job, in base64, and its metadata: 128 KiB. */
+/** Maximum size in bytes of a job dispatch request, with its base64 payload and metadata. Larger requests get a 413. */
 export const dispatchBodyBytes = 128 * 1024;
-/** A variable of 64 KiB, of which JSON makes up to six times as much: 512 KiB. */
+/**
+ * Maximum size in bytes of a request body that holds a variable, whose 64 KiB can grow sixfold in JSON. Larger requests
+ * get a 413.
+ */
 export const variableBodyBytes = 512 * 1024;
-/** The text of a Sentinel policy, of which JSON makes up to twice as much: 512 KiB. */
+/**
+ * Maximum size in bytes of a request body that holds a Sentinel policy, whose source can double in JSON. Larger
+ * requests get a 413.
+ */
 export const policyBodyBytes = 512 * 1024;
-/** A job with its templates and its source text: 4 MiB. Larger ones would hold up the event loop while they are read. */
+/**
+ * Maximum size in bytes of a request body that holds a job with its templates and source. Larger requests get a 413,
+ * because parsing them would block the event loop.
+ */
 export const jobBodyBytes = 4 * 1024 * 1024;
-/** A whole state archive: 4 GiB. It is streamed, never held in memory. */
+/**
+ * Maximum size in bytes of an uploaded snapshot, which is streamed and never held in memory. Larger uploads are
+ * rejected.
+ */
 export const snapshotBodyBytes = 4 * 1024 * 1024 * 1024;
 
 export type ResponseSpec<R = unknown> =

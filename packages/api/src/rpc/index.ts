@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Every RPC method, declared once: name, request, reply. Client, server and codec all read these.
+// Every RPC method, declared once with its name, request and reply, shared by the client, the server and the codec.
+// Must not know how methods are handled.
 
 export * from './access.ts';
 export * from './acl.ts';

@@ -3,7 +3,7 @@
 
 import { type Entry, nearestFirst } from './entry.ts';
 
-/** Names per identity of which the deciding pattern is remembered; beyond it the memory starts anew. */
+/** Maximum number of names per identity whose matching ACL pattern is cached. When the cache is full, it is cleared. */
 const maxNamesRemembered = 1000;
 
 export class NameTable {

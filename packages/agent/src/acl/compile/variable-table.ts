@@ -3,7 +3,9 @@
 
 import { type Entry, nearestFirst } from './entry.ts';
 
-/** Namespaces per identity of which the rules for variables are kept at hand; beyond it the memory starts anew. */
+/**
+ * Maximum number of namespaces per identity whose variable ACL rules are cached. When the cache is full, it is cleared.
+ */
 const maxNamespacesRemembered = 200;
 
 /** The rules that may apply within one namespace. */

@@ -11,14 +11,16 @@ import type { RpcCaller } from '#rpc';
 import type { AgentRequest, Caller, Server } from '#server';
 import { authorizeByNomad } from './nomad-rights.ts';
 
-/** Answers of servers that a client agent keeps; the oldest go first. */
+/** Maximum number of authorization responses that a client agent caches. The oldest are evicted first. */
 export const maxKeptAnswers = 1_000;
 /**
- * A client agent asks servers again after this time, however long `acl.token_ttl` is: a token that is deleted and a policy that
- * changes count everywhere within it. Milliseconds.
+ * Maximum age in milliseconds of an authorization response cached by a client agent, even if `acl.token_ttl` is longer.
+ * After that the servers are queried again, so deleted tokens and changed policies take effect within this time.
  */
 export const maxAnswerAgeMs = 1_000;
-/** How long a client agent waits for servers to say who somebody is. Milliseconds. */
+/**
+ * Timeout in milliseconds for a client agent's request to the servers to identify a caller. After it, the lookup fails.
+ */
 const askTimeoutMs = 5_000;
 
 /** Milliseconds between two questions whether the region has ACLs by now. */

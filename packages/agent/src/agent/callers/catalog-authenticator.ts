@@ -11,7 +11,7 @@ import type { RpcCaller } from '#rpc';
 export const maxCatalogIdentities = 10_000;
 /** Age in milliseconds at which a cached identity is refreshed in the background. */
 const refreshMs = 10_000;
-/** Time in milliseconds that a server has to identify a token. */
+/** Timeout in milliseconds for a server to identify the token of a catalog request. After it, the lookup fails. */
 const lookupTimeoutMs = 3_000;
 
 const anonymous: Identity = { accessorId: '' };

@@ -20,7 +20,10 @@ import { AppError } from '#base';
 import type { RpcCaller } from '#rpc';
 import { type AgentRequest, missingRight } from '#server';
 
-/** For each of the questions. Milliseconds. */
+/**
+ * Timeout in milliseconds for each RPC that looks up a Nomad token's identity and permissions. After it, the lookup
+ * fails.
+ */
 const askTimeoutMs = 5_000;
 
 type Answer = ReplyOf<typeof ACL_Authorize>;

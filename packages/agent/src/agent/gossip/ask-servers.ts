@@ -8,7 +8,10 @@ import { GossipKey, Keyring } from '#gossip';
 import type { TlsStore } from '#pki';
 import { ServerCalls } from '#server';
 
-/** For the servers to answer. Milliseconds. */
+/**
+ * Timeout in milliseconds for a server to respond to a request for gossip settings. After it, only the other servers'
+ * responses count.
+ */
 const askTimeoutMs = 10_000;
 
 export interface AskDependencies {

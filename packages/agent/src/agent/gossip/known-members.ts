@@ -6,7 +6,10 @@ import { AppError, type Logger, writeFileAtomic } from '#base';
 
 /** Its name, in the directory of the server. */
 export const membersFile = 'members.json';
-/** Addresses that are remembered. One that answers is enough. */
+/**
+ * Maximum number of gossip member addresses remembered for rejoining. Further ones are ignored: one reachable member is
+ * enough.
+ */
 const maxAddresses = 64;
 
 export interface KnownMembers {

@@ -22,7 +22,10 @@ export interface BundleFollowerDependencies {
 const blockMs = 300_000;
 /** First pause after a failure; it doubles, with jitter. Milliseconds. */
 const minRetryMs = 500;
-/** Longest pause after a failure: how late a revocation can be heard of once a server answers again. Milliseconds. */
+/**
+ * Maximum backoff in milliseconds after a failure to fetch the trust bundle. It bounds how late a revocation arrives
+ * once a server is reachable again.
+ */
 const maxRetryMs = 15_000;
 /** Pause where servers know no CA, or no such method: Nomad's. */
 const unknownRetryMs = 300_000;

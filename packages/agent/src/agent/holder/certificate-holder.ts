@@ -39,9 +39,12 @@ export interface ObtainOptions {
   readonly onWait?: () => void;
 }
 
-/** Looks at the time at least this often: a suspended machine's timers stand still, its clock does not. Milliseconds. */
+/**
+ * Maximum time in milliseconds that the certificate manager sleeps before it checks the clock again. Timers stop while
+ * a machine is suspended, but certificates still expire.
+ */
 const maxSleepMs = 30_000;
-/** For the answer to a renewal. */
+/** Timeout in milliseconds for a certificate renewal request. After it, the attempt fails. */
 const renewTimeoutMs = 30_000;
 /** The life by which the pauses between attempts are measured where there is no certificate yet. Milliseconds. */
 const noLifeMs = 600_000;

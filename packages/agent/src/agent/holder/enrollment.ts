@@ -34,9 +34,9 @@ export interface EnrollmentDependencies {
   readonly dial?: Dialler;
 }
 
-/** For one answer on the join channel. */
+/** Timeout in milliseconds for one request on the join channel. After it, the attempt fails. */
 const answerTimeoutMs = 15_000;
-/** A token has about 120 characters. Bytes. */
+/** Maximum size in bytes of a join token file. Larger files are rejected. A token has about 120 characters. */
 const maxTokenFileBytes = 4_096;
 
 export class Enrollment {

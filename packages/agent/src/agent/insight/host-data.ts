@@ -5,9 +5,9 @@ import { readFile, statfs } from 'node:fs/promises';
 import { arch, networkInterfaces, platform, release, version } from 'node:os';
 import type { HostData } from '@serai/api';
 
-/** Of a file of /etc that is shown, in bytes. */
+/** Maximum number of bytes of a file in /etc that host diagnostics include. The rest is cut off. */
 export const maxShownFileBytes = 64 * 1024;
-/** Mounts that are shown. */
+/** Maximum number of mounts that host diagnostics list. Further ones are omitted. */
 export const maxShownMounts = 128;
 
 /** Variables whose values tell how a program is run and can't be secret. Of all others only the name is shown. */

@@ -10,7 +10,10 @@ import { loadAllocator } from './allocator.ts';
 const lookMs = 5_000;
 /** An agent that needs less than this part of a processor rests. */
 const restingPart = 0.1;
-/** Bytes of heap that are looked through within some 200 ms. Where there is more, collections come by themselves. */
+/**
+ * Maximum heap size in bytes at which an idle agent forces a garbage collection, which takes about 200 ms at this size.
+ * Larger heaps are left to V8.
+ */
 const maxCollected = 128 * 2 ** 20;
 /** Looks between two times that a busy agent gives back what is free. */
 const looksPerTrim = 6;

@@ -5,12 +5,12 @@ import { readdirSync, readFileSync } from 'node:fs';
 import type { Session } from 'node:inspector/promises';
 import { AppError, type Clock } from '#base';
 
-/** Longest profile, in seconds: the samples of one are held in memory. */
+/** Maximum duration in seconds of a profile, whose samples are held in memory. Longer requests are rejected. */
 export const maxProfileSeconds = 60;
 /** Bytes between two samples of the heap, on average; smaller ones tell more and cost more. */
 const heapSampleBytes = 64 * 1024;
 
-/** Events of one trace that are kept; further ones are counted. */
+/** Maximum number of events kept in one trace. Further ones are only counted. */
 export const maxTraceEvents = 100_000;
 const traceCategories = [
   'node',

@@ -4,7 +4,7 @@
 import type { AgentTls as AgentTlsState } from '@serai/api';
 import { keyIdOf, type TlsMaterial, type TlsSession, type TlsSetup } from '#pki';
 
-/** More addresses tell a reader nothing. */
+/** Maximum number of plaintext peers listed in the TLS status. Further ones are omitted. */
 const maxPlainPeers = 100;
 
 export interface TlsFacts {

@@ -34,7 +34,10 @@ const lookMs = 250;
 const sayMs = 10_000;
 /** For the tags of a server that gives up to reach the others. Milliseconds. */
 const tellMs = 2_000;
-/** For a server to let this one in: its etcd may have to start again. Milliseconds. */
+/**
+ * Timeout in milliseconds for an existing server to admit a new one, which may require restarting its etcd. After it,
+ * the attempt fails.
+ */
 const joinTimeoutMs = 30_000;
 
 /** Resolves once this server knows with whom it starts. */

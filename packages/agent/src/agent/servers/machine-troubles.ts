@@ -15,7 +15,10 @@ const fullBytes = 1024 * 1024;
 const lowBytes = 64 * 1024 * 1024;
 /** With less memory on the machine its processes will soon be ended, or stand still. Bytes. */
 const lowMemoryBytes = 32 * 1024 * 1024;
-/** Part of the heap that may be in use: above it little but garbage collection happens. */
+/**
+ * Maximum fraction of the heap limit in use before the agent reports that it is out of memory. Above it, the process
+ * does little but collect garbage.
+ */
 const maxHeapPart = 0.95;
 
 export interface MachineReading {

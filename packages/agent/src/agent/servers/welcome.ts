@@ -13,7 +13,7 @@ export interface WelcomeDependencies {
   readonly log: Logger;
 }
 
-/** For the answer of one server. Milliseconds. */
+/** Timeout in milliseconds for one server's response to a server that is joining. After it, the request fails. */
 const askTimeoutMs = 10_000;
 /** Between two rounds of questions. Milliseconds. */
 const retryMs = 1_000;

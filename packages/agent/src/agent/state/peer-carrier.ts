@@ -9,11 +9,14 @@ import { AppError, type Clock, type Logger } from '#base';
 import { type CarriedPeers, etcdPeerSocket } from '#engine';
 import { hasRole, type PeerIdentity, TlsAcceptor, type TlsStore, tlsConnect } from '#pki';
 
-/** For a connection to another server with its handshake, in milliseconds. */
+/**
+ * Timeout in milliseconds for connecting to another server to carry etcd peer traffic, including the TLS handshake.
+ * After it, the connection is closed.
+ */
 const dialTimeoutMs = 5_000;
 /** Members say something each second or two: a connection that is silent for so long is cut. Milliseconds. */
 export const carriedSilenceMs = 10_000;
-/** Connections of other members at one time; the next is closed at once. */
+/** Maximum number of concurrent etcd peer connections carried to other servers. Further ones are closed immediately. */
 export const maxCarriedConnections = 256;
 
 interface Listening {

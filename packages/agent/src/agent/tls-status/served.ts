@@ -15,7 +15,10 @@ export interface ServedRequest {
   readonly context: SecureContext;
 }
 
-/** For one handshake with oneself. Milliseconds. */
+/**
+ * Timeout in milliseconds for the TLS handshake with which an agent inspects its own listener. After it, the check
+ * fails.
+ */
 const handshakeTimeoutMs = 3_000;
 
 /** @throws AppError that says why nothing could be seen. */

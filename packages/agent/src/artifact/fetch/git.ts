@@ -11,9 +11,9 @@ import { gitEnvironment } from './git-environment.ts';
 
 /** How often the size of what comes in is looked at. */
 const lookMs = 2_000;
-/** Most files and directories of a cloned repository, including its submodules. */
+/** Maximum number of files and directories in a cloned repository, including its submodules. More fail the download. */
 const maxRepositoryEntries = 1_000_000;
-/** Bytes of git's complaint that are told to users. */
+/** Maximum number of characters of Git's error output shown to users. The rest is cut off. */
 const maxComplaint = 500;
 
 export interface CloneOrder {

@@ -12,9 +12,15 @@ import { AppError } from '#base';
 import { shown } from '../source/detect.ts';
 import { metadataAddresses } from './metadata-addresses.ts';
 
-/** Redirects that are followed; browsers and Go's client stop at about as many. */
+/**
+ * Maximum number of redirects followed for an artifact, about as many as browsers and Go follow. More fail the
+ * download.
+ */
 const maxRedirects = 10;
-/** Bytes of an answer that is read as text: lists of checksums, and of what is in a bucket. */
+/**
+ * Maximum size in bytes of an artifact response that is read as text, such as a checksum file or a bucket listing.
+ * Larger ones fail the download.
+ */
 export const maxTextBytes = 8 * 1024 * 1024;
 
 export interface HttpOrder {

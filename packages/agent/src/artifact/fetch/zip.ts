@@ -11,7 +11,7 @@ import type { ArchiveEntry } from './tree-writer.ts';
 const modeShift = 16;
 const fileTypeMask = 0o170000;
 const symlinkType = 0o120000;
-/** Bytes of a link's target (PATH_MAX). */
+/** Maximum size in bytes of a symlink target in a zip archive (PATH_MAX). An archive with a longer one is rejected. */
 const maxTargetBytes = 4096;
 
 export async function* readZip(path: string): AsyncGenerator<ArchiveEntry> {

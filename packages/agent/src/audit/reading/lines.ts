@@ -27,7 +27,10 @@ export async function* linesOf(files: readonly string[]): AsyncGenerator<PlacedL
   }
 }
 
-/** Bytes at the end of a log that are read again when an agent starts. */
+/**
+ * Maximum number of bytes at the end of an audit log that an agent reads back at startup. Earlier events are not
+ * loaded.
+ */
 const maxTailBytes = 4 * 1024 * 1024;
 
 /** The newest lines of a file, oldest first; none where it can't be read. */

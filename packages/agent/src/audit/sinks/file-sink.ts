@@ -18,7 +18,7 @@ export interface FileSinkOptions {
   readonly maxFiles: number;
 }
 
-/** Bytes that are written at once without another thread. */
+/** Maximum size in bytes of an audit log write that is made synchronously. Larger writes go to the thread pool. */
 const maxDirectBytes = 256 * 1024;
 /** A write that held up the agent for so many milliseconds … */
 const slowWriteMs = 50;

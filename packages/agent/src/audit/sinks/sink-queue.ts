@@ -5,7 +5,10 @@
 import { AppError, type Clock, type Logger, type Metrics, type Timer } from '#base';
 import type { Sink } from './sink.ts';
 
-/** Characters that wait for a sink. More: an enforced sink refuses calls, a best-effort one loses lines. */
+/**
+ * Maximum number of characters queued for an audit sink. Beyond it, an enforced sink rejects calls and a best-effort
+ * sink drops lines.
+ */
 export const maxPendingLength = 16 * 1024 * 1024;
 /** Milliseconds between attempts to write to a sink that failed. */
 export const sinkRetryMs = 1_000;

@@ -4,7 +4,10 @@
 
 import { AppError } from '../errors.ts';
 
-/** Estimated instructions of one regular expression, with counted repetitions expanded. Larger ones are rejected. */
+/**
+ * Maximum estimated number of instructions in one regular expression, with counted repetitions expanded. Larger ones
+ * are rejected.
+ */
 export const maxRegexSize = 20_000;
 
 /** Compile cost of a Unicode class such as `\pL`, in instructions. */

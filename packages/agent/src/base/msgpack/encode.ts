@@ -64,7 +64,10 @@ function compilePointer(shape: MsgpackShape): Encode {
   };
 }
 
-/** Bytes kept of the shared values of one field; then all are forgotten. */
+/**
+ * Maximum number of bytes of shared values that the msgpack encoder caches for one field. Beyond it, the cache is
+ * cleared.
+ */
 const maxSharedBytes = 1024 * 1024;
 
 function compileShared(shape: MsgpackShape): Encode {

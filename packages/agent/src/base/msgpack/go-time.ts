@@ -9,7 +9,10 @@ export const timeBytesLong = 16;
 
 const unixSecondsOfYear1 = 62_135_596_800;
 const secondsPerDay = 86_400;
-/** 9999-12-31T23:59:59Z counted from year 1: RFC 3339 has four digits for the year. */
+/**
+ * Latest Go timestamp that is decoded, in seconds since year 1 (9999-12-31T23:59:59Z). Later ones are invalid, because
+ * RFC 3339 years have four digits.
+ */
 const maxSeconds = 315_537_897_599;
 
 const rfc3339 = /^(\d{4})-(\d\d)-(\d\d)T(\d\d):(\d\d):(\d\d)(?:\.(\d{1,9}))?(?:Z|([+-])(\d\d):(\d\d))$/;

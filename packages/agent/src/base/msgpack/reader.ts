@@ -8,12 +8,14 @@ import { zeroTimeText } from './shape.ts';
 import { textOf } from './short-text.ts';
 
 export interface MsgpackLimits {
-  /** Levels of arrays, maps and structs. Deeper is an error. */
+  /** Maximum nesting depth of arrays, maps and structs in a msgpack message. Deeper messages are rejected. */
   readonly maxDepth: number;
-  /** Values made for a message of no size; `valuesPerByte` more for each of its bytes. Bounds what a small hostile
-   * message (a list of nils that each become a whole struct) can make the reader allocate. */
+  /**
+   * Base number of values that decoding one msgpack message may create, plus `valuesPerByte` per byte. Beyond it, the
+   * message is rejected. This bounds what a small hostile message (nils that each become a struct) can allocate.
+   */
   readonly baseValues: number;
-  /** Values made for each byte of a message; see `baseValues`. */
+  /** Number of values that each byte of a msgpack message adds to its decoding budget (see `baseValues`). */
   readonly valuesPerByte: number;
 }
 export const defaultMsgpackLimits: MsgpackLimits = { maxDepth: 100, baseValues: 65_536, valuesPerByte: 2 };

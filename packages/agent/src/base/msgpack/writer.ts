@@ -13,7 +13,10 @@ const two63 = 2 ** 63;
 const two64 = 2 ** 64;
 /** Strings up to this many characters are tried as ASCII first. */
 const shortText = 64;
-/** Nesting that `any` accepts, against cycles. */
+/**
+ * Maximum nesting depth of an untyped value that is encoded as msgpack. Deeper values, such as cyclic ones, are an
+ * error.
+ */
 const maxAnyDepth = 100;
 
 /** The value in memory does not fit its declaration: a bug of the caller, not bad input. */

@@ -3,11 +3,17 @@
 
 import { AppError } from '../errors.ts';
 
-/** Longest path taken, in bytes; PATH_MAX of Linux less room for our own prefix. */
+/**
+ * Maximum size in bytes of a path in a confined directory: Linux's PATH_MAX minus space for a prefix. Longer paths are
+ * rejected.
+ */
 export const maxSafePathBytes = 4000;
-/** Deepest path taken, in names: each level is an open file while the path is walked. */
+/**
+ * Maximum number of components of a path in a confined directory, each of which holds a file descriptor during
+ * resolution. Deeper paths are rejected.
+ */
 export const maxSafeDepth = 128;
-/** Longest single name, in bytes (NAME_MAX). */
+/** Maximum size in bytes of one path component (NAME_MAX). Paths with a longer one are rejected. */
 const maxNameBytes = 255;
 
 /**

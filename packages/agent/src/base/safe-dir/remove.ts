@@ -8,11 +8,20 @@ import { AppError } from '../errors.ts';
 import type { Random } from '../random.ts';
 import { childPath, errorCode, openChildDirectory, selfPath } from './walk.ts';
 
-/** Levels held open at once; a directory that lies deeper is moved up to the tree's top first. */
+/**
+ * Maximum number of directory levels held open while a tree is removed. A deeper directory is first moved to the top of
+ * the tree.
+ */
 const maxOpenLevels = 64;
-/** Rounds over a directory that something keeps filling while it is emptied, before giving up. */
+/**
+ * Maximum number of passes over a directory that keeps being refilled while it is removed. After that, the removal
+ * fails.
+ */
 const maxRounds = 100;
-/** Rounds in which something was moved up, before giving up: trees deeper than about a million levels stay. */
+/**
+ * Maximum number of passes that move deep directories up while a tree is removed. Removal fails for trees deeper than
+ * about a million levels.
+ */
 const maxMovingRounds = 20_000;
 
 /** Names stay bytes: a task may use names that are no UTF-8, and they must go, too. */

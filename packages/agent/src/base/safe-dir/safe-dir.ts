@@ -40,11 +40,14 @@ import {
   withPlace,
 } from './walk.ts';
 
-/** Most entries a listing returns; more is an error, since a task can make millions. */
+/** Maximum number of entries in a directory listing. More are an error, since a task can create millions. */
 export const maxListEntries = 100_000;
 /** Most bytes `readFile` returns when the caller names no bound. */
 export const defaultReadBytes = 1024 * 1024;
-/** How often an entry may appear or vanish between two of our steps before the call gives up. */
+/**
+ * Maximum number of attempts at a file operation whose target keeps appearing or disappearing between steps. After
+ * that, it fails.
+ */
 const maxRaces = 16;
 
 export interface SafeStat {

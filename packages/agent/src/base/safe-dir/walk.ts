@@ -17,7 +17,7 @@ const oPath = 0o10000000;
 const entryFlags = oPath | constants.O_NOFOLLOW;
 const directoryFlags = oPath | constants.O_NOFOLLOW | constants.O_DIRECTORY;
 
-/** Symbolic links followed in one path before it counts as a loop; the kernel's own bound. */
+/** Maximum number of symlinks followed in one path, the same as in the kernel. More are treated as a loop. */
 const maxLinks = 40;
 
 /**

@@ -5,7 +5,7 @@ import { AppError } from '../errors.ts';
 import { parsePax, parseTarBlock, type TarBlock, type TarEntry, tarBlockBytes } from './header.ts';
 import { readGnuSparseMap, readPaxSparseMap, type SparseMap } from './sparse.ts';
 
-/** Most bytes of the pax records or the long name of one entry. */
+/** Maximum size in bytes of the pax records or long name of one tar entry. An archive with larger ones is rejected. */
 const maxPaxBytes = 1024 * 1024;
 
 export interface TarItem extends TarEntry {

@@ -4,7 +4,7 @@
 import { AppError } from '../errors.ts';
 import { parseTarNumber, tarBlockBytes } from './header.ts';
 
-/** Most data regions of one sparse file. */
+/** Maximum number of data regions in one sparse file of a tar archive. An archive with more is rejected. */
 const maxSparseRegions = 1_000_000;
 
 /** A sparse file: its stored bytes fill `regions` in order, and everything else is zero. */

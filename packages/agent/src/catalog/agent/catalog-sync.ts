@@ -18,7 +18,10 @@ import type { RpcCaller } from '#rpc';
 /** Between two times that all is said again, and after a failure. Milliseconds. */
 export const repeatAfterMs = 60_000;
 const retryMs = 2_000;
-/** For one call. Milliseconds. */
+/**
+ * Timeout in milliseconds for one RPC that syncs an agent's services and checks to the catalog. After it, the call
+ * fails.
+ */
 const callTimeoutMs = 10_000;
 
 export interface AgentIdentity {

@@ -27,7 +27,9 @@ export const reapMs = 30_000;
 export const minReapAfterMs = 60_000;
 /** What a part of a name in DNS may be here. */
 const dnsLabel = /^[A-Za-z0-9-]{1,63}$/;
-/** Services, and checks, of one agent. */
+/**
+ * Maximum number of services, and separately of checks, registered with one agent. Further registrations are rejected.
+ */
 export const maxLocalItems = 20_000;
 
 export interface LocalCatalogOptions extends AgentIdentity {

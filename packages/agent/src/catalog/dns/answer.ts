@@ -43,9 +43,9 @@ export interface AnswerDependencies {
   readonly elsewhere: (question: Question) => Promise<readonly DnsRecord[]>;
 }
 
-/** Aliases that lead to names of our own are followed so far. */
+/** Maximum number of CNAME records followed for one DNS query. Beyond it, the CNAME is returned unresolved. */
 const maxAliases = 3;
-/** Servers named for the domain. */
+/** Maximum number of name servers returned for the catalog's DNS domain. Further servers are omitted. */
 const maxNameServers = 3;
 
 /** 'foreign': the name is of another domain. */

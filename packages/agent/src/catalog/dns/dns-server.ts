@@ -16,11 +16,11 @@ export interface DnsServerOptions extends ResponderOptions {
   readonly listeners: readonly DnsListener[];
 }
 
-/** Open TCP connections; the next is closed at once. */
+/** Maximum number of open TCP connections to the DNS server. Further ones are closed immediately. */
 export const maxDnsConnections = 500;
-/** Questions over UDP that wait for the catalog or a recursor; more are dropped. */
+/** Maximum number of UDP DNS queries waiting for the catalog or a recursor. Further ones are dropped. */
 export const maxWaitingQuestions = 5_000;
-/** Bytes of UDP responses that wait for the network; further queries are dropped. */
+/** Maximum number of bytes of UDP DNS responses waiting to be sent. Beyond it, queries are dropped. */
 const maxUnsentBytes = 4 * 1024 * 1024;
 /** Bytes that the system keeps for us while we are busy. */
 const receiveBufferBytes = 4 * 1024 * 1024;

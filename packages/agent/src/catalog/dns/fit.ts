@@ -9,11 +9,17 @@ import { type DnsRecord, type Message, type Reply, recordType } from './wire/mes
 export const plainUdpBytes = 512;
 /** Consul leaves this much room. */
 const spareBytes = 8;
-/** Answers to a client that takes 512 bytes, whatever the settings say. */
+/**
+ * Maximum number of answer records for a DNS client limited to 512 bytes, regardless of the configuration. Further ones
+ * are omitted.
+ */
 const maxPlainAnswers = 8;
-/** Answers over TCP, but for SRV. */
+/** Maximum number of answer records in a DNS response over TCP (except SRV) or EDNS. Further ones are omitted. */
 const maxTcpAnswers = 4_096;
-/** SRV records over TCP: each brings an address along. */
+/**
+ * Maximum number of SRV records in a DNS response over TCP, each of which adds an address record. Further ones are
+ * omitted.
+ */
 const maxTcpLocations = 1_024;
 
 export interface Way {

@@ -10,9 +10,15 @@ import type { Answer, CatalogSource, InstanceQuery, QueryCall, ReadOptions } fro
 const hotReads = 8;
 /** Milliseconds without a read after which something is no longer followed. */
 const idleMs = 30_000;
-/** Things that are followed at the same time: each is an open call to a server. */
+/**
+ * Maximum number of catalog reads that the DNS server keeps current, each with a blocking query. Other reads are made
+ * on demand.
+ */
 export const maxFollowed = 256;
-/** Answers that are kept for when no server answers. */
+/**
+ * Maximum number of catalog results that the DNS server caches for use when no server is reachable. Beyond it, entries
+ * are evicted.
+ */
 export const maxKeptAnswers = 5_000;
 /** Between two calls for the same thing: a service that changes all the time is looked at so often. */
 const pauseMs = 20;

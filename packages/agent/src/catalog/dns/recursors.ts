@@ -15,9 +15,11 @@ import {
   responseCode,
 } from './wire/message.ts';
 
-/** Questions to recursors that wait for an answer; more are refused. */
+/** Maximum number of DNS queries in flight to recursors. Further ones fail without being forwarded. */
 export const maxAsking = 500;
-/** Records that an alias brings along. */
+/**
+ * Maximum number of records added from a recursor when a CNAME's external target is resolved. Further ones are omitted.
+ */
 const maxAliasRecords = 10;
 
 export interface RecursorOptions {

@@ -1,13 +1,15 @@
 // SPDX-License-Identifier: MPL-2.0
 // Finished answers to questions that come many times a second. Several of each, so that the instances go on taking turns.
 
-/** Milliseconds. */
+/** Maximum age in milliseconds of a cached DNS response. Older ones are rebuilt. */
 const maxAgeMs = 1_000;
-/** Orders of one answer that are kept. */
+/**
+ * Number of shuffled variants of a DNS response that are cached. Once there are this many, they are served in rotation.
+ */
 const maxOrders = 64;
-/** Questions whose answers are kept. */
+/** Maximum number of distinct queries in the DNS response cache. Responses to further ones are not cached. */
 export const maxRemembered = 2_000;
-/** Bytes added to the DNS response cache before it is emptied. */
+/** Maximum number of bytes added to the DNS response cache. Beyond it, the cache is cleared. */
 const maxRememberedBytes = 16 * 1024 * 1024;
 
 interface Entry {

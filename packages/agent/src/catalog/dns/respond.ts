@@ -35,9 +35,12 @@ export interface ResponderDependencies {
 const thisMachine = new Networks(['127.0.0.0/8', '::1']);
 /** Of those above their rate one in so many is told to come over TCP: a real client then gets through. */
 const slip = 2;
-/** Size of one query; larger ones get FORMERR. Real queries have a few hundred bytes. */
+/** Maximum size in bytes of one DNS query. Larger ones get FORMERR. Real queries have a few hundred bytes. */
 const maxQueryBytes = 4_096;
-/** Service instances that are turned into records in one turn of the event loop; further queries wait for the next. */
+/**
+ * Maximum number of service instances converted to DNS records in one turn of the event loop. Further queries wait for
+ * the next turn.
+ */
 const maxInstancesPerTurn = 2_000;
 /** Cost of a TCP query itself, in instances. UDP needs none: the event loop reads few datagrams per turn. */
 const tcpQueryCost = 30;

@@ -6,7 +6,7 @@ import type { Clock } from '#base';
 import type { CatalogSource, ReadOptions } from '../source.ts';
 import { formatAddress, parseAddress } from './address.ts';
 
-/** Age at which the table is made anew, in milliseconds. */
+/** Maximum age in milliseconds of the reverse DNS lookup table. An older table is rebuilt. */
 export const maxReverseAgeMs = 5_000;
 /** Services whose instances are asked for at the same time. */
 const asked = 16;

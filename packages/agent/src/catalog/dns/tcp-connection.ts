@@ -4,9 +4,14 @@
 import type { Duplex } from 'node:stream';
 import type { Clock, Logger } from '#base';
 
-/** A connection is closed when no response could be sent for this long: it is idle, or does not read. Milliseconds. */
+/**
+ * Timeout in milliseconds for a DNS TCP connection on which no response was sent, because it is idle or the client does
+ * not read. After it, the connection is closed.
+ */
 const idleTimeoutMs = 10_000;
-/** Queries of one connection that are being answered, or whose responses are not sent yet. Further ones wait. */
+/**
+ * Maximum number of queries on one DNS TCP connection that are in progress or have unsent responses. Further ones wait.
+ */
 export const maxPipelined = 8;
 
 export interface ConnectionDependencies {

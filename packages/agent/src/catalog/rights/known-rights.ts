@@ -8,11 +8,14 @@ import { type Authorizer, allowAll, denyAll } from './authorizer.ts';
 import { compileRights } from './compile-rights.ts';
 import type { Rights } from './rule.ts';
 
-/** Milliseconds for which an answer of the servers counts. */
+/** Maximum age in milliseconds of a token's cached catalog permissions. After it, the servers are queried again. */
 const maxAgeMs = 1_000;
-/** Tokens whose rights are kept, for when no server answers. */
+/**
+ * Maximum number of tokens whose catalog permissions are cached for use when no server is reachable. The oldest are
+ * evicted first.
+ */
 export const maxKnownRights = 1_000;
-/** Milliseconds for an answer of the servers. */
+/** Timeout in milliseconds for fetching a token's catalog permissions from the servers. After it, the call fails. */
 const callTimeoutMs = 10_000;
 
 export interface KnownRightsOptions {

@@ -41,7 +41,7 @@ export interface LaunchDependencies {
 const lookMs = 25;
 /** Milliseconds that a process that is not wanted gets to end in order. */
 const endMs = 5_000;
-/** Lines of its last words that are shown. */
+/** Maximum number of final log lines shown when a background agent fails to start. Earlier lines are omitted. */
 const maxLastLines = 15;
 
 export async function launch(

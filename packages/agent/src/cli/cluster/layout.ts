@@ -28,7 +28,10 @@ export interface Layout {
 
 type Environment = Readonly<Record<string, string | undefined>>;
 
-/** Longer ones leave no room for the sockets below it: the kernel takes 107 bytes of path. */
+/**
+ * Maximum size in bytes of the `-data-dir` path. Longer paths are rejected, because socket paths below it are limited
+ * to 107 bytes.
+ */
 const maxPathBytes = 200;
 
 const machineDirectory = '/var/lib/serai';

@@ -78,7 +78,7 @@ function isFree(each: number): Promise<boolean> {
   });
 }
 
-/** TCP has no higher port. */
+/** Highest TCP port that a port flag accepts. Higher values are rejected. */
 const maxPort = 65_535;
 
 export function placeOf(flags: Flags, network: NetworkInfo): AgentPlace {

@@ -7,7 +7,7 @@ import type { Command, CommandContext } from '../command.ts';
 import type { Flags } from '../flags.ts';
 
 const extensions = ['.hcl', '.nomad'];
-/** Folders below a path that -recursive looks into. */
+/** Maximum directory depth that `fmt -recursive` searches. Deeper directories are skipped. */
 const maxDepth = 64;
 
 export const command: Command = {

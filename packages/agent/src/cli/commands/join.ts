@@ -73,7 +73,7 @@ A client that was away while its cluster replaced the CA comes back by a new tok
   },
 };
 
-/** Bytes of a token with its host. */
+/** Maximum size in bytes of the join token and host that `join` reads from standard input. Larger input is rejected. */
 const maxTargetBytes = 1_024;
 
 export interface JoinTarget {

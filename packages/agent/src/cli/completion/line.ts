@@ -8,7 +8,7 @@ export interface TypedLine {
   readonly current: string;
 }
 
-/** Longest line that is looked at, in characters. */
+/** Maximum length in characters of a command line that shell completion examines. The rest is ignored. */
 const maxLineLength = 64 * 1024;
 
 /** Splits as a shell does: blanks, quotes, backslashes. An open quote ends with the line. */

@@ -4,9 +4,13 @@
 import { type ApiClient, routes } from '@serai/api';
 import type { ObjectKind } from './wanted.ts';
 
-/** Longest wait for the agent, in milliseconds: somebody sits before the screen. */
+/**
+ * Timeout in milliseconds for the agent's response during shell completion. It is short because the user is waiting.
+ */
 export const completionTimeoutMs = 1_500;
-/** Candidates that are shown; a shell asks before it lists hundreds. */
+/**
+ * Maximum number of shell completion candidates. Further ones are omitted, since shells prompt before listing hundreds.
+ */
 export const maxCandidates = 200;
 
 export async function objectNames(

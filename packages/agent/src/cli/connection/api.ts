@@ -34,7 +34,10 @@ export function connect(context: CommandContext, flags: Flags): Api {
   };
 }
 
-/** For a server of the saved cluster to accept a connection: one that is switched off never refuses. Milliseconds. */
+/**
+ * Timeout in milliseconds for connecting to a server of the saved context. It is needed because a machine that is off
+ * never refuses the connection.
+ */
 const connectTimeoutMs = 3_000;
 
 function transportOf(settings: ApiSettings, context: CommandContext): ApiTransport {

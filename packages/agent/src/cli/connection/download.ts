@@ -5,9 +5,9 @@ import { createHash } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
 import { fileURLToPath } from 'node:url';
 
-/** Redirects that are followed. */
+/** Maximum number of redirects followed when the CLI downloads a file. More fail the download. */
 export const maxRedirects = 5;
-/** Longest time from the request to the last byte, in milliseconds. */
+/** Timeout in milliseconds for a CLI download, from the request to the last byte. After it, the download fails. */
 export const downloadTimeoutMs = 30_000;
 
 export interface DownloadOptions {

@@ -14,7 +14,10 @@ import { tlsReason } from './tls-reason.ts';
 const http = (): typeof import('node:http') => process.getBuiltinModule('node:http');
 const https = (): typeof import('node:https') => process.getBuiltinModule('node:https');
 
-/** Bytes of an answer that is read as one text. Larger ones are read piece by piece or not at all. */
+/**
+ * Maximum size in bytes of an API response that the CLI reads into one string. Larger ones fail unless they are
+ * streamed.
+ */
 export const maxAnswerBytes = 256 * 1024 * 1024;
 
 /** What `-ca-cert`, `-client-cert`, … come down to. */

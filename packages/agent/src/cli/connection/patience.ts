@@ -4,9 +4,12 @@
 import type { ApiRequest, ApiResponse, ApiTransport } from '@serai/api';
 import type { CommandContext } from '../command.ts';
 
-/** Times that a request is sent again after a 429 with Retry-After. */
+/** Maximum number of retries of a request after a 429 response with Retry-After. After that, the 429 is reported. */
 export const maxBusyRetries = 5;
-/** Longest wait that is obeyed, in milliseconds; when the agent asks for more, the command fails at once. */
+/**
+ * Maximum Retry-After delay in milliseconds that the CLI honors. If the agent requests more, the command fails
+ * immediately.
+ */
 export const maxBusyWaitMs = 60_000;
 
 /** Sends a request again when the agent says when; one whose body can be read only once is not. */

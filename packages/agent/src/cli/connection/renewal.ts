@@ -17,9 +17,15 @@ import { transportTls } from './tls-files.ts';
 
 /** Milliseconds of life left below which a failed renewal is told on the terminal. */
 const tellBelowMs = 6 * 3_600_000;
-/** Characters of a holder's name, with room for what tells it from one that was revoked. */
+/**
+ * Maximum length in characters of the `user.host` label of a CLI certificate. Longer labels are truncated, leaving
+ * space for the suffix that distinguishes it from a revoked one.
+ */
 const maxLabelLength = 100;
-/** Contexts of one user and machine that may have been revoked. */
+/**
+ * Maximum number of certificate labels tried for one user and machine when earlier ones were revoked. After that, the
+ * request fails.
+ */
 const maxLabels = 50;
 
 export async function renewContext(

@@ -8,7 +8,7 @@ import { pemText, readCertificates, readPrivateKey } from '#pki';
 import type { TransportTls } from './node-transport.ts';
 import type { TlsSettings } from './settings.ts';
 
-/** Files of -ca-path that are read; more is a mistake, such as the root directory. */
+/** Maximum number of certificate files in the `-ca-path` directory. More are rejected as a mistake. */
 const maxCaFiles = 1_000;
 
 /** @throws AppError `invalid` that names the file and what is wrong with it. */

@@ -7,7 +7,7 @@ import { writeFileAtomic } from '#base';
 import { readOwn } from './saved-context.ts';
 
 const fileName = 'servers.json';
-/** Addresses that are remembered. */
+/** Maximum number of server addresses that the CLI context remembers. Further ones are ignored. */
 const maxServers = 16;
 /** How long the list counts as new, in milliseconds; an empty one may have its second server any moment. */
 const freshMs = { some: 300_000, none: 10_000 } as const;

@@ -6,7 +6,7 @@ import { closeSync, fstatSync, openSync, readSync } from 'node:fs';
 import { isAbsolute, join, resolve } from 'node:path';
 import { AppError, makeDurableDirectory, Secret, writeFileAtomic } from '#base';
 
-/** Bytes of context.json; it has some hundred. */
+/** Maximum size in bytes of context.json, which normally has a few hundred. A larger file is reported as damaged. */
 const maxContextBytes = 16_384;
 const contextFile = 'context.json';
 const directoryMode = 0o700;

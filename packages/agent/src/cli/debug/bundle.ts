@@ -8,9 +8,9 @@ import { makeDirectory } from '#base';
 import { isCanceled } from '../failure.ts';
 import type { Redactor } from './redact.ts';
 
-/** Bytes of one followed log; what comes after is left out. */
+/** Maximum number of bytes captured from one log stream in a debug bundle. The rest is omitted. */
 export const maxLogBytes = 64 * 1024 * 1024;
-/** Characters of an error text in the index. */
+/** Maximum length in characters of an error message in a debug bundle's index. Longer ones are truncated. */
 const maxErrorLength = 300;
 
 export interface BundleError {

@@ -4,7 +4,7 @@
 import { AppError, type Clock, type Timer } from '#base';
 import type { Bundle } from './bundle.ts';
 
-/** Rounds of profiles of one agent; a long capture with short pauses stops here. */
+/** Maximum number of profiling rounds per agent in a debug capture. After that, no more profiles are taken. */
 export const maxProfileRounds = 120;
 
 /** Until an agent that was taking another profile is asked again. */

@@ -9,7 +9,10 @@ import { dialWebSocket, type SocketTarget, untilOpen } from './socket.ts';
 
 /** How often a quiet session says that it is there. */
 const heartbeatMs = 10_000;
-/** Bytes on their way to the agent before keys are no longer read. */
+/**
+ * Maximum number of input bytes of an exec session waiting to be sent to the agent. Beyond it, the CLI pauses reading
+ * input.
+ */
 const maxUnsentBytes = 256 * 1024;
 /** Exit code after Ctrl-C without a terminal of its own, as shells have it. */
 const interruptedCode = 130;

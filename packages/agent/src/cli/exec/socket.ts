@@ -6,7 +6,10 @@ import { AppError } from '#base';
 import type { TransportTls } from '../connection/node-transport.ts';
 import { tlsReason } from '../connection/tls-reason.ts';
 
-/** Longest message of an agent, in bytes: 64 KiB of output in base64, with room. */
+/**
+ * Maximum size in bytes of a WebSocket message from the agent in an exec session, enough for 64 KiB of output in
+ * base64. A larger one closes the connection.
+ */
 const maxMessageBytes = 1024 * 1024;
 /** How long the agent may take to answer the handshake. */
 const handshakeMs = 30_000;

@@ -6,7 +6,7 @@ import type { ExecInput } from '@serai/api';
 import type { ExecSession } from '#drivers';
 import type { RpcStream } from '#rpc';
 
-/** Bytes of output in one frame, before base64. */
+/** Maximum number of output bytes in one exec frame, before base64 encoding. Larger output is split. */
 export const maxExecFrameBytes = 64 * 1024;
 
 /** Returns when the program has ended and the caller knows, or when the caller is gone; then nothing of it runs. */

@@ -9,9 +9,11 @@ import type { AllocRunner } from '../alloc-runner/alloc-runner.ts';
 import { serveExec } from './exec-session.ts';
 import type { Timed } from './timed.ts';
 
-/** Programs that users may run beside tasks of this node at the same time. Each is two processes and some buffers. */
+/**
+ * Maximum number of concurrent exec sessions on a client, each of which uses two processes. Further ones are rejected.
+ */
 export const maxExecSessions = 128;
-/** Arguments and program of one session. The kernel refuses more than some megabytes in all. */
+/** Maximum number of arguments of an exec command, including the command itself. Commands with more are rejected. */
 export const maxExecArguments = 4_096;
 /** Size of a terminal until the caller has told its own. */
 const firstSize = { rows: 24, columns: 80 };

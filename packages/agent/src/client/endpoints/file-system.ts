@@ -21,7 +21,10 @@ import type { Timed } from './timed.ts';
 
 /** A quiet stream says so this often. */
 export const heartbeatMs = 1_000;
-/** Streams served at the same time; each holds a file and up to 64 KiB. */
+/**
+ * Maximum number of concurrent file streams on a client, each holding a file and up to 64 KiB. Further ones are
+ * rejected.
+ */
 export const maxFileStreams = 256;
 
 export interface FileSystemDependencies {

@@ -7,7 +7,7 @@ import { AppError, SafeDir, type SafeStat, splitSafePath } from '#base';
 import { sniffBytes, sniffContentType } from './content-type.ts';
 import { formatFileMode } from './file-mode.ts';
 
-/** Most entries in one listing. */
+/** Maximum number of entries in one listing of an allocation's directory. More are an error. */
 export const maxFilesListed = 10_000;
 
 /** Of a task: its files are told by name, and read by nobody. */

@@ -6,7 +6,10 @@ import type { FileHandle } from 'node:fs/promises';
 import type { Clock } from '#base';
 import { Notifier } from '../notifier.ts';
 
-/** Most bytes in one piece, and so in memory per reader. */
+/**
+ * Maximum number of bytes read at a time from a followed file, which bounds the memory per reader. The rest follows in
+ * later chunks.
+ */
 export const maxPieceBytes = 64 * 1024;
 /** How often a quiet file is looked at, for file systems that don't tell of changes. */
 export const pollMs = 200;

@@ -7,7 +7,7 @@ import type { DriverFingerprint, TaskDriver } from '#drivers';
 import { deniedDescription } from '#model';
 import type { TaskDrivers } from '../options.ts';
 
-/** A driver that does not answer in this time is unhealthy. */
+/** Timeout in milliseconds for a driver's fingerprint. After it, the driver is marked unhealthy. */
 export const driverAnswerTimeoutMs = 10_000;
 
 export interface DriverState {

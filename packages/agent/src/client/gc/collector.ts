@@ -7,9 +7,15 @@ import type { HostReader } from '../host/host-reader.ts';
 import type { GcOptions } from '../options.ts';
 import { planCollection } from './collection-plan.ts';
 
-/** Rounds in one go while the disk stays too full, each removing one allocation. */
+/**
+ * Maximum number of rounds in one garbage collection run on a client. While the disk is too full, each round removes
+ * one allocation. The rest waits for the next run.
+ */
 const maxRounds = 1_000;
-/** A quarter of the surplus is removed at one time when that is more than `gc_parallel_destroys`, up to so many. */
+/**
+ * Maximum number of allocations destroyed in parallel when a client speeds up garbage collection. It destroys a quarter
+ * of the backlog at a time if that exceeds `gc_parallel_destroys`.
+ */
 const maxParallelDestroys = 32;
 
 export interface CollectorDependencies {

@@ -5,7 +5,10 @@ import { open, readdir, stat, statfs } from 'node:fs/promises';
 import { hostname, machine, networkInterfaces, release, type } from 'node:os';
 import type { FileSystemUsage, HostAddress, HostReader } from './host-reader.ts';
 
-/** Most bytes taken from one file: /proc/cpuinfo of a large machine has about 500 KiB. */
+/**
+ * Maximum number of bytes read from one host file for fingerprinting. The rest is ignored. /proc/cpuinfo on a large
+ * machine has about 500 KiB.
+ */
 const maxTextBytes = 4 * 1024 * 1024;
 
 export const systemHost: HostReader = {

@@ -14,7 +14,7 @@ export interface SignedIdentity {
   readonly expiresMs: number | undefined;
 }
 
-/** For an answer. Milliseconds. */
+/** Timeout in milliseconds for the servers to sign workload identities. After it, the attempt fails. */
 const signTimeoutMs = 10_000;
 
 export class IdentitySigner {

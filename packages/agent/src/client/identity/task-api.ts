@@ -9,7 +9,7 @@ import { join } from 'node:path';
 import { AppError, type Logger, SafeDir, type SafeOwner } from '#base';
 import type { TaskContext } from '../task-runner/task-hook.ts';
 
-/** Connections of one task at a time. */
+/** Maximum number of concurrent connections to one task's Task API socket. Further ones are closed. */
 export const maxTaskConnections = 32;
 
 const socketName = 'api.sock';

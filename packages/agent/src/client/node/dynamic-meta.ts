@@ -4,9 +4,9 @@
 import { readFile } from 'node:fs/promises';
 import { AppError, writeFileAtomic } from '#base';
 
-/** Keys set at run time; further ones are refused. */
+/** Maximum number of dynamic node metadata keys. Updates that exceed it are rejected. */
 export const maxDynamicKeys = 256;
-/** Characters of a key or value; longer ones are refused. */
+/** Maximum length in characters of a dynamic node metadata key or value. Longer ones are rejected. */
 export const maxDynamicLength = 1_024;
 
 export type Meta = Readonly<Record<string, string>>;

@@ -8,7 +8,7 @@ import type { RpcCaller } from '#rpc';
 import { Notifier } from '../notifier.ts';
 import { retryMs, spread } from './retry.ts';
 
-/** Kept until they could be sent; older ones go first, as on the servers. */
+/** Maximum number of node events queued for the servers. The oldest are dropped first, as on the servers. */
 export const maxPendingEvents = 10;
 
 export interface NodeEventInput {

@@ -11,11 +11,16 @@ import { Notifier } from '../notifier.ts';
 import { backoffMs, devRetryMs, firstHeartbeatMs, heartbeatRetryMs, retryMs, spread } from './retry.ts';
 
 const nsPerMs = 1_000_000;
-/** A call that takes longer than this is given up and tried again. */
+/** Timeout in milliseconds for a node registration call. After it, the call is retried. */
 const callTimeoutMs = 30_000;
-/** … and a heartbeat: what is left of the TTL is the grace of the servers, 10 s unless they were told otherwise. */
+/**
+ * Timeout in milliseconds for a heartbeat. After it, the heartbeat is retried. It is shorter than the servers' grace
+ * period, which is 10 s by default.
+ */
 const heartbeatTimeoutMs = 8_000;
-/** One server gets this part of it; then another one is asked. */
+/**
+ * Timeout in milliseconds for one server to respond to a registration or heartbeat. After it, another server is tried.
+ */
 const serverTimeoutMs = 2_500;
 
 export interface RegistrationOptions {

@@ -18,7 +18,10 @@ import type { RegistrationSync } from './registration-sync.ts';
 import { type PlannedService, planServices } from './service-plan.ts';
 import { isReady } from './service-readiness.ts';
 
-/** A task waits this long for the servers to hear that its services are gone; then it ends all the same. */
+/**
+ * Timeout in milliseconds for the servers to confirm that a stopping task's services are deregistered. After it, the
+ * task stops anyway.
+ */
 export const maxWithdrawMs = 1_000;
 
 /** What all allocations of a node share. */

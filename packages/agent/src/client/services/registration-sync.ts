@@ -13,13 +13,15 @@ import type { RpcCaller } from '#rpc';
 import { backoffMs, retryMs, serverPatienceMs, spread } from '../node/retry.ts';
 import { Notifier } from '../notifier.ts';
 
-/** Registrations in one call; the rest follows in the next. */
+/** Maximum number of service registrations in one RPC. The rest is sent in the next. */
 export const maxRegistrationsPerCall = 100;
-/** Characters of them all, in JSON; a larger one travels alone. */
+/**
+ * Maximum total length in JSON characters of the service registrations in one RPC. A larger registration is sent alone.
+ */
 export const maxCallLength = 256 * 1024;
 /** Everything is said again after this, or up to twice as long. What the servers know costs them no write. */
 export const repeatAfterMs = 10 * 60_000;
-/** A call that takes longer than this is given up and tried again. */
+/** Timeout in milliseconds for an RPC that syncs service registrations. After it, the call is retried. */
 const callTimeoutMs = 30_000;
 
 export interface RegistrationSyncOptions {

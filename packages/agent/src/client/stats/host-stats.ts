@@ -13,7 +13,7 @@ type DiskStats = NonNullable<HostStats['AllocDirStats']>;
 const diskTypes: ReadonlySet<string> = new Set(
   'ext2 ext3 ext4 xfs btrfs zfs f2fs reiserfs jfs vfat exfat ntfs bcachefs'.split(' '),
 );
-/** Disks in one answer; a machine with more mounts than this has them by accident. */
+/** Maximum number of disks reported in host statistics. Further ones are omitted. */
 const maxDisks = 64;
 
 export interface HostStatsOptions {

@@ -10,7 +10,10 @@ import { join } from 'node:path';
 import { AppError, isShortage, type Logger, makeDurableDirectory, writeFileAtomic } from '#base';
 import { type AllocRecord, decodeStoredRecord, encodeRecord, type StoredRecord } from './alloc-record.ts';
 
-/** Largest file read back, in bytes; a record has some 10 KiB. */
+/**
+ * Maximum size in bytes of an allocation record that a client reads from disk, typically about 10 KiB. Larger files are
+ * rejected.
+ */
 const maxRecordBytes = 64 * 1024 * 1024;
 const fileName = /^([0-9a-f-]{36})\.json$/;
 const noteName = /^([0-9a-f-]{36})\.(\d+)\.note$/;

@@ -12,7 +12,7 @@ import { Notifier } from '../notifier.ts';
 export const syncTickMs = 200;
 /** How long urgent changes are collected: those of one moment (two tasks of a group) travel together. */
 export const urgentTickMs = 1;
-/** Most allocations in one call; the rest follows in the next. */
+/** Maximum number of allocation updates in one RPC. The rest is sent in the next. */
 export const maxUpdatesPerCall = 128;
 
 export interface AllocSyncOptions {

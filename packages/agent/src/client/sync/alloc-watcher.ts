@@ -8,13 +8,19 @@ import type { RpcCaller } from '#rpc';
 import { type AllocDiff, diffAllocs, hasOlder } from '../alloc-diff.ts';
 import { backoffMs, devRetryMs, retryMs, spread } from '../node/retry.ts';
 
-/** How long a server may hold a blocking query; we ask again then. Nanoseconds. */
+/**
+ * Maximum time in nanoseconds that a server may hold a client's blocking query for allocations. The client then repeats
+ * it.
+ */
 const maxQueryTimeNs = 300_000_000_000;
 /** A server that has nothing new answers no earlier, in milliseconds; Nomad's wait at most for the time above. */
 const shortestWaitMs = 60_000;
-/** Beyond the server's own limit and its jitter the call counts as lost. */
+/**
+ * Timeout in milliseconds for a client's blocking query for allocations, covering the server's wait and jitter. After
+ * it, the call is treated as lost.
+ */
 const callTimeoutMs = 330_000;
-/** Most allocations fetched in one call. */
+/** Maximum number of allocations that a client fetches in one RPC. The rest is fetched in the next. */
 const maxAllocsPerCall = 64;
 
 export interface AllocChanges {

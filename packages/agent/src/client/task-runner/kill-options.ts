@@ -4,7 +4,7 @@
 import type { Task } from '@serai/api';
 
 const nsPerMs = 1_000_000;
-/** Between the kill signal and SIGKILL where a task says nothing. */
+/** Time in milliseconds between the kill signal and SIGKILL for a task that sets no `kill_timeout`. */
 const defaultKillTimeoutMs = 5_000;
 
 export function stopParameters(

@@ -13,7 +13,10 @@ import {
   tarPadding,
 } from '#base';
 
-/** Most files, directories and links that one disk may have to be moved. */
+/**
+ * Maximum number of files, directories and links in an ephemeral disk that is migrated. A disk with more is not
+ * migrated.
+ */
 export const maxDiskEntries = 1_000_000;
 /** Largest piece of a file read at once, in bytes. */
 const pieceBytes = 64 * 1024;

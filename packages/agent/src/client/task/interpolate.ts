@@ -6,7 +6,10 @@ import { AppError } from '#base';
 /** Looks up what stands between `${` and `}`; undefined: unknown. */
 export type Lookup = (name: string) => string | undefined;
 
-/** Characters that variables may add to a task's meta, its env, its driver configuration or its services; more fails the task. */
+/**
+ * Maximum number of characters that interpolation may add to a task's meta, env, driver configuration or services. More
+ * fail the task.
+ */
 export const maxInterpolatedLength = 256 * 1024;
 
 /** Returns a lookup that throws an AppError once the values it has returned add up to `maxInterpolatedLength`. */

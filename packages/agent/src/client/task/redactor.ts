@@ -5,11 +5,13 @@
 import type { LogFields, Logger } from '#base';
 import type { TaskHappening } from './task-events.ts';
 
-/** Characters of a task event's message or a log field; the rest is cut off. */
+/** Maximum length in characters of a task event's message or a log field. The rest is cut off. */
 export const maxTaskMessage = 8_192;
-/** Characters of secrets that are remembered per task for redaction; the oldest are forgotten first. */
+/** Maximum number of characters of secrets remembered per task for redaction. The oldest are forgotten first. */
 export const maxRememberedSecrets = 512 * 1024;
-/** Different secrets in one message; a message with more is redacted as a whole. */
+/**
+ * Maximum number of distinct secrets redacted individually in one message. A message with more is redacted entirely.
+ */
 export const maxSecretsInMessage = 64;
 /** What remembering one value counts for, in addition to its length. */
 const entryOverhead = 64;

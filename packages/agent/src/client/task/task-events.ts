@@ -4,7 +4,7 @@
 import type { TaskEvent, TaskState } from '@serai/api';
 import { formatDuration, make, TaskEvent as TaskEventSchema } from '@serai/api';
 
-/** Events kept per task; older ones go first. */
+/** Maximum number of events kept per task. The oldest are dropped first. */
 export const maxTaskEvents = 10;
 
 type Fields = Partial<Omit<TaskEvent, 'Type' | 'Time'>>;

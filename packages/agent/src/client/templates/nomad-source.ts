@@ -17,11 +17,14 @@ import { VariableList } from './variable-list.ts';
 const callMarginMs = 30_000;
 const nsPerMs = 1_000_000;
 
-/** Variables of a task that are followed by a question of their own; more are followed by lists. */
+/**
+ * Maximum number of variables that a task's templates watch with one blocking query each. Further ones are watched
+ * through prefix listings.
+ */
 export const maxOpenVariables = 16;
 /** Parts of a path that such a list has in common: `nomad/jobs/web` */
 const listDepth = 3;
-/** Questions of a task that are answered at once, at the same time. */
+/** Maximum number of concurrent non-blocking reads for one task's templates. Further ones wait. */
 const maxReads = 64;
 
 export interface NomadSourceOptions {

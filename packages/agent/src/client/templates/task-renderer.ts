@@ -8,7 +8,9 @@ import { Notifier } from '../notifier.ts';
 import type { DependencyWatcher, WatchFailure } from './dependency-watcher.ts';
 import { forTemplate, type TaskBudget } from './memory-budget.ts';
 
-/** Consecutive renderings of a template that may discover new dependencies before each further one is delayed. */
+/**
+ * Maximum number of consecutive renderings of a template that discover new dependencies. Each further one is delayed.
+ */
 export const maxUnpacedRenderings = 32;
 const pacingMs = 1_000;
 /** Estimated memory of a template's reference to a dependency, in addition to the strings, in bytes. */

@@ -10,7 +10,10 @@ import type { KnownVaults } from '../known-vaults.ts';
 import type { ClientVaultOptions } from '../options.ts';
 import type { TaskContext } from '../task-runner/task-hook.ts';
 
-/** For the servers, which ask the vault in turn. Milliseconds. */
+/**
+ * Timeout in milliseconds for the servers to derive a Vault token, which includes their request to Vault. After it, the
+ * attempt fails.
+ */
 const deriveTimeoutMs = 90_000;
 
 export interface VaultLoginParts {

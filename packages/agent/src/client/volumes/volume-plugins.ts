@@ -32,11 +32,14 @@ export interface VolumePluginsDependencies {
   readonly clock: Clock;
 }
 
-/** Longest time that a program gets to make or to delete a volume. */
+/** Timeout in milliseconds for a host volume plugin to create or delete a volume. After it, the operation fails. */
 const operationTimeoutMs = 60_000;
-/** … and to say its version. */
+/** Timeout in milliseconds for a host volume plugin to report its version. After it, the fingerprint fails. */
 const fingerprintTimeoutMs = 5_000;
-/** Bytes of a program's answer, and of its complaint. */
+/**
+ * Approximate number of bytes kept of a host volume plugin's standard output, and of its standard error. The rest is
+ * dropped.
+ */
 const maxAnswerBytes = 64 * 1024;
 const builtIn = 'mkdir';
 const builtInVersion = '0.0.1';

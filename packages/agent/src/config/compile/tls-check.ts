@@ -25,7 +25,7 @@ function both(cipher: string): string[] {
 
 /** Shorter lives leave no room for a renewal that fails twice. Milliseconds. */
 const minLeafTtlMs = 5 * 60_000;
-/** Longer lives are what short-lived certificates are there to avoid. Milliseconds. */
+/** Maximum `leaf_ttl` in milliseconds, which keeps certificates short-lived. Higher values are rejected. */
 const maxLeafTtlMs = 365 * 86_400_000;
 
 export interface TlsCheckOptions {

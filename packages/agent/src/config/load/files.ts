@@ -13,10 +13,10 @@ export interface ConfigFiles {
   read(path: string): Uint8Array;
 }
 
-/** Bytes of one configuration file. */
+/** Maximum size in bytes of one configuration file. Larger files are rejected. */
 const maxFileBytes = 1024 * 1024;
 
-/** Files of one directory. */
+/** Maximum number of configuration files in one directory. A directory with more is rejected. */
 const maxFiles = 1000;
 
 export const diskFiles: ConfigFiles = {

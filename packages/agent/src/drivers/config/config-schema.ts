@@ -21,7 +21,10 @@ export type Fields = Readonly<Record<string, Field<unknown>>>;
 type ValueOf<F> = F extends Field<infer T> ? T : never;
 export type ConfigOf<S> = { readonly [K in keyof S]: ValueOf<S[K]> };
 
-/** Longest name that a suggestion is looked for. */
+/**
+ * Maximum length in characters of an unknown driver configuration key for which a correction is suggested. Longer keys
+ * get no suggestion.
+ */
 const maxSuggestLength = 64;
 
 /**

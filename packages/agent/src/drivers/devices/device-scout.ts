@@ -10,7 +10,10 @@ import type { PluginConfig } from '../driver-factory.ts';
 import { kernelCards, nvidiaCards } from './cards.ts';
 import type { Device, DeviceMachine, DeviceSource } from './device.ts';
 
-/** A card that hangs must not hold up the others. Milliseconds. */
+/**
+ * Timeout in milliseconds for querying NVIDIA GPUs, so that a hung GPU does not block detection of other devices. After
+ * it, the command is killed.
+ */
 const nvidiaTimeoutMs = 10_000;
 
 const fields = {

@@ -20,7 +20,7 @@ const files = {
   callRules: 'call-rules',
   pid: 'init.pid',
 };
-/** Bytes of a runtime's complaint that are told to users. */
+/** Maximum length in characters of a container runtime's error message that is shown to users. The rest is cut off. */
 const maxReasonLength = 500;
 
 /** Path of the runtime. `path`: the agent's PATH. @throws AppError `not-found` that says what to install. */

@@ -15,9 +15,12 @@ import type { PluginConfig } from '../driver-factory.ts';
 import { absolutePathField } from '../supervised/command-path.ts';
 import { capabilitySet, defaultCapabilities } from './capabilities.ts';
 
-/** Most processes and threads of a task unless the plugin block says else: enough for any server, too few for a fork bomb. */
+/**
+ * Default maximum number of processes and threads of an isolated task, unless the plugin block sets `pids_limit`.
+ * Beyond it, forks fail, which stops a fork bomb.
+ */
 export const defaultPidsLimit = 4096;
-/** The kernel knows no more processes. */
+/** Highest `pids_limit` that the kernel supports, in processes. Higher values are rejected. */
 const maxPidsLimit = 4_194_304;
 
 export interface TaskIsolation {

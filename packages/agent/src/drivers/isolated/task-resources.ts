@@ -7,7 +7,7 @@ import type { ContainerLimits } from './oci-config.ts';
 const megabyte = 1024 * 1024;
 /** CPU shares: the kernel takes no less. */
 const minShares = 2;
-/** CPU shares: the kernel takes no more. */
+/** Maximum number of CPU shares that the kernel accepts. Higher values are clamped. */
 const maxShares = 262_144;
 
 export function limitsOf(

@@ -15,7 +15,7 @@ import { findInPath } from '../supervised/command-path.ts';
 import { type JavaVersion, parseJavaVersion } from './java-version.ts';
 
 const name = 'java';
-/** Longest time `java -version` may take; some 200 ms are usual. */
+/** Timeout in milliseconds for `java -version`, which usually takes about 200 ms. After it, the command is killed. */
 const versionTimeoutMs = 20_000;
 export const fields = {
   class: stringField(),

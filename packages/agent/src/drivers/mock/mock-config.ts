@@ -13,7 +13,10 @@ import {
 } from '../config/config-schema.ts';
 import type { DriverCapabilities } from '../contract.ts';
 
-/** Most times a text is printed; each is a timer. */
+/**
+ * Maximum `stdout_repeat` and `stderr_repeat` of the mock driver, where each repetition uses a timer. Higher values are
+ * rejected.
+ */
 const maxRepeats = 1_000_000;
 
 export const fields = {

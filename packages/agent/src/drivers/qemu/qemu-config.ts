@@ -17,7 +17,7 @@ import type { PluginConfig } from '../driver-factory.ts';
 const name = 'qemu';
 const accelerators = ['tcg', 'kvm'];
 const interfaces = ['ide', 'scsi', 'sd', 'mtd', 'floppy', 'pflash', 'virtio', 'none'];
-/** Of a port in a machine: the highest there is. */
+/** Highest guest port in a QEMU port mapping. Higher values are rejected. */
 const maxPort = 65_535;
 
 const pluginFields = {

@@ -8,7 +8,7 @@ import { monitorSocket } from './qemu-arguments.ts';
 
 /** O_PATH of Linux, which Node does not name: opens a socket's name, however long it is. */
 const openPath = 0o10000000;
-/** Characters of what a monitor says first that are looked at. */
+/** Maximum number of characters of the QEMU monitor's greeting that are buffered. Earlier ones are dropped. */
 const maxGreetingLength = 1024;
 const prompt = '(qemu)';
 

@@ -6,9 +6,12 @@ import { promisify } from 'node:util';
 import { AppError, type Clock } from '#base';
 import { findInPath } from '../supervised/command-path.ts';
 
-/** Longest time `--version` may take. */
+/** Timeout in milliseconds for QEMU's `--version`. After it, the command is killed. */
 const versionTimeoutMs = 20_000;
-/** Longest time for firmware to find nothing to boot; with KVM that works it takes a tenth of a second. */
+/**
+ * Timeout in milliseconds for the KVM probe, which runs firmware with nothing to boot and takes about 0.1 s if KVM
+ * works. After it, the probe is killed.
+ */
 const kvmProbeTimeoutMs = 10_000;
 /** The last words of the firmware when there is no disk. */
 const firmwareEnd = 'No bootable device';

@@ -6,7 +6,7 @@ import type { CgroupUsage, TreeUsage } from '#supervisor';
 
 const measuredCpu = ['System Mode', 'User Mode', 'Percent'] as const;
 const measuredMemory = ['RSS', 'Usage'] as const;
-/** ... where the task has limits. */
+/** Names of the statistics that are measured for a task with resource limits. */
 const measuredByLimits = {
   cpu: [...measuredCpu, 'Throttled Periods', 'Throttled Time'],
   memory: ['RSS', 'Cache', 'Swap', 'Usage', 'Max Usage'],

@@ -23,7 +23,10 @@ export type CheckpointReply =
 
 /** A log may be so many times as large as what it has added to the rows. */
 const logPerGrowth = 3;
-/** Bytes of log up to which a checkpoint is put off for that. Larger: longer starts. */
+/**
+ * Maximum log size in bytes up to which a checkpoint is postponed because the log mostly adds new rows. A higher value
+ * makes startup slower.
+ */
 const maxGrowingLogBytes = 4 * 2 ** 30;
 
 /** A checkpoint drops what was overwritten or deleted. A log that holds mostly new rows would only be copied. */

@@ -30,7 +30,7 @@ export async function compact(
   }
 }
 
-/** For the space of old versions to be freed, in milliseconds. */
+/** Timeout in milliseconds for an etcd compaction, which frees the space of old revisions. After it, the call fails. */
 const compactTimeoutMs = 60_000;
 
 interface CompactionDependencies {

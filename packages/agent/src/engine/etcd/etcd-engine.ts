@@ -61,7 +61,7 @@ export interface EtcdEngineDependencies {
 /** Seconds after which a leader that went silent is replaced. Less: faster, but a pause of the machine may do it. */
 const defaultLeaseSeconds = 5;
 
-/** Time that etcd gets to answer for the first time, in milliseconds. */
+/** Timeout in milliseconds for etcd's first response when the engine opens. After it, opening fails. */
 const firstOpenTimeoutMs = 120_000;
 /** Time after which the log says that it is being waited for, in milliseconds. */
 const waitNoticeMs = 3_000;

@@ -9,7 +9,10 @@ import { prefixEnd } from './wire/kv.ts';
 const firstPageRows = 200;
 /** Aim for the size of a page, in bytes. Larger: fewer calls, more memory at once and longer pauses of others. */
 const pageBytes = 4 * 1024 * 1024;
-/** Rows of a page, however small they are: large ones may follow. Larger: fewer calls, more memory of etcd. */
+/**
+ * Maximum number of rows in one page read from etcd, even if they are small, because large rows may follow. A higher
+ * value means fewer calls but more memory in etcd.
+ */
 const maxPageRows = 4_000;
 /** The last character that a range may be narrowed to: it and the one after it are one byte each. */
 const lastPlain = 0x7e;

@@ -5,22 +5,28 @@
 import { AppError } from '#base';
 import type { BatchLimits } from '../contract.ts';
 
-/** Longest request, in bytes: a fifth below what the log of an older etcd can hold. */
+/**
+ * Maximum size in bytes of an etcd request, a fifth below what the log of an older etcd can hold. It caps the size of a
+ * batch.
+ */
 export const maxRequestBytes = 8 * 1024 * 1024;
-/** Changes in one request. Larger: longer pauses of etcd for everybody else. */
+/**
+ * Maximum number of changes in one etcd request. It caps the size of a batch. A higher value blocks etcd's other
+ * clients for longer.
+ */
 const maxChanges = 10_000;
 
 /** What an etcd was started with. */
 export interface RequestLimits {
-  /** as --max-txn-ops */
+  /** Maximum number of operations in one etcd transaction (`--max-txn-ops`). etcd rejects transactions with more. */
   readonly operations: number;
-  /** as --max-request-bytes */
+  /** Maximum size in bytes of one etcd request (`--max-request-bytes`). etcd rejects larger ones. */
   readonly bytes: number;
 }
 
-/** An etcd with its defaults. */
+/** The request limits of an etcd that runs with default settings. */
 export const defaultRequestLimits: RequestLimits = { operations: 128, bytes: 1.5 * 1024 * 1024 };
-/** What a managed etcd is started with. */
+/** The request limits with which a managed etcd is started. */
 export const managedRequestLimits: RequestLimits = { operations: maxChanges + 1, bytes: maxRequestBytes };
 
 /** The head of the state, which each commit writes as well. */

@@ -36,7 +36,7 @@ export async function readHead(
   return { ...head, revision };
 }
 
-/** Time to find out who wrote an index, in milliseconds. */
+/** Timeout in milliseconds for finding out which server wrote an index in etcd. After it, the lookup fails. */
 const writerTimeoutMs = 3_000;
 
 /** The text of the head as the commit with this index wrote it. There must have been one, after this revision. */

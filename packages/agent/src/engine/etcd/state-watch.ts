@@ -11,7 +11,9 @@ import { parseHead, type StateKeys } from './state-keys.ts';
 import { type HeadAt, readHead, watchMethod } from './state-view.ts';
 import { decodeWatchAnswer, encodeWatchStart, type KeyEvent } from './wire/kv.ts';
 
-/** A watch that breaks so often before it has told anything can't tell what was missed. */
+/**
+ * Maximum number of consecutive etcd watches that break before delivering anything. After that, the state is reloaded.
+ */
 const maxVainWatches = 5;
 /** Pause before a watch that broke is opened again, in milliseconds. */
 const retryPauseMs = 100;

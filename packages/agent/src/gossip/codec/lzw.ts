@@ -5,7 +5,7 @@ import { PacketError } from './packet-error.ts';
 
 const clear = 256;
 const end = 257;
-/** Widest code, in bits. */
+/** Maximum width in bits of an LZW code in compressed gossip messages. Codes stop growing at this width. */
 const maxWidth = 12;
 const tableSize = 1 << maxWidth;
 

@@ -5,9 +5,12 @@ import { decodeMsgpack, encodeMsgpack, MsgpackError, type MsgpackShape } from '#
 import { PacketError } from './packet-error.ts';
 import { bytes, count, flag, integer, type Of, optional, struct, text } from './shape.ts';
 
-/** Longest name of a member, in bytes of UTF-8. */
+/** Maximum size in bytes of a gossip member's name, in UTF-8. Messages with a longer one are rejected. */
 export const maxNameBytes = 512;
-/** Most that a member may say of itself (its tags, encoded), in bytes; the same in all implementations. */
+/**
+ * Maximum size in bytes of a gossip member's encoded tags, the same in all implementations. Messages with more are
+ * rejected.
+ */
 export const maxMetaBytes = 512;
 
 export const messageType = {

@@ -6,13 +6,16 @@ import { unpackLzw } from './lzw.ts';
 import { compressShape, decodeBody, decodeMessage, type Message, messageType } from './messages.ts';
 import { PacketError } from './packet-error.ts';
 
-/** What all compressed parts of one datagram may unpack to together, in bytes. */
+/** Maximum total decompressed size in bytes of one gossip datagram. Larger ones are rejected. */
 const maxPacketUnpackedBytes = 256 * 1024;
-/** Wrappers inside wrappers. Real members use two. */
+/**
+ * Maximum nesting depth of compound and compressed wrappers in a gossip packet. Deeper packets are rejected. Real
+ * members use two levels.
+ */
 const maxWrapperDepth = 4;
-/** Messages of one datagram; more are dropped. */
+/** Maximum number of messages in one gossip datagram. Further ones are dropped. */
 const maxMessagesPerPacket = 1024;
-/** Parts that a compound can count. */
+/** Maximum number of parts in a compound gossip message, whose count is one byte. Encoding more is an error. */
 const maxCompoundParts = 255;
 const checksumHeaderBytes = 5;
 

@@ -12,7 +12,7 @@ import {
 } from './messages.ts';
 import { PacketError } from './packet-error.ts';
 
-/** Members that one exchange may bring. */
+/** Maximum number of members in one gossip push/pull exchange. Exchanges with more are rejected. */
 export const maxExchangeMembers = 16_384;
 
 export interface Exchange {

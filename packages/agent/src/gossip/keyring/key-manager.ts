@@ -32,7 +32,10 @@ export interface KeyReport {
   readonly primary: ReadonlyMap<string, number>;
 }
 
-/** Members that a second question may name: it has to fit into one packet. */
+/**
+ * Maximum number of unresponsive members for which a keyring query is repeated, since their names must fit in one
+ * packet. With more, it is not repeated.
+ */
 const maxAskedAgain = 8;
 
 export interface KeyManagerDependencies {

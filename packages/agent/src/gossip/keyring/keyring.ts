@@ -5,7 +5,10 @@
 import { AppError } from '#base';
 import type { GossipKey } from './gossip-key.ts';
 
-/** Keys of a ring. Each one costs an attempt for every packet that none of them fits. */
+/**
+ * Maximum number of keys in a gossip keyring. Further ones are rejected, because each key costs a decryption attempt
+ * per invalid packet.
+ */
 export const maxKeys = 16;
 
 export class Keyring {

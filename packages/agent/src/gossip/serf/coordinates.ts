@@ -17,9 +17,14 @@ const heightMin = 1e-5;
 const filterSamples = 3;
 const gravity = 150;
 const zeroDistance = 1e-6;
-/** Longer round trips are measuring errors, in seconds. */
+/**
+ * Maximum round-trip time in seconds used for network coordinates. Longer samples are ignored as measurement errors.
+ */
 const maxRttSeconds = 10;
-/** Members whose last round trips are remembered. */
+/**
+ * Maximum number of gossip members whose recent round-trip times are kept for filtering. Samples of further members are
+ * used unfiltered.
+ */
 const maxFiltered = 4096;
 
 const shape = struct('Coordinate', { Vec: list(float), Error: float, Adjustment: float, Height: float });

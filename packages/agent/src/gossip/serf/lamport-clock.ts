@@ -1,9 +1,12 @@
 // SPDX-License-Identifier: MPL-2.0
 // Order without a common clock: each message carries a time that is later than all its sender has seen.
 
-/** A time further ahead than this is not believed: it would make all later ones look old. */
+/**
+ * Maximum number of ticks that a received Lamport time may be ahead of the local clock. Later times are ignored,
+ * because they would make all subsequent messages look old.
+ */
 const maxJump = 2 ** 32;
-/** Beyond it a double is no longer exact. */
+/** Upper bound of a Lamport time, which keeps it exact as a double. Times at or above it are ignored. */
 const maxTime = 2 ** 52;
 
 export class LamportClock {

@@ -10,7 +10,10 @@ import { decodeTags } from './tags.ts';
 
 /** Intents about members that are not known yet: kept so long … */
 const intentTtlMs = 5 * 60_000;
-/** … and so many. */
+/**
+ * Maximum number of join and leave intents buffered for gossip members that are not known yet. The oldest are dropped
+ * first.
+ */
 const maxIntents = 4096;
 const reapIntervalMs = 15_000;
 

@@ -14,11 +14,14 @@ import type { Tags } from './tags.ts';
 
 export const ackFlag = 1;
 export const noBroadcastFlag = 2;
-/** Largest encoded query and answer, in bytes; the same in all implementations. */
+/**
+ * Maximum size in bytes of an encoded Serf query or response, the same in all implementations. Larger ones are
+ * rejected.
+ */
 export const maxQueryBytes = 1024;
-/** Answers that one query collects. */
+/** Maximum number of responses that one Serf query collects. Further ones are ignored. */
 const maxAnswers = 16_384;
-/** Longest pattern for tags in a filter, in characters. */
+/** Maximum length in characters of a tag pattern in a Serf query filter. Longer patterns match nothing. */
 const maxPatternLength = 512;
 
 export interface QueryOptions {

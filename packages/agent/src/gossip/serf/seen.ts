@@ -5,7 +5,10 @@ import type { LamportClock } from './lamport-clock.ts';
 
 /** Times that are remembered; what is older than the newest by more is taken for old news. */
 const rememberedTimes = 512;
-/** Different messages of one time. Real members never share a time more than a few times. */
+/**
+ * Maximum number of distinct Serf messages with the same Lamport time. Further ones are treated as duplicates. Real
+ * members produce only a few.
+ */
 const maxPerTime = 64;
 
 export class Seen {

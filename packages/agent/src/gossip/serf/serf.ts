@@ -22,7 +22,7 @@ import { decodeSerf, encodeSerf, serfType } from './serf-messages.ts';
 import { decodeTags, encodeTags, type Tags } from './tags.ts';
 import { type UserEvent, UserEvents } from './user-events.ts';
 
-/** Queued messages of each kind; beyond it the ones that were sent most are dropped. */
+/** Maximum number of queued Serf broadcasts of each kind. Beyond it, those sent most often are dropped. */
 const maxQueuedMessages = 4096;
 /** memberlist 1 to 5, speaking 2; Serf 2 to 5, speaking 4: what Nomad's servers say. */
 const versions = Buffer.from([1, 5, 2, 2, 5, 4]);

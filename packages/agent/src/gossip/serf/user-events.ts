@@ -8,7 +8,7 @@ import { LamportClock } from './lamport-clock.ts';
 import { Seen } from './seen.ts';
 import { decodeSerf, encodeSerf, type SerfState } from './serf-messages.ts';
 
-/** Name and payload of an event, encoded, in bytes. */
+/** Maximum size in bytes of a Serf user event's encoded name and payload. Larger events are rejected. */
 export const maxUserEventBytes = 512;
 
 export interface UserEvent {

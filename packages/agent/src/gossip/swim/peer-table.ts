@@ -11,14 +11,17 @@ import { Suspicion } from './suspicion.ts';
 import type { Timetable } from './timetable.ts';
 import { type SwimTiming, suspicionMinMs } from './timing.ts';
 
-/** Members that are remembered; news about others is not believed beyond it. */
+/** Maximum number of gossip members that are tracked. Further ones are ignored with a warning. */
 export const maxPeers = 16_384;
 /**
- * Incarnations start at the Unix time in seconds, so this is the year 2072. News beyond it would leave a member nothing
- * to object with: it is a lie, or damaged.
+ * Highest incarnation number accepted in a suspect or dead message. Incarnations start at the Unix time in seconds, so
+ * this is the year 2072. Higher ones are ignored as forged or corrupt, because the member could not refute them.
  */
 const maxAccusedIncarnation = 0xc000_0000;
-/** Objections to the highest accusation still fit. */
+/**
+ * Highest incarnation number accepted in an alive message, high enough to refute any accepted suspicion. Higher ones
+ * are ignored.
+ */
 const maxAliveIncarnation = 0xe000_0000;
 
 export interface PeerListener {

@@ -10,7 +10,7 @@ import type { PeerTable } from './peer-table.ts';
 import type { Alarm, Timetable } from './timetable.ts';
 import type { SwimTiming } from './timing.ts';
 
-/** Answers that are waited for in the name of others. A flood of requests beyond it is ignored. */
+/** Maximum number of pending indirect probes made on behalf of other members. Further requests are ignored. */
 const maxRelays = 1024;
 /** Protocol versions from which a member answers over TCP, and says when it got no answer. */
 const answersStreams = 3;

@@ -15,9 +15,12 @@ import { Prober } from './prober.ts';
 import type { Timetable } from './timetable.ts';
 import { pushPullDelayMs, retransmitLimit, type SwimTiming } from './timing.ts';
 
-/** Queued news about members. There is one for each, so this is reached only beyond so many changes at a time. */
+/**
+ * Maximum number of queued membership broadcasts, with at most one per member. Beyond it, those sent most often are
+ * dropped.
+ */
 const maxQueuedNews = 16_384;
-/** Messages that one packet carries beside the one it is sent for. */
+/** Maximum number of broadcasts piggybacked on one gossip packet. The rest waits for later packets. */
 const maxPiggybacked = 64;
 /** A user message has a type byte of its own. */
 const userPartBytes = compoundPartBytes + 1;

@@ -11,9 +11,12 @@ import { ReplayGuard } from './replay-guard.ts';
 
 /** Type and length in front of each message of a stream, in bytes. */
 export const streamHeaderBytes = 5;
-/** Largest message of a stream, in bytes. An exchange takes about 350 for each member. */
+/**
+ * Maximum size in bytes of a gossip message over TCP. Larger ones are rejected. A push/pull exchange takes about 350
+ * bytes per member.
+ */
 export const maxStreamMessageBytes = 8 * 1024 * 1024;
-/** What it may unpack to. */
+/** Maximum decompressed size in bytes of a gossip message over TCP. Larger ones are rejected. */
 const maxStreamUnpackedBytes = 16 * 1024 * 1024;
 
 export interface EnvelopeDependencies {

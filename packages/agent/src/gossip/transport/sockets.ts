@@ -6,11 +6,14 @@ import { connect, createServer, isIPv4, isIPv6, type Server, type Socket } from 
 import { AppError, type Clock, type Logger } from '#base';
 import { type Address, normalIp } from '../codec/address.ts';
 
-/** Attempts to find a port that is free for both, when any will do. */
+/**
+ * Maximum number of attempts to find a gossip port that is free for both TCP and UDP when the port is 0. After that,
+ * listening fails.
+ */
 const maxPortAttempts = 20;
-/** Connections that others may have open at the same time. */
+/** Maximum number of concurrent inbound gossip TCP connections. Further ones are closed. */
 const maxConnections = 128;
-/** … and how long each may last, in milliseconds. */
+/** Maximum lifetime in milliseconds of an inbound gossip TCP connection. After it, the connection is closed. */
 const inboundTimeoutMs = 30_000;
 
 export interface SocketHandlers {

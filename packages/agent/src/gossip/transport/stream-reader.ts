@@ -5,7 +5,7 @@ import type { Socket } from 'node:net';
 import { PacketError } from '../codec/packet-error.ts';
 import { type Envelope, streamHeaderBytes } from './envelope.ts';
 
-/** Bytes that all connections together may have sent before their messages are complete. */
+/** Maximum total size in bytes of incomplete messages on all gossip TCP connections. The read that exceeds it fails. */
 const maxPendingBytes = 32 * 1024 * 1024;
 
 export class StreamReader {

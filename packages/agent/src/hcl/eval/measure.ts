@@ -6,7 +6,10 @@ import { LimitError } from '../diagnostic.ts';
 import type { Range } from '../source.ts';
 import { isArray, isStructure, type Value } from '../value/value.ts';
 
-/** Levels of a value that leaves the evaluation. Whoever walks it may recurse. */
+/**
+ * Maximum nesting depth of a value that HCL evaluation returns, so that callers can traverse it recursively. Deeper
+ * values are an error.
+ */
 const maxValueDepth = 300;
 
 /** Charges one step per part and per 16 characters; throws when the value is too large or too deep. */

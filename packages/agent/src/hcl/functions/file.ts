@@ -6,7 +6,7 @@ import { AppError, userText } from '#base';
 import { define, text } from './define.ts';
 import { ArgumentError, type FileAccess, FunctionError, type FunctionSpec } from './spec.ts';
 
-/** Files that fileset() may return. */
+/** Maximum number of files that HCL's `fileset` may return. More are an error. */
 const maxFiles = 10_000;
 
 export function fileFunctions(files: FileAccess | undefined): readonly FunctionSpec[] {

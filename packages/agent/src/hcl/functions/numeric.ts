@@ -14,7 +14,7 @@ import { isStructure } from '../value/value.ts';
 import { any, define, defineVariadic, number } from './define.ts';
 import { ArgumentError, FunctionError, type FunctionSpec } from './spec.ts';
 
-/** Characters of a text that parseint reads: more than any number has. */
+/** Maximum length in characters of a string passed to HCL's `parseint`. Longer strings are an error. */
 const maxIntegerLength = 2000;
 
 const digits = '0123456789abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ';

@@ -82,7 +82,7 @@ function strip(pieces: readonly Piece[]): void {
   }
 }
 
-/** Directives within directives. Keeps the recursion here and in the evaluation small. */
+/** Maximum nesting depth of directives in an HCL template, which bounds recursion. Deeper nesting is an error. */
 const maxDirectiveDepth = 50;
 
 class TreeBuilder {

@@ -23,7 +23,10 @@ export interface WorkerOptions {
   readonly memoryMb?: number;
 }
 
-/** Enough for `defaultLimits` on a slow machine, and short for whoever waits. */
+/**
+ * Timeout in milliseconds for parsing HCL in a worker thread, enough for `defaultLimits` on a slow machine. After it,
+ * parsing fails.
+ */
 const defaultTimeoutMs = 10_000;
 const defaultMemoryMb = 256;
 
@@ -32,7 +35,7 @@ export type WorkerReply =
   | { readonly kind: 'result'; readonly value: unknown }
   | { readonly kind: 'error'; readonly code: AppError['code']; readonly message: string };
 
-/** Threads that parse HCL at the same time, each with its own heap; further requests wait. */
+/** Maximum number of threads that parse HCL concurrently, each with its own heap. Further requests wait. */
 const maxHclThreads = 2;
 const threads = new Semaphore(maxHclThreads);
 

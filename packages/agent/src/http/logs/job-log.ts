@@ -15,7 +15,10 @@ export interface LogSource {
 const quietMs = 250;
 /** … and at the latest after this. */
 const longestMs = 3_000;
-/** Lines that wait for their reader; tasks wait behind them. */
+/**
+ * Maximum number of lines buffered for the reader of a job's merged logs. Beyond it, reading from the tasks' logs
+ * pauses.
+ */
 const maxWaiting = 5_000;
 /** Between signs of life. Milliseconds. */
 const aliveMs = 10_000;

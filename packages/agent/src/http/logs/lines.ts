@@ -1,7 +1,10 @@
 // SPDX-License-Identifier: MPL-2.0
 // Pieces of a task's output as lines, each with its time where the line says it.
 
-/** Characters after which a line is told in pieces: a task may never end one. */
+/**
+ * Maximum length in characters of a line in a job's merged logs. Longer lines are split, since a task may never write a
+ * newline.
+ */
 export const maxLineLength = 32_768;
 
 export class Lines {

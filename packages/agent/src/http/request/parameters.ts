@@ -44,7 +44,10 @@ function decodeParameter(name: string, param: QueryParam, value: string): unknow
   }
 }
 
-/** The year 2262: what 64 bits hold. */
+/**
+ * Maximum timestamp in a query parameter, in nanoseconds since 1970 (the year 2262, the limit of 64 bits). Later ones
+ * are rejected.
+ */
 const maxTimeNs = 2 ** 63;
 
 const trueTexts = new Set(['1', 't', 'T', 'TRUE', 'true', 'True']);

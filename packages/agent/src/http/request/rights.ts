@@ -4,7 +4,10 @@
 import type { RpcCaller } from '#rpc';
 import type { Services } from '../doors.ts';
 
-/** Rights that are noted of one request; few need more than two. */
+/**
+ * Maximum number of permissions recorded for one HTTP request. Further ones are not recorded. Few requests need more
+ * than two.
+ */
 export const maxRightsNoted = 16;
 
 /** The same services; what their calls need is added to the set. */

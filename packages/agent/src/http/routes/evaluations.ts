@@ -5,7 +5,10 @@ import type { HandlersOf } from '../request/call.ts';
 import { json } from '../response/outcome.ts';
 import { found, listed } from './found.ts';
 
-/** Ids in one request to delete: as many as Nomad puts into one log entry. */
+/**
+ * Maximum number of evaluation IDs in one delete request, as many as Nomad puts in one log entry. Requests with more
+ * are rejected.
+ */
 const maxDeletedIds = 7_281;
 
 export const evaluationHandlers: HandlersOf<typeof routes.evaluations> = {

@@ -15,7 +15,7 @@ import type { Call } from '../request/call.ts';
 import { untrustedHeaders } from '../response/headers.ts';
 import type { Outcome } from '../response/outcome.ts';
 
-/** Outputs of tasks that are read at the same time; the newest allocations come first. */
+/** Maximum number of task log streams merged for one job, newest allocations first. Further ones are skipped. */
 const maxSources = 200;
 
 type LogsCall = Call<typeof routes.overview.logs>;

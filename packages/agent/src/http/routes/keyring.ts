@@ -41,7 +41,7 @@ export const keyringHandlers: HandlersOf<typeof routes.keyring> = {
 
 /** A new key is shown a tenth of the time between two rotations before it signs, so its readers look as often. */
 const cacheFraction = 10;
-/** Longest time that an answer may be kept, in seconds. */
+/** Maximum time in seconds for which clients may cache the JWKS and OIDC discovery responses. */
 const maxCacheSeconds = 3_600;
 const nsPerSecond = 1e9;
 

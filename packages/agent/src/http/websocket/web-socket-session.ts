@@ -7,7 +7,7 @@ import { maxSocketBufferBytes, socketCloseMs, socketPingMs, streamStallMs } from
 
 /** Close codes of RFC 6455. */
 export const closeCodes = { normal: 1000, goingAway: 1001, policy: 1008, internal: 1011 } as const;
-/** Bytes of the reason in a close frame. */
+/** Maximum size in bytes of the reason in a WebSocket close frame. Longer reasons are truncated. */
 const maxReasonBytes = 123;
 
 export class WebSocketSession {

@@ -3,9 +3,12 @@
 
 import { AppError } from '#base';
 
-/** Steps that a filter may take in one request beyond `maxStepsPerObject`. A comparison is one step. More: 400. */
+/**
+ * Maximum number of steps that a filter may take in one request beyond `maxStepsPerObject`. A comparison is one step.
+ * Requests that take more get a 400.
+ */
 export const maxFilterSteps = 5_000_000;
-/** Steps that a filter may take on average for each object. */
+/** Average number of steps that a filter may take per object. Excess steps count against `maxFilterSteps`. */
 const maxStepsPerObject = 400;
 
 export class FilterBudget {

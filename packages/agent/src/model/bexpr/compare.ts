@@ -7,7 +7,7 @@ import { AppError, regexSize } from '#base';
 import type { MatchOperator, Selector } from './ast.ts';
 import type { FilterBudget } from './budget.ts';
 
-/** Characters in a pattern of `matches`. */
+/** Maximum length in characters of a `matches` pattern in a filter. Longer patterns are rejected. */
 export const maxPatternLength = 1024;
 
 /** A test of one value; built once per filter. */

@@ -15,10 +15,12 @@ export { maxFilterDepth, maxFilterLength, maxFilterNodes } from './parser.ts';
 
 export type Filter = (object: object) => boolean;
 
-/** Compiled filters kept per schema; the oldest is dropped. */
+/** Maximum number of compiled filters cached per schema. The oldest are evicted first. */
 const maxRemembered = 128;
 
-/** Regular expression instructions of a filter that is kept compiled; larger filters are compiled per request. */
+/**
+ * Maximum number of regular expression instructions in a cached filter. Larger filters are compiled for each request.
+ */
 const maxRememberedRegexSize = 1_000;
 /** Steps for one element of `any` or `all`, in addition to its body. */
 const elementSteps = 8;

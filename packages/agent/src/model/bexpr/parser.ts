@@ -9,11 +9,14 @@ import { AppError } from '#base';
 import type { Expression, MatchOperator, Selector } from './ast.ts';
 import { syntaxError, type Token, tokenize } from './lexer.ts';
 
-/** Characters in a filter. A longer one is refused before it is read. */
+/** Maximum length in characters of a filter expression. Longer ones are rejected before parsing. */
 export const maxFilterLength = 8192;
-/** Parentheses, `not` and any/all bodies inside one another. */
+/** Maximum nesting depth of parentheses, `not`, `any` and `all` in a filter. Deeper filters are rejected. */
 export const maxFilterDepth = 64;
-/** Comparisons and connectives in one filter: bounds the work per object. */
+/**
+ * Maximum number of comparisons and logical operators in one filter, which bounds the work per object. Filters with
+ * more are rejected.
+ */
 export const maxFilterNodes = 1024;
 
 export function parseFilter(text: string): Expression {

@@ -5,7 +5,7 @@ import { AppError } from '#base';
 import { type CronFields, parseCron } from './fields.ts';
 import { nextMatch, type OffsetAt } from './next-time.ts';
 
-/** Longest cron expression, in characters. */
+/** Maximum length in characters of a cron expression. Longer ones are rejected. */
 export const maxCronLength = 256;
 
 /** Why the expression can't be used; undefined when it can. */

@@ -19,7 +19,7 @@ export interface SandboxRequest {
   readonly isAllowed: (attributes: Readonly<Record<string, string>>) => boolean;
 }
 
-/** Maximum number of characters of a job's value that a message repeats. */
+/** Maximum length in characters of a job's value that a sandbox message quotes. Longer values are truncated. */
 const maxShownLength = 80;
 
 /** Values with `${…}` are known only on the client, which checks them when it starts the task. */

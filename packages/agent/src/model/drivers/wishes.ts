@@ -22,7 +22,10 @@ export interface DriverWish {
 
 type Wish = Omit<DriverWish, 'driver'>;
 
-/** Longest part of a job's text that is repeated. Characters. */
+/**
+ * Maximum length in characters of a job's value that a message about a privilege request quotes. Longer values are
+ * truncated.
+ */
 const maxShown = 80;
 
 /** In the order of the job; of what is only known on the client, as `${node.datacenter}`, nothing is said. */

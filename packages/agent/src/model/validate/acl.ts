@@ -15,9 +15,9 @@ import { compileFilter } from '../bexpr/filter.ts';
 import { maxDescriptionLength } from './divisions.ts';
 import { ErrorList, quote } from './error-list.ts';
 
-/** Characters of a token's name. */
+/** Maximum length in characters of an ACL token's name. Longer names are rejected. */
 export const maxTokenNameLength = 256;
-/** Policies or roles that a token or a role may name. */
+/** Maximum number of policies or roles linked to one ACL token or role. More are rejected. */
 export const maxAclLinks = 256;
 
 const aclName = /^[a-zA-Z0-9-]{1,128}$/;

@@ -4,11 +4,14 @@
 import type { Job, Namespace, NodePool } from '@serai/api';
 import { ErrorList, quote } from './error-list.ts';
 
-/** Characters of a description. */
+/** Maximum length in characters of the description of a namespace, node pool or quota. Longer ones are rejected. */
 export const maxDescriptionLength = 256;
-/** Entries of meta, and of each list of names. */
+/** Maximum number of entries in the `meta` or in one list of names of a namespace or node pool. More are rejected. */
 export const maxDivisionEntries = 256;
-/** Characters of one key, value or name in them. */
+/**
+ * Maximum length in characters of one `meta` entry (key plus value) or listed name of a namespace or node pool. Longer
+ * ones are rejected.
+ */
 export const maxDivisionEntryLength = 1_024;
 
 const namespaceName = /^[a-zA-Z0-9-]{1,128}$/;

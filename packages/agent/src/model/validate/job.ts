@@ -24,9 +24,9 @@ export interface Validation {
   readonly warnings: readonly string[];
 }
 
-/** Highest priority where the server says nothing (server.job_max_priority). */
+/** Highest job priority when `server.job_max_priority` is not set. Jobs with a higher one are rejected. */
 export const defaultMaxPriority = 100;
-/** Bytes of a job's id; it is part of keys and paths. */
+/** Maximum size in bytes of a job ID, which becomes part of keys and paths. Longer IDs are rejected. */
 export const maxJobIdBytes = 1_024;
 
 /** Checks everything that can be known without a cluster. Driver names are checked by whoever knows the drivers. */

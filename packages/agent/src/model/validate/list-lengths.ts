@@ -5,7 +5,10 @@
 import type { Schema } from '@serai/api';
 import type { ErrorList } from './error-list.ts';
 
-/** Elements of any one list of a job: groups, tasks, constraints, ports, services, tags. */
+/**
+ * Maximum number of elements in any one list of a job, such as groups, tasks, constraints, ports, services or tags.
+ * Jobs with more are rejected.
+ */
 export const maxListLength = 1_000;
 
 /** To be asked first, of a job as it was sent: everything else takes time for each group. */

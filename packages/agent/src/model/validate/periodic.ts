@@ -24,7 +24,7 @@ export function validateLaunch(errors: ErrorList, job: Job): void {
   }
 }
 
-/** Most expressions in one periodic block. */
+/** Maximum number of cron expressions in one periodic block. Jobs with more are rejected. */
 const maxCronSpecs = 64;
 
 function validatePeriodic(errors: ErrorList, periodic: PeriodicConfig): void {

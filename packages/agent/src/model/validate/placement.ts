@@ -8,7 +8,7 @@ import { parseVersionConstraint } from '../version.ts';
 import { type ErrorList, quote } from './error-list.ts';
 import { isInterpolated } from './path.ts';
 
-/** Longest pattern of a regexp operator, in characters. */
+/** Maximum length in characters of the pattern of a `regexp` constraint or affinity. Longer ones are rejected. */
 export const maxPatternLength = 4096;
 
 type ValueRule = 'required' | 'none' | 'bool' | 'count' | 'regexp' | 'version' | 'semver';

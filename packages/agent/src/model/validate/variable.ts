@@ -4,11 +4,11 @@
 import type { Variable, VariableLock } from '@serai/api';
 import { ErrorList, quote } from './error-list.ts';
 
-/** Keys and values of one variable together, in bytes. */
+/** Maximum total size in bytes of one variable's keys and values. Larger variables are rejected. */
 export const maxVariableBytes = 64 * 1024;
 /** A lock holds at least this long without a renewal, in milliseconds: shorter ones are lost by a slow network. */
 export const minLockTtlMs = 10_000;
-/** … and at most this long; the same for its delay. Milliseconds. */
+/** Maximum TTL and maximum delay of a variable lock, in milliseconds. Higher values are rejected. */
 export const maxLockTtlMs = 86_400_000;
 /** Time that a lock holds, and its delay, where nothing is said. Milliseconds. */
 export const defaultLockTtlMs = 15_000;

@@ -5,7 +5,10 @@ import { createPublicKey, type KeyObject } from 'node:crypto';
 import { AppError } from '#base';
 import { x509Library } from './x509-library.ts';
 
-/** A request with a P-256 key has about 400 bytes, one with RSA-4096 2 KiB. */
+/**
+ * Maximum size in bytes of a certificate signing request. Larger ones are rejected. One with a P-256 key has about 400
+ * bytes, and one with RSA-4096 has 2 KiB.
+ */
 export const maxRequestBytes = 16_384;
 
 /** @param key P-256 private key */

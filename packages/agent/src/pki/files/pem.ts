@@ -14,7 +14,7 @@ export interface PemBlock {
   readonly headers: readonly string[];
 }
 
-/** Larger files are no certificates: 1 MiB holds more than 500 of them. */
+/** Maximum size in bytes of a PEM file, enough for more than 500 certificates. Larger files are rejected. */
 export const maxPemBytes = 1_048_576;
 
 /** The text of a PEM file however it was saved. Bytes that are no text have no blocks, which `pemBlocks` tells. */

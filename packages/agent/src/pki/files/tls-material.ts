@@ -50,7 +50,10 @@ const usableKeys = ['rsa', 'rsa-pss', 'ec', 'ed25519'];
 const usableCurves = ['prime256v1', 'secp384r1', 'secp521r1'];
 /** Shorter keys are refused by TLS libraries. */
 const minRsaBits = 2048;
-/** A longer chain is a mistake (a bundle of public CAs, say). */
+/**
+ * Maximum number of intermediate certificates in a certificate file. More are rejected as a mistake, such as a bundle
+ * of public CAs.
+ */
 const maxChain = 10;
 
 /** @throws AppError `invalid` that names the file and what is wrong with it. */

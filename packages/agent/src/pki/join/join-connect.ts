@@ -26,7 +26,7 @@ export interface JoinConnected {
   readonly server: PeerIdentity;
 }
 
-/** Certificates of one chain that are looked at. */
+/** Maximum number of issuer certificates read from a server's chain when joining. Further ones are ignored. */
 const maxChain = 16;
 
 /**

@@ -21,7 +21,7 @@ const secretBytes = 16;
 const idBytes = 8;
 /** Milliseconds a token can be used, unless its maker says otherwise. */
 export const defaultJoinTokenTtlMs = 15 * 60_000;
-/** Milliseconds a token can be used at most: what lies around longer is found by others. */
+/** Maximum TTL in milliseconds of a join token, which limits the harm of a leak. Longer TTLs are rejected. */
 export const maxJoinTokenTtlMs = 86_400_000;
 
 /** @param random cryptographically strong */

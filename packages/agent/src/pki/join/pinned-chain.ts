@@ -9,7 +9,7 @@ import { readCertificates } from '../files/certificates.ts';
 import { oneLine } from '../names/peer-identity.ts';
 import type { JoinToken } from './join-token.ts';
 
-/** A longer chain is a mistake, or an attempt to keep the joiner busy. */
+/** Maximum number of certificates that a server may present to a joining machine. Longer chains are rejected. */
 const maxShown = 16;
 
 /**

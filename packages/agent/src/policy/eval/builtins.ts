@@ -19,7 +19,7 @@ import {
 } from '../value/value.ts';
 import { Scope } from './scope.ts';
 
-/** Elements that `range` may make. */
+/** Maximum number of elements that Sentinel's `range` may create. More are a runtime error. */
 const maxRange = 100_000n;
 
 type Run = (caller: Caller, ...args: Value[]) => Value;

@@ -7,10 +7,13 @@ import { PolicyFault } from '../fault.ts';
 import { Undefined } from '../value/value.ts';
 import type { Budget } from './budget.ts';
 
-/** Patterns of a policy that are kept compiled. */
+/** Maximum number of compiled regular expressions cached per Sentinel policy. Further ones are not cached. */
 const maxPatterns = 100;
 
-/** Instructions of a pattern that stays compiled between runs. */
+/**
+ * Maximum number of instructions in a Sentinel regular expression that is cached between runs. Larger ones are not
+ * cached.
+ */
 const maxKeptPatternSize = 1_000;
 
 interface Pattern {

@@ -6,11 +6,14 @@ import type { Expression, RuleExpression } from '../syntax/ast.ts';
 import { showValue } from '../value/text.ts';
 import { Undefined, type Value } from '../value/value.ts';
 
-/** Parts of rules that are kept; a job of a thousand tasks has more. */
+/**
+ * Maximum number of subexpressions, and separately of comparisons, recorded in a Sentinel trace. Further ones are
+ * evaluated but not recorded.
+ */
 const maxParts = 500;
-/** Rule evaluations that are recorded in a trace; a loop may evaluate many more. */
+/** Maximum number of rule evaluations recorded in a Sentinel trace. Further ones are evaluated but not recorded. */
 const maxRules = 500;
-/** Longest text shown of a value that was compared, in characters. */
+/** Maximum length in characters of a compared value shown in a Sentinel trace. Longer values are truncated. */
 const maxSeen = 100;
 
 export interface TracedPart {

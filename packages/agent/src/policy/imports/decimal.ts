@@ -14,7 +14,7 @@ const iterationSteps = 5_000;
 const iterating: ReadonlySet<string> = new Set(['power', 'modulo', 'exp', 'ln', 'log10']);
 /** Steps for reading a field of a number, which may format all of its digits. */
 const fieldSteps = 50;
-/** Characters of a string that is converted to a decimal. */
+/** Maximum length in characters of a string that Sentinel converts to a decimal. Longer strings are a runtime error. */
 const maxDecimalLength = 1_000;
 
 const numberOf = new WeakMap<NativeObject, Library>();

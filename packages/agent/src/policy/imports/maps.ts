@@ -13,7 +13,7 @@ import {
 } from '../value/value.ts';
 import { type Import, objectOf, ofValues, textOf } from './define.ts';
 
-/** Keys of one path. */
+/** Maximum number of keys in one path passed to Sentinel's maps import. More are a runtime error. */
 const maxPathKeys = 50;
 
 const fields = {

@@ -18,7 +18,7 @@ const months = 'January February March April May June July August September Octo
   ' ',
 );
 const weekdays = 'Sunday Monday Tuesday Wednesday Thursday Friday Saturday'.split(' ');
-/** Milliseconds on either side of 1970 that a date can hold. */
+/** Maximum distance of a Sentinel time from 1970, in milliseconds. Times outside it are a runtime error. */
 const maxMs = 8_640_000_000_000_000n;
 
 /** Steps for creating a time, and for reading one of its fields. */

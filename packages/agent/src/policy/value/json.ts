@@ -15,7 +15,7 @@ import {
   type Value,
 } from './value.ts';
 
-/** Deeper JSON is refused. */
+/** Maximum nesting depth of JSON that is converted to Sentinel values. Deeper JSON is rejected. */
 const maxJsonDepth = 200;
 
 /** Whole numbers become integers. What JSON does not have is null. */

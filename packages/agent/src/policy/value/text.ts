@@ -12,7 +12,7 @@ import {
   valueOfKey,
 } from './value.ts';
 
-/** Longest text that is made of a value; what is longer is cut. Characters. */
+/** Default maximum length in characters of a Sentinel value formatted for display. Longer ones are truncated. */
 const maxShown = 1_000;
 
 interface Output {

@@ -18,9 +18,12 @@ import type { YamuxStream } from '../yamux/stream.ts';
 import type { Dial } from './dial.ts';
 
 export interface ConnectionPoolOptions {
-  /** Idle streams kept per connection: Nomad's clients keep 2, its servers 64. */
+  /**
+   * Maximum number of idle streams kept per RPC connection. Further ones are closed. Nomad's clients keep 2, and its
+   * servers 64.
+   */
   readonly maxIdleStreams: number;
-  /** A connection without streams in use is closed after this long: clients 5 min, servers 2 min. */
+  /** Time in milliseconds after which an RPC connection with no streams in use is closed. */
   readonly maxIdleMs: number;
   readonly limits?: MessageLimits;
   readonly yamux?: Partial<YamuxLimits>;
@@ -46,7 +49,7 @@ const connectPatienceMs = 1_500;
 const reapIntervalMs = 1_000;
 /** A connection that is to be replaced still takes calls of the server this long, so that none falls between the two. */
 const handOverMs = 2_000;
-/** Calls of one server that run here at once. */
+/** Maximum number of concurrent reverse RPCs from one server over a client's connection. Further ones are rejected. */
 const maxReverseCalls = 1_024;
 
 interface Pooled {

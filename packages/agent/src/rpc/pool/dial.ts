@@ -10,7 +10,7 @@ import { connectionError } from '../wire-error.ts';
 /** Opens a connection to `host:port`; rejects with a connection error of kind `dial`. */
 export type Dial = (address: string, signal: AbortSignal) => Promise<Duplex>;
 
-/** Time for a TCP connection to come about; then the next server is tried. */
+/** Timeout in milliseconds for establishing a TCP connection for RPC. After it, the next server is tried. */
 export const dialTimeoutMs = 10_000;
 
 /** `host:port`, `[v6]:port` or a host alone. */

@@ -33,7 +33,10 @@ export interface JoinChannel extends RpcCaller {
   close(): void;
 }
 
-/** Answers on this channel are small: a certificate and a list of CAs. Bytes. */
+/**
+ * Maximum size in bytes of a response on the join channel, which holds a certificate and a list of CAs. Larger ones are
+ * rejected.
+ */
 const maxAnswerBytes = 1024 * 1024;
 
 /**

@@ -2,7 +2,10 @@
 // How long a client waits for a sign of life. Leaving a silent server helps while another one answers. When all are silent they
 // are busy, or the client is cut off: new connections of thousands that leave and come back would keep the servers busy for good.
 
-/** The wait grows to so many times its length. */
+/**
+ * Maximum backoff factor for the time that a client waits for a server's response. The factor doubles each time all
+ * servers are unresponsive, up to this value.
+ */
 export const maxPatienceFactor = 16;
 
 export class Patience {

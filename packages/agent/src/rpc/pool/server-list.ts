@@ -3,7 +3,10 @@
 
 import type { Random } from '#base';
 
-/** Servers remembered; a hostile answer must not make the list grow without end. */
+/**
+ * Maximum number of server addresses that a client remembers. Further ones are ignored, so that a hostile response
+ * can't grow the list without bound.
+ */
 export const maxServers = 1_000;
 
 export class ServerList {

@@ -39,10 +39,12 @@ const pauseMs = holdMs / 16;
 const companyMs = 300;
 /** With none connected after this, in milliseconds, the call itself says what is wrong. */
 const connectMs = 3_000;
-/** Servers that are dialled at the same time for one call. */
+/** Maximum number of servers dialed concurrently for one RPC. Further servers are not dialed in that round. */
 const maxDialled = 3;
 
-/** Block time of a blocking query that names none, and the most that a server grants. */
+/**
+ * Default and maximum wait in milliseconds of a blocking query, as a client assumes it when it sets the call's timeout.
+ */
 const maxBlockMs = 300_000;
 /** Servers add up to this part of the block time. */
 const blockJitter = 1 / 16;
@@ -50,7 +52,7 @@ const blockJitter = 1 / 16;
 const minRebalanceMs = 300_000;
 /** Rebalances per second and server that a region should see. */
 const rebalancesPerServer = 64;
-/** Time for a server to answer the ping that decides whether it may be used. */
+/** Timeout in milliseconds for a server to respond to the ping that decides whether a client may use it. */
 const pingTimeoutMs = 10_000;
 
 /** A server that was asked. */

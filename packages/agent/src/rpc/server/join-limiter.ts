@@ -3,13 +3,19 @@
 
 import type { Clock } from '#base';
 
-/** Attempts of one address in a minute that fail; what succeeded does not count. */
+/**
+ * Maximum number of failed join attempts per IP address per minute. Beyond it, the address is denied. Successful
+ * attempts don't count.
+ */
 export const maxJoinFailures = 10;
-/** Connections of one address in a minute: each costs a handshake. */
+/**
+ * Maximum number of join connections per IP address per minute, each of which costs a handshake. Further ones are
+ * denied.
+ */
 export const maxJoinConnections = 60;
 /** Milliseconds. */
 const windowMs = 60_000;
-/** Addresses that are remembered; the one that came first is forgotten. */
+/** Maximum number of IP addresses that the join rate limiter tracks. The oldest are evicted first. */
 export const maxJoinAddresses = 10_000;
 
 interface Window {

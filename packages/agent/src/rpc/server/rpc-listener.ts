@@ -17,17 +17,25 @@ export interface RpcListenerOptions {
   readonly host: string;
   /** 0: any free one; see `address`. */
   readonly port: number;
-  /** Nomad's limits.rpc_handshake_timeout. 0: no limit. */
+  /**
+   * Timeout in milliseconds for an RPC connection's handshake (`limits.rpc_handshake_timeout`, 0 for no limit). After
+   * it, the connection is closed.
+   */
   readonly handshakeTimeoutMs?: number;
-  /** Nomad's limits.rpc_max_conns_per_client: connections of one IP address. 0: no limit. */
+  /**
+   * Maximum number of RPC connections per IP address (`limits.rpc_max_conns_per_client`, 0 for no limit). Further ones
+   * are closed.
+   */
   readonly maxConnectionsPerClient?: number;
-  /** Connections in all; beyond, new ones are closed. */
+  /** Maximum total number of RPC connections. Further ones are closed. */
   readonly maxConnections?: number;
-  /** Handlers running at once for one connection. Each blocking query is one. */
+  /**
+   * Maximum number of concurrent calls on one RPC connection, including blocking queries. Further ones are rejected.
+   */
   readonly maxRunningCalls?: number;
   readonly messages?: MessageLimits;
   readonly yamux?: Partial<YamuxLimits>;
-  /** How long `stop` lets running calls end. */
+  /** Grace period in milliseconds for running RPCs when the listener stops. After it, their connections are closed. */
   readonly drainMs?: number;
   /** of this agent; decides which certificates may connect */
   readonly region?: string;
@@ -67,7 +75,7 @@ const noHandshakeLimitMs = 86_400_000;
 const joinLifeMs = 30_000;
 /** What a joiner sends is small: a certificate request, some names. */
 const joinMessages: MessageLimits = { maxMessageBytes: 65_536, maxDepth: 10, maxPendingBytes: 262_144 };
-/** Calls of one joiner that run at once. */
+/** Maximum number of concurrent calls on one join connection. Further ones are rejected. */
 const maxJoinCalls = 4;
 
 interface ClientCount {
@@ -81,7 +89,10 @@ interface Origin {
   readonly count: ClientCount;
 }
 
-/** Connections that wait in the kernel to be accepted: after a change of servers all clients come at once. */
+/**
+ * Maximum number of RPC connections in the kernel's accept backlog. It is high because all clients reconnect at once
+ * after a server change.
+ */
 const maxUnaccepted = 4096;
 
 export class RpcListener {

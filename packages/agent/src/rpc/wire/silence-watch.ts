@@ -10,10 +10,15 @@ import type { YamuxSession } from '../yamux/session.ts';
 export const probeIntervalMs = 750;
 /** … and when the last one had no answer by then. */
 const hurriedIntervalMs = 250;
-/** So many without an answer, and the calls go elsewhere. */
+/**
+ * Number of unanswered probes after which a server counts as unresponsive and its pending calls go to another server.
+ */
 export const maxUnansweredProbes = 2;
 
-/** Clients of one server that may ask so often. More of them would keep it busy, take it for silent, and all call anew. */
+/**
+ * Maximum number of clients per server that probe it at the normal interval. With more, the interval grows, or the
+ * probes would overload the server and make all clients retry.
+ */
 export const maxProbingClients = 200;
 
 /** By how much both intervals grow, so that a server hears as many questions of any number of clients. */

@@ -3,27 +3,38 @@
 // make us hold.
 
 export interface YamuxLimits {
-  /** Bytes a peer may send on a stream before we have read them; fixed by the protocol's default. */
+  /**
+   * Maximum number of unread bytes that a peer may send on a yamux stream, fixed by the protocol's default. Beyond it,
+   * the sender must wait.
+   */
   readonly windowBytes: number;
-  /** Streams we opened that the peer has not acknowledged; more wait. */
+  /** Maximum number of outgoing yamux streams that the peer has not acknowledged. Further opens wait. */
   readonly maxUnackedOpens: number;
-  /** Streams the peer may have open at once; more are reset. Each blocking query holds one. */
+  /** Maximum number of yamux streams that the peer may have open, one per blocking query. Further ones are reset. */
   readonly maxIncomingStreams: number;
-  /** Bytes received but not yet read over all streams; the stream that goes beyond is reset. */
+  /** Maximum total number of received but unread bytes in a yamux session. The stream that exceeds it is reset. */
   readonly maxBufferedBytes: number;
-  /** Bytes of answers to pings and the like that a peer may leave unread; beyond, the session ends. */
+  /**
+   * Maximum number of bytes of yamux control replies, such as ping responses, that a peer may leave unread. Beyond it,
+   * the session is closed.
+   */
   readonly maxUnsentBytes: number;
-  /** Body of one data frame that we send. Smaller is fairer between streams, larger costs less. */
+  /**
+   * Maximum size in bytes of the body of an outgoing yamux data frame. Larger writes are split. Smaller frames are
+   * fairer between streams, and larger ones cost less.
+   */
   readonly maxFrameBytes: number;
-  /** Pause between two pings on an open session. */
+  /** Interval in milliseconds between keepalive pings on a yamux session. */
   readonly keepAliveMs: number;
-  /** Time for the answer to a ping. */
+  /** Timeout in milliseconds for the response to a yamux ping. After it, the ping fails. */
   readonly pingTimeoutMs: number;
-  /** Time the transport may refuse to take more bytes. */
+  /** Timeout in milliseconds for a yamux session's transport to accept more bytes. After it, the session is closed. */
   readonly writeTimeoutMs: number;
-  /** Time for a peer to acknowledge a stream; the session ends otherwise. */
+  /** Timeout in milliseconds for a peer to acknowledge a new yamux stream. After it, the session is closed. */
   readonly openTimeoutMs: number;
-  /** Time for a peer to close its half after we closed ours; the stream is reset otherwise. */
+  /**
+   * Timeout in milliseconds for a peer to close its side of a half-closed yamux stream. After it, the stream is reset.
+   */
   readonly closeTimeoutMs: number;
 }
 

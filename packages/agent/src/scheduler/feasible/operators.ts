@@ -8,7 +8,10 @@ import { parseVersionConstraint, type VersionConstraint, type VersionFlavor } fr
 /** Compares what a node has with what is wanted; undefined: the node doesn't have it. */
 export type Comparison = (left: string | undefined, right: string | undefined) => boolean;
 
-/** Longest pattern that is compiled. A longer one matches nothing. */
+/**
+ * Maximum length in characters of a constraint's regular expression that the scheduler compiles. Longer ones match
+ * nothing.
+ */
 export const maxPatternLength = 4096;
 
 /** Operators that look at other allocations instead of at one node. */

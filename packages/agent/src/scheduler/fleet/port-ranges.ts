@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // The text form of reserved ports: `22,80,8500-8600`.
 
-/** Highest port number. */
+/** Highest port number in a port range. Higher numbers are invalid. */
 export const maxPort = 65_535;
 
 /** Numbers of a list of ports and ranges. What can't be read or is out of range is left out: it can't be taken. */

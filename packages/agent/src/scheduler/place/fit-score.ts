@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // How well a node would be used: BestFit v3 (Google's cluster data paper), between 0 and 1.
 
-/** Largest raw score: both dimensions exactly full. */
+/** Maximum raw bin-packing score, reached when CPU and memory are both exactly full. Higher scores are clamped. */
 const maxFitScore = 18;
 
 /** 'binpack' prefers full nodes, 'spread' empty ones. */

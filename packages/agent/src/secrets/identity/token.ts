@@ -6,7 +6,7 @@ import { createPublicKey, type JsonWebKey, sign, verify } from 'node:crypto';
 import type { PublicSigningKey, SigningKey } from '../root-key.ts';
 import type { WorkloadClaims } from './claims.ts';
 
-/** Longer ones are not looked at, in characters. */
+/** Maximum length in characters of a workload identity token. Longer strings are not treated as one. */
 export const maxTokenLength = 16_384;
 /** Clocks of one cluster may differ by this much. Seconds. */
 const leewaySeconds = 30;

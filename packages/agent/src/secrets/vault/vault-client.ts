@@ -62,7 +62,7 @@ export interface VaultCaller {
   call(call: VaultCall): Promise<VaultAnswer>;
 }
 
-/** Calls a second that one agent makes to one vault at most; more wait for their turn. */
+/** Maximum number of requests per second from one agent to one Vault cluster. Further ones wait. */
 const maxVaultCallsPerSecond = 500;
 /** So much of a second's calls may come at once. Milliseconds. */
 const burstMs = 200;

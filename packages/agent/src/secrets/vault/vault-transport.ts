@@ -36,11 +36,16 @@ interface HttpCall {
   readonly signal: AbortSignal | undefined;
 }
 
-/** Longest wait for an answer, in milliseconds: as long as Vault's own client waits. */
+/**
+ * Timeout in milliseconds for a response from Vault, the same as in Vault's own client. After it, the request fails.
+ */
 const vaultAnswerTimeoutMs = 60_000;
-/** Largest answer that is read, in bytes: secrets and certificates are far below. */
+/**
+ * Maximum size in bytes of a response from Vault, far more than secrets and certificates need. Larger ones fail the
+ * request.
+ */
 const maxVaultAnswerBytes = 4 * 1024 * 1024;
-/** Connections to one vault at a time; more calls wait for one. */
+/** Maximum number of concurrent connections to one Vault cluster. Further requests wait. */
 const maxVaultConnections = 64;
 
 interface Received extends HttpAnswer {

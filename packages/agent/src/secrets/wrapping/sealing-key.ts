@@ -9,7 +9,7 @@ import { dataKeyBytes, openBytes, sealBytes } from '../sealed-text.ts';
 import type { KeyWrapper, Wrapping, WrappingSource } from './key-wrapper.ts';
 import { privateDirectory, readPrivate } from './private-file.ts';
 
-/** More are a mistake: each is tried where none is known by its id. */
+/** Maximum number of sealing keys, each of which is tried when none matches by ID. More are rejected. */
 const maxSealingKeys = 16;
 /** Hex digits of a key's id: a piece of a SHA-256 over it. */
 const idDigits = 16;

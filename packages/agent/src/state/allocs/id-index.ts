@@ -8,7 +8,10 @@
 import { hash32 } from '#base';
 import { keyRank, ranksOfTwoChars } from '../tree/key-rank.ts';
 
-/** Part of the places that may be taken. Larger: less memory, longer searches. */
+/**
+ * Maximum load factor of the hash index of allocation IDs. At this fraction, the index counts as full. A higher value
+ * saves memory but slows lookups.
+ */
 const maxLoad = 0.75;
 /** Places of the smallest hash table. */
 const minPlaces = 4;

@@ -15,7 +15,7 @@ import type { Tx } from '../tx.ts';
 import { upsertEvals } from './evaluation.ts';
 import { deleteServicesOfNode } from './service.ts';
 
-/** Events kept of a node; the first one (its registration) always stays. */
+/** Maximum number of events kept per node. The oldest are dropped first, except for the registration event. */
 export const maxNodeEvents = 10;
 
 const clusterSubsystem = 'Cluster';

@@ -4,7 +4,7 @@ import type { SentinelPolicy } from '@serai/api';
 import { AppError } from '#base';
 import type { Tx } from '../tx.ts';
 
-/** Sentinel policies of a region: each is asked about every job. */
+/** Maximum number of Sentinel policies in a region, each of which is evaluated for every job. Creating more fails. */
 export const maxSentinelPolicies = 1_000;
 
 export function upsertSentinelPolicies(tx: Tx, policies: readonly SentinelPolicy[]): void {

@@ -26,9 +26,14 @@ const metaName = 'meta.json';
 const stateName = 'state.bin';
 const sumsName = 'SHA256SUMS';
 
-/** Largest meta.json and SHA256SUMS that are read. */
+/**
+ * Maximum size in bytes of meta.json and SHA256SUMS in a snapshot. A snapshot with larger ones is rejected as damaged.
+ */
 const maxSmallBytes = 64 * 1024;
-/** Largest state.bin that is unpacked, so that a small archive can't fill the disk. */
+/**
+ * Maximum decompressed size in bytes of a snapshot's state.bin. Larger ones are rejected, so that a small archive can't
+ * fill the disk.
+ */
 export const maxStateBytes = 16 * 1024 * 1024 * 1024;
 
 const fileMode = 0o600;

@@ -9,7 +9,10 @@ const rememberedObjects = 32;
 const shortText = 32;
 const rememberedFractions = 1024;
 const billion = 1e9;
-/** Below it the billions of a number fit into 32 bits, and times a billion they are exact. */
+/**
+ * Upper bound of the integers that the JSON writer formats on its fast path. Below it, the number of billions fits in
+ * 32 bits and multiplies back exactly.
+ */
 const maxSplit = 2 ** 32 * billion;
 const [quote, backslash, comma] = [0x22, 0x5c, 0x2c];
 

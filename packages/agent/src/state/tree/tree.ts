@@ -24,7 +24,10 @@ import {
 
 export { type Edit, newEdit } from './node.ts';
 
-/** Entries per node. Larger: fewer levels, more copying per change. 32 gives 5 levels at a million entries. */
+/**
+ * Maximum number of entries per tree node. A node with more is split. A higher value means fewer levels but more
+ * copying per change: 32 gives 5 levels at a million entries.
+ */
 const maxEntries = 32;
 /** Nodes below this are merged with a neighbour that has room. */
 const minEntries = 8;

@@ -7,7 +7,7 @@ import { createConnection } from 'node:net';
 import { AppError } from '#base';
 
 const service = '/hashicorp.nomad.plugins.executor.proto.Executor';
-/** Longest answer, in bytes; one has some 30. */
+/** Maximum size in bytes of a reply from an adopted Nomad executor, typically about 30. The excess is dropped. */
 const maxReplyBytes = 64 * 1024;
 /** Kind of a field in protobuf. */
 const wire = { varint: 0, fixed64: 1, bytes: 2, fixed32: 5 } as const;

@@ -35,7 +35,10 @@ const killAllCommand = 255;
 const lastSignal = 64;
 /** Time for the last output to get into the files, in milliseconds. */
 const drainMs = 300;
-/** Processes of one task that are looked at. The one that is meant is the first. */
+/**
+ * Maximum number of an adopted executor's descendant processes that are searched for the task's process, which is
+ * normally the first. Further ones are ignored.
+ */
 const maxDescendants = 64;
 
 /** Resolves when all of them have ended. */

@@ -4,7 +4,10 @@
 import type { Cgroups } from './cgroup.ts';
 import { descendantsOf, type ProcStat, readStat, ticksPerSecond } from './proc.ts';
 
-/** Most processes of one task that are looked at, about 20 µs each; a fork bomb must not stop the agent. */
+/**
+ * Maximum number of a task's processes that are sampled for resource usage, at about 20 µs each. Further ones are
+ * ignored, so that a fork bomb can't stall the agent.
+ */
 const maxProcesses = 1024;
 
 export interface ProcessUsage {

@@ -39,7 +39,10 @@ const nodeFlags = [
 
 /** The signals with which V8 and libc end a process that can't allocate memory. */
 const memorySignals: readonly string[] = ['SIGABRT', 'SIGTRAP', 'SIGILL', 'SIGSEGV'];
-/** Characters of standard error that are kept to explain a failed start. */
+/**
+ * Maximum number of characters of a template evaluator's standard error kept to explain a failed start. The rest is
+ * dropped.
+ */
 const maxStartupOutput = 500;
 
 type Outcome =

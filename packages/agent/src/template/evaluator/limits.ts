@@ -1,25 +1,36 @@
 // SPDX-License-Identifier: MPL-2.0
 // Limits of the processes that render templates, and of their results.
 
-/** Time to parse and render one template; after it the evaluator process is killed. */
+/** Timeout in milliseconds for parsing and rendering one template. After it, the evaluator process is killed. */
 export const templateRenderTimeoutMs = 15_000;
-/** Time for an evaluator process to start. */
+/** Timeout in milliseconds for a template evaluator process to start. After it, the start fails. */
 export const evaluatorStartTimeoutMs = 60_000;
-/** Time after which an idle evaluator process is stopped. */
+/** Timeout in milliseconds for an idle template evaluator process. After it, the process is stopped. */
 export const evaluatorIdleTimeoutMs = 30_000;
-/** JavaScript heap of an evaluator process, in bytes; a template that needs more fails. */
+/** Maximum size in bytes of a template evaluator's JavaScript heap. A template that needs more fails. */
 export const maxEvaluatorHeapBytes = 256 * 1024 * 1024;
-/** Writable memory of an evaluator process (RLIMIT_DATA), in bytes. It includes buffers, and up to 512 MiB that V8 only reserves. */
+/**
+ * Maximum size in bytes of a template evaluator's writable memory (RLIMIT_DATA), including buffers and up to 512 MiB
+ * that V8 only reserves. Beyond it, allocations fail.
+ */
 export const maxEvaluatorDataBytes = 1280 * 1024 * 1024;
-/** Resident bytes above which an evaluator process is replaced instead of reused. */
+/** Maximum resident memory in bytes of a template evaluator that is reused. A larger process is replaced. */
 export const maxEvaluatorReuseBytes = 192 * 1024 * 1024;
-/** Evaluator processes of a client. A namespace uses one at a time; other requests wait. */
+/**
+ * Maximum number of template evaluator processes on a client. A namespace uses one at a time. Further requests wait.
+ */
 export const maxEvaluators = 4;
-/** Bytes that one template of a task may render. */
+/** Maximum size in bytes of one task template's output. Larger output fails the rendering. */
 export const maxRenderedBytes = 32 * 1024 * 1024;
-/** Variables, services, secrets, keys and files that the templates of one task may watch. */
+/**
+ * Maximum number of variables, services, secrets, keys and files that one task's templates may watch. More are an
+ * error.
+ */
 export const maxTemplateDependencies = 5_000;
-/** Total characters of the paths, queries and arguments of one template's dependencies. */
+/**
+ * Maximum total length in characters of the paths, queries and arguments of one template's dependencies. More is an
+ * error.
+ */
 export const maxDependencyCharacters = 2 * 1024 * 1024;
-/** Secret values that one rendering reports for redaction. */
+/** Maximum number of secret values that one rendering reports for redaction. Further ones are not reported. */
 export const maxReportedSecrets = 5_000;

@@ -36,7 +36,7 @@ export function serveRenderRequests({ sockaddr }: Pick<RenderHost, 'sockaddr'>):
   send({ kind: 'ready' });
 }
 
-/** Characters of an error message that an evaluator process returns. */
+/** Maximum length in characters of an error message that a template evaluator returns. Longer ones are truncated. */
 const maxEvaluatorMessage = 2_000;
 
 /** Only an AppError is known to contain no data. A RangeError is a stack overflow or a refused allocation. */

@@ -1,25 +1,36 @@
 // SPDX-License-Identifier: MPL-2.0
 // Bounds of a template and of what it makes.
 
-/** Characters of a template's text: 1 Mi. */
+/** Maximum length in characters of a template's source. Longer templates are rejected. */
 export const maxTemplateLength = 1024 * 1024;
-/** Levels of nested blocks and parentheses; the parser recurses once for each. */
+/**
+ * Maximum nesting depth of blocks and parentheses in a template, which bounds the parser's recursion. Deeper templates
+ * are rejected.
+ */
 export const maxTemplateDepth = 200;
-/** Templates that call each other, one inside the other. */
+/** Maximum nesting depth of templates that call each other. Deeper calls fail the rendering. */
 export const maxTemplateCalls = 200;
-/** Evaluation steps of one rendering. Each loop iteration counts, and so does the size of a function's arguments and result. */
+/**
+ * Maximum number of evaluation steps in one rendering. Loop iterations count, as does the size of a function's
+ * arguments and result. More fail the rendering.
+ */
 export const maxTemplateSteps = 5_000_000;
-/** Characters that come out: 64 Mi. */
+/** Maximum length in characters of a template's output. Longer output fails the rendering. */
 export const maxTemplateOutput = 64 * 1024 * 1024;
-/** Longest text that a function of a template makes, in characters: 16 Mi. */
+/** Maximum length in characters of a string that a template function creates. A longer one fails the rendering. */
 export const maxTemplateText = 16 * 1024 * 1024;
-/** Longest list that a function of a template makes, in items. */
+/** Maximum number of items in a list that a template function creates. More fail the rendering. */
 export const maxTemplateList = 1_000_000;
-/** Longest text that a template searches with a regular expression, or reads as YAML, in characters: 128 Ki. */
+/**
+ * Maximum length in characters of a string that a template matches with a regular expression or parses as YAML. A
+ * longer one fails the rendering.
+ */
 export const maxTemplateMatched = 128 * 1024;
-/** Lists and maps in a list whose items a template compares with each other. */
+/**
+ * Maximum number of lists and maps in a list whose items a template compares with each other. More fail the rendering.
+ */
 export const maxTemplateCompared = 1_000;
-/** Widest field of printf, and most digits behind the point. */
+/** Maximum field width and precision of a template's `printf`. Higher values are clamped. */
 export const maxPrintWidth = 10_000;
 
 /** Before a text is made. */

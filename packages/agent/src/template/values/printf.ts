@@ -217,7 +217,7 @@ function floatingText(value: number, verb: string, spec: Spec): string | undefin
   return pad(sign + digits, { ...spec, zero: false });
 }
 
-/** toFixed and toExponential take at most 100 digits. */
+/** Maximum precision in digits that toFixed and toExponential accept. Higher values are clamped. */
 const maxDigits = 100;
 
 function finiteText(value: number, verb: string, spec: Spec): string | undefined {

@@ -10,9 +10,12 @@ export const patternWeight = 32;
 
 type Matcher = ReturnType<RE2JS['matcher']>;
 
-/** Characters of a regular expression in a template. */
+/** Maximum length in characters of a regular expression in a template. A longer one fails the rendering. */
 export const maxTemplatePattern = 4_096;
-/** Elements of a regular expression in a template after its counted repetitions (`a{50}`) are expanded. */
+/**
+ * Maximum number of elements in a template's regular expression after counted repetitions (`a{50}`) are expanded. More
+ * fail the rendering.
+ */
 export const maxExpandedPattern = 20_000;
 
 export function compilePattern(pattern: string, text: string): Matcher {

@@ -130,7 +130,7 @@ const patterns: readonly (readonly [RegExp, string])[] = [
   [/^-/, '[+-]\\d\\d:?(?:\\d\\d)?'],
 ];
 
-/** More parts than a date has are no layout. */
+/** Maximum number of fields in a time layout that a template parses with. Layouts with more match nothing. */
 const maxLayoutParts = 16;
 
 /** Nanoseconds since 1970; undefined: the text is not written like the layout. */

@@ -17,11 +17,15 @@ export class WireError extends Error {
 }
 
 export const headerBytes = 12;
-/** Bytes of a name on the wire, its lengths included (RFC 1035 2.3.4). */
+/**
+ * Maximum size in bytes of a DNS name on the wire, including length bytes (RFC 1035 2.3.4). Longer names are rejected.
+ */
 export const maxNameBytes = 255;
-/** Bytes between two dots of a name. */
+/** Maximum size in bytes of one label of a DNS name. Longer labels are rejected. */
 export const maxLabelBytes = 63;
-/** Compression pointers in one name: a name has at most 127 labels. */
+/**
+ * Maximum number of compression pointers in one DNS name, which has at most 127 labels. Names with more are rejected.
+ */
 const maxPointers = 127;
 /** Option of an OPT record: client subnet. */
 export const subnetOption = 8;

@@ -13,9 +13,14 @@ import {
   recordType,
 } from './message.ts';
 
-/** A pointer has 14 bits. */
+/**
+ * Highest byte offset that a 14-bit DNS compression pointer can address. Names after it are not used as pointer
+ * targets.
+ */
 const maxPointer = 0x3fff;
-/** Bytes of the largest message: its length has 16 bits over TCP. */
+/**
+ * Maximum size in bytes of a DNS message, whose length field over TCP has 16 bits. Larger messages can't be encoded.
+ */
 export const maxMessageBytes = 65_535;
 
 export interface EncodeOptions {

@@ -11,7 +11,7 @@ import type { Api } from '../../connection/api.ts';
 import type { Flags } from '../../flags.ts';
 import { logFiles } from './log-files.ts';
 
-/** Policies that are looked at, one call each. */
+/** Maximum number of ACL policies examined for a usage report, with one request each. Further ones are skipped. */
 const maxPolicies = 500;
 
 /** `skipped`: why nothing was looked at. */

@@ -8,7 +8,7 @@ import type { Command, CommandContext } from '../../command.ts';
 import type { Flags } from '../../flags.ts';
 import { logFiles, logFlags } from './log-files.ts';
 
-/** Lines with a fault that are printed; the rest is counted. */
+/** Maximum number of findings that audit log verification prints. Further ones are only counted. */
 const maxShownFindings = 100;
 
 export const command: Command = {

@@ -13,9 +13,9 @@ import { readCompose } from './compose/document.ts';
 import { parseEnvFile } from './compose/env-file.ts';
 import { convertStack, type StackFiles } from './compose/stack.ts';
 
-/** Largest Compose file, in bytes. */
+/** Maximum size in bytes of a Compose file. Larger files are rejected. */
 const maxComposeBytes = 4 * 1024 * 1024;
-/** Larger files are mounted, not put into the job. Bytes. */
+/** Maximum size in bytes of a file that a Compose import embeds in the job. Larger files are mounted instead. */
 const maxEmbeddedBytes = 64 * 1024;
 
 export const command: Command = {

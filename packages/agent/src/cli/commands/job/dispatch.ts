@@ -12,7 +12,10 @@ import { EvaluationMonitor } from '../../monitor/evaluation-monitor.ts';
 import { shortId } from '../../output/format.ts';
 import { formatKeyValue } from '../../output/ui.ts';
 
-/** Largest payload that is read, in bytes. Servers take 16 KiB, and say so about what is larger than that. */
+/**
+ * Maximum size in bytes of a dispatch payload that the CLI reads. Larger ones are rejected. The servers accept only 16
+ * KiB and report that limit themselves.
+ */
 const maxReadBytes = 64 * 1024;
 
 export const command: Command = {

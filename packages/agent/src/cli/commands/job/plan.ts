@@ -14,7 +14,7 @@ import { withVaultToken } from '../../vault-token.ts';
 
 type Plan = Static<typeof JobPlanResult>;
 
-/** More preempted allocations than this are counted by job. */
+/** Number of preempted allocations at which `job plan` summarizes them by job instead of listing each. */
 const maxPreemptionsShown = 10;
 
 /** Nomad's: 0 nothing would change, 1 allocations would, 255 an error. */

@@ -7,7 +7,10 @@ import { AppError, type Clock } from '#base';
 import { isLoopback, joinHostPort, splitHostPort } from '#config';
 
 const path = '/oidc/callback';
-/** How long a user may take to log in. Milliseconds: ten minutes, as long as the servers know of it. */
+/**
+ * Timeout in milliseconds for a user to complete an OIDC login, which is as long as the servers keep the request. After
+ * it, the login fails.
+ */
 const userTimeoutMs = 600_000;
 
 export interface CallbackAnswer {

@@ -10,7 +10,7 @@ import type { ShownNode } from './sections.ts';
 
 const bytesPerMiB = 1024 * 1024;
 
-/** Allocations whose usage is asked for at the same time. */
+/** Maximum number of concurrent requests for the resource usage of a node's allocations. Further ones wait. */
 const maxRequests = 8;
 
 /** Undefined for a node that can't be reached. */

@@ -8,7 +8,7 @@ import { dataFlags, printData } from '../../output/data.ts';
 import { formatTime, formatUntil } from '../../output/format.ts';
 import { formatList, paint } from '../../output/ui.ts';
 
-/** Agents that are asked at the same time. */
+/** Maximum number of agents that `tls status` queries concurrently. Further ones wait. */
 const maxAsked = 8;
 
 const TlsStatusReport = struct('TlsStatusReport', {

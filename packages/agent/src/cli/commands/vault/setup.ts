@@ -11,7 +11,7 @@ import { apiSettings } from '../../connection/settings.ts';
 import type { Flags } from '../../flags.ts';
 import { paint } from '../../output/ui.ts';
 
-/** Larger files hold no certificate. Bytes. */
+/** Maximum size in bytes of the CA file that `vault setup` reads. Larger files are rejected. */
 const maxCaBytes = 1024 * 1024;
 
 export const command: Command = {

@@ -14,7 +14,7 @@ import { type ConsulCall, consulCommand } from '../api.ts';
 /** What is asked once: the file's name, and the path. */
 const once = { agent: 'agent/self', host: 'agent/host', members: 'agent/members' } as const;
 const captures = [...Object.keys(once), 'metrics', 'logs'];
-/** Bytes of the log; what comes after is left out. */
+/** Maximum number of log bytes that the Consul-compatible `debug` command captures. The rest is omitted. */
 const maxLogBytes = 64 * 1024 * 1024;
 
 export const debug = consulCommand({

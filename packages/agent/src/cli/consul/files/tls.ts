@@ -14,7 +14,10 @@ import type { FlagSpec, Flags } from '../../flags.ts';
 /** Days: 5 years. */
 const caDays = 1825;
 const leafDays = 365;
-/** Days of any certificate. */
+/**
+ * Maximum validity in days of a certificate from the Consul-compatible `tls` commands. Higher `-days` values are
+ * rejected.
+ */
 const maxDays = 36_500;
 /** Clocks that are a little late accept it. Milliseconds. */
 const backdateMs = 60_000;

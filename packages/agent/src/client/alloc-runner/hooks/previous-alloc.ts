@@ -5,7 +5,10 @@ import type { EphemeralDisk } from '@serai/api';
 import { AppError } from '#base';
 import type { AllocHook, AllocHookContext } from '../alloc-hook.ts';
 
-/** How often a disk on another node is asked for; the connection to it may break. */
+/**
+ * Maximum number of attempts to migrate an ephemeral disk from another node. After that, the allocation starts with an
+ * empty disk.
+ */
 const maxTries = 3;
 /** Pause between two tries. Milliseconds. */
 const retryMs = 2_000;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // The kernel's list notation: "0-3,8".
 
-/** Highest core number accepted, so that "0-4000000000" is no list. */
+/** Highest CPU core number in a core list. A list with a higher one, such as "0-4000000000", is treated as empty. */
 const maxCore = 65_535;
 
 /** Numbers in order; empty when the text is no list. */

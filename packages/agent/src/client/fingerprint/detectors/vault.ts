@@ -11,7 +11,10 @@ import type { Fingerprinter } from '../fingerprinter.ts';
 const vaultSearchMs = 15_000;
 /** Once all are found: least and most time between two looks, in milliseconds. Many clients have one vault. */
 const restMs = { least: 60_000, most: 180_000 } as const;
-/** Longest wait for one; an agent that starts waits for it, too. Milliseconds. */
+/**
+ * Timeout in milliseconds for fingerprinting one Vault cluster, which also delays agent startup. After it, the attempt
+ * fails.
+ */
 const vaultLookTimeoutMs = 3_000;
 
 export interface VaultDetectorNeeds {

@@ -17,7 +17,7 @@ import { taskEvents } from '../../task/task-events.ts';
 import { visiblePaths } from '../../task/visible-paths.ts';
 import type { TaskContext, TaskHook } from '../task-hook.ts';
 
-/** Downloads of a client that run at the same time: each is a process of about 50 MB. The others wait. */
+/** Maximum number of concurrent artifact downloads on a client, each a process of about 50 MB. Further ones wait. */
 export const maxDownloadsAtOnce = 16;
 /** In the allocation's directory: where downloads lie until they are whole. No task has such a name. */
 const waitingRoom = '.artifact';

@@ -5,7 +5,7 @@ import { snappyDecode } from '#base';
 import { isFromNomad } from '../../identity/identity-signer.ts';
 import type { TaskHook } from '../task-hook.ts';
 
-/** Largest payload that is unpacked, in bytes. Nomad takes 16 KiB. */
+/** Maximum decompressed size in bytes of a dispatch payload. Larger ones are rejected. Nomad accepts 16 KiB. */
 const maxPayloadBytes = 1024 * 1024;
 
 export const dispatchPayloadHook: TaskHook = {

@@ -8,7 +8,7 @@ import { NamespaceBudgets } from '../../templates/memory-budget.ts';
 import { TaskTemplates, type TemplateNeeds } from '../../templates/task-templates.ts';
 import type { TaskContext, TaskHook } from '../task-hook.ts';
 
-/** Files that a client reads for templates at the same time; each task reads one at a time. */
+/** Maximum number of files that a client reads concurrently for templates, one per task. Further reads wait. */
 export const maxTemplateFileReads = 2;
 
 export const templatesHook = (given: TemplateNeeds): TaskHook => {

@@ -5,10 +5,10 @@
 
 import { AppError } from '#base';
 
-/** Variables that a template may add to a task. */
+/** Maximum number of environment variables that a template may add to a task. More are an error. */
 export const maxTemplateVariables = 10_000;
 
-/** Total output of a task's templates with `env = true`, in bytes. */
+/** Maximum total output in bytes of a task's templates with `env = true`. More is an error. */
 export const maxTemplateEnvBytes = 1024 * 1024;
 
 const keyForm = /^[A-Za-z_][A-Za-z0-9_./]*$/;

@@ -10,7 +10,7 @@ import { insidePath } from '../../task/inside-path.ts';
 import { visiblePaths } from '../../task/visible-paths.ts';
 import type { TaskContext } from '../../task-runner/task-hook.ts';
 
-/** Bytes of a file that a template takes in: 16 MiB. */
+/** Maximum size in bytes of a file that a template reads. Larger files are an error. */
 export const maxTemplateFileBytes = 16 * 1024 * 1024;
 /** Between two looks at a file that a template reads, in milliseconds. */
 const lookMs = 2_000;

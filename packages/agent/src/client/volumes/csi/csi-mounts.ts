@@ -16,7 +16,7 @@ import type { MountBook, MountRecord } from './mount-book.ts';
 const claimPatienceMs = 600_000;
 /** Between two attempts, in milliseconds; it doubles up to eight times that. */
 const claimPauseMs = 1_000;
-/** For the servers to answer: the storage may take its time to attach a volume. Milliseconds. */
+/** Timeout in milliseconds for a CSI volume claim, which includes attaching the volume. After it, the call fails. */
 const claimTimeoutMs = 130_000;
 /** How long a plugin may take to be there, for who wants to mount something. */
 const pluginWaitMs = 60_000;

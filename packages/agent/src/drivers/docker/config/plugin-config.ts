@@ -18,7 +18,10 @@ import { allCapabilities, capabilityName, defaultCapabilities } from './capabili
 
 export const what = 'config of plugin docker';
 
-/** Most processes of a container where neither the operator nor the task says a number. */
+/**
+ * Default maximum number of processes in a container, if neither the operator nor the task sets `pids_limit`. Beyond
+ * it, forks fail.
+ */
 export const defaultPidsLimit = 4096;
 /** Image of the container that holds the network of a group; empty: the driver makes one itself. */
 const defaultInfraImage = '';

@@ -15,7 +15,10 @@ import { containerName, stateDirLabel, taskIdLabel } from './labels.ts';
 import { checkSources } from './mount-sources.ts';
 import { mountsOf } from './mounts.ts';
 
-/** How often a name is cleared that somebody else takes in the same moment. */
+/**
+ * Maximum number of times that a container with a conflicting name is removed to create a new one. After that, the
+ * start fails.
+ */
 const maxConflicts = 5;
 
 export class Containers {

@@ -15,7 +15,10 @@ import type { ContainerInspect } from '../engine/objects.ts';
 
 /** Between two looks at a program whose output has ended, in milliseconds. */
 const lookMs = 10;
-/** Looks, until the program counts as killed. */
+/**
+ * Maximum number of polls of a Docker exec process, for its exit status or to resize its terminal. If no exit status
+ * appears, the process is treated as killed.
+ */
 const maxLooks = 500;
 const killedCode = 137;
 const notStartedCode = 126;

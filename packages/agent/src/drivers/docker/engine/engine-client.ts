@@ -12,9 +12,9 @@ import { answerError, connectionError } from './engine-error.ts';
 
 /** The newest version that this client was written for; daemons from 20.10 (1.41) on work. */
 const wantedVersion = '1.44';
-/** Largest answer that is read as a whole, in bytes. */
+/** Maximum size in bytes of a Docker API response that is buffered whole. Larger ones fail the request. */
 const maxAnswerBytes = 32 * 1024 * 1024;
-/** Requests under way at the same time; others wait. Streams do not count. */
+/** Maximum number of concurrent Docker API requests, excluding streams. Further ones wait. */
 const maxRequests = 64;
 /** Longest time for an answer that needs no work of the daemon's, in milliseconds. */
 export const defaultAnswerMs = 60_000;

@@ -4,7 +4,7 @@
 import { AppError, type ErrorCode } from '#base';
 import type { Endpoint } from './endpoint.ts';
 
-/** Bytes of an error's text that are shown. */
+/** Maximum length of a Docker error message that is shown, in characters. The rest is cut off. */
 const maxShownBytes = 2_000;
 
 /** The cause lies in the task, whatever status the daemon gives it: a program that is not there stays away. */

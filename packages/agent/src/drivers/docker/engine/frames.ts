@@ -6,7 +6,10 @@ import { AppError } from '#base';
 
 const headBytes = 8;
 const stderrMark = 2;
-/** Longest piece that is taken, in bytes; the daemon cuts lines of output at 16 KiB, a program's own writes may be longer. */
+/**
+ * Maximum size in bytes of a frame in a Docker output stream. Larger ones are an error. The daemon splits log lines at
+ * 16 KiB, but a process's own writes may be longer.
+ */
 const maxFrameBytes = 16 * 1024 * 1024;
 
 export interface Frame {
@@ -44,7 +47,7 @@ export class FrameReader {
   }
 }
 
-/** Longest JSON value in a stream of them, in bytes. */
+/** Maximum size in bytes of one value in a JSON stream from Docker. Larger ones are an error. */
 const maxLineBytes = 1024 * 1024;
 
 export async function* jsonLines(chunks: AsyncIterable<Buffer>): AsyncGenerator<unknown> {

@@ -4,7 +4,7 @@
 import { execFile } from 'node:child_process';
 import { AppError } from '#base';
 
-/** Longest time that a helper may take, in milliseconds. */
+/** Timeout in milliseconds for a Docker credential helper. After it, the helper is killed. */
 const helperTimeoutMs = 30_000;
 /** What helpers call the user when the secret is a token and no password. */
 const tokenUser = '<token>';

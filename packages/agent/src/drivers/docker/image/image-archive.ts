@@ -12,11 +12,11 @@ import type { Call, EngineClient } from '../engine/engine-client.ts';
 import { jsonLines } from '../engine/frames.ts';
 import { type ImageReference, parseImage, shortName } from './image-reference.ts';
 
-/** Maximum number of entries in an image archive; an image has up to four for each layer. */
+/** Maximum number of entries in an image archive, which has up to four per layer. Archives with more are rejected. */
 const maxImageArchiveEntries = 10_000;
-/** Maximum length of a path in an image archive, in characters. */
+/** Maximum length in characters of a path in an image archive. Archives with a longer one are rejected. */
 const maxImageArchivePathLength = 512;
-/** Maximum size of the `manifest.json` of an image archive, in bytes. */
+/** Maximum size in bytes of the `manifest.json` of an image archive. Archives with a larger one are rejected. */
 const maxImageManifestBytes = 1024 * 1024;
 
 const manifestName = 'manifest.json';

@@ -14,7 +14,10 @@ import { ImagePuller } from './image-puller.ts';
 import { type ImageReference, isIdPrefix, isMoving, parseImage } from './image-reference.ts';
 import { ImageStore, type UsedImage } from './image-store.ts';
 
-/** How often an image may be removed just when it is needed. */
+/**
+ * Maximum number of attempts to obtain a Docker image that keeps being removed just before use. After that, the start
+ * fails.
+ */
 const maxAttempts = 5;
 
 export interface ImageRequest {

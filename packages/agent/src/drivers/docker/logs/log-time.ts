@@ -3,7 +3,7 @@
 // takes for `since`: seconds, a dot, nanoseconds.
 
 const shape = /^(\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d)(?:\.(\d{1,9}))?(Z|[+-]\d\d:\d\d)$/;
-/** Bytes at the start of a piece in which its time is looked for. */
+/** Maximum number of bytes at the start of a Docker log frame that are searched for its timestamp. */
 const maxTimeBytes = 40;
 const space = 0x20;
 

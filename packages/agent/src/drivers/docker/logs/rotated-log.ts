@@ -8,7 +8,10 @@ import { AppError, SafeDir } from '#base';
 
 const newline = 0x0a;
 const logMode = 0o644;
-/** Names that something else than a file has are passed over, so many in a row. */
+/**
+ * Maximum number of consecutive log file names that are skipped because a link or directory occupies them. After that,
+ * opening the log fails.
+ */
 const maxSkips = 64;
 
 export interface LogPlace {

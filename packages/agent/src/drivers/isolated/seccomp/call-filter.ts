@@ -26,7 +26,10 @@ const end = (value: number): Instruction => ({ code: 0x06, yes: 0, no: 0, value 
 const ifEqual = (value: number, yes: number, no: number): Instruction => ({ code: 0x15, yes, no, value });
 const ifAtLeast = (value: number, yes: number, no: number): Instruction => ({ code: 0x35, yes, no, value });
 const ifAnyBit = (value: number, yes: number, no: number): Instruction => ({ code: 0x45, yes, no, value });
-/** Longest jump of a comparison. */
+/**
+ * Maximum number of instructions that a conditional BPF jump can skip. Longer distances use an extra unconditional
+ * jump.
+ */
 const maxJump = 255;
 
 /** Where the kernel puts what it asks about; of an argument the lower half, which is all that the calls below take. */

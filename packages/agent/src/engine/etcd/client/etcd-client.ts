@@ -26,16 +26,20 @@ export interface CallOptions {
   readonly signal?: AbortSignal;
 }
 
-/** Time in which a connection to a member must be there, in milliseconds. */
+/** Timeout in milliseconds for connecting to an etcd member. After it, the attempt fails. */
 const connectTimeoutMs = 2_000;
 /**
- * Time for the first answer before it is asked again, or another member is, in milliseconds. What a member passed on to a
- * leader that has just died is lost, so this is about the time that a new one needs. Slow disks get more with each attempt.
+ * Timeout in milliseconds for the first attempt of an etcd call, after which it is retried, possibly on another member.
+ * A request forwarded to a leader that just died is lost, so this is about one election. Later attempts get longer, for
+ * slow disks.
  */
 const attemptTimeoutMs = 2_000;
-/** Time for an answer that only one member can give, in milliseconds. */
+/** Timeout in milliseconds for an etcd call that only one specific member can serve. After it, the call fails. */
 const memberTimeoutMs = 3_000;
-/** Time for all attempts, in milliseconds. Longer than etcd needs for a new leader (1 to 2 s). */
+/**
+ * Timeout in milliseconds for all attempts of an etcd call, longer than an etcd election (1 to 2 s). After it, the call
+ * fails.
+ */
 const callTimeoutMs = 10_000;
 /** A member that failed is not asked for this long while there are others, in milliseconds. */
 const avoidMs = 5_000;

@@ -20,9 +20,15 @@ const leafFlag = 2;
 const bucketFlag = 1;
 /** Page size where the first meta page does not tell, in bytes. */
 const usualPageBytes = 4096;
-/** Levels of a tree. A tree of all there is has fewer than ten. */
+/**
+ * Maximum depth of a B+tree in an etcd database file. Real trees have fewer than ten levels, so a deeper one is
+ * reported as damaged.
+ */
 const maxDepth = 32;
-/** Longest run of pages that belong together, in bytes: a value is never longer than a request. */
+/**
+ * Maximum size in bytes of a run of contiguous pages in an etcd database file. No value is larger than a request, so a
+ * larger run is reported as damaged.
+ */
 const maxNodeBytes = 256 * 1024 * 1024;
 
 interface Meta {

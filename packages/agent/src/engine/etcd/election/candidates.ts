@@ -29,7 +29,10 @@ export interface CandidatesDependencies {
 
 /** Pause before a watch that broke is opened again, in milliseconds. */
 const retryPauseMs = 200;
-/** Time to read who stands. Without an answer nobody knows who leads, and a leader steps down. Milliseconds. */
+/**
+ * Timeout in milliseconds for reading the leader election's candidates. After it, the leader is unknown, and a leader
+ * steps down.
+ */
 const readTimeoutMs = 1_000;
 
 export class Candidates {

@@ -16,7 +16,7 @@ export interface LeaseDependencies {
   readonly onOutOfSpace?: () => void;
 }
 
-/** Time to give back a lease, in milliseconds. It ends by itself otherwise. */
+/** Timeout in milliseconds for revoking an etcd lease. After it, the lease is left to expire. */
 const revokeTimeoutMs = 2_000;
 
 export class Lease {

@@ -6,7 +6,7 @@ import type { Clock, Logger, LogLevel } from '#base';
 
 /** Pause between two looks at the file, in milliseconds. */
 const pollMs = 500;
-/** The file is emptied when it has this many bytes, all of them read. */
+/** Size in bytes at which a managed etcd's log file is truncated, once all of it has been read. */
 const maxLogBytes = 8 * 1024 * 1024;
 /** Bytes read at once. */
 const chunkBytes = 64 * 1024;

@@ -21,9 +21,15 @@ import {
 const service = '/etcdserverpb.Cluster';
 const maintenance = '/etcdserverpb.Maintenance';
 const nothing = Buffer.alloc(0);
-/** Time for a defragmentation, in milliseconds: some seconds for each gigabyte. */
+/**
+ * Timeout in milliseconds for an etcd defragmentation, which takes a few seconds per gigabyte. After it, the call
+ * fails.
+ */
 const defragmentTimeoutMs = 120_000;
-/** Time that a change of members may take to settle before the next one, in milliseconds. etcd wants 5 s of peace. */
+/**
+ * Maximum time in milliseconds to wait for an etcd membership change to settle before the next one. etcd requires 5 s
+ * of stability.
+ */
 const settleTimeoutMs = 30_000;
 /** Pause before a change that was refused is tried again, in milliseconds. */
 const settlePauseMs = 250;

@@ -27,7 +27,7 @@ interface Running {
 
 /** Pause between two looks at whether it lives, in milliseconds. */
 const pollMs = 200;
-/** Time it gets to end in order before it is killed, in milliseconds. */
+/** Timeout in milliseconds for a managed etcd to shut down gracefully. After it, the process is killed. */
 const stopTimeoutMs = 10_000;
 
 /** Ends etcd when the agent's end of a pipe closes, which the kernel does however the agent ends. */

@@ -81,15 +81,24 @@ export interface ManagedEtcdDependencies {
   readonly carryPeers?: CarryPeers | undefined;
 }
 
-/** Longest path of a socket, in bytes: the kernel's limit. */
+/**
+ * Maximum size in bytes of a managed etcd's socket path, just under the kernel's limit. A longer path is not used as it
+ * is.
+ */
 const maxSocketPath = 100;
 /** Pause before an etcd that ended by itself is started again, in milliseconds; it doubles up to 32 times that. */
 const restartPauseMs = 250;
 /** After this time an etcd that ended was not a failed start, in milliseconds. */
 const steadyMs = 60_000;
-/** For etcd to come up alone with what it has, in milliseconds. */
+/**
+ * Timeout in milliseconds for a managed etcd to start as a single member from its existing data during recovery. After
+ * it, the recovery fails.
+ */
 const recoverTimeoutMs = 300_000;
-/** For the others to agree that this member goes, in milliseconds. */
+/**
+ * Timeout in milliseconds for the other etcd members to agree to this member's removal. After it, the agent stops
+ * waiting.
+ */
 const leaveTimeoutMs = 10_000;
 
 export class ManagedEtcd {

@@ -7,7 +7,7 @@ import { formatNumber, isNumber, parseNumber } from '../../value/number.ts';
 import { composed, isArray, makeObject, sortedKeys, type Value } from '../../value/value.ts';
 import { ArgumentError } from '../spec.ts';
 
-/** Levels of a document. */
+/** Maximum nesting depth of a JSON document in HCL's JSON functions. Deeper documents are an error. */
 const maxDepth = 200;
 
 const unsafe = /[<>&\u2028\u2029]/g;

@@ -8,7 +8,7 @@ import { ArgumentError } from '../spec.ts';
 import { fromPlain } from './json.ts';
 import { scalarTags } from './yaml-scalars.ts';
 
-/** Aliases may multiply a document; this many nodes through aliases are let through. */
+/** Maximum expansion of aliases in a YAML document decoded in HCL (the parser's `maxAliasCount`). More is an error. */
 const maxAliases = 100;
 
 function library(): typeof import('yaml') {

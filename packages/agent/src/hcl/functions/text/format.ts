@@ -12,7 +12,7 @@ import { encodeJson } from '../encoding/json.ts';
 import { FunctionError, type FunctionSpec } from '../spec.ts';
 import { countGraphemes, splitGraphemes } from './graphemes.ts';
 
-/** Widest field that a width or precision may ask for. Characters. */
+/** Maximum field width or precision in characters in HCL's `format`. Higher values are an error. */
 const maxWidth = 1000;
 
 const verbText =

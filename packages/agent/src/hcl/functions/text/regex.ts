@@ -6,7 +6,7 @@ import { maxRegexSize, regexSize } from '#base';
 import type { Budget } from '../../budget.ts';
 import { ArgumentError } from '../spec.ts';
 
-/** Characters of a pattern. */
+/** Maximum length in characters of a regular expression in an HCL function. Longer ones are an error. */
 const maxPatternLength = 1000;
 
 /** `$1`, `${1}`, `$name`, `${name}` and `$$` in the replacement, as in Go. */

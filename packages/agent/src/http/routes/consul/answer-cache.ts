@@ -3,7 +3,7 @@
 
 import { AppError, type Clock } from '#base';
 
-/** Answers kept; the oldest go first. */
+/** Maximum number of responses in the Consul API's agent cache. The oldest are evicted first. */
 const maxKept = 1_000;
 /** How old one may be where the request does not say. Milliseconds. */
 const usualAgeMs = 1_000;

@@ -8,7 +8,7 @@ import type { Call, Entry } from '../../request/call.ts';
 import type { Outcome } from '../../response/outcome.ts';
 import { agentOf } from './ask.ts';
 
-/** Values of keys and whole transactions, in bytes. Larger: 413. */
+/** Maximum size in bytes of a KV value or a whole transaction. Larger requests get a 413. */
 export const maxValueBytes = 512 * 1024;
 /** Room for a body that is refused with the right text, instead of at once. */
 const bodyRoomBytes = 4 * 1024 * 1024;

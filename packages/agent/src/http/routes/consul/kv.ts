@@ -29,7 +29,7 @@ import { jsonBody, rawBody } from './body.ts';
 import { checkBody, checkFrom, serviceBody, serviceFrom } from './catalog.ts';
 import { get, maxValueBytes, nameIn, put, remove } from './entry.ts';
 
-/** Operations in one transaction. */
+/** Maximum number of operations in one KV transaction. Requests with more get a 413. */
 const maxOps = 128;
 
 /** @throws AppError when several are given that exclude each other */

@@ -8,7 +8,7 @@ import type { ServiceOwner } from './service.ts';
 
 const minInterval = second;
 const minTimeout = second;
-/** Bytes of a request body in an http check. */
+/** Maximum size in bytes of the request body of an HTTP check. Larger ones are rejected. */
 const maxBodyBytes = 64 * 1024;
 
 const typesOf: Readonly<Record<string, readonly string[]>> = {

@@ -8,7 +8,7 @@ import { escapesAllocDir, isInterpolated } from '../path.ts';
 /** Levels of `<task>/local`, where the path of a payload begins. */
 const localDepth = 2;
 
-/** Templates of one task. */
+/** Maximum number of templates in one task. Jobs with more are rejected. */
 export const maxTaskTemplates = 1_000;
 
 /** Length of a checksum in hexadecimal digits. */

@@ -9,7 +9,9 @@ import { validateAffinities, validateConstraints } from '../placement.ts';
 const minCpu = 1;
 /** MiB; less than this no process starts */
 const minMemoryMb = 10;
-/** What a single request may name, so that sums stay exact integers: MHz or MiB. */
+/**
+ * Maximum value of one resource request, in MHz or MiB, so that sums remain exact integers. Higher values are rejected.
+ */
 const maxAmount = 2 ** 40;
 
 export function validateTaskResources(errors: ErrorList, resources: Resources): void {

@@ -12,7 +12,7 @@ import { validateTaskFiles } from './files.ts';
 import { validateIdentities, validateVault } from './identity.ts';
 import { validateLogs, validateTaskResources } from './task-resources.ts';
 
-/** A task's name is a directory's name: bytes. */
+/** Maximum size in bytes of a task name, which is also a directory name. Longer names are rejected. */
 const maxTaskNameBytes = 128;
 /** Names of directories in an allocation. Those that begin with a dot belong to the client as well. */
 const reservedNames = new Set(['alloc', 'local', 'private', 'secrets', 'tmp']);

@@ -4,7 +4,7 @@ import type { CSIVolume } from '@serai/api';
 import { ErrorList, quote } from '../error-list.ts';
 import { csiAccessModes, csiAttachmentModes } from './volume.ts';
 
-/** Longest id of a volume, and of a plugin. Characters. */
+/** Maximum length in characters of a CSI volume or plugin ID. Longer IDs are rejected. */
 export const maxCsiIdLength = 256;
 
 /** `made`: by its plugin; else the storage has it already. Empty: it can be stored. */

@@ -6,9 +6,9 @@ import { AppError } from '#base';
 import type { StateReader } from '../../reader.ts';
 import type { Tx } from '../../tx.ts';
 
-/** Auth methods of a region. */
+/** Maximum number of auth methods in a region. Creating more fails. */
 export const maxAuthMethods = 1_000;
-/** Binding rules of a region: a login tries those of its method. */
+/** Maximum number of binding rules in a region. Creating more fails. A login evaluates all rules of its auth method. */
 export const maxBindingRules = 10_000;
 
 export const authMethod = (state: StateReader, name: string): ACLAuthMethod | undefined =>

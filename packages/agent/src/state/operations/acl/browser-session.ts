@@ -5,9 +5,9 @@ import { AppError } from '#base';
 import type { SessionRow } from '../../tables/acl-rows.ts';
 import type { Tx } from '../../tx.ts';
 
-/** Sessions at once. */
+/** Maximum number of browser sessions in a region. Creating more fails. */
 export const maxSessions = 10_000;
-/** … of one token; the oldest ends for another one. */
+/** Maximum number of browser sessions per token. A new session beyond it ends the oldest. */
 export const maxSessionsOfToken = 50;
 
 export function putBrowserSession(

@@ -6,7 +6,7 @@ import type { AclTokenRow, OneTimeTokenRow } from '../../tables/acl-rows.ts';
 import type { Tx } from '../../tx.ts';
 import { aclToken, isTokenExpired } from './token.ts';
 
-/** One-time tokens at once; each is gone after ten minutes at the latest. */
+/** Maximum number of one-time tokens, each of which expires within ten minutes. Creating more fails. */
 export const maxOneTimeTokens = 10_000;
 
 export function putOneTimeToken(

@@ -7,7 +7,7 @@ import type { StateReader } from '../../reader.ts';
 import { jobKey } from '../../tables/keys.ts';
 import type { Tx } from '../../tx.ts';
 
-/** Policies of a region: each is kept compiled. */
+/** Maximum number of ACL policies in a region, each of which is kept compiled. Creating more fails. */
 export const maxAclPolicies = 20_000;
 
 export const aclPolicy = (state: StateReader, name: string): ACLPolicy | undefined =>

@@ -7,7 +7,7 @@ import type { StateReader } from '../../reader.ts';
 import type { Tx } from '../../tx.ts';
 import { aclPolicy } from './policy.ts';
 
-/** Roles of a region. */
+/** Maximum number of ACL roles in a region. Creating more fails. */
 export const maxAclRoles = 20_000;
 
 export const aclRole = (state: StateReader, id: string): ACLRole | undefined => state.get('aclRoles', id);

@@ -8,9 +8,12 @@ import type { AclTokenRow } from '../../tables/acl-rows.ts';
 import type { Tx } from '../../tx.ts';
 import { aclRole, aclRoleByName } from './role.ts';
 
-/** Tokens of a region. */
+/** Maximum number of ACL tokens in a region. Creating more fails. */
 export const maxAclTokens = 1_000_000;
-/** Expired rows that one collection deletes, of tokens and of one-time tokens. */
+/**
+ * Maximum number of expired ACL tokens, and separately of one-time tokens, that one garbage collection deletes. The
+ * rest waits for the next.
+ */
 export const maxExpiredTokens = 500;
 
 export const aclToken = (state: StateReader, accessorId: string): AclTokenRow | undefined =>

@@ -7,7 +7,7 @@ import type { CatalogGrantKind, CatalogGrantRow, CatalogGrants } from '../../tab
 import { catalogGrantKey } from '../../tables/keys.ts';
 import type { Tx } from '../../tx.ts';
 
-/** Policies, roles, auth methods and binding rules together. */
+/** Maximum total number of catalog ACL policies, roles, auth methods and binding rules. Creating more fails. */
 export const maxCatalogGrants = 50_000;
 
 export function catalogGrant<K extends CatalogGrantKind>(

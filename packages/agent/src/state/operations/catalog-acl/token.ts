@@ -8,9 +8,11 @@ import { catalogGrantKey } from '../../tables/keys.ts';
 import type { Tx } from '../../tx.ts';
 import { catalogGrant, catalogGrantsOf, deleteCatalogGrant } from './grant.ts';
 
-/** Tokens of the catalog, those of logins included. */
+/** Maximum number of catalog ACL tokens, including those from logins. Creating more fails. */
 export const maxCatalogTokens = 1_000_000;
-/** Expired ones that go with each new one. */
+/**
+ * Maximum number of expired catalog ACL tokens deleted each time a token is written. The rest waits for later writes.
+ */
 const maxExpired = 100;
 
 export const catalogToken = (state: StateReader, accessorId: string): CatalogTokenRow | undefined =>

@@ -9,7 +9,7 @@ import type { Tx } from '../../tx.ts';
 
 export type KvInput = Pick<KvPair, 'Key' | 'Value' | 'Flags' | 'LongFlags'>;
 
-/** Keys that one operation deletes; the rest of a larger tree takes the next. */
+/** Maximum number of KV keys that one operation deletes. The rest of a larger tree is deleted by further operations. */
 export const maxKeysDeletedAtOnce = 1_000;
 /** Traces are dropped after this, in milliseconds: who waits for a change has asked again by then. */
 export const kvTraceLifeMs = 15 * 60_000;

@@ -28,7 +28,10 @@ export class TxnRefused extends AppError {
   }
 }
 
-/** Approximate size of the results of one KV transaction. More: 413, and the transaction is rolled back. */
+/**
+ * Approximate maximum size in bytes of one KV transaction's results. A larger transaction is rolled back and gets a
+ * 413.
+ */
 const maxTxnResultBytes = 32 * 1024 * 1024;
 
 /** @throws TxnRefused, or AppError `limit` if the results exceed `maxTxnResultBytes` */

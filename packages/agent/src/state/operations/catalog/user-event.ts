@@ -5,7 +5,7 @@ import type { UserEvent } from '@serai/api';
 import { numberKey } from '../../tables/keys.ts';
 import type { Tx } from '../../tx.ts';
 
-/** The oldest go first. */
+/** Maximum number of user events that the catalog keeps. The oldest are deleted first. */
 export const maxUserEvents = 256;
 
 export function addUserEvent(tx: Tx, event: UserEvent): void {

@@ -88,7 +88,7 @@ function ownVersions(tx: Tx, job: Job): JobVersion[] {
   return [...tx.list('jobVersions', { prefix })];
 }
 
-/** Tagged versions of one job; further ones are refused. */
+/** Maximum number of tagged versions of one job. Tagging more fails. */
 export const maxTaggedVersions = 100;
 
 /** Nomad answers these with status 500. */

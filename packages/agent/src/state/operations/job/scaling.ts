@@ -7,7 +7,7 @@ import { equalObjects } from '#model';
 import { jobKey } from '../../tables/keys.ts';
 import type { Tx } from '../../tx.ts';
 
-/** Scaling events kept per task group. */
+/** Maximum number of scaling events kept per task group. The oldest are dropped first. */
 export const maxScalingEvents = 20;
 
 /** Makes the stored policies those of the job; a stopped job has none. */

@@ -7,9 +7,11 @@ import { clusterKey } from '../../tables/keys.ts';
 import type { ClusterMetadata, PkiAuthorityRow } from '../../tables/pki-rows.ts';
 import type { Tx } from '../../tx.ts';
 
-/** Roots that are believed at once: each makes every handshake's chain longer. */
+/**
+ * Maximum number of root CAs trusted at once, each of which lengthens the chain in every handshake. Adding more fails.
+ */
 export const maxTrustedRoots = 4;
-/** CAs that are believed no longer and still shown. */
+/** Maximum number of retired CAs that are still listed. Further ones are deleted. */
 export const maxRetiredAuthorities = 16;
 
 export type NewAuthority = Omit<PkiAuthorityRow, 'CreateIndex' | 'ModifyIndex'>;

@@ -5,7 +5,7 @@ import { AppError } from '#base';
 import type { JoinTokenRow } from '../../tables/pki-rows.ts';
 import type { Tx } from '../../tx.ts';
 
-/** Tokens at once: more are a mistake of a script. */
+/** Maximum number of join tokens. Creating more fails, since it indicates a runaway script. */
 export const maxJoinTokens = 10_000;
 
 export function createJoinTokenRow(

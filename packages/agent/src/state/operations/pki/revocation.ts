@@ -11,7 +11,7 @@ import { certificatesOf, holderOf } from './certificate.ts';
 
 /** How long a machine may sleep past its certificate and still come back by its key. Milliseconds: 90 days. */
 export const holderKeptMs = 90 * 86_400_000;
-/** Rows that one collection deletes. */
+/** Maximum number of expired PKI rows that one garbage collection deletes. The rest waits for the next. */
 export const maxExpiredRows = 500;
 
 export interface Revocation {

@@ -7,7 +7,10 @@ import type { StateReader } from '../../reader.ts';
 import type { RootKeyRow } from '../../tables/secret-rows.ts';
 import type { Tx } from '../../tx.ts';
 
-/** Keys that wait to be removed; more are a script that rotates in a loop. */
+/**
+ * Maximum number of root keys, including those awaiting removal. Further rotations fail, since they indicate a runaway
+ * script.
+ */
 export const maxRootKeys = 64;
 
 export type NewRootKey = Pick<

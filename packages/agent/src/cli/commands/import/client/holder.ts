@@ -10,7 +10,10 @@ import { launch } from '../../../background/launch.ts';
 import { runningProcess } from '../../../background/pid-file.ts';
 import type { CommandContext } from '../../../command.ts';
 
-/** It looks at each process first: a second is usual. Milliseconds */
+/**
+ * Timeout in milliseconds for the process that takes over a Nomad client's tasks to start. It inspects each process
+ * first, which usually takes a second. After the timeout, the step fails.
+ */
 const startTimeoutMs = 30_000;
 const lookMs = 20;
 

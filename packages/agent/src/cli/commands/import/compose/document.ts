@@ -7,11 +7,17 @@ import { AppError } from '#base';
 import { type Interpolation, interpolate } from './interpolate.ts';
 import { isSection, type Section, scalar, section, texts } from './reading.ts';
 
-/** Nodes that aliases may stand for, as many times the size of the file. */
+/**
+ * Maximum expansion of YAML aliases in a Compose file (the parser's `maxAliasCount`). Files that expand further are
+ * rejected.
+ */
 const maxAliasCount = 1_000;
-/** Services that extend one another in a row. */
+/** Maximum number of Compose services in one `extends` chain. Longer chains are rejected as circular. */
 const maxExtends = 20;
-/** Size of a Compose file once aliases, variables and `extends` are expanded: characters, plus 16 for each value. */
+/**
+ * Maximum size of a Compose file after expanding aliases, variables and `extends`, in characters plus 16 per value.
+ * Larger files are rejected.
+ */
 export const maxExpandedSize = 8 * 1024 * 1024;
 const sizePerValue = 16;
 

@@ -4,7 +4,10 @@
 import { AppError } from '#base';
 import { type Interpolation, interpolate } from './interpolate.ts';
 
-/** Characters of all values in an env file, with their variables replaced. */
+/**
+ * Maximum total length in characters of the values in a Compose env file, after interpolation. Larger files are
+ * rejected.
+ */
 const maxEnvFileLength = 8 * 1024 * 1024;
 
 const escapes: Readonly<Record<string, string>> = {

@@ -4,9 +4,9 @@
 
 import { AppError } from '#base';
 
-/** Variables inside of the defaults of variables. */
+/** Maximum nesting depth of variables in the defaults of Compose variables. Deeper nesting is rejected. */
 const maxDepth = 20;
-/** Characters of one Compose value with its variables replaced. */
+/** Maximum length in characters of one Compose value after interpolation. Longer values are rejected. */
 const maxValueLength = 1024 * 1024;
 
 export interface Interpolation {

@@ -102,7 +102,7 @@ export function ports(value: unknown): PortUse[] {
   });
 }
 
-/** Ports that one entry may stand for. */
+/** Maximum number of ports in one Compose port range. Larger ranges are rejected. */
 const maxPorts = 100;
 
 function portRange(text: string): PortUse[] {

@@ -14,7 +14,7 @@ import { type OldNode, readFacts } from './facts.ts';
 import type { NewDoor, OldDoor } from './move.ts';
 import { inParallel, type Json, OldApi, part } from './old-api.ts';
 
-/** For an answer of a client's agent. Milliseconds. */
+/** Timeout in milliseconds for a client agent's response during a migration from Nomad. After it, the request fails. */
 const agentTimeoutMs = 10_000;
 
 /** Where the new servers are: what is set for the old cluster says nothing about them. */

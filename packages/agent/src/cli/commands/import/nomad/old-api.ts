@@ -4,9 +4,12 @@
 import { type ApiClient, ApiError, type ApiResponse, readMeta } from '@serai/api';
 import { AppError } from '#base';
 
-/** Requests that are open at a time. */
+/** Maximum number of concurrent requests to the cluster that is being migrated. Further ones wait. */
 const maxOpen = 16;
-/** For one answer: an agent may be stuck, and its machine go on to accept connections. Milliseconds. */
+/**
+ * Timeout in milliseconds for one response from the cluster that is being migrated, whose agent may hang while still
+ * accepting connections. After it, the request fails.
+ */
 const answerTimeoutMs = 60_000;
 
 export type Json = Readonly<Record<string, unknown>>;

@@ -12,7 +12,7 @@ import { jsonBody } from '../body.ts';
 import { get, mustName, put } from '../entry.ts';
 import { filterOf } from '../select.ts';
 
-/** Longest and usual wait for a change of one service, in milliseconds. */
+/** Maximum wait in milliseconds of a blocking query for one of an agent's services. Longer waits are clamped. */
 const maxWaitMs = 600_000;
 const usualWaitMs = 300_000;
 
@@ -159,7 +159,7 @@ const reports =
   };
 
 const updateBody = struct('CheckUpdate', { Status: str, Output: str });
-/** Characters of output that are kept. */
+/** Maximum length in characters of the output in a check update. Longer output is truncated. */
 const maxOutputLength = 4_096;
 
 async function update(call: Call): Promise<Outcome> {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The only place that touches timers and dates. Everything else takes a Clock.
+// The Clock interface and its system implementation. This is the only file that may use timers and dates directly.
 
 export interface Timer {
   cancel(): void;
@@ -53,7 +53,7 @@ class SystemClock implements Clock {
   }
 }
 
-/** `sleep` in terms of `after`, for every Clock. */
+/** Implements `Clock.sleep` on top of `after`. Rejects with the signal's reason when it is aborted. */
 export function sleepOn(clock: Pick<Clock, 'after'>, delayMs: number, signal?: AbortSignal): Promise<void> {
   return new Promise((resolve, reject) => {
     if (signal?.aborted) {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
-// One error class for everything that can go wrong in a way a caller should tell apart.
+// AppError, the one error class for all failures that callers need to distinguish.
 
-/** What went wrong, in one word per case. HTTP status and CLI exit code follow from it (see `httpStatus`). */
+/** The category of an AppError. It determines the HTTP status (see `httpStatus`) and the CLI exit code. */
 export type ErrorCode =
   /** input that can't be used: the caller must change it */
   | 'invalid'
@@ -46,7 +46,10 @@ export interface AppErrorOptions {
   readonly cause?: unknown;
 }
 
-/** The message goes to the user as it is: say what was wrong, where, and what to do. */
+/**
+ * An error with a code and an HTTP status. Its message reaches the user unchanged, so it should name the object, the
+ * cause and the fix.
+ */
 export class AppError extends Error {
   override readonly name = 'AppError';
   readonly code: ErrorCode;
@@ -76,7 +79,7 @@ export function assertNever(value: never, what = 'value'): never {
   throw new Error(`unexpected ${what}: ${String(value)}`);
 }
 
-/** For values the surrounding code guarantees; a failure is a bug in Serai. */
+/** Returns `value`, or throws if it is null or undefined. Use it only where a missing value would be a bug in Serai. */
 export function must<T>(value: T | null | undefined, what: string): T {
   if (value === null || value === undefined) throw new Error(`missing ${what}`);
   return value;

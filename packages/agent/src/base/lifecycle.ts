@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Things that are started once and stopped once, in reverse order.
+// Starts components in order and stops them in reverse order.
 
 import type { Logger } from './log.ts';
 

@@ -80,7 +80,9 @@ export class LogHub {
   }
 }
 
-/** `    2026-11-22T02:00:00.000Z [INFO]  client: message: key=value` */
+/**
+ * Formats a log entry as text: `2026-11-22T02:00:00.000Z [INFO]  client: message: key=value`, indented by four spaces.
+ */
 export function formatText(entry: LogEntry): string {
   const level = `[${entry.level.toUpperCase()}]`.padEnd(7);
   const name = entry.name === '' ? '' : `${entry.name}: `;
@@ -117,7 +119,7 @@ function textValue(value: unknown): string {
   return /^[^\s"=\u0000-\u001f]+$/.test(cut) ? cut : JSON.stringify(cut);
 }
 
-/** Drops everything. */
+/** A logger that discards all entries. */
 export const nullLogger: Logger = {
   trace: () => {},
   debug: () => {},

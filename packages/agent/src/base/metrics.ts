@@ -30,7 +30,10 @@ export interface Quantile {
   readonly rank: number;
   readonly value: number;
 }
-/** Gauges that each of many things has. Never changes, so what is made of it may be kept. */
+/**
+ * A table of gauges with the same names for many label sets, one row each. It is immutable, so derived data can be
+ * cached.
+ */
 export interface GaugeTable {
   /** in order, and no other gauge's name lies between them */
   readonly names: readonly string[];
@@ -46,7 +49,7 @@ export interface MetricsSnapshot {
   readonly samples: readonly SampleSummary[];
 }
 
-/** Those of its table as well. */
+/** Returns all gauges of a metrics snapshot, including those in its gauge table. */
 export function allGauges({
   gauges,
   table,
@@ -62,7 +65,10 @@ export function allGauges({
  * memory.
  */
 export const maxSeries = 20_000;
-/** Of these so many are kept for the agent's own, that belong to no job and no allocation. */
+/**
+ * Number of series out of `maxSeries` that are reserved for the agent's own metrics, which belong to no job or
+ * allocation.
+ */
 export const ownSeries = 4_000;
 /** Labels of what comes and goes with the users' work. */
 const workLabels = ['alloc_id', 'job'] as const;
@@ -80,7 +86,10 @@ interface MutableSummary extends Series {
   max: number;
 }
 
-/** Keeps the current and the last full interval (Nomad: 10 s), and totals since the start for Prometheus. */
+/**
+ * In-memory metrics store. Keeps the current and the last full interval (10 s in Nomad), and totals since startup for
+ * Prometheus.
+ */
 export class MetricsRegistry implements Metrics {
   readonly #nowMs: () => number;
   readonly #intervalMs: number;
@@ -252,7 +261,7 @@ function seriesKey(name: string, labels: Labels): string {
   return key;
 }
 
-/** Drops everything. */
+/** A Metrics implementation that discards all values. */
 export const nullMetrics: Metrics = {
   incr: () => {},
   gauge: () => {},

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The only place that touches randomness. Everything else takes a Random.
+// The Random interface and its implementations. This is the only file that may use system randomness directly.
 
 /** Taken when it is needed: most commands draw nothing, and would only wait for it to load. */
 const crypto = (): typeof import('node:crypto') => process.getBuiltinModule('node:crypto');
@@ -51,7 +51,7 @@ export const systemRandom: Random = {
   bytes: (count) => crypto().randomBytes(count),
 };
 
-/** Same seed, same numbers: for tests, simulation and the scheduler's shuffles. Not for secrets. */
+/** Returns a deterministic Random for tests, simulation and the scheduler's shuffles. Never use it for secrets. */
 export function seededRandom(seed: number | string): Random {
   let state = typeof seed === 'number' ? seed >>> 0 : hash32(seed);
   // mulberry32
@@ -75,7 +75,7 @@ export function seededRandom(seed: number | string): Random {
   };
 }
 
-/** FNV-1a, 32 bit. */
+/** Returns the 32-bit FNV-1a hash of a string. */
 export function hash32(text: string): number {
   let h = 0x811c9dc5;
   for (let i = 0; i < text.length; i++) h = Math.imul(h ^ text.charCodeAt(i), 0x01000193);

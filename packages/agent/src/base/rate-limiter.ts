@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// How much each of many callers may do: a bucket per caller that fills steadily, and calls that take from it what they cost.
+// Token bucket rate limiting: each caller has a bucket that refills steadily, and each call takes its cost from it.
 
 import type { Clock } from './clock.ts';
 import { AppError } from './errors.ts';
@@ -60,10 +60,10 @@ export class RateLimiter {
   }
 }
 
-/** Units that a call takes, by how routes and methods are declared. */
+/** The cost of one call in rate limiter tokens, by the rate class of its route or RPC method. */
 export const rateCosts = { read: 1, list: 2, write: 5, stream: 5, expensive: 20 } as const;
 
-/** With the time after which it is worth another try. */
+/** Creates the "too many requests" error, which includes the time after which to retry. */
 export function tooMany(who: string, waitMs: number): AppError {
   const seconds = Math.max(1, Math.ceil(waitMs / 1_000));
   return new AppError('limit', `too many requests ${who}: try again in ${seconds} s`, {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// A value that must not reach a log, an error text or a JSON body by accident.
+// A wrapper that keeps a secret value from accidentally reaching logs, error messages or JSON.
 
 import { inspect } from 'node:util';
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
-// The wall clock as an agent believes it. A machine's clock can be set wrong, by years, and be set right again minutes later;
-// who follows at once stops tasks whose deadline seems over, deletes what seems old, and signs certificates that are valid in
-// another year. So time goes on as it did for a while, and a clock that stays where it was set is believed then.
+// A wall clock that delays accepting clock jumps. A machine's clock can be set wrong by years and corrected minutes
+// later. Following it immediately would stop tasks whose deadline seems past, delete data that seems old, and sign
+// certificates for the wrong year. So time continues as before for a while, and a jump is accepted only if it persists.
 
 import { uptime } from 'node:os';
 import { type Clock, sleepOn, type Timer } from './clock.ts';

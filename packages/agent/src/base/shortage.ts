@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// A machine that is short of something for a while: processes, files, memory, room on a disk. What fails for that is no
-// verdict on what was tried.
+// Detects and retries temporary resource exhaustion (processes, file descriptors, memory, disk space). Such failures do
+// not mean that the operation itself is invalid.
 
 import type { Clock } from './clock.ts';
 
@@ -16,7 +16,7 @@ const shortages: ReadonlySet<unknown> = new Set([
 /** Maximum number of nested error causes inspected to detect resource exhaustion. Deeper causes are ignored. */
 const maxCauses = 10;
 
-/** Whether the system refused for lack of something; also as the cause of another error. */
+/** Whether an error, or one of its causes, reports that the system ran out of a resource. */
 export function isShortage(error: unknown): boolean {
   let at = error;
   for (let depth = 0; depth < maxCauses && at instanceof Error; depth++, at = at.cause)
@@ -24,7 +24,7 @@ export function isShortage(error: unknown): boolean {
   return false;
 }
 
-/** Does it again while the machine is short of something; after the last attempt its error is the caller's. */
+/** Runs `work` and retries it while it fails from resource exhaustion. Rethrows the error of the last attempt. */
 export async function throughShortage<T>(
   { clock, attempts, pauseMs, signal }: ShortageOptions,
   work: () => T | Promise<T>,

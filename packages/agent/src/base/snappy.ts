@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Snappy's block format, in which Nomad keeps the payload of a dispatched job. What is written is not made smaller: the
-// format allows that, and payloads are short.
+// Snappy's block format, in which Nomad stores a dispatched job's payload. The encoder does not compress, which the
+// format allows, because payloads are small.
 
 import { AppError } from './errors.ts';
 
@@ -25,7 +25,7 @@ export function snappyEncode(plain: Uint8Array): Buffer {
 
 const damaged = (): AppError => new AppError('invalid', 'the text is not in the format of Snappy');
 
-/** @throws AppError `invalid`, also when it would become longer than `maxBytes` */
+/** Decompresses a Snappy block. @throws AppError `invalid` if it is corrupt or would exceed `maxBytes` */
 export function snappyDecode(block: Uint8Array, maxBytes: number): Buffer {
   let at = 0;
   const byte = (): number => {

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Whether the wall clock has gone evenly for a while. What its date says is over may only seem so: who deletes by dates asks first.
+// Detects whether the wall clock has run without jumps for a while. Code that deletes data by date checks this first,
+// because data may only seem expired after a jump.
 
 import type { Clock } from './clock.ts';
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Background work with an owner: nothing floats, and stop() waits for all of it.
+// Tracks background work, so that no promise is left unowned and stop() can wait for all of it.
 
 import type { Logger } from './log.ts';
 

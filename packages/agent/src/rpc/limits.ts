@@ -10,8 +10,8 @@ export interface MessageLimits {
   /** Maximum nesting depth of an RPC message. Deeper messages are rejected. */
   readonly maxDepth: number;
   /**
-   * Maximum total size in bytes of incomplete or unhandled RPC messages on one connection. The message that exceeds it
-   * is rejected.
+   * Maximum total size in bytes of incomplete or unhandled RPC messages on one connection. The stream that exceeds it
+   * is closed.
    */
   readonly maxPendingBytes: number;
 }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// A batch while it fills: the tables with all its writes, and the outcome of each operation until the commit is known.
+// An uncommitted batch: the tables with all of its writes applied, and each operation's result until the commit
+// completes.
 
 import { AppError } from '#base';
 import type { TableIndexes } from './reader.ts';
@@ -19,7 +20,7 @@ export interface PendingWrite {
 
 type Outcome = { readonly result: unknown } | { readonly error: AppError };
 
-/** One operation of a batch that is committed: where one batch holds many, `changes` are its own. */
+/** One operation of a committed batch, with the row changes that this operation made. */
 export interface CommittedOperation {
   /** as passed to `WriteLoop.write`; '' when another server wrote it */
   readonly name: string;

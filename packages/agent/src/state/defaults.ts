@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: MPL-2.0
-// Rows that exist before anybody wrote them.
+// Default rows that exist before anything is written.
 
 import { AutopilotConfig, make, Namespace, NodePool, SchedulerConfiguration } from '@serai/api';
 
-/** Bin packing; preemption for system jobs only, as in Nomad. */
+/** The default scheduler configuration: bin packing, with preemption for system jobs only, as in Nomad. */
 export const defaultSchedulerConfig: SchedulerConfiguration = make(SchedulerConfiguration, {
   SchedulerAlgorithm: 'binpack',
   PreemptionConfig: {
@@ -14,7 +14,7 @@ export const defaultSchedulerConfig: SchedulerConfiguration = make(SchedulerConf
   },
 });
 
-/** As Nomad's. Durations in nanoseconds. */
+/** The default autopilot configuration, the same as Nomad's. Durations are in nanoseconds. */
 export const defaultAutopilotConfig: AutopilotConfig = make(AutopilotConfig, {
   CleanupDeadServers: true,
   LastContactThreshold: 200_000_000,
@@ -27,7 +27,7 @@ export const defaultNamespace: Namespace = make(Namespace, {
   Description: 'Default shared namespace',
 });
 
-/** The pools that can't be deleted. */
+/** The built-in node pools `all` and `default`, which can't be deleted. */
 export const builtInNodePools: readonly NodePool[] = [
   make(NodePool, { Name: 'all', Description: 'Node pool with all nodes in the cluster.' }),
   make(NodePool, { Name: 'default', Description: 'Default node pool.' }),

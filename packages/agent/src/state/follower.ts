@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Keeps the tables of a server that does not write up to date from the engine's stream of batches.
+// Keeps a follower's tables up to date from the engine's stream of batches.
 
 import { AppError, type Clock, type Logger, TaskSet } from '#base';
 import type { StateEngine } from './state-engine.ts';
@@ -15,7 +15,10 @@ export interface StateFollowerDependencies {
 /** Pause after the stream broke. Milliseconds. */
 const retryMs = 500;
 
-/** Runs while this server does not write: the tables have one writer at a time. */
+/**
+ * Applies the engine's committed batches to the tables. Runs only while this server is not the writer, since the tables
+ * have one writer at a time.
+ */
 export class StateFollower {
   readonly #with: StateFollowerDependencies;
   readonly #tasks: TaskSet;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Freezing of rows: on in tests, where it finds code that changes what it read; off in production, where it costs.
+// Freezes rows to catch code that mutates what it reads. Enabled in tests, and disabled in production for speed.
 
 /** Freezes a value and all it holds; stops at what is frozen already. */
 export function deepFreeze<T>(value: T): T {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Sharing of equal values among rows that were read: a million parsed allocations repeat the ids of a few thousand nodes, the
-// resources of a few groups and some hundred scores. Rows that this process wrote share them by themselves.
+// Interns equal values among loaded rows. A million parsed allocations repeat a few thousand node IDs, the resources of
+// a few groups and a few hundred scores. Rows that this process wrote already share them.
 
 import type { Allocation, AllocMetric, NodeScoreMeta } from '@serai/api';
 

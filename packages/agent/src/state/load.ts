@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Stored rows → tables, as an engine gives them when it opens or after a restore.
+// Builds the tables from the stored rows that an engine provides at startup or after a restore.
 
 import { deepFreeze } from './freeze.ts';
 import { Interner } from './intern.ts';
@@ -26,7 +26,10 @@ export interface LoadedTables {
   readonly tableIndexes: TableIndexes;
 }
 
-/** Rows come in any order; an allocation waits until the job version it refers to is there. */
+/**
+ * Builds the tables from stored rows in any order. An allocation is held back until the job version that it refers to
+ * is loaded.
+ */
 export async function loadTables(
   rows: AsyncIterable<StoredRow>,
   options: { freezeRows: boolean },

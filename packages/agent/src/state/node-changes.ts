@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Which nodes changed, or had allocations changed, at which index: so that a scheduler that kept its picture of the
-// fleet reads only those again.
+// Tracks at which index each node or its allocations changed, so that a scheduler with a cached fleet rereads only
+// those nodes.
 
 import type { Allocation } from '@serai/api';
 import type { RowChange } from './tx.ts';

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Everything that can be read from the tables; the same for a snapshot and for an operation in the write loop.
-// Arrays are in id order. Those of an index stay the same object while their rows do, so callers may cache by identity; not so
-// those of allocations.
+// Read access to the tables, shared by snapshots and write transactions. Arrays are in ID order. Index results keep
+// their identity while their rows are unchanged, so callers may cache by identity, except for allocations.
 
 import type {
   Allocation,
@@ -41,14 +40,14 @@ import {
 import type { JobScalingEvents, JobVersion, PeriodicLaunch, Rows, TableName } from './tables/rows.ts';
 import { type TableSet, tableOf } from './tables/table.ts';
 
-/** Where a list by creation starts: at this row, inclusive. */
+/** The inclusive start and the direction of a listing in creation order. */
 export interface CreationRange {
   readonly from?: { readonly createIndex: number; readonly id: string };
   /** newest first */
   readonly reverse?: boolean;
 }
 
-/** Index at which each table last changed; 0: never. */
+/** The index at which each table last changed, or 0 if it never did. */
 export type TableIndexes = Readonly<Partial<Record<TableName, number>>>;
 
 export abstract class StateReader {

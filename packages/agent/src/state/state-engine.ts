@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// What state needs of an engine. Declared here, since state does not know the engine module; every engine satisfies it.
+// The engine interface that the state module needs. It is declared here because state must not import the engine
+// module.
 
 import type { Readable } from 'node:stream';
 

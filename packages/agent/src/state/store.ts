@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// The tables at the newest committed index: snapshots, blocking queries, and the two ways in: a batch the write loop
-// committed itself, or a batch read from the engine.
+// The state store at the latest committed index. It provides snapshots and blocking queries, and applies batches from
+// the local write loop or from the engine.
 
 import { AppError, type Clock } from '#base';
 import type { CommittedOperation } from './batch.ts';
@@ -20,7 +20,7 @@ import { WatchHub, WatchSet } from './watch.ts';
 /** Distinct values that the rows of a follower can share: those of the nodes and jobs that are at work. */
 const sharedValues = 4096;
 
-/** The tables at one index; never changes. Taking one costs nothing, so don't keep it longer than needed. */
+/** An immutable view of the tables at one index. Taking one is free, so don't hold it longer than needed. */
 export class StateSnapshot extends StateReader {
   readonly index: number;
   readonly tables: TableSet;

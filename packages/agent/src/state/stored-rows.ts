@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Tables → stored rows: the other way round than when a state is loaded.
+// Converts tables to stored rows, the inverse of loading the state.
 
 import type { TableIndexes } from './reader.ts';
 import type { StoredRow } from './state-engine.ts';

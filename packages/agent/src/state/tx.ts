@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// What an operation works on: the newest tables with its own writes on top. Thrown away when the operation throws.
+// The transaction that an operation runs in: the latest tables plus its own writes. It is discarded if the operation
+// throws.
 
 import { deepFreeze } from './freeze.ts';
 import { StateReader, type TableIndexes } from './reader.ts';
@@ -9,7 +10,7 @@ import type { Rows, TableName } from './tables/rows.ts';
 import { changeRow, type MutableTableSet, type TableSet } from './tables/table.ts';
 import { type Edit, newEdit } from './tree/tree.ts';
 
-/** One row before and after. */
+/** A change to one row, with its value before and after. */
 export interface RowChange<N extends TableName = TableName> {
   readonly table: N;
   readonly key: string;
@@ -36,8 +37,8 @@ export interface TxBase {
 }
 
 /**
- * Reads see the operation's own writes. Collect rows before writing to the table they come from: an iterator
- * over a table that changes meanwhile is undefined; arrays are safe.
+ * A write transaction, whose reads see its own writes. Collect rows into an array before writing to their table,
+ * because iterating over a table while it changes is undefined.
  */
 export class Tx extends StateReader {
   readonly index: number;

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: MPL-2.0
-// Who waits for which rows. A commit costs a map look-up per changed row and index value, and the wake-ups it causes;
-// waiters for other rows cost nothing.
+// Tracks which blocking queries wait for which rows. A commit costs one map lookup per changed row and index value,
+// plus its wake-ups. Waiters on other rows cost nothing.
 
 import { type IndexName, indexesOf, watchGroupOf } from './tables/definitions.ts';
 import { type TableName, tableNames } from './tables/rows.ts';
 import type { RowChange } from './tx.ts';
 
-/** What a blocking query depends on. Empty: everything. */
+/** The set of keys that a blocking query depends on. An empty set matches every change. */
 export class WatchSet {
   /** key → group: of groups that nobody waits in no key is made when rows change */
   readonly keys = new Map<string, string>();

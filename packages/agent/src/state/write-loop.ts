@@ -12,7 +12,10 @@ import type { StateEngine } from './state-engine.ts';
 import type { StateStore } from './store.ts';
 import type { Tx } from './tx.ts';
 
-/** A pure function of the transaction: no time, no randomness, nothing asynchronous. May run more than once. */
+/**
+ * A write to the state, as a pure, synchronous function of the transaction. It must not use the clock or randomness,
+ * and may run more than once.
+ */
 export type Operation<T> = (tx: Tx) => T;
 
 export interface WriteResult<T> {
@@ -40,7 +43,7 @@ export interface WriteLoopDependencies {
 
 /** Default maximum number of writes queued for the write loop. Further ones fail with a `limit` error. */
 export const defaultMaxQueued = 8192;
-/** Rows at which a batch is closed and the next one begun. */
+/** Default number of changed rows at which a batch is closed and the next one begins. */
 export const defaultTargetChanges = 1000;
 /** Rows written before others get a turn of the event loop; the operation that reaches it is finished. Some 5 ms of work. */
 const rowsPerTurn = 200;
@@ -334,7 +337,9 @@ function unknownOutcome(): AppError {
   );
 }
 
-/** Nothing was written, since this server does not lead: another one may take it. */
+/**
+ * Whether a write failed without effect because this server is not the leader, so that it can be retried on another.
+ */
 export function wasNotWritten(error: unknown): boolean {
   return error instanceof AppError && error.context['written'] === false;
 }

@@ -9,8 +9,8 @@ import type { TlsStore } from '#pki';
 import { ServerCalls } from '#server';
 
 /**
- * Timeout in milliseconds for a server to respond to a request for gossip settings. After it, only the other servers'
- * responses count.
+ * Timeout in milliseconds for a server to respond to a request for the gossip keys or the etcd members. After it, only
+ * the other servers' responses count.
  */
 const askTimeoutMs = 10_000;
 

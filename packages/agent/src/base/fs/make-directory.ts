@@ -4,8 +4,8 @@ import { existsSync, mkdirSync, statSync } from 'node:fs';
 import { dirname } from 'node:path';
 
 /**
- * As `mkdir -p`, for paths that users choose. Node's own `recursive` never ends, and can't be interrupted, where a file system
- * takes no directories: /proc.
+ * Creates a directory and its parents, like `mkdir -p`, for user-supplied paths. Node's `recursive` option hangs
+ * uninterruptibly on file systems that allow no new directories, such as /proc.
  */
 export function makeDirectory(path: string, mode: number): void {
   try {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// /proc/self/mountinfo.
+// Parses the mount table in /proc/self/mountinfo.
 
 export interface MountPoint {
   readonly mountPoint: string;
@@ -31,7 +31,9 @@ export function parseMountInfo(text: string): MountPoint[] {
   return out;
 }
 
-/** The mount that holds a path: the longest mount point above it, the last one when mounted twice. */
+/**
+ * Returns the mount that contains a path: the longest mount point above it, and the last one if it is mounted twice.
+ */
 export function mountOf(mounts: readonly MountPoint[], path: string): MountPoint | undefined {
   let best: MountPoint | undefined;
   for (const mount of mounts) {

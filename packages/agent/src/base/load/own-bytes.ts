@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: MPL-2.0
-// Bytes that are kept for long. Node cuts small buffers out of shared blocks, and each of them keeps its whole block alive:
-// what counts as megabytes would be ten times as much.
+// Buffers for long-lived data. Node slices small buffers from shared pools, and each slice keeps its whole pool alive,
+// which can multiply memory use by ten.
 
-/** In memory of their own; the same buffer when it has that already. */
+/**
+ * Returns the data in a buffer that does not share its memory. Returns the same buffer if it already owns its memory.
+ */
 export function ownBytes(from: string | Buffer): Buffer {
   if (typeof from !== 'string' && from.length === from.buffer.byteLength) return from;
   const own = Buffer.allocUnsafeSlow(Buffer.byteLength(from));

@@ -1,15 +1,15 @@
 // SPDX-License-Identifier: MPL-2.0
-// Long work in pieces, so that one user's large request does not keep others waiting.
+// Splits long-running work into slices, so that one large request does not block the event loop.
 
-/** Yields wherever others may have their turn; returns the result. */
+/** Long-running work as a generator that yields wherever it can be paused and returns its result. */
 export type Slices<T> = Generator<undefined, T, undefined>;
 
-/** To its end, without a pause. */
+/** Runs sliced work to completion synchronously and returns its result. */
 export function atOnce<T>(work: Slices<T>): T {
   for (let slice = work.next(); ; slice = work.next()) if (slice.done) return slice.value;
 }
 
-/** One turn of the event loop for each piece. */
+/** Runs sliced work to completion, yielding to the event loop after each slice. */
 export async function inTurns<T>(work: Slices<T>): Promise<T> {
   for (let slice = work.next(); ; slice = work.next()) {
     if (slice.done) return slice.value;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Values by declaration: to bytes and back.
+// Schema-driven msgpack encoding and decoding.
 
 import { decoderFor } from './decode.ts';
 import { encoderFor } from './encode.ts';
@@ -19,7 +19,7 @@ export function encodeMsgpack<T>(shape: MsgpackShape<T>, value: T): Buffer {
   return writer.finish();
 }
 
-/** One object at the start of the bytes; what stands behind it is not looked at. */
+/** Decodes the first msgpack object in `bytes`. Trailing bytes are ignored. */
 export function decodeMsgpack<T>(
   shape: MsgpackShape<T>,
   bytes: Uint8Array,

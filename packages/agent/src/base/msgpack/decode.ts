@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Declaration → function that reads a value, with Go's tolerance: unknown keys are skipped, missing ones are zero, nil
-// is zero, an array is a struct by position.
+// Compiles a schema into a msgpack decoder that is as lenient as Go's: unknown keys are skipped, missing keys and nil
+// become zero values, and an array decodes into a struct by position.
 
 import { encodedKey } from './encode.ts';
 import { type MsgpackReader, setOwn } from './reader.ts';

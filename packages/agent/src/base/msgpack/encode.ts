@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Declaration → function that writes a value. Made once per declaration.
+// Compiles a schema into a msgpack encoder, once per schema.
 
 import { ownBytes } from '../load/own-bytes.ts';
 import { elementOf, isEmptyValue, type MsgpackShape, zeroValue } from './shape.ts';
@@ -201,7 +201,7 @@ function isPresent(shape: MsgpackShape, field: Field, record: Fields): boolean {
   return !shape.omitEmpty || !isEmptyValue(field.shape, value);
 }
 
-/** The name of a field as msgpack. */
+/** Returns a field name encoded as a msgpack string. */
 export function encodedKey(name: string): Buffer {
   const writer = new MsgpackWriter();
   writer.str(name);

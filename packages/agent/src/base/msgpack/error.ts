@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: MPL-2.0
-// Texts as Go's codec words them: real agents and their users have seen these.
+// Msgpack decoding errors, worded exactly like those of Go's codec for compatibility.
 
 import { AppError } from '../errors.ts';
 
-/** Bytes that are not the message they should be. `position` counts from the start of the stream. */
+/** Error for malformed or unexpected msgpack input. `position` is the offset from the start of the stream. */
 export class MsgpackError extends AppError {
   readonly position: number;
   readonly reason: string;
@@ -36,7 +36,7 @@ const names: Readonly<Record<number, string>> = {
   223: 'map32',
 };
 
-/** `cb/float` */
+/** Describes a msgpack type byte for error messages, such as `cb/float`. */
 export function descriptor(byte: number): string {
   return `${byte.toString(16)}/${names[byte] ?? familyName(byte)}`;
 }

@@ -4,7 +4,7 @@
 import { zeroTimeText } from './shape.ts';
 
 export const timeBytes = 15;
-/** Form with an extra byte for the seconds of an odd zone offset. */
+/** Size in bytes of the long form of a binary Go time, which has an extra byte for the seconds of the zone offset. */
 export const timeBytesLong = 16;
 
 const unixSecondsOfYear1 = 62_135_596_800;
@@ -17,7 +17,7 @@ const maxSeconds = 315_537_897_599;
 
 const rfc3339 = /^(\d{4})-(\d\d)-(\d\d)T(\d\d):(\d\d):(\d\d)(?:\.(\d{1,9}))?(?:Z|([+-])(\d\d):(\d\d))$/;
 
-/** Writes 15 bytes at the position. False when the text is not RFC 3339. */
+/** Writes an RFC 3339 time as Go's 15-byte binary form at offset `at`. Returns false if the string is not RFC 3339. */
 export function writeGoTime(text: string, target: Buffer, at: number): boolean {
   if (text === zeroTimeText) {
     target.fill(0, at, at + timeBytes);
@@ -45,7 +45,10 @@ export function writeGoTime(text: string, target: Buffer, at: number): boolean {
   return true;
 }
 
-/** RFC 3339 as Go prints it, or undefined when the bytes are no time between the years 1 and 9999. */
+/**
+ * Reads a binary Go time and formats it as RFC 3339, as Go does. Returns undefined unless it is a valid time in the
+ * years 1 to 9999.
+ */
 export function readGoTime(source: Buffer, at: number, length: number): string | undefined {
   const version = source[at];
   if (!((version === 1 && length === timeBytes) || (version === 2 && length === timeBytesLong)))

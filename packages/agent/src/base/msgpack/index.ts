@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Msgpack as Go's codec writes it for Nomad's RPC and Serf's gossip. Knows declarations by their form only.
+// Msgpack codec compatible with Go's, for Nomad's RPC and Serf's gossip. Depends only on the structure of schemas, not
+// on the API package.
 
 export * from './codec.ts';
 export { MsgpackError } from './error.ts';

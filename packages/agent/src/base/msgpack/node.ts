@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// A message without a declaration, as a tree that keeps what the bytes said: raw strings as bytes, the family and size
-// of numbers. Written again it gives the same bytes, if they were written as Go's codec does.
+// Schemaless msgpack messages as a lossless tree that keeps raw strings as bytes and the type and width of numbers.
+// Re-encoding gives the same bytes if Go's codec wrote the original.
 
 import { MsgpackReader } from './reader.ts';
 import { MsgpackWriter } from './writer.ts';
@@ -72,7 +72,7 @@ export function writeNode(writer: MsgpackWriter, node: MsgpackNode): void {
   else writer.float(node.value);
 }
 
-/** All objects that stand one behind the other in these bytes. */
+/** Decodes all consecutive msgpack objects in `bytes` into schemaless trees. */
 export function decodeNodes(bytes: Uint8Array): MsgpackNode[] {
   const reader = new MsgpackReader(bytes);
   const nodes: MsgpackNode[] = [];

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Reads msgpack with Go's tolerance, and never trusts a declared length: what is not there is an error before anything
-// is allocated.
+// Reads msgpack as leniently as Go does. Declared lengths are checked against the input before anything is allocated.
 
 import { descriptor, MsgpackError } from './error.ts';
 import { readGoTime, timeBytes, timeBytesLong } from './go-time.ts';
@@ -331,7 +330,7 @@ export class MsgpackReader {
   }
 }
 
-/** `__proto__` as a key must become an own property, never a prototype. */
+/** Sets an own property on `target`, even if the key is `__proto__`, which prevents prototype pollution. */
 export function setOwn(target: Record<string, unknown>, key: string, value: unknown): void {
   if (key === '__proto__')
     Object.defineProperty(target, key, { value, enumerable: true, configurable: true, writable: true });

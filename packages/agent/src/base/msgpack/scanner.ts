@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Finds where a msgpack object ends in a stream that comes in pieces: nothing on the wire says how long a message is.
-// Looks at each byte once, keeps no bytes, and refuses what is too large before it has arrived.
+// Finds the end of a msgpack object in a chunked stream, since messages have no length prefix. Examines each byte once,
+// buffers nothing, and rejects oversized messages before they have fully arrived.
 
 import { descriptor, MsgpackError } from './error.ts';
 

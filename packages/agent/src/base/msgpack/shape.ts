@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What the codec must know of a value's declaration. The schemas of the API package have this form.
+// The schema interface that the msgpack codec needs. The API package's schemas satisfy it.
 
 export interface MsgpackShape<T = unknown> {
   readonly kind:
@@ -38,7 +38,7 @@ export function elementOf(shape: MsgpackShape): MsgpackShape {
   return shape.of();
 }
 
-/** The value Go gives a variable nobody set. A struct is new each time. */
+/** Returns Go's zero value for a schema. Structs are newly allocated on each call. */
 export function zeroValue(shape: MsgpackShape): unknown {
   switch (shape.kind) {
     case 'string':
@@ -63,7 +63,10 @@ export function zeroValue(shape: MsgpackShape): unknown {
   }
 }
 
-/** Empty in the sense of Go's `omitempty`: zero, nil, no elements, or a struct of nothing but such. */
+/**
+ * Whether a value is empty in the sense of Go's `omitempty`: zero, nil, without elements, or a struct of only empty
+ * fields.
+ */
 export function isEmptyValue(shape: MsgpackShape, value: unknown): boolean {
   if (value === null || value === undefined) return true;
   switch (shape.kind) {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Short texts come again and again: states, names of tasks, namespaces. The one that was made before is used again, which saves a
-// call into the runtime, and memory in each row that keeps it.
+// Interns short strings that recur in messages, such as statuses, task names and namespaces. This saves a call into the
+// runtime, and memory in each row that holds the string.
 
 /** Bytes of a text that is remembered. Tokens and keys are longer. */
 const shortBytes = 15;
@@ -8,7 +8,7 @@ const places = 512;
 
 const known: string[] = new Array<string>(places).fill('');
 
-/** UTF-8. */
+/** Decodes a range of a buffer as UTF-8, reusing a cached string for short values. */
 export function textOf(buffer: Buffer, start: number, length: number): string {
   if (length > shortBytes) return buffer.toString('utf8', start, start + length);
   let hash = 0;

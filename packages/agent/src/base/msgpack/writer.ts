@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Msgpack bytes as Go's codec writes them: strings never in str8, bytes in string containers, signed and unsigned
-// integers in their own families.
+// Writes msgpack exactly as Go's codec does: no str8, bytes in string containers, and separate formats for signed and
+// unsigned integers.
 
 import { timeBytes, writeGoTime } from './go-time.ts';
 
@@ -19,7 +19,9 @@ const shortText = 64;
  */
 const maxAnyDepth = 100;
 
-/** The value in memory does not fit its declaration: a bug of the caller, not bad input. */
+/**
+ * Error for a value that does not match its schema during encoding. It indicates a bug in the caller, not bad input.
+ */
 export class MsgpackEncodeError extends Error {
   override readonly name = 'MsgpackEncodeError';
 }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Where the program's own files lie, however it was installed. Every installation is one folder:
+// Locates Serai's own files, however it was installed. Every installation is one directory:
 //   serai                 launcher, finds Node and starts the bundle
 //   dist/                 bundle: entries, chunks/, ui/, native/, build.json
 //   node_modules/         the Node that runs it
@@ -25,7 +25,10 @@ export interface ProgramFiles {
   readonly asset: (source: string) => string;
 }
 
-/** @param module where a module of `base` lies, as source or in the bundle */
+/**
+ * Returns the locations of the installation's files. @param module path of a module of `base`, as source or in the
+ * bundle
+ */
 export function programFilesOf(module: string): ProgramFiles {
   const folder = dirname(module);
   const isSource = module.endsWith('.ts');

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Files below a directory that hostile tasks can write to. See safe-dir.ts for what is promised.
+// Safe file access below a directory that hostile tasks can write to. See safe-dir.ts for the guarantees.
 
 export * from './path.ts';
 export * from './safe-dir.ts';

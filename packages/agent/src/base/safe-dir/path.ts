@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Relative paths as users, jobs and peers give them, before they touch a file system.
+// Validates relative paths from users, jobs and peers before they reach the file system.
 
 import { AppError } from '../errors.ts';
 
@@ -17,9 +17,9 @@ export const maxSafeDepth = 128;
 const maxNameBytes = 255;
 
 /**
- * Splits a relative path into its names. `''`, `.` and `/` are the root itself; a leading `/` means the root, as in
- * Nomad's file API; `a//b/./c` is `a/b/c`.
- * @throws AppError `invalid` for `..`, NUL and over-long names: nothing is "cleaned" into another meaning.
+ * Splits a relative path into its components. `''`, `.` and `/` are the root itself, a leading `/` means the root as in
+ * Nomad's file API, and `a//b/./c` is `a/b/c`. @throws AppError `invalid` for `..`, NUL and overlong names, which are
+ * never normalized away
  */
 export function splitSafePath(path: string): string[] {
   if (path.includes('\0')) throw new AppError('invalid', 'path must not contain a NUL byte');

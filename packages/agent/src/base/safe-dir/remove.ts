@@ -44,7 +44,7 @@ export interface RemoveOptions {
   readonly random: Random;
 }
 
-/** Removes the entry `name` of an open directory. Nothing there is an error only when not `recursive`. */
+/** Removes the entry `name` from an open directory. A missing entry is an error only without `recursive`. */
 export async function removeTree(directory: FileHandle, name: string, options: RemoveOptions): Promise<void> {
   const bytes = Buffer.from(name);
   if (!options.recursive) {

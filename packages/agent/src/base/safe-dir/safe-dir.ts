@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: MPL-2.0
-// Everything the agent does below a directory that tasks can write to goes through here.
+// Confined file access. All agent operations below a directory that tasks can write to go through here.
 //
-// Promise: no call ever reads, writes, lists or removes anything outside the root through a symbolic link, `..`, an
-// absolute path or a race with a task that swaps entries meanwhile; no call blocks on a FIFO or opens a device.
-// Not covered: hard links (the kernel's protected_hardlinks is the guard) and what root has mounted below.
+// Guarantee: no call reads, writes, lists or removes anything outside the root through a symlink, `..`, an absolute
+// path or a race with a task that swaps entries. No call blocks on a FIFO or opens a device. Not covered: hard links
+// (the kernel's protected_hardlinks guards against those) and anything that root has mounted below the directory.
 
 import type { Stats } from 'node:fs';
 import { constants } from 'node:fs';
@@ -42,7 +42,7 @@ import {
 
 /** Maximum number of entries in a directory listing. More are an error, since a task can create millions. */
 export const maxListEntries = 100_000;
-/** Most bytes `readFile` returns when the caller names no bound. */
+/** Default maximum size in bytes of a file that `SafeDir.readFile` reads. */
 export const defaultReadBytes = 1024 * 1024;
 /**
  * Maximum number of attempts at a file operation whose target keeps appearing or disappearing between steps. After
@@ -95,7 +95,10 @@ export interface SafeDirOptions {
   readonly random?: Random;
 }
 
-/** Holds no file open between calls. `root` itself and everything above it must not be writable for tasks. */
+/**
+ * File operations confined to the directory `root`, safe against symlinks and races. Keeps no file open between calls.
+ * Tasks must not be able to modify `root` itself or its ancestors.
+ */
 export class SafeDir {
   readonly root: string;
   readonly #links: LinkPolicy;

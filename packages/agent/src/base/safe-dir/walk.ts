@@ -21,8 +21,8 @@ const directoryFlags = oPath | constants.O_NOFOLLOW | constants.O_DIRECTORY;
 const maxLinks = 40;
 
 /**
- * `refuse`: a symbolic link anywhere in the path is an error.
- * `inside`: links are followed as long as they stay below the root; absolute ones count from the root.
+ * How a confined path treats symlinks. `refuse`: any symlink in the path is an error. `inside`: symlinks are followed
+ * while they stay below the root, and absolute ones are relative to the root.
  */
 export type LinkPolicy = 'refuse' | 'inside';
 
@@ -37,7 +37,7 @@ export function kindOf(stats: Stats | BigIntStats): EntryKind {
   return 'device';
 }
 
-/** Path under which the kernel reaches a name in an open directory. */
+/** Returns the /proc/self/fd path of an entry in an open directory, as a substitute for openat(). */
 export function childPath(directory: FileHandle, name: string): string;
 export function childPath(directory: FileHandle, name: string | Buffer): string | Buffer;
 export function childPath(directory: FileHandle, name: string | Buffer): string | Buffer {
@@ -45,7 +45,7 @@ export function childPath(directory: FileHandle, name: string | Buffer): string 
   return typeof name === 'string' ? prefix + name : Buffer.concat([Buffer.from(prefix), name]);
 }
 
-/** Path under which the kernel reaches what is open, itself. */
+/** Returns the /proc/self/fd path of an open file handle. */
 export function selfPath(handle: FileHandle): string {
   return `/proc/self/fd/${handle.fd}`;
 }
@@ -63,20 +63,20 @@ export function openChildDirectory(directory: FileHandle, name: string | Buffer)
   return open(childPath(directory, name), directoryFlags);
 }
 
-/** Opens an entry of any kind without touching it; a symbolic link is opened itself. */
+/** Opens a directory entry of any type with O_PATH, without side effects. A symlink is opened itself, not followed. */
 export function openChildEntry(directory: FileHandle, name: string): Promise<FileHandle> {
   return open(childPath(directory, name), entryFlags);
 }
 
-/** An entry's parent, open, and its name there. `name` is undefined for the root itself. */
+/** A resolved path: the open parent directory and the entry's name in it. `name` is undefined for the root itself. */
 export interface Place {
   readonly directory: FileHandle;
   readonly name: string | undefined;
 }
 
 /**
- * Calls `use` with the parent directory of what `names` leads to, and closes everything afterwards.
- * The last name is not looked at, except that with `inside` a link there is followed when `followLast` is set.
+ * Resolves `names`, calls `use` with the open parent directory, and closes everything afterwards. The last component is
+ * not inspected, except that a symlink there is followed with `inside` and `followLast`.
  */
 export async function withPlace<T>(
   options: {
@@ -210,7 +210,7 @@ export function linkError(path: string): AppError {
   );
 }
 
-/** The error of a system call as one that says which path of the caller it is about, without our own prefix. */
+/** Converts a system call error into an AppError that names the caller's path, without the internal prefix. */
 export function fsError(error: unknown, path: string): AppError {
   if (error instanceof AppError) return error;
   const quoted = JSON.stringify(path === '' ? '/' : path);

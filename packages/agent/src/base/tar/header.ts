@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What stands before each file of an archive: a block of 512 bytes, and pax records for what does not fit there.
+// Tar entry headers: a 512-byte block, plus pax records for values that do not fit in it.
 
 import { AppError } from '../errors.ts';
 
@@ -36,10 +36,10 @@ type Field = (typeof fields)[keyof typeof fields];
 
 const types = { file: '0', symlink: '2', directory: '5' } as const;
 
-/** The end of an archive. */
+/** The end-of-archive marker of a tar file: two blocks of zeros. */
 export const tarEnd = Buffer.alloc(2 * tarBlockBytes);
 
-/** What fills the last block of a file. */
+/** Returns the zero bytes that pad a tar entry of this size to a full block. */
 export function tarPadding(sizeBytes: number): Buffer {
   return Buffer.alloc((tarBlockBytes - (sizeBytes % tarBlockBytes)) % tarBlockBytes);
 }
@@ -107,7 +107,7 @@ export interface TarBlock {
   readonly entry: Omit<TarEntry, 'kind'>;
 }
 
-/** Undefined at the end of the archive. @throws AppError `invalid` */
+/** Parses a tar header block. Returns undefined for an end-of-archive block. @throws AppError `invalid` */
 export function parseTarBlock(header: Buffer): TarBlock | undefined {
   if (header.every((byte) => byte === 0)) return undefined;
   const text = ({ at, length }: Field): string => {
@@ -143,7 +143,7 @@ export function parseTarNumber(field: Buffer): number {
   return digits === '' ? 0 : Number.parseInt(digits, 8);
 }
 
-/** @throws AppError `invalid` */
+/** Parses the body of a pax extended header into its key/value records. @throws AppError `invalid` */
 export function parsePax(body: Buffer): ReadonlyMap<string, string> {
   const records = new Map<string, string>();
   for (let at = 0; at < body.length; ) {

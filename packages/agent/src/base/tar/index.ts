@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Archives in tar's format (ustar with pax records), piece by piece. Knows no file system.
+// Streaming reader and writer for tar archives (ustar with pax records). Does not access the file system.
 
 export * from './header.ts';
 export * from './reader.ts';

@@ -17,7 +17,7 @@ type NextBlock = () => Promise<Buffer>;
 
 const broken = (): AppError => new AppError('invalid', 'an archive has an invalid sparse file map');
 
-/** The old GNU format: the map is in the header and in the extension blocks that follow it. */
+/** Reads a sparse map in the old GNU format, from the header and the extension blocks that follow it. */
 export async function readGnuSparseMap(header: Buffer, nextBlock: NextBlock): Promise<SparseMap> {
   const numbers: number[] = [];
   for (let table = header.subarray(386, 483); ; table = (await nextBlock()).subarray(0, 505)) {
@@ -32,7 +32,10 @@ export async function readGnuSparseMap(header: Buffer, nextBlock: NextBlock): Pr
   }
 }
 
-/** The pax formats 0.1 (map in a record) and 1.0 (map before the data). Undefined if the file is not sparse. */
+/**
+ * Reads a sparse map in pax format 0.1 (in a record) or 1.0 (before the data). Returns undefined if the file is not
+ * sparse.
+ */
 export async function readPaxSparseMap(
   pax: ReadonlyMap<string, string>,
   nextBlock: NextBlock,

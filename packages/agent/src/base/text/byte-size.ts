@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Sizes as people write them.
+// Human-readable byte sizes.
 
 const units: Readonly<Record<string, number>> = {
   '': 1,
@@ -18,7 +18,9 @@ const units: Readonly<Record<string, number>> = {
   tib: 1024 ** 4,
 };
 
-/** Bytes, or undefined. "1M" and "1MiB" are binary, "1MB" is decimal. */
+/**
+ * Parses a size into bytes, or returns undefined if it is invalid. "1M" and "1MiB" are binary, and "1MB" is decimal.
+ */
 export function parseSize(text: string): number | undefined {
   const match = /^(\d+(?:\.\d+)?)\s*([a-z]*)$/i.exec(text.trim());
   const unit = units[(match?.[2] ?? '?').toLowerCase()];

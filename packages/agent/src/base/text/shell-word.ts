@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
-// Names that people chose, in commands that others copy into a shell.
+// Shell quoting for user-chosen names in commands that people copy into a shell.
 
-/** One word for a POSIX shell, whatever the text holds. */
+/** Quotes a string, if necessary, so that a POSIX shell reads it as one literal word. */
 export function shellWord(text: string): string {
   return /^[\w@%+:,./][\w@%+=:,./-]*$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
 }

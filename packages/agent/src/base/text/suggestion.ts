@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
-// "Did you mean …?"
+// Spelling suggestions for "Did you mean …?" hints.
 
-/** The nearest of the candidates, when it is near enough to be a slip of the finger. */
+/** Returns the candidate closest to `word`, if it is close enough for `word` to be a typo. */
 export function nearest(word: string, candidates: Iterable<string>): string | undefined {
   // A user's name of any length would make this slow for nothing.
   if (word.length > 64) return undefined;
@@ -19,13 +19,16 @@ export function nearest(word: string, candidates: Iterable<string>): string | un
   return best;
 }
 
-/** ` Did you mean "x"?`, or nothing. To be put behind a sentence. */
+/** Returns ` Did you mean "x"?` to append to a sentence, or '' if no candidate is close. */
 export function didYouMean(word: string, candidates: Iterable<string>): string {
   const name = nearest(word, candidates);
   return name === undefined ? '' : ` Did you mean ${JSON.stringify(name)}?`;
 }
 
-/** Insertions, deletions, replacements and swaps of neighbours. */
+/**
+ * Returns the edit distance between two strings, counting insertions, deletions, substitutions and adjacent
+ * transpositions.
+ */
 export function editDistance(a: string, b: string): number {
   let beforeLast: number[] = [];
   let last = Array.from({ length: b.length + 1 }, (_, i) => i);

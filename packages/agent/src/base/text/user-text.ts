@@ -1,10 +1,13 @@
 // SPDX-License-Identifier: MPL-2.0
-// The text of a file that a person saved. Every reader of users' files gets its text here: marks of the encoding are no
-// part of it, UTF-16 is read as meant, and what can't be read is told with its place and the next step.
+// Decodes text files that users supply. Byte order marks are removed, UTF-16 is supported, and undecodable input is
+// reported with its position and a fix.
 
 import { isUtf8 } from 'node:buffer';
 
-/** Throws an Error without the file's name, which the caller knows: `line 4 holds the byte 0xF6 …`. */
+/**
+ * Decodes a user's file as UTF-8 or UTF-16. Throws an Error such as `line 4 holds the byte 0xF6 …`, to which the caller
+ * adds the file name.
+ */
 export function userText(bytes: Uint8Array): string {
   const utf16 = utf16Order(bytes);
   if (utf16) return withLines(withoutMark(decodeUtf16(bytes, utf16)));
@@ -18,14 +21,14 @@ function withLines(text: string): string {
   return text.includes('\r') && !text.includes('\n') ? text.replaceAll('\r', '\n') : text;
 }
 
-/** For text that came in another way. */
+/** Removes a leading byte order mark from a string. */
 export function withoutMark(text: string): string {
   return text.startsWith('\u{feff}') ? text.slice(1) : text;
 }
 
 /**
- * Values of the environment that a file with Windows line ends sets (`source .env`) end in a carriage return. None of ours
- * may.
+ * Removes the trailing carriage return from the values of Serai's environment variables. Sourcing a file with Windows
+ * line endings (`source .env`) leaves one.
  */
 export function cleanEnvironment(
   env: Readonly<Record<string, string | undefined>>,

@@ -4,7 +4,10 @@
 import type { Job, Namespace, NodePool } from '@serai/api';
 import { ErrorList, quote } from './error-list.ts';
 
-/** Maximum length in characters of the description of a namespace, node pool or quota. Longer ones are rejected. */
+/**
+ * Maximum length in characters of the description of an object such as a namespace, node pool or ACL policy. Longer
+ * ones are rejected.
+ */
 export const maxDescriptionLength = 256;
 /** Maximum number of entries in the `meta` or in one list of names of a namespace or node pool. More are rejected. */
 export const maxDivisionEntries = 256;

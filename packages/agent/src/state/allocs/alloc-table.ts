@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// The table of allocations, of which there may be a million. Each gets a number, its slot, and the row is in one place: the
-// indexes hold slots. So a row that changes costs one short path, and a new one a few pushes.
+// The allocations table, designed for a million rows. Each allocation gets a slot number, its row is stored once, and
+// the indexes hold slots. An update therefore copies one short path, and an insert costs a few pushes.
 
 import type { Allocation } from '@serai/api';
 import { must } from '#base';
@@ -26,7 +26,7 @@ interface Family {
   lastSlot: number;
 }
 
-/** What is known of a node's allocations without a walk through them. */
+/** Summary of a node's allocations, available without iterating over them. */
 export interface OnNode {
   /** what they take together */
   readonly use: NodeUse;

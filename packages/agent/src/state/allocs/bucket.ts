@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: MPL-2.0
-// The slots of the allocations that have one value in an index. Joining is a push on a list that the versions share; who has
-// left, and the order by id, are seen to when somebody reads.
+// An index bucket: the slots of the allocations that share one index value. An insert pushes to a list that table
+// versions share. Removals and sorting by ID are applied lazily on read.
 
 import { type NodeUse, noUse } from '#model';
 import type { Edit } from '../tree/tree.ts';
 import { byId } from './id-index.ts';
 
-/** The row in a slot, if it has the value. */
+/** Returns the row in a slot if it still has the bucket's index value. */
 export type RowAt<R> = (slot: number) => R | undefined;
 
 /** Slots of those that have left may be as many as the others, and so many more; then the list is made anew. */

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: MPL-2.0
-// From ids to slots, by hashing: a tree of a million ids waits for cold memory at each of its levels.
+// Hash index from allocation IDs to slots. A tree of a million IDs would incur a cache miss at each level.
 //
-// Versions of a table share its hash tables and only ever add to them. What an entry says counts for a version when that has a
-// row in the slot, and no slot is used twice. A full hash table is replaced, for one version and those that follow it, by one
-// with their entries alone. There is one for each beginning of ids: so it is soon made, and a prefix is looked for in one.
+// Table versions share the hash tables and only add to them. An entry applies to a version if that version has a row in
+// the slot, and slots are never reused. A full hash table is replaced, for one version and its successors, by one that
+// has only their entries. The index is sharded by ID prefix, so a rebuild is fast and a prefix search reads one shard.
 
 import { hash32 } from '#base';
 import { keyRank, ranksOfTwoChars } from '../tree/key-rank.ts';
@@ -16,7 +16,7 @@ const maxLoad = 0.75;
 /** Places of the smallest hash table. */
 const minPlaces = 4;
 
-/** The rows of a version, by slot. */
+/** The rows of one table version, looked up by slot. */
 export interface SlotsWithIds {
   get(slot: number): { readonly ID: string } | undefined;
 }
@@ -68,7 +68,7 @@ class Shard {
   }
 }
 
-/** By the first two characters of the ids, in their order: 256 are in use for UUIDs. */
+/** Hash index from IDs to slots, sharded in order by the first two characters of the ID. UUIDs use 256 shards. */
 export type IdIndex = readonly (Shard | undefined)[];
 
 export const noIds: IdIndex = [];
@@ -77,7 +77,7 @@ function placeOf(id: string): number {
   return Math.floor(keyRank(id) / ranksOfTwoChars);
 }
 
-/** 0: these rows don't have it. */
+/** Returns the slot of an ID in this table version, or 0 if it is absent. */
 export function slotOf(index: IdIndex, rows: SlotsWithIds, id: string): number {
   const shard = index[placeOf(id)];
   if (!shard) return 0;
@@ -89,7 +89,7 @@ export function slotOf(index: IdIndex, rows: SlotsWithIds, id: string): number {
   }
 }
 
-/** Of an id that the rows don't have, and a slot that was never used. */
+/** Returns the index with an ID added. The ID must be absent from `rows`, and the slot must never have been used. */
 export function withId(index: IdIndex, rows: SlotsWithIds, id: string, slot: number): IdIndex {
   const place = placeOf(id);
   const known = index[place];
@@ -101,13 +101,13 @@ export function withId(index: IdIndex, rows: SlotsWithIds, id: string, slot: num
   return next;
 }
 
-/** Its entry goes when the hash table is replaced. */
+/** Records that an ID was deleted. Its entry is dropped when the shard is next rebuilt. */
 export function noteGone(index: IdIndex, id: string): void {
   const shard = index[placeOf(id)];
   if (shard) shard.hasGaps = true;
 }
 
-/** The rows with an id >= from, in the order of their ids. */
+/** Iterates in ID order over the rows whose ID is at least `from`. */
 export function* inIdOrder<R extends { readonly ID: string }>(
   index: IdIndex,
   rows: { get(slot: number): R | undefined },

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Persistent array from whole numbers to values. Neighbouring numbers share their nodes, so values that come one after another
-// are written and read without a search. What is empty takes no memory.
+// Persistent sparse array. Adjacent indexes share nodes, so sequential reads and writes need no search. Empty ranges
+// use no memory.
 
 import type { Edit } from '../tree/tree.ts';
 

@@ -9,7 +9,10 @@ import { csiVolumeKey, schedulerConfigKey, variableKey } from '../tables/keys.ts
 import type { Tx } from '../tx.ts';
 import { recountQuota } from './quota.ts';
 
-/** With `checkIndex` only when the configuration was last changed at that index; false: it was not. */
+/**
+ * Sets the scheduler configuration. With `checkIndex`, it does nothing and returns false unless the modify index
+ * matches.
+ */
 export function setSchedulerConfig(
   tx: Tx,
   config: SchedulerConfiguration,
@@ -26,7 +29,10 @@ export function setSchedulerConfig(
   return true;
 }
 
-/** As for the scheduler configuration. */
+/**
+ * Sets the autopilot configuration. With `checkIndex`, it does nothing and returns false unless the modify index
+ * matches.
+ */
 export function setAutopilotConfig(
   tx: Tx,
   config: AutopilotConfig,
@@ -50,7 +56,7 @@ export function upsertNodePools(tx: Tx, pools: readonly NodePool[]): void {
   }
 }
 
-/** Only pools that nothing uses; `region` is for the text of the refusal. */
+/** Deletes node pools, and throws for one that is built in or in use. `region` is used in the error message. */
 export function deleteNodePools(tx: Tx, names: readonly string[], region: string): void {
   for (const name of names) {
     if (builtInNodePools.some(({ Name }) => Name === name)) {
@@ -89,7 +95,10 @@ function refuseInUse(errors: readonly string[]): void {
   if (errors.length > 0) throw new AppError('conflict', formatErrors(errors), { status: 500 });
 }
 
-/** Only namespaces in which nothing runs or may run again; `region` is for the text of the refusal. */
+/**
+ * Deletes namespaces, and throws for the default one or one in which something runs or may run again. `region` is used
+ * in the error message.
+ */
 export function deleteNamespaces(tx: Tx, names: readonly string[], region: string): void {
   for (const name of names) {
     if (name === defaultNamespace.Name) {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What a change of an allocation means for the counters and the progress deadline of its deployment.
+// Updates a deployment's counters and progress deadline when its allocations change.
 
 import { type Allocation, type DeploymentState, zeroTime } from '@serai/api';
 import type { Tx } from '../tx.ts';

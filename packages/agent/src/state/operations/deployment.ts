@@ -18,7 +18,7 @@ import { upsertJob } from './job/job.ts';
 import { setStable } from './job/job-version.ts';
 import { isoOf, isoPlus } from './timestamp.ts';
 
-/** Nothing changes any more. */
+/** Whether a deployment is finished: failed, successful or canceled. */
 export function isTerminalDeployment({ Status }: Pick<Deployment, 'Status'>): boolean {
   return Status === 'failed' || Status === 'successful' || Status === 'cancelled';
 }
@@ -32,7 +32,7 @@ function changeable(tx: Tx, id: string): Deployment {
   return deployment;
 }
 
-/** A deployment that succeeded makes its job version stable. */
+/** Updates a deployment's status. A successful deployment marks its job version as stable. */
 export function writeDeploymentStatus(tx: Tx, update: DeploymentStatusUpdate): void {
   const deployment = changeable(tx, update.DeploymentID);
   tx.put('deployments', {
@@ -75,7 +75,7 @@ export interface AllocHealth extends DeploymentFollowUp {
   readonly update?: DeploymentStatusUpdate;
 }
 
-/** Health as an operator or the deployment watcher sets it. */
+/** Sets the deployment health of allocations, on behalf of an operator or the deployment watcher. */
 export function updateDeploymentAllocHealth(tx: Tx, health: AllocHealth): void {
   changeable(tx, health.deploymentId);
   const writer = new AllocWriter(tx, health.nowNs);
@@ -117,7 +117,7 @@ export interface Promotion {
   readonly nowNs: number;
 }
 
-/** Lets a deployment go on beyond its canaries. All of them must be healthy. */
+/** Promotes a deployment's canaries, all of which must be healthy, so that the rollout continues. */
 export function promoteDeployment(tx: Tx, promotion: Promotion): void {
   const deployment = changeable(tx, promotion.deploymentId);
   const groups = Object.entries(deployment.TaskGroups ?? {}).filter(
@@ -178,7 +178,7 @@ function clearCanaries(tx: Tx, groups: readonly (readonly [string, DeploymentSta
   writer.finish();
 }
 
-/** Garbage collection. */
+/** Deletes deployments for garbage collection. */
 export function deleteDeployments(tx: Tx, ids: readonly string[]): void {
   for (const id of ids) tx.delete('deployments', id);
 }

@@ -6,10 +6,7 @@ import type { Tx } from '../tx.ts';
 import { TouchedJobs } from './job/job-status.ts';
 import { setQueued } from './job/job-summary.ts';
 
-/**
- * Writes evaluations as given, with their indexes. One that completed and placed everything cancels the job's blocked
- * ones: there is nothing left to wait for.
- */
+/** Creates or updates evaluations. One that completed with everything placed cancels the job's blocked evaluations. */
 export function upsertEvals(tx: Tx, evals: readonly Evaluation[]): void {
   const jobs = new TouchedJobs(tx);
   for (const evaluation of evals) {
@@ -47,7 +44,7 @@ function cancelBlocked(tx: Tx, by: Evaluation, existing: Evaluation | undefined)
   }
 }
 
-/** Garbage collection; ids that are gone already don't matter. A job left without any is dead. */
+/** Deletes evaluations for garbage collection, ignoring unknown IDs. A job left without any becomes dead. */
 export function deleteEvals(tx: Tx, ids: readonly string[]): void {
   const jobs = new TouchedJobs(tx);
   for (const id of ids) {

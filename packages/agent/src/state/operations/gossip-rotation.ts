@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// When the gossip key was replaced last, and by which one: as the leader does it by itself.
+// Records the leader's most recent automatic rotation of the gossip key.
 
 import type { StateReader } from '../reader.ts';
 import { gossipRotationKey } from '../tables/keys.ts';
@@ -9,7 +9,7 @@ import type { Tx } from '../tx.ts';
 export const gossipRotation = (state: StateReader): GossipRotationRow | undefined =>
   state.get('gossipRotations', gossipRotationKey);
 
-/** Operation. */
+/** Stores the progress of the current gossip key rotation. */
 export function recordRotation(
   tx: Tx,
   rotation: Omit<GossipRotationRow, 'CreateIndex' | 'ModifyIndex'>,

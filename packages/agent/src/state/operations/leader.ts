@@ -1,15 +1,15 @@
 // SPDX-License-Identifier: MPL-2.0
-// Who writes, where several servers can.
+// Records which server is the leader.
 
 import type { StateReader } from '../reader.ts';
 import { leaderKey } from '../tables/keys.ts';
 import type { LeaderRow } from '../tables/rows.ts';
 import type { Tx } from '../tx.ts';
 
-/** The server that led last; it may have died since. */
+/** Returns the most recently recorded leader, which may have died since. */
 export const lastLeader = (state: StateReader): LeaderRow | undefined => state.get('leaders', leaderKey);
 
-/** Always writes: by this write the index moves on, and whoever led before can't commit any more. Operation. */
+/** Records a new leader. It always writes, which advances the index and fences the previous leader from committing. */
 export function recordLeader(tx: Tx, leader: Pick<LeaderRow, 'ServerID' | 'Name' | 'Address'>): void {
   const before = lastLeader(tx);
   tx.put('leaders', {

@@ -213,7 +213,7 @@ function lastDrain(node: Node, update: NodeDrainUpdate): DrainMetadata | null {
   };
 }
 
-/** By node id. Nodes that are gone are skipped. */
+/** Appends events to nodes, given by node ID. Unknown nodes are skipped. */
 export function upsertNodeEvents(tx: Tx, events: ReadonlyMap<string, readonly NodeEventInput[]>): void {
   for (const [id, inputs] of events) {
     const node = tx.node(id);
@@ -224,7 +224,9 @@ export function upsertNodeEvents(tx: Tx, events: ReadonlyMap<string, readonly No
   }
 }
 
-/** Purge. The allocations of the node stay: the evaluations passed in reconcile their jobs. */
+/**
+ * Purges nodes and their service registrations. Their allocations remain, and the given evaluations reconcile the jobs.
+ */
 export function deleteNodes(tx: Tx, ids: readonly string[], evals?: readonly Evaluation[]): void {
   for (const id of ids) {
     found(tx, id);

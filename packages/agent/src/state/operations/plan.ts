@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// The accepted part of a plan: stops, preemptions, placements, deployment and follow-up evaluations in one commit.
+// Applies the accepted part of a plan in one commit: stops, preemptions, placements, the deployment and follow-up
+// evaluations.
 
 import type { Allocation, Evaluation, Job } from '@serai/api';
 import { desiredStatus, isClientTerminal, isTerminal, type PlanResult } from '#model';

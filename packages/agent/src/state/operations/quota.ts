@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Quotas: their specifications, and what the namespaces that name one take together. The usage follows every change of an
-// allocation, so that nobody has to count.
+// State operations for quota specifications and the combined usage of their namespaces. Usage is updated incrementally
+// with each allocation change.
 
 import type { Allocation, QuotaSpec } from '@serai/api';
 import { AppError } from '#base';
@@ -16,7 +16,7 @@ export function upsertQuotas(tx: Tx, quotas: readonly QuotaSpec[]): void {
   }
 }
 
-/** Only quotas that no namespace names. */
+/** Deletes quota specifications, and throws for one that is unknown or that a namespace uses. */
 export function deleteQuotas(tx: Tx, names: readonly string[]): void {
   for (const name of names) {
     if (!tx.get('quotaSpecs', name))
@@ -33,7 +33,7 @@ export function deleteQuotas(tx: Tx, names: readonly string[]): void {
   }
 }
 
-/** Counts anew: after a namespace came to the quota or left it. Walks through all allocations. */
+/** Recomputes a quota's usage by scanning all allocations. Needed after a namespace is attached to it or detached. */
 export function recountQuota(tx: Tx, name: string): void {
   if (name === '' || !tx.get('quotaSpecs', name)) return;
   const namespaces = namespacesOf(tx, name);
@@ -55,7 +55,7 @@ function putUse(tx: Tx, name: string, use: QuotaUse): void {
   tx.put('quotaUsages', { Name: name, Use: use, CreateIndex, ModifyIndex: tx.index });
 }
 
-/** What an operation changes, written once at its end. */
+/** Collects one operation's changes to quota usage, so that they are written once at the end. */
 export class QuotaChanges {
   readonly #tx: Tx;
   readonly #changes = new Map<string, QuotaUse>();

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Registrations of services. They live as long as their allocation runs: the client takes them back before it stops a
-// task, and what it could not take back goes with the end of the allocation or the loss of the node.
+// State operations for service registrations, which last as long as their allocation runs. The client deregisters them
+// before it stops a task. Any that remain are removed when the allocation ends or the node is lost.
 
 import type { ServiceCheckState, ServiceRegistration } from '@serai/api';
 import { AppError } from '#base';
@@ -10,8 +10,8 @@ import type { Tx } from '../tx.ts';
 const indexFields: ReadonlySet<string> = new Set(['CreateIndex', 'ModifyIndex']);
 
 /**
- * Those that say nothing new are left alone, so that a client may repeat itself. Registrations of allocations that are
- * over, or not known, are left out: a late message must not bring a service back.
+ * Creates or updates service registrations, skipping unchanged ones so that clients can retry. Those of terminal or
+ * unknown allocations are ignored, so that a late message can't bring a service back.
  */
 export function upsertServiceRegistrations(tx: Tx, registrations: readonly ServiceRegistration[]): void {
   for (const { Checks: checks, ...registration } of registrations) {
@@ -51,7 +51,7 @@ function removeOne(tx: Tx, id: string): void {
   tx.delete('serviceChecks', id);
 }
 
-/** Returns how many there were. */
+/** Deletes all service registrations of a node and returns their number. */
 export function deleteServicesOfNode(tx: Tx, nodeId: string): number {
   return deleteAll(tx, tx.servicesByNode(nodeId));
 }

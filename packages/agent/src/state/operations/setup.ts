@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What a new region starts with.
+// The initial state of a new region.
 
 import type { SchedulerConfiguration } from '@serai/api';
 import { builtInNodePools, defaultNamespace, defaultSchedulerConfig } from '../defaults.ts';
@@ -7,8 +7,8 @@ import { schedulerConfigKey } from '../tables/keys.ts';
 import type { Tx } from '../tx.ts';
 
 /**
- * Writes the rows every region has, where they are missing. Run once when a server becomes leader. `scheduler`: what its
- * configuration says for a region without a scheduler configuration.
+ * Writes any missing default rows. Runs once when a server becomes leader. `scheduler` is the configured default for a
+ * region that has no scheduler configuration yet.
  */
 export function initializeState(tx: Tx, scheduler: SchedulerConfiguration = defaultSchedulerConfig): void {
   const indexes = { CreateIndex: tx.index, ModifyIndex: tx.index };

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// How long nodes have been silent, where that matters to the next leader.
+// Persists how long nodes have missed heartbeats, so that the next leader can continue counting.
 
 import type { StateReader } from '../reader.ts';
 import { silentNodesKey } from '../tables/keys.ts';
@@ -7,11 +7,11 @@ import type { Tx } from '../tx.ts';
 
 export type Silences = Readonly<Record<string, number>>;
 
-/** Milliseconds by node id. */
+/** Returns how long each overdue node has been silent, in milliseconds by node ID. */
 export const silentNodes = (state: StateReader): Silences =>
   state.get('silentNodes', silentNodesKey)?.Silent ?? {};
 
-/** Operation. */
+/** Stores how long each overdue node has been silent. */
 export function recordSilentNodes(tx: Tx, silent: Silences): void {
   const CreateIndex = tx.get('silentNodes', silentNodesKey)?.CreateIndex ?? tx.index;
   tx.put('silentNodes', { Silent: silent, CreateIndex, ModifyIndex: tx.index });

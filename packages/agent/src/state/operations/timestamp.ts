@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: MPL-2.0
 // Arithmetic on RFC 3339 times and Unix nanoseconds that were passed in. No clock.
 
-/** RFC 3339 in UTC, millisecond steps. */
+/** Formats Unix nanoseconds as RFC 3339 in UTC, rounded to milliseconds. */
 export function isoOf(unixNs: number): string {
   return new Date(Math.round(unixNs / 1e6)).toISOString();
 }
 
-/** A time plus nanoseconds. */
+/** Adds a duration in nanoseconds to an RFC 3339 time. */
 export function isoPlus(time: string, durationNs: number): string {
   return new Date(Date.parse(time) + Math.round(durationNs / 1e6)).toISOString();
 }

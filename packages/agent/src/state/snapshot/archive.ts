@@ -101,7 +101,7 @@ function sha256(bytes: Buffer): string {
   return createHash('sha256').update(bytes).digest('hex');
 }
 
-/** Packs a state stream whose index is known. The result is complete when it resolves. */
+/** Packs a spooled state stream into a snapshot archive. The file is complete when the promise resolves. */
 export async function packArchive(
   state: SpooledFile,
   meta: { readonly index: number },
@@ -137,7 +137,7 @@ export interface OpenedArchive {
   readonly state: SpooledFile;
 }
 
-/** Unpacks and checks an archive. Anything wrong with it throws `invalid` and says what. */
+/** Unpacks and verifies a snapshot archive. @throws AppError `invalid` that describes any damage */
 export async function openArchive(source: Readable, directory: string): Promise<OpenedArchive> {
   const parts: Parts = { small: new Map(), state: undefined };
   const broken = new AbortController();

@@ -29,7 +29,7 @@ export interface WrittenArchive {
   readonly body: Readable;
 }
 
-/** Packs the whole state at one index. Writes go on meanwhile. */
+/** Writes a snapshot archive of the whole state at one index, while writes continue. */
 export async function writeArchive(
   dependencies: { readonly engine: Pick<StateEngine, 'snapshot' | 'readSnapshot'> },
   options: ArchiveOptions = {},
@@ -66,7 +66,7 @@ export interface SnapshotInspection extends SnapshotMeta {
   readonly tables: readonly TableSize[];
 }
 
-/** Checks a snapshot file wholly and counts what is in it. */
+/** Verifies an entire snapshot archive and counts its contents. */
 export async function inspectArchive(
   dependencies: { readonly readRows: ReadRows },
   source: Readable,
@@ -99,8 +99,8 @@ export interface RestoreDependencies {
 }
 
 /**
- * Replaces everything by a snapshot file and wakes everybody who waits. The whole file is checked first: one that is
- * damaged throws `invalid` and changes nothing. Returns the index after it.
+ * Restores the state from a snapshot archive, wakes all blocking queries and returns the new index. The archive is
+ * verified first: a damaged one throws `invalid` and changes nothing.
  */
 export async function readArchive(
   dependencies: RestoreDependencies,

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Rows of access control that differ from what the API shows. Of a secret only what recognises it is stored.
+// ACL rows whose stored form differs from the API's. Secrets are stored as hashes.
 
 import type { ACLToken } from '@serai/api';
 
@@ -21,7 +21,7 @@ export interface OneTimeTokenRow {
   readonly ModifyIndex: number;
 }
 
-/** A browser that is signed in. */
+/** A signed-in web UI session. */
 export interface SessionRow {
   readonly ID: string;
   /** hex SHA-256 of the secret that its cookie holds */
@@ -37,7 +37,7 @@ export interface SessionRow {
   readonly ModifyIndex: number;
 }
 
-/** One row, from the first bootstrap on. */
+/** The single row that records the ACL bootstrap. */
 export interface AclBootstrap {
   /** index of the bootstrap that counts: whoever proves to know it and to have the data directory may do it again */
   readonly ResetIndex: number;

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// The stored form of an allocation, of which there may be a million: a list of its fields by place, 0 for those that hold
-// their zero value. An older form is the object itself; both are read.
+// The compact stored form of an allocation: an array of its fields by position, with 0 for zero values. The older form,
+// a plain object, is still read.
 
 import {
   AllocatedResources,
@@ -15,7 +15,10 @@ import { JsonBytes } from './json-bytes.ts';
 import { packed, unpacked } from './packing.ts';
 import { Recent } from './recent.ts';
 
-/** First element of the list. A number above this was written by a newer version. */
+/**
+ * Format version of a stored allocation, and the first element of its array. A higher number comes from a newer
+ * release.
+ */
 export const allocForm = 2;
 
 /** Places of the list after the first. Only ever appended to: stored rows depend on the order. */
@@ -52,7 +55,7 @@ const sharedResources = new Recent((resources: AllocatedResources) =>
 /** of the scores of the last row: the same list as long as they are the same */
 let lastNames: readonly string[] = [];
 
-/** The row as JSON. The job is left to a reference: (create index, version). */
+/** Encodes an allocation as compact JSON. Its job is stored as a reference: (create index, version). */
 export function allocBytes(alloc: Allocation): Buffer {
   out.begin();
   out.number(allocForm);
@@ -142,7 +145,7 @@ const unset: Allocation['DesiredTransition'] = Object.freeze({
   NoShutdownDelay: null,
 });
 
-/** A row with the reference to its job in the job's place. Takes what JSON made of either form. */
+/** Converts the parsed JSON of either stored form to an allocation whose `Job` is still only a reference. */
 export function unpackAlloc(parsed: unknown): Allocation {
   if (!Array.isArray(parsed)) {
     const alloc = parsed as Allocation;

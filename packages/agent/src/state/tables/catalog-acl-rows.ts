@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Rows of the catalog's access control. Of a secret only what recognises it is stored.
+// Rows of the catalog's ACL system. Secrets are stored as hashes.
 
 import type {
   CatalogAuthMethod,
@@ -16,7 +16,7 @@ export interface CatalogTokenRow extends Omit<CatalogToken, 'SecretID'> {
   readonly SealedSecret?: string;
 }
 
-/** What is no token, by kind. */
+/** The catalog's ACL objects other than tokens, by kind. */
 export interface CatalogGrants {
   readonly policy: CatalogPolicy;
   readonly role: CatalogRole;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Rows of the catalog and of what lies beside it. Where an answer shows an object as it is, the row holds it whole.
+// Rows of the catalog, the KV store and related tables. An object that the API returns unchanged is stored whole.
 
 import type { CatalogNode, CatalogService, ServiceCheckState, UserEvent } from '@serai/api';
 
@@ -17,21 +17,21 @@ export interface CatalogServiceRow {
   readonly Own: boolean;
 }
 
-/** Checks of a service of a job, as its client found them. */
+/** The check results of a job's service, as reported by its client. */
 export interface ServiceChecksRow {
   /** of the registration */
   readonly ID: string;
   readonly Checks: readonly ServiceCheckState[];
 }
 
-/** When an instance of a service changed last, its checks and its node included. Replaced with each such change. */
+/** The index of the last change to any instance of a service, including its checks and its node. */
 export interface ServiceIndexRow {
   /** in small letters; '' : when the last instance of any service went */
   readonly Name: string;
   readonly ModifyIndex: number;
 }
 
-/** What is left of a key: so that lists of its neighbours move on, and a lost lock is not taken at once. */
+/** Tombstone of a KV key. It advances the index of prefix listings and enforces the lock delay. */
 export interface KvTraceRow {
   readonly Key: string;
   /** everything below it was deleted */

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Row ↔ bytes for the engine. JSON. An allocation is stored with (create index, version) of its job instead of the job
-// itself, so that a million allocations don't hold a million jobs, neither on disk nor in memory.
+// Encodes rows as JSON bytes for the engine, and decodes them. An allocation stores the (create index, version) of its
+// job instead of the job, so that jobs are not duplicated on disk or in memory.
 
 import type { Allocation, Job } from '@serai/api';
 import { AppError } from '#base';
@@ -10,14 +10,14 @@ import { isTableName, type JobVersion, jobVersionOf, type Rows, type TableName }
 
 const separator = '/';
 
-/** Row that holds the index at which each table last changed. */
+/** Key of the stored row that holds the index at which each table last changed. */
 export const tableIndexesKey = 'meta/tables';
 
 export function storedKey(table: TableName, key: string): string {
   return table + separator + key;
 }
 
-/** Table and primary key; undefined for rows that belong to no table of this version. */
+/** Splits a stored key into table and primary key. Returns undefined if this release has no such table. */
 export function parseStoredKey(stored: string): { table: TableName; key: string } | undefined {
   const at = stored.indexOf(separator);
   const table = stored.slice(0, at);
@@ -29,7 +29,7 @@ export function encodeJson(value: unknown): Uint8Array {
 }
 
 /**
- * @param jobText of a job that may stand in several rows of one write, so that it is written out once
+ * Encodes a row for the engine. @param jobText serializes a job, and may cache it for rows of one write that share it
  */
 export function encodeRow<N extends TableName>(
   table: N,
@@ -46,7 +46,7 @@ export function encodeRow<N extends TableName>(
   return encodeJson(row);
 }
 
-/** Remembers the text of the last one. */
+/** Returns a job serializer that caches the JSON of the most recent job. */
 export function lastJobText(): (job: Job) => string {
   let last: Job | undefined;
   let text = '';
@@ -70,7 +70,7 @@ export function decodeRow<N extends TableName>(table: N, value: Uint8Array, find
   return parsed as Rows[N];
 }
 
-/** An allocation with the reference to its job in the job's place. */
+/** Decodes a stored allocation. Its `Job` is only a reference until `linkAlloc` resolves it. */
 export function decodeAlloc(value: Uint8Array): Allocation {
   return unpackAlloc(parseJson('allocs', value));
 }
@@ -92,7 +92,7 @@ export function allocNeeds(alloc: Allocation): string | undefined {
   return jobVersionKey({ Namespace: alloc.Namespace, ID: alloc.JobID, CreateIndex, Version });
 }
 
-/** Puts the job version in the place of the reference to it. */
+/** Replaces a decoded allocation's job reference with the stored job version. */
 export function linkAlloc(alloc: Allocation, find: FindJobVersion): Allocation {
   const key = allocNeeds(alloc);
   if (key === undefined) return alloc;

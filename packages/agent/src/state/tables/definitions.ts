@@ -345,7 +345,7 @@ const indexLists: { readonly [table: string]: readonly IndexEntry<never>[] } = O
   ]),
 );
 
-/** The indexes of a table as a list, made once: every write walks it. */
+/** Returns a table's secondary indexes as a precomputed list, since every write iterates over them. */
 export function indexesOf<N extends TableName>(table: N): readonly IndexEntry<Rows[N]>[] {
   return indexLists[table] as unknown as readonly IndexEntry<Rows[N]>[];
 }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// JSON written piece by piece as bytes, for rows that are stored a million times: no text is made that is thrown away at once.
+// Writes JSON directly as bytes, which avoids temporary strings for rows that are stored a million times.
 
 /** Rows are written one behind the other into blocks of so many bytes, and stay there. */
 const blockBytes = 64 * 1024;
@@ -16,7 +16,10 @@ const billion = 1e9;
 const maxSplit = 2 ** 32 * billion;
 const [quote, backslash, comma] = [0x22, 0x5c, 0x2c];
 
-/** Each value is followed by a comma, which the end of its list takes back. */
+/**
+ * Incremental JSON writer into a byte buffer. It writes a comma after each value and removes the last one when a list
+ * closes.
+ */
 export class JsonBytes {
   #buffer = Buffer.alloc(0);
   /** where the row begins */

@@ -10,7 +10,10 @@ const numberWidth = 16;
 let lastNumber = -1;
 let lastNumberKey = '';
 
-/** The rows of one batch have the same number, so the last key is kept. */
+/**
+ * Formats a number as a zero-padded, sortable key. The last result is cached, since the rows of one batch share an
+ * index.
+ */
 export function numberKey(value: number): string {
   if (value !== lastNumber) {
     lastNumberKey = String(value).padStart(numberWidth, '0');
@@ -22,8 +25,9 @@ export function numberKey(value: number): string {
 let lastJob = { namespace: '', jobId: '', key: separator };
 
 /**
- * Of jobs, job summaries, scaling events and periodic launches; also the value of every index by job. Each write of an allocation
- * asks several times, and a text that was joined anew is copied and hashed anew: so the last one is kept.
+ * Returns the primary key of jobs, job summaries, scaling events and periodic launches, which is also the value of
+ * every index by job. The last result is cached, because each allocation write needs it several times and a new string
+ * must be hashed again.
  */
 export function jobKey(namespace: string, jobId: string): string {
   if (jobId !== lastJob.jobId || namespace !== lastJob.namespace)
@@ -31,14 +35,14 @@ export function jobKey(namespace: string, jobId: string): string {
   return lastJob.key;
 }
 
-/** Of volumes of plugins; also the value of the index by volume. */
+/** Returns the primary key of a CSI volume, which is also the value of the index by volume. */
 export const csiVolumeKey = jobKey;
 
 export function csiClaimKey(claim: { Namespace: string; VolumeID: string; AllocID: string }): string {
   return csiVolumeKey(claim.Namespace, claim.VolumeID) + separator + claim.AllocID;
 }
 
-/** Of a request to dispatch a job, as its caller named it. */
+/** Returns the key of a job dispatch request, based on its idempotency token. */
 export function dispatchKey(namespace: string, parentId: string, idempotencyToken: string): string {
   return jobKey(namespace, parentId) + separator + idempotencyToken;
 }
@@ -48,7 +52,10 @@ export function jobPrefix(namespace: string, idPrefix: string): string {
   return namespace + separator + idPrefix;
 }
 
-/** A purged and newly registered job starts again at version 0, so its create index is part of the key. */
+/**
+ * Returns the primary key of a job version. It includes the create index, because a purged and re-registered job
+ * restarts at version 0.
+ */
 export function jobVersionKey(job: {
   Namespace: string;
   ID: string;
@@ -58,7 +65,7 @@ export function jobVersionKey(job: {
   return jobVersionsPrefix(job.Namespace, job.ID, job.CreateIndex) + numberKey(job.Version);
 }
 
-/** All versions of one job, or of one incarnation of it. */
+/** Returns the key prefix of all versions of a job, or only those of the job created at `createIndex`. */
 export function jobVersionsPrefix(namespace: string, jobId: string, createIndex?: number): string {
   const base = jobKey(namespace, jobId) + separator;
   return createIndex === undefined ? base : base + numberKey(createIndex) + separator;
@@ -72,47 +79,47 @@ export function submissionsPrefix(namespace: string, jobId: string): string {
   return jobKey(namespace, jobId) + separator;
 }
 
-/** All instances of a service: value of the index by name. */
+/** Returns the index value shared by all instances of a service. */
 export function serviceKey(namespace: string, name: string): string {
   return namespace + separator + name;
 }
 
-/** The only row of a configuration: of the scheduler, of the autopilot. */
+/** Key of the single row in the scheduler configuration table and in the autopilot configuration table. */
 export const schedulerConfigKey = 'default';
 
-/** The only row about the cluster itself. */
+/** Key of the single cluster metadata row. */
 export const clusterKey = 'cluster';
-/** The row that says who leads. */
+/** Key of the single row that records the leader. */
 export const leaderKey = 'leader';
-/** The row about nodes that are overdue. */
+/** Key of the single row that lists nodes with overdue heartbeats. */
 export const silentNodesKey = 'silent';
-/** The row about the age of the gossip key. */
+/** Key of the single row that records the last gossip key rotation. */
 export const gossipRotationKey = 'gossip';
 
-/** `<role>/<holder>`: who has certificates of the built-in CA. */
+/** Returns the primary key of a certificate holder of the built-in CA: `<role>/<holder>`. */
 export function holderKey(role: string, holder: string): string {
   return `${role}/${holder}`;
 }
 
-/** The only row about the bootstrap of access control. */
+/** Key of the single ACL bootstrap row. */
 export const aclBootstrapKey = 'bootstrap';
 
-/** Variables in the order of their paths; with the start of a path, the prefix of a scan. */
+/** Returns the primary key of a variable, which sorts by path. Given a path prefix, returns the prefix for a scan. */
 export function variableKey(namespace: string, path: string): string {
   return namespace + separator + path;
 }
 
-/** Of what the catalog's access control is made of: by kind, then by ID or name. */
+/** Returns the primary key of a catalog ACL object: its kind, then its ID or name. */
 export function catalogGrantKey(kind: string, id: string): string {
   return kind + separator + id;
 }
 
-/** Of a node in the catalog. Names there are the same whatever the case of their letters. */
+/** Returns the primary key of a catalog node. Node names are case-insensitive. */
 export function catalogNodeKey(name: string): string {
   return name.toLowerCase();
 }
 
-/** Of a service or a check on a node of the catalog; with '' what is of the node itself. */
+/** Returns the primary key of a service or check on a catalog node. An `id` of '' refers to the node itself. */
 export function catalogKey(node: string, id: string): string {
   return catalogNodeKey(node) + separator + id.toLowerCase();
 }

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: MPL-2.0
-// Objects of the API without the fields that hold their zero value, for rows that are stored a million times.
+// Strips zero-valued fields from API objects, for rows that are stored a million times.
 
 import { type Schema, zeroTime } from '@serai/api';
 
 type Fields = Readonly<Record<string, unknown>>;
 
-/** Same value, smaller: `unpacked` gives it back. */
+/** Returns a value without its zero-valued fields. `unpacked` reverses it. */
 export function packed(schema: Schema, value: unknown): unknown {
   if (value === null || typeof value !== 'object') return value;
   switch (schema.kind) {
@@ -24,7 +24,7 @@ export function packed(schema: Schema, value: unknown): unknown {
   }
 }
 
-/** The value of which `packed` made this. */
+/** Restores the zero-valued fields that `packed` removed. */
 export function unpacked(schema: Schema, value: unknown): unknown {
   if (value === null || typeof value !== 'object') return value;
   switch (schema.kind) {

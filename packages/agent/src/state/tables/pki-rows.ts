@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: MPL-2.0
-// Rows of the built-in CA. Private keys are sealed before they come here.
+// Rows of the built-in CA. Private keys are encrypted before they are stored.
 
 import type { JoinTokenStub, PkiAuthority, PkiCertificate } from '@serai/api';
 
-/** What tells this cluster from every other. One row. */
+/** The single row that holds the cluster's unique ID. */
 export interface ClusterMetadata {
   readonly ClusterID: string;
   /** Unix nanoseconds */
@@ -28,7 +28,10 @@ export interface PkiAuthorityRow extends PkiAuthority {
 
 export interface PkiCertificateRow extends PkiCertificate {}
 
-/** Who has certificates of this CA; outlives them, so that a machine that slept can come back. */
+/**
+ * An identity that holds certificates of the built-in CA. The row outlives them, so that a machine that was offline can
+ * rejoin.
+ */
 export interface PkiHolder {
   /** `<role>/<holder>` */
   readonly ID: string;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What is made of small objects that stand in many rows: made once, and forgotten when many others came.
+// A small cache for values derived from objects that many rows share. Old entries are dropped as new ones arrive.
 
 /** Objects remembered: those of some hundred groups that are being placed or reported at one time. */
 const rememberedObjects = 1024;

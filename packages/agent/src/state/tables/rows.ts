@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Which rows exist: one table per noun. Rows are Nomad's own objects where there is one.
+// The state's tables and their row types. Rows are Nomad's API objects where one exists.
 
 import type {
   ACLAuthMethod,
@@ -71,7 +71,7 @@ export interface JobScalingEvents {
   readonly ModifyIndex: number;
 }
 
-/** Until when the launches of a periodic job are dealt with. Exists while the job is launched by the clock. */
+/** Records how far a periodic job's launches have been handled. It exists while the job's schedule is active. */
 export interface PeriodicLaunch {
   readonly Namespace: string;
   /** of the periodic job */
@@ -82,7 +82,7 @@ export interface PeriodicLaunch {
   readonly ModifyIndex: number;
 }
 
-/** The server that writes. One row, which each new leader replaces: by this write the one before it is fenced. */
+/** The single row that identifies the leader. Each new leader replaces it, which fences the previous one. */
 export interface LeaderRow {
   readonly ServerID: string;
   /** `<name>.<region>` */
@@ -95,7 +95,9 @@ export interface LeaderRow {
   readonly ModifyIndex: number;
 }
 
-/** The replacement of the gossip key that began last. One row. Keys themselves never lie in the state. */
+/**
+ * The single row that describes the most recent gossip key rotation. The keys themselves are never stored in the state.
+ */
 export interface GossipRotationRow {
   /** of the new key; '' : none was replaced yet */
   readonly KeyID: string;
@@ -108,7 +110,7 @@ export interface GossipRotationRow {
   readonly ModifyIndex: number;
 }
 
-/** Nodes that are overdue, as the leader has it: the next one does not begin to count anew. One row. */
+/** The single row that lists nodes with overdue heartbeats, so that the next leader does not restart their timers. */
 export interface SilentNodesRow {
   /** by node id: milliseconds in which there was a leader that could have heard it */
   readonly Silent: Readonly<Record<string, number>>;
@@ -116,7 +118,7 @@ export interface SilentNodesRow {
   readonly ModifyIndex: number;
 }
 
-/** What the allocations of a quota's namespaces take together. */
+/** The combined resource usage of the allocations in a quota's namespaces. */
 export interface QuotaUsageRow {
   readonly Name: string;
   readonly Use: QuotaUse;
@@ -184,7 +186,7 @@ export interface Rows {
 
 export type TableName = keyof Rows;
 
-/** Job versions come before allocations, which refer to them: rows are loaded in this order. */
+/** All table names, in load order. Job versions come before the allocations that refer to them. */
 export const tableNames = [
   'namespaces',
   'nodePools',

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: MPL-2.0
-// Rows of the root keyring and of variables. Whatever is secret in them is sealed or wrapped before it comes here.
+// Rows of the root keyring and of variables. Their secrets are encrypted or wrapped before they are stored.
 
 import type { RootKeyMeta, VariableMetadata } from '@serai/api';
 
-/** A signing key as everybody may see it. */
+/** The public part of a signing key. */
 export interface PublicKeyRow {
   /** `kid` of its tokens */
   readonly id: string;
@@ -36,7 +36,10 @@ export interface VariableLockRow {
   readonly LockDelay: number;
 }
 
-/** A token that servers had a vault make for a task. It is known by its accessor alone, which can end it and nothing more. */
+/**
+ * A Vault token that the servers created for a task. Only its accessor is stored, which can revoke the token but not
+ * authenticate with it.
+ */
 export interface VaultAccessorRow {
   readonly Accessor: string;
   /** which vault: the name of its block in the configuration */

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// All tables at one index.
+// The set of all tables at one index.
 
 import { AllocTable } from '../allocs/alloc-table.ts';
 import type { RowMove, Table } from '../tree/table.ts';
@@ -22,7 +22,7 @@ export function tableOf<N extends TableName>(tables: Tables, name: N): Table<Row
   return tables[name];
 }
 
-/** Replaces one of the tables by its next version. */
+/** Applies a row change by replacing its table with the next version. */
 export function changeRow<N extends TableName>(
   tables: MutableTableSet,
   name: N,

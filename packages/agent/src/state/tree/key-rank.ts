@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// The beginning of a key as a small number. Among a million ids each comparison of two texts waits for memory; their ranks lie
-// side by side, and tell nearly all ids apart.
+// Maps the start of a key to a small number, its rank. Comparing strings among a million IDs causes cache misses, while
+// ranks are contiguous in memory and distinguish nearly all IDs.
 
 /** Characters that count: 19 to this power is still a small integer to V8. */
 const rankedChars = 7;
@@ -8,10 +8,13 @@ const rankedChars = 7;
 const base = 19;
 const [below, between, above] = [0, 11, 18];
 const weights = Int32Array.from({ length: rankedChars }, (_, at) => base ** (rankedChars - 1 - at));
-/** Keys with the same two characters at their beginning lie within so many ranks. */
+/** Size of the range of ranks for keys that share their first two characters. */
 export const ranksOfTwoChars = base ** (rankedChars - 2);
 
-/** A key with a smaller rank is the smaller one. Equal ranks say nothing. */
+/**
+ * Returns a number that orders keys by their first characters. A smaller rank means a smaller key, and equal ranks are
+ * inconclusive.
+ */
 export function keyRank(key: string): number {
   const length = Math.min(key.length, rankedChars);
   let rank = 0;

@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: MPL-2.0
-// The nodes of the tree, and how a key is found in one.
+// B+tree nodes and key lookup within them.
 //
-// A leaf takes a new key at the end of its lists and is put in order when somebody reads it in order. So its next version can
-// share the lists: each version knows how much of them is its own. Copying them for each key was a third of the garbage of a
-// large region.
+// A leaf appends new keys and is sorted lazily, on an ordered read. Its versions can therefore share the arrays, each
+// knowing how much of them it owns. Copying them for each key caused a third of the garbage in a large region.
 
-/** Owner of nodes that may be changed in place. A new object per edit. */
+/** Ownership token of one edit. Tree nodes that carry it may be mutated in place. */
 export type Edit = { readonly open: true };
 
 export function newEdit(): Edit {
@@ -18,7 +17,10 @@ export interface Keys {
   ranks: number[];
 }
 
-/** Its lists may be longer than `size`: the rest belongs to later versions. Nothing in `keys` and `ranks` is ever replaced. */
+/**
+ * A B+tree leaf. Its arrays may be longer than `size`, and the rest belongs to later versions. Entries of `keys` and
+ * `ranks` are never overwritten.
+ */
 export interface Leaf<T> extends Keys {
   /** owner of this object; undefined: shared */
   readonly edit: Edit | undefined;
@@ -32,7 +34,10 @@ export interface Leaf<T> extends Keys {
   flat: readonly T[] | undefined;
 }
 
-/** Child i holds the keys from `keys[i - 1]` on, below `keys[i]`. The lists of keys are shared, and replaced as a whole. */
+/**
+ * An inner B+tree node. Child i holds the keys from `keys[i - 1]` up to, but excluding, `keys[i]`. Key arrays are
+ * shared, and only replaced whole.
+ */
 export interface Inner<T> extends Keys {
   readonly edit: Edit | undefined;
   children: Node<T>[];
@@ -42,7 +47,7 @@ export interface Inner<T> extends Keys {
 
 export type Node<T> = Leaf<T> | Inner<T>;
 
-/** Of lists that are in order, and nobody else's. */
+/** Creates a leaf from sorted arrays that nothing else uses. */
 export function leaf<T>(edit: Edit | undefined, { keys, ranks }: Keys, values: T[]): Leaf<T> {
   const size = keys.length;
   return {
@@ -62,7 +67,7 @@ export function inner<T>(edit: Edit | undefined, { keys, ranks }: Keys, children
   return { edit, keys, ranks, children, flat: undefined };
 }
 
-/** The version of the leaf that this edit may change. */
+/** Returns a version of the leaf that this edit may mutate, copying it if necessary. */
 export function ownLeaf<T>(node: Leaf<T>, edit: Edit | undefined): Leaf<T> {
   if (edit && node.edit === edit) {
     node.flat = undefined;
@@ -78,7 +83,10 @@ export function ownInner<T>(node: Inner<T>, edit: Edit | undefined): Inner<T> {
   return node;
 }
 
-/** Position of the key among the first ones, which are in order; where it is missing, `~` that of the first larger one. */
+/**
+ * Binary-searches the first `count` keys, which must be sorted. Returns the position, or `~insertionPoint` if the key
+ * is absent.
+ */
 export function search({ keys, ranks }: Keys, count: number, key: string, rank: number): number {
   let low = 0;
   let high = count;
@@ -97,7 +105,7 @@ export function childFor<T>(node: Inner<T>, key: string, rank: number): number {
   return at < 0 ? ~at : at + 1;
 }
 
-/** Negative: it is not there. */
+/** Returns the position of a key in a leaf, or a negative number if it is absent. */
 export function positionIn<T>(node: Leaf<T>, key: string, rank: number): number {
   const { keys, ranks, size, sorted } = node;
   for (let at = sorted; at < size; at++) if (ranks[at] === rank && keys[at] === key) return at;
@@ -110,7 +118,7 @@ export function replaceValue<T>(own: Leaf<T>, at: number, value: T): void {
   own.values[at] = value;
 }
 
-/** Of a key that it does not have. */
+/** Appends an entry to a leaf that the caller owns. The key must not be in it already. */
 export function append<T>(own: Leaf<T>, key: string, rank: number, value: T): void {
   const { size } = own;
   // Another version has gone on from here: a write that was taken back, or one on an older tree.
@@ -131,7 +139,7 @@ function isBefore({ keys, ranks }: Keys, a: number, b: number): boolean {
   return first === second ? (keys[a] as string) < (keys[b] as string) : first < second;
 }
 
-/** The same leaf, in order. Nobody can tell, so this is done to shared ones as well. */
+/** Sorts a leaf in place and returns it. This is not observable, so it is safe for shared leaves too. */
 export function inOrder<T>(node: Leaf<T>): Leaf<T> {
   const { size, sorted } = node;
   if (sorted === size) return node;

@@ -3,7 +3,7 @@
 
 import type { Edit } from './node.ts';
 
-/** In the order of their keys. */
+/** Read access to a table's rows by primary key, in key order. */
 export interface RowsByKey<R> {
   readonly size: number;
   get(key: string): R | undefined;
@@ -27,7 +27,7 @@ export interface RowMove<R> {
   readonly edit?: Edit | undefined;
 }
 
-/** Where a walk along an index starts: at this value and key, inclusive. */
+/** The inclusive start (index value and key) and the direction of an index scan. */
 export interface IndexRange {
   readonly from: { readonly value: string; readonly key: string } | undefined;
   readonly reverse: boolean;

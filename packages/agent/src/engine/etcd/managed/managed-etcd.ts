@@ -82,8 +82,8 @@ export interface ManagedEtcdDependencies {
 }
 
 /**
- * Maximum size in bytes of a managed etcd's socket path, just under the kernel's limit. A longer path is not used as it
- * is.
+ * Maximum size in bytes of a managed etcd's socket path, just under the kernel's limit. A longer path is reached
+ * through /proc/self/fd instead.
  */
 const maxSocketPath = 100;
 /** Pause before an etcd that ended by itself is started again, in milliseconds; it doubles up to 32 times that. */

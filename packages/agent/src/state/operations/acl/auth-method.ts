@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Ways to log in, and what a login gives.
+// State operations for ACL auth methods and binding rules.
 
 import type { ACLAuthMethod, ACLBindingRule } from '@serai/api';
 import { AppError } from '#base';
@@ -41,7 +41,7 @@ export function upsertAuthMethods(tx: Tx, methods: readonly ACLAuthMethod[]): AC
   });
 }
 
-/** Their binding rules stay; without a method they do nothing. */
+/** Deletes auth methods. Their binding rules remain but have no effect. @throws AppError `not-found` */
 export function deleteAuthMethods(tx: Tx, names: readonly string[]): void {
   for (const name of names) {
     if (!authMethod(tx, name)) throw new AppError('not-found', 'ACL auth method not found');

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// The first management token. It is made once; whoever can write to the leader's data directory may do it again.
+// ACL bootstrap, which creates the first management token. It runs once, unless someone with write access to the
+// leader's data directory resets it.
 
 import { AppError } from '#base';
 import type { StateReader } from '../../reader.ts';
@@ -8,11 +9,14 @@ import { aclBootstrapKey } from '../../tables/keys.ts';
 import type { Tx } from '../../tx.ts';
 import { type NewAclToken, upsertAclTokens } from './token.ts';
 
-/** Undefined: nobody has bootstrapped yet. */
+/** Returns the ACL bootstrap record, or undefined if ACLs have not been bootstrapped. */
 export const aclBootstrap = (state: StateReader): AclBootstrap | undefined =>
   state.get('aclBootstrap', aclBootstrapKey);
 
-/** `resetIndex`: what the operator wrote into the reset file; 0: there is none. */
+/**
+ * Stores the first management token. `resetIndex` is the index that the operator wrote to the reset file, or 0 if there
+ * is none.
+ */
 export function bootstrapAcl(tx: Tx, token: NewAclToken, resetIndex: number): AclTokenRow | undefined {
   const done = aclBootstrap(tx);
   if (done && resetIndex === 0) {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Sessions of the web UI: each stands for a token in one browser.
+// State operations for web UI sessions, each of which represents an ACL token in one browser.
 
 import { AppError } from '#base';
 import type { SessionRow } from '../../tables/acl-rows.ts';
@@ -26,7 +26,7 @@ export function putBrowserSession(
   return row;
 }
 
-/** False: there is none. */
+/** Deletes a browser session. Returns false if it does not exist. */
 export function endBrowserSession(tx: Tx, secretHash: string): boolean {
   if (!tx.get('aclSessions', secretHash)) return false;
   tx.delete('aclSessions', secretHash);

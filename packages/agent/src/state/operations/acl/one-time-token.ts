@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// One-time tokens: each stands for a token until it is exchanged.
+// State operations for one-time tokens, each of which can be exchanged once for an ACL token.
 
 import { AppError } from '#base';
 import type { AclTokenRow, OneTimeTokenRow } from '../../tables/acl-rows.ts';
@@ -26,7 +26,10 @@ export interface Exchanged {
   readonly token: AclTokenRow;
 }
 
-/** Uses it up. Undefined: it is unknown, used, expired, or its token is. */
+/**
+ * Consumes a one-time token. Returns undefined if it is unknown, used or expired, or if its ACL token is gone or
+ * expired.
+ */
 export function takeOneTimeToken(tx: Tx, secretHash: string, nowMs: number): Exchanged | undefined {
   const oneTime = tx.get('aclOneTimeTokens', secretHash);
   if (!oneTime) return undefined;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Policies, and which of them come with a workload.
+// State operations for ACL policies, including the lookup of policies attached to a workload.
 
 import type { ACLPolicy } from '@serai/api';
 import { AppError } from '#base';
@@ -13,7 +13,7 @@ export const maxAclPolicies = 20_000;
 export const aclPolicy = (state: StateReader, name: string): ACLPolicy | undefined =>
   state.get('aclPolicies', name);
 
-/** A task, or what stands for less than one: '' for the parts that it has not. */
+/** Identifies a workload: a task, a group or a job. Parts that do not apply are ''. */
 export interface Workload {
   readonly namespace: string;
   /** of the parent, for a dispatched or periodic job */
@@ -22,7 +22,7 @@ export interface Workload {
   readonly task: string;
 }
 
-/** Policies that are attached to the workload: to exactly its job, group and task, or to all in one of them. */
+/** Returns the ACL policies attached to a workload, either to its exact task or to an enclosing scope. */
 export function attachedPolicies(state: StateReader, workload: Workload): ACLPolicy[] {
   const { namespace, jobId, group, task } = workload;
   if (namespace === '') return [];
@@ -48,7 +48,7 @@ export function upsertAclPolicies(tx: Tx, policies: readonly ACLPolicy[]): void 
   }
 }
 
-/** Tokens and roles may go on naming a policy that is gone; it grants nothing. */
+/** Deletes ACL policies. Tokens and roles may still name a deleted policy, which then grants nothing. */
 export function deleteAclPolicies(tx: Tx, names: readonly string[]): void {
   for (const name of names) tx.delete('aclPolicies', name);
 }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Policies, roles, global tokens, ways to log in, namespaces, node pools and quotas of the region that decides about them,
-// as every other region keeps them.
+// Replicates ACL policies, roles, global tokens, auth methods, namespaces, node pools and quotas from the authoritative
+// region.
 
 import { isDeepStrictEqual } from 'node:util';
 import type {
@@ -67,7 +67,10 @@ function withoutSecret(token: AclTokenRow): AclTokenRow {
 
 type Replicated = (typeof globalTables)[number];
 
-/** Takes it over; tokens of this region alone stay, and so does what is in use here. Returns how many rows changed. Operation. */
+/**
+ * Replaces the replicated objects with those of the authoritative region. Local tokens and objects that are in use in
+ * this region are kept. Returns the number of changed rows.
+ */
 export function replaceGlobalAcl(tx: Tx, given: Partial<GlobalAcl>): number {
   const here = globalAcl(tx);
   // An older server says less.

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Roles: policies under one name.
+// State operations for ACL roles, which are named sets of policies.
 
 import type { ACLRole } from '@serai/api';
 import { AppError } from '#base';
@@ -15,7 +15,7 @@ export const aclRole = (state: StateReader, id: string): ACLRole | undefined => 
 export const aclRoleByName = (state: StateReader, name: string): ACLRole | undefined =>
   state.byIndex('aclRoles', 'name', name)[0];
 
-/** @throws AppError for a name that another role has, and for policies that don't exist */
+/** Creates or updates ACL roles. @throws AppError if another role has the name or a policy does not exist */
 export function upsertAclRoles(tx: Tx, roles: readonly ACLRole[]): void {
   for (const role of roles) {
     const existing = aclRole(tx, role.ID);
@@ -33,7 +33,7 @@ export function upsertAclRoles(tx: Tx, roles: readonly ACLRole[]): void {
   }
 }
 
-/** Tokens may go on naming a role that is gone; it grants nothing. */
+/** Deletes ACL roles. Tokens may still name a deleted role, which then grants nothing. */
 export function deleteAclRoles(tx: Tx, ids: readonly string[]): void {
   for (const id of ids) {
     if (!aclRole(tx, id)) throw new AppError('not-found', 'ACL role not found');

@@ -3,8 +3,8 @@
 import { createHash } from 'node:crypto';
 
 /**
- * What is stored of a token's secret ID. No salt and no stretching: a random UUID can't be guessed, and the hash is what
- * tokens are found by.
+ * Returns the SHA-256 hash under which a token's secret ID is stored. It needs no salt or stretching, because a random
+ * UUID can't be guessed and tokens are looked up by this hash.
  */
 export function secretHash(secretId: string): string {
   return createHash('sha256').update(secretId).digest('hex');

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Tokens. They are found by the hash of their secret, which itself is stored nowhere.
+// State operations for ACL tokens. Tokens are looked up by the hash of their secret, which itself is never stored.
 
 import type { ACLRole, ACLTokenRoleLink } from '@serai/api';
 import { AppError } from '#base';
@@ -19,7 +19,7 @@ export const maxExpiredTokens = 500;
 export const aclToken = (state: StateReader, accessorId: string): AclTokenRow | undefined =>
   state.get('aclTokens', accessorId);
 
-/** Expired ones too: ask `isTokenExpired`. */
+/** Finds an ACL token by the hash of its secret. Also returns expired tokens, so check `isTokenExpired`. */
 export const aclTokenBySecretHash = (state: StateReader, hash: string): AclTokenRow | undefined =>
   hash === '' ? undefined : state.byIndex('aclTokens', 'secret', hash)[0];
 
@@ -27,7 +27,7 @@ export function isTokenExpired(token: Pick<AclTokenRow, 'ExpirationTime'>, nowMs
   return token.ExpirationTime !== null && Date.parse(token.ExpirationTime) <= nowMs;
 }
 
-/** The token's roles that exist. */
+/** Returns a token's roles, skipping those that no longer exist. */
 export function rolesOf(state: StateReader, token: Pick<AclTokenRow, 'Roles'>): ACLRole[] {
   return (token.Roles ?? []).flatMap(({ ID }) => aclRole(state, ID) ?? []);
 }
@@ -35,8 +35,8 @@ export function rolesOf(state: StateReader, token: Pick<AclTokenRow, 'Roles'>): 
 export type NewAclToken = Omit<AclTokenRow, 'CreateIndex' | 'ModifyIndex'>;
 
 /**
- * Roles are named by id or by name. An existing token keeps its secret and its times.
- * @throws AppError for roles that don't exist and for a secret that another token has
+ * Creates or updates ACL tokens, whose roles are given by ID or name. An existing token keeps its secret and
+ * timestamps. @throws AppError if a role does not exist or another token has the secret
  */
 export function upsertAclTokens(tx: Tx, tokens: readonly NewAclToken[]): AclTokenRow[] {
   return tokens.map((token) => {
@@ -77,7 +77,10 @@ export function deleteAclTokens(tx: Tx, accessorIds: readonly string[]): void {
   }
 }
 
-/** Tokens that expired before this time, one-time tokens that can't be exchanged now, and sessions that are over. Returns how many went. */
+/**
+ * Deletes tokens that expired before `expiredBeforeMs`, unusable one-time tokens and ended sessions. Returns the number
+ * deleted.
+ */
 export function expireAclTokens(
   tx: Tx,
   times: { readonly expiredBeforeMs: number; readonly nowMs: number },

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// The object that the tables keep of an allocation. Written out field by field: V8 lays that out in one piece, two thirds of
-// the size of a copy by `...`, and there may be a million.
+// Builds the stored object of an allocation. It is written out field by field because V8 then lays it out in one block,
+// at two thirds of the size of a spread copy, and there may be a million.
 
 import type { Allocation } from '@serai/api';
 

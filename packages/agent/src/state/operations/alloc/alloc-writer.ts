@@ -12,7 +12,10 @@ import { QuotaChanges } from '../quota.ts';
 import { deleteServicesOfAlloc } from '../service.ts';
 import { allocRow } from './alloc-row.ts';
 
-/** Use one per operation and call `finish` at its end. */
+/**
+ * Writes allocations and keeps job summaries, deployments, services, quotas and job status consistent with them. Use
+ * one per operation and call `finish` at the end.
+ */
 export class AllocWriter {
   readonly #tx: Tx;
   readonly #nowNs: number;

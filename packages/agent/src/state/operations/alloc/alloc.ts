@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Allocations: what clients report, what operators ask for, what the garbage collector takes.
+// State operations for allocations: client updates, operator requests and garbage collection.
 
 import { isDeepStrictEqual } from 'node:util';
 import type { Allocation, AllocDeploymentStatus, DesiredTransition, Evaluation } from '@serai/api';
@@ -20,7 +20,7 @@ export interface ClientUpdate {
   readonly nowNs: number;
 }
 
-/** Allocations that are gone are skipped. Returns the rows that changed. */
+/** Applies the allocation statuses that a client reported, skipping unknown allocations. Returns the changed rows. */
 export function updateAllocsFromClient(tx: Tx, update: ClientUpdate): Allocation[] {
   const writer = new AllocWriter(tx, update.nowNs);
   const written: Allocation[] = [];
@@ -96,7 +96,7 @@ export interface TransitionUpdate {
   readonly nowNs: number;
 }
 
-/** Asks the scheduler to move allocations: stop, drain, restart elsewhere. */
+/** Sets the desired transition of allocations, which tells the scheduler to stop, migrate or reschedule them. */
 export function updateAllocDesiredTransition(tx: Tx, update: TransitionUpdate): void {
   const writer = new AllocWriter(tx, update.nowNs);
   for (const [id, transition] of update.transitions) {
@@ -123,7 +123,7 @@ export interface StopAllocs {
   readonly nowNs: number;
 }
 
-/** Sets the desired status to stop. Those that stop already are left alone. */
+/** Sets the desired status of allocations to `stop`. Those that are already stopping are unchanged. */
 export function stopAllocs(tx: Tx, stop: StopAllocs): void {
   const writer = new AllocWriter(tx, stop.nowNs);
   for (const id of stop.ids) {
@@ -137,7 +137,10 @@ export function stopAllocs(tx: Tx, stop: StopAllocs): void {
   if (stop.evals) upsertEvals(tx, stop.evals);
 }
 
-/** Garbage collection. Counts in job summaries stay; job versions nobody refers to any more go. */
+/**
+ * Deletes allocations for garbage collection, along with job versions that are no longer referenced. Job summary counts
+ * are unchanged.
+ */
 export function deleteAllocs(tx: Tx, ids: readonly string[]): void {
   const touched = new TouchedJobs(tx);
   for (const id of ids) {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Policies, roles, auth methods and binding rules of the catalog.
+// State operations for the catalog's ACL policies, roles, auth methods and binding rules (together called grants).
 
 import { AppError } from '#base';
 import type { StateReader } from '../../reader.ts';
@@ -33,7 +33,7 @@ export function catalogGrantsOf<K extends CatalogGrantKind>(state: StateReader, 
   return [...rows].map(({ Value }) => Value as CatalogGrants[K]);
 }
 
-/** Indexes are filled in. */
+/** Creates or updates a catalog ACL policy, role, auth method or binding rule, and returns it with its indexes set. */
 export function putCatalogGrant<K extends Exclude<CatalogGrantKind, 'bootstrap'>>(
   tx: Tx,
   row: CatalogGrantRow<K>,

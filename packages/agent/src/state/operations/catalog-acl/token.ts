@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Tokens of the catalog. They are found by the hash of their secret.
+// State operations for catalog ACL tokens, which are looked up by the hash of their secret.
 
 import { AppError } from '#base';
 import type { StateReader } from '../../reader.ts';
@@ -28,7 +28,10 @@ export const isCatalogTokenExpired = (
 
 export type NewCatalogToken = Omit<CatalogTokenRow, 'CreateIndex' | 'ModifyIndex'>;
 
-/** Takes along some that have expired. @throws AppError for a secret that another token has */
+/**
+ * Creates or updates a catalog ACL token, and deletes some expired ones. @throws AppError if another token has the
+ * secret
+ */
 export function putCatalogToken(tx: Tx, token: NewCatalogToken, nowMs: number): CatalogTokenRow {
   const expired = tx
     .byIndex('catalogTokens', 'expires', 'yes')
@@ -68,7 +71,7 @@ export function bootstrapCatalogAcl(
   return putCatalogToken(tx, token, at.nowMs);
 }
 
-/** With its rules, and the tokens of its logins. */
+/** Deletes a catalog auth method, its binding rules and the tokens that it issued. */
 export function deleteCatalogAuthMethod(tx: Tx, name: string): void {
   for (const rule of catalogGrantsOf(tx, 'binding-rule'))
     if (rule.AuthMethod === name) deleteCatalogGrant(tx, 'binding-rule', rule.ID);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Where nodes are in the network, as they measured it themselves.
+// State operations for the network coordinates that nodes measure and report.
 
 import type { NodeCoordinate } from '@serai/api';
 import { equalObjects } from '#model';
@@ -8,7 +8,10 @@ import type { Tx } from '../../tx.ts';
 
 const nothing: ReadonlySet<string> = new Set();
 
-/** Those of nodes that are not in the catalog are left out: they may come a moment too late. */
+/**
+ * Stores a node's network coordinate. It is ignored if the node is not in the catalog, since updates may arrive just
+ * after deregistration.
+ */
 export function putCoordinate(tx: Tx, row: NodeCoordinate): void {
   if (!tx.get('catalogNodes', catalogNodeKey(row.Node))) return;
   const existing = tx.get('nodeCoordinates', catalogKey(row.Node, row.Segment));

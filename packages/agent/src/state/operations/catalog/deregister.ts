@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Nodes, services and checks leave the catalog. What is not there is as good as gone.
+// Deregisters nodes, services and checks from the catalog. Removing something that does not exist succeeds.
 
 import { catalogKey, catalogNodeKey } from '../../tables/keys.ts';
 import type { Tx } from '../../tx.ts';
@@ -20,7 +20,7 @@ export function removeCheck(
   endSessionsOf(tx, { node: of.node, check: existing.CheckID }, nowMs);
 }
 
-/** With its checks. */
+/** Removes a service instance and its checks from the catalog. */
 export function removeService(
   tx: Tx,
   of: { readonly node: string; readonly id: string },
@@ -35,7 +35,7 @@ export function removeService(
   touchService(tx, existing.Service.Service);
 }
 
-/** With everything on it. */
+/** Removes a node and everything registered on it from the catalog. */
 export function removeNode(tx: Tx, name: string, nowMs: number): void {
   const key = catalogNodeKey(name);
   const node = tx.get('catalogNodes', key)?.Node.Node;

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Keys and their locks. A key that is deleted leaves a trace for a while, so that the index of a list never goes back.
+// State operations for KV keys and their locks. A deleted key leaves a tombstone (a trace) for a while, so that a
+// listing's index never decreases.
 
 import type { KvPair } from '@serai/api';
 import { AppError } from '#base';
@@ -11,24 +12,26 @@ export type KvInput = Pick<KvPair, 'Key' | 'Value' | 'Flags' | 'LongFlags'>;
 
 /** Maximum number of KV keys that one operation deletes. The rest of a larger tree is deleted by further operations. */
 export const maxKeysDeletedAtOnce = 1_000;
-/** Traces are dropped after this, in milliseconds: who waits for a change has asked again by then. */
+/** Time in milliseconds for which a KV tombstone is kept. By then, every blocking query has been repeated. */
 export const kvTraceLifeMs = 15 * 60_000;
 
 /**
- * Two changes of one key with the same index could not be told apart by who checks and sets: the second waits for the next
- * batch. Called before an operation writes.
+ * Defers the operation to the next batch if one of the keys already changed in this one, because check-and-set could
+ * not distinguish two changes with the same index. Call it before writing.
  */
 export function withOwnIndex(tx: Tx, keys: Iterable<string>): void {
   for (const key of keys) if (tx.get('kvPairs', key)?.ModifyIndex === tx.index) tx.defer();
 }
 
-/** Whoever holds its lock goes on to do so. */
+/** Sets a KV key. A session that holds its lock keeps it. */
 export function setKey(tx: Tx, input: KvInput): KvPair {
   const session = tx.get('kvPairs', input.Key)?.Session;
   return put(tx, input, { lockIndex: 0, session });
 }
 
-/** undefined: it was changed since. Index 0: only a new one. */
+/**
+ * Sets a KV key if its modify index equals `index`, where 0 means that it must not exist. Returns undefined otherwise.
+ */
 export function checkAndSetKey(tx: Tx, input: KvInput, index: number): KvPair | undefined {
   const existing = tx.get('kvPairs', input.Key);
   return (existing?.ModifyIndex ?? 0) === index ? setKey(tx, input) : undefined;
@@ -39,7 +42,10 @@ export interface LockInput {
   readonly nowMs: number;
 }
 
-/** undefined: somebody else holds it, or lost it a moment ago. @throws AppError for a session that is not there */
+/**
+ * Sets a KV key and acquires its lock. Returns undefined if another session holds the lock or the lock delay is in
+ * effect. @throws AppError if the session does not exist
+ */
 export function lockKey(tx: Tx, input: KvInput, { session, nowMs }: LockInput): KvPair | undefined {
   checkSession(tx, session);
   const existing = tx.get('kvPairs', input.Key);
@@ -50,7 +56,7 @@ export function lockKey(tx: Tx, input: KvInput, { session, nowMs }: LockInput): 
   return put(tx, input, { lockIndex, session });
 }
 
-/** undefined: this session does not hold it. */
+/** Sets a KV key and releases its lock. Returns undefined if the session does not hold the lock. */
 export function unlockKey(tx: Tx, input: KvInput, session: string): KvPair | undefined {
   if (session === '') throw failure('missing session');
   const existing = tx.get('kvPairs', input.Key);
@@ -100,7 +106,7 @@ export function deleteKey(tx: Tx, key: string, nowMs: number): void {
   leaveTrace(tx, key, { DeletedIndex: tx.index, Time: nowMs });
 }
 
-/** false: it was changed since. One that is not there is as good as deleted. */
+/** Deletes a KV key if its modify index matches, and returns false if it does not. A missing key counts as deleted. */
 export function checkAndDeleteKey(
   tx: Tx,
   key: string,
@@ -112,7 +118,7 @@ export function checkAndDeleteKey(
   return true;
 }
 
-/** Returns whether all of it is gone. */
+/** Deletes up to `most` KV keys with a prefix. Returns whether none remain. */
 export function deleteTree(tx: Tx, prefix: string, nowMs: number, most = maxKeysDeletedAtOnce): boolean {
   const keys: string[] = [];
   for (const pair of tx.list('kvPairs', { prefix })) {
@@ -125,7 +131,7 @@ export function deleteTree(tx: Tx, prefix: string, nowMs: number, most = maxKeys
   return keys.length <= most;
 }
 
-/** Its lock was lost: nobody gets it before the delay is over. */
+/** Starts the lock delay of a KV key whose lock was lost. No session can acquire it before `untilMs`. */
 export function delayLock(tx: Tx, key: string, { untilMs, nowMs }: { untilMs: number; nowMs: number }): void {
   leaveTrace(tx, key, { DelayUntil: untilMs, Time: nowMs });
 }
@@ -135,7 +141,7 @@ function leaveTrace(tx: Tx, Key: string, change: Partial<KvTraceRow>): void {
   tx.put('kvTraces', { ...known, ...change });
 }
 
-/** Returns how many there were. */
+/** Deletes expired KV tombstones and returns their number. */
 export function dropOldTraces(tx: Tx, nowMs: number): number {
   const old: string[] = [];
   for (const { Key, Time, DelayUntil } of tx.list('kvTraces')) {
@@ -146,7 +152,9 @@ export function dropOldTraces(tx: Tx, nowMs: number): number {
   return old.length;
 }
 
-/** When something below the prefix changed last; for one below which nothing ever was, when anything did. */
+/**
+ * Returns the index of the last change below a KV prefix, or of the last change at all if the prefix never had keys.
+ */
 export function treeIndex(state: StateReader, prefix: string, pairs: readonly KvPair[]): number {
   let index = 0;
   for (const { ModifyIndex } of pairs) index = Math.max(index, ModifyIndex);

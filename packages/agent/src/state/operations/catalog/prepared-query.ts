@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Prepared queries, and which of them answers to a name.
+// State operations for prepared queries, and their lookup by name.
 
 import type { PreparedQuery } from '@serai/api';
 import { AppError } from '#base';
@@ -8,7 +8,7 @@ import type { Tx } from '../../tx.ts';
 
 const failure = (text: string): AppError => new AppError('invalid', text, { status: 500 });
 
-/** @throws AppError when another one has the name, or its session is not there */
+/** Creates or updates a prepared query. @throws AppError if another query has the name or its session does not exist */
 export function putQuery(tx: Tx, query: PreparedQuery): void {
   const existing = tx.get('preparedQueries', query.ID);
   if (query.Session !== '' && !tx.get('catalogSessions', query.Session))
@@ -40,7 +40,7 @@ export function deleteQuery(tx: Tx, id: string): void {
   tx.delete('preparedQueries', id);
 }
 
-/** By ID, else by name, else the template with the longest beginning of it. */
+/** Finds a prepared query by ID, then by name, then as the template whose name is the longest prefix. */
 export function findQuery(state: StateReader, nameOrId: string): PreparedQuery | undefined {
   const byId = state.get('preparedQueries', nameOrId);
   if (byId) return byId;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What this region knows anyway, as the catalog shows it: its nodes, its servers, and the services of its jobs.
+// Mirrors the region's own nodes, servers and job services into the catalog.
 
 import type { CatalogCheck, CatalogNode, CatalogService, Node, ServiceRegistration } from '@serai/api';
 import { catalogKey, catalogNodeKey } from '../../tables/keys.ts';
@@ -21,7 +21,7 @@ export interface CatalogMember {
 /** Of Consul's API, as nodes show it: clients look at it before they use what is newer. */
 const catalogVersion = '1.16.0';
 export const serfHealth = 'serfHealth';
-/** The servers themselves are a service. */
+/** The catalog service name under which the servers are registered. */
 export const serverService = 'consul';
 
 /** Whether a name denotes the servers' own service, which no job may register. Service names ignore case. */
@@ -107,7 +107,7 @@ function serviceOf(of: {
   };
 }
 
-/** The node of a client, or what is left of it. */
+/** Syncs a client node to the catalog, or cleans up its catalog entry if the node no longer exists. */
 export function followNode(tx: Tx, id: string, nowMs: number): void {
   const node = tx.node(id);
   if (node) {
@@ -140,7 +140,7 @@ export interface OwnService {
   readonly nodeId: string;
 }
 
-/** The service of a job, or what is left of it. */
+/** Syncs a job's service registration to the catalog, or removes it there if it no longer exists. */
 export function followService(tx: Tx, { id, nodeId }: OwnService, nowMs: number): void {
   const node = tx.byIndex('catalogNodes', 'id', nodeId.toLowerCase())[0]?.Node.Node;
   if (node === undefined) return;

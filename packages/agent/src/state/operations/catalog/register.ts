@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Nodes, services and checks come into the catalog. What says nothing new is left alone.
+// Registers nodes, services and checks in the catalog. Unchanged entries are not rewritten.
 
 import type { CatalogCheck, CatalogNode, CatalogService } from '@serai/api';
 import { AppError } from '#base';
@@ -46,7 +46,10 @@ function attempt(what: string, work: () => void): void {
 
 const failure = (text: string): AppError => new AppError('invalid', text, { status: 500 });
 
-/** It would come back, or stay changed until somebody wonders. */
+/**
+ * Creates the error for an attempt to change a catalog entry that mirrors a job or node. Such a change would be
+ * overwritten or would silently diverge.
+ */
 export const kept = (what: string): AppError =>
   failure(`${what} is of this region: it follows its job or node, and is not changed here`);
 

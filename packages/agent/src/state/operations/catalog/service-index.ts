@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: MPL-2.0
-// Who waits for a service is woken by its own changes alone: each service has an index.
+// Keeps a modify index per service, so that a blocking query for a service wakes only on that service's changes.
 
 import type { StateReader } from '../../reader.ts';
 import { catalogNodeKey } from '../../tables/keys.ts';
 import type { Tx } from '../../tx.ts';
 
-/** Something that its readers see has changed. */
+/** Advances a service's index after a change that its readers can see. */
 export function touchService(tx: Tx, name: string): void {
   const Name = name.toLowerCase();
   if (tx.byIndex('catalogServices', 'name', Name).length > 0) {
@@ -23,7 +23,10 @@ export function touchServicesOf(tx: Tx, node: string): void {
   for (const name of new Set(names)) touchService(tx, name);
 }
 
-/** For a service that is not there: when one went last, so that a wait for it does not end with every other change. */
+/**
+ * Returns a service's index. For an unknown service it is the index of the last service removal, so that a blocking
+ * query does not wake on unrelated changes.
+ */
 export function serviceIndexOf(state: StateReader, name: string): number {
   const row = state.get('serviceIndexes', name.toLowerCase()) ?? state.get('serviceIndexes', '');
   return Math.max(1, row?.ModifyIndex ?? 0);

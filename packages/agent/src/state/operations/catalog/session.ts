@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Sessions: they hold locks on keys, and end with their node, one of their checks, or their time.
+// State operations for catalog sessions, which hold KV locks and end when their node is removed, a check fails or their
+// TTL expires.
 
 import type { CatalogSession } from '@serai/api';
 import { AppError } from '#base';
@@ -7,7 +8,7 @@ import { catalogKey, catalogNodeKey } from '../../tables/keys.ts';
 import type { Tx } from '../../tx.ts';
 import { delayLock, deleteKey } from './kv.ts';
 
-/** @throws AppError when its node or one of its checks is not there, or critical */
+/** Creates a catalog session. @throws AppError if its node is missing, or one of its checks is missing or critical */
 export function createSession(tx: Tx, session: CatalogSession): CatalogSession {
   if (!tx.get('catalogNodes', catalogNodeKey(session.Node))) throw failure('Missing node registration');
   for (const id of checksOf(session)) {
@@ -26,7 +27,7 @@ function checksOf({ NodeChecks, ServiceChecks }: CatalogSession): string[] {
 
 const failure = (text: string): AppError => new AppError('invalid', text, { status: 500 });
 
-/** What it held is free again, or deleted, as it was made. */
+/** Ends a catalog session. The keys that it locked are released or deleted, according to its behavior. */
 export function endSession(tx: Tx, id: string, nowMs: number): void {
   const session = tx.get('catalogSessions', id);
   if (!session) return;
@@ -44,7 +45,10 @@ export function endSession(tx: Tx, id: string, nowMs: number): void {
     tx.delete('preparedQueries', query.ID);
 }
 
-/** A check became critical, or is gone; without one: the node is gone. */
+/**
+ * Ends the sessions that depend on a check that became critical or was removed. Without `check`, ends all sessions of
+ * the node.
+ */
 export function endSessionsOf(
   tx: Tx,
   of: { readonly node: string; readonly check?: string },

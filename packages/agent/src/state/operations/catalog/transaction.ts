@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Several operations on keys and on the catalog: all of them, or none.
+// Atomic transactions of KV and catalog operations.
 
 import type { TxnError, TxnOp, TxnResult } from '@serai/api';
 import { AppError } from '#base';
@@ -19,7 +19,7 @@ import {
 } from './kv.ts';
 import { putCheck, putNode, putService } from './register.ts';
 
-/** Nothing of it was done. `context.errors`: a `TxnError` for each operation that can't be done. */
+/** Error for a transaction that was rolled back. `errors` has a `TxnError` for each operation that failed. */
 export class TxnRefused extends AppError {
   readonly errors: readonly TxnError[];
   constructor(errors: readonly TxnError[]) {
@@ -34,7 +34,10 @@ export class TxnRefused extends AppError {
  */
 const maxTxnResultBytes = 32 * 1024 * 1024;
 
-/** @throws TxnRefused, or AppError `limit` if the results exceed `maxTxnResultBytes` */
+/**
+ * Runs KV and catalog operations atomically and returns their results. @throws TxnRefused, or AppError `limit` if the
+ * results exceed `maxTxnResultBytes`
+ */
 export function runTransaction(tx: Tx, ops: readonly TxnOp[], nowMs: number): TxnResult[] {
   withOwnIndex(
     tx,

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Events that users fire: the last ones are kept.
+// State operations for user events, of which the most recent are kept.
 
 import type { UserEvent } from '@serai/api';
 import { numberKey } from '../../tables/keys.ts';

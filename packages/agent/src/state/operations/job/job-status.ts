@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// A job's status follows from its allocations and evaluations; every operation that touches those asks for it here.
+// Derives a job's status from its allocations and evaluations. Every operation that changes those updates the status
+// here.
 
 import type { Job } from '@serai/api';
 import { deriveJobStatus } from '#model';
@@ -7,7 +8,7 @@ import { jobKey } from '../../tables/keys.ts';
 import type { Tx } from '../../tx.ts';
 import { moveChild } from './job-summary.ts';
 
-/** Status of this job as it would be stored now. */
+/** Computes a job's current status from its allocations and evaluations. */
 export function statusOf(tx: Tx, job: Job, options: { collected?: boolean } = {}): Job['Status'] {
   const key = jobKey(job.Namespace, job.ID);
   return deriveJobStatus(job, tx.eachByIndex('allocs', 'job', key), tx.eachByIndex('evals', 'job', key), {
@@ -15,7 +16,7 @@ export function statusOf(tx: Tx, job: Job, options: { collected?: boolean } = {}
   });
 }
 
-/** Jobs whose allocations or evaluations changed in one operation. */
+/** Collects the jobs whose allocations or evaluations changed in one operation, so that their status can be updated. */
 export class TouchedJobs {
   readonly #tx: Tx;
   readonly #keys = new Map<string, { namespace: string; id: string }>();
@@ -49,7 +50,7 @@ function refreshStatus(tx: Tx, job: Job, options: { collected?: boolean }): void
   countChild(tx, job, { from: job.Status, to: status });
 }
 
-/** Tells the parent of a periodic or dispatched job. */
+/** Updates the parent's child counts when a periodic or dispatched job changes status. */
 export function countChild(
   tx: Tx,
   job: Job,

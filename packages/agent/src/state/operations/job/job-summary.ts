@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Counts of allocations per task group and client status, kept up to date change by change. Deleting an allocation
-// leaves its count (as in Nomad); `reconcileSummaries` counts anew.
+// Maintains job summaries incrementally: allocation counts per task group and client status. Deleting an allocation
+// does not change the counts, as in Nomad. `reconcileSummaries` recomputes them.
 
 import type { Allocation, Evaluation, Job, JobSummary, TaskGroupSummary } from '@serai/api';
 import { countChildren, isParameterized, isPeriodic, jobSummaryFor, summaryCounter } from '#model';
@@ -82,7 +82,9 @@ function sum(a: TaskGroupSummary, b: TaskGroupSummary): TaskGroupSummary {
   };
 }
 
-/** At registration: a counter for every group; nothing is queued for a stopped job. */
+/**
+ * Creates or updates a job's summary at registration, with counters for every group. A stopped job has nothing queued.
+ */
 export function ensureSummary(tx: Tx, job: Job): void {
   const existing = tx.jobSummary(job.Namespace, job.ID);
   const groups: Record<string, TaskGroupSummary> = { ...existing?.Summary };
@@ -115,7 +117,7 @@ function childrenOf(tx: Tx, job: Job): JobSummary['Children'] {
   return countChildren(tx.jobsByParent(job.Namespace, job.ID).map(({ Status }) => Status));
 }
 
-/** What an evaluation could not place. */
+/** Updates the job summary with the number of allocations that an evaluation could not place. */
 export function setQueued(tx: Tx, evaluation: Evaluation): void {
   const queued = Object.entries(evaluation.QueuedAllocations ?? {});
   const summary = tx.jobSummary(evaluation.Namespace, evaluation.JobID);
@@ -131,7 +133,10 @@ export function setQueued(tx: Tx, evaluation: Evaluation): void {
   if (different) tx.put('jobSummaries', { ...summary, Summary: groups, ModifyIndex: tx.index });
 }
 
-/** A child of a periodic or parameterized job changed its status; `to` undefined: it was purged and counts as dead. */
+/**
+ * Moves a child job between the status counts in its parent's summary. If `to` is undefined, the child was purged and
+ * counts as dead.
+ */
 export function moveChild(tx: Tx, parent: { namespace: string; id: string }, move: ChildMove): void {
   const summary = tx.jobSummary(parent.namespace, parent.id);
   if (!summary?.Children) return;
@@ -163,7 +168,7 @@ function childCounter(status: string | undefined): 'Pending' | 'Running' | 'Dead
   }
 }
 
-/** Counts every summary anew from the allocations and children that are there. */
+/** Recomputes all job summaries from the existing allocations and child jobs. */
 export function reconcileSummaries(tx: Tx): void {
   for (const job of [...tx.jobs()]) {
     const existing = tx.jobSummary(job.Namespace, job.ID);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// History of a job. Kept: the newest versions, the newest stable one (to revert to), those with a tag, and those that
+// Job version history. It keeps the newest versions, the newest stable one (for reverts), tagged ones and those that
 // allocations refer to.
 
 import type { Job, JobVersionTag } from '@serai/api';
@@ -8,10 +8,10 @@ import { jobVersionKey, jobVersionsPrefix, submissionKey } from '../../tables/ke
 import { type JobVersion, jobVersionOf } from '../../tables/rows.ts';
 import type { Tx } from '../../tx.ts';
 
-/** Versions kept of each job (job_tracked_versions). */
+/** Default number of versions kept per job (`job_tracked_versions`). */
 export const trackedVersions = 6;
 
-/** The stored version that an allocation of this job refers to; written now when it is gone (the job was purged). */
+/** Returns the stored job version for an allocation to refer to, and writes it first if the job was purged. */
 export function storedVersion(tx: Tx, job: Job): Job {
   const existing = tx.get('jobVersions', jobVersionKey(job));
   if (existing) return existing.Job;
@@ -51,7 +51,7 @@ function keptVersions(job: Job | undefined, rows: readonly JobVersion[], tracked
   return kept;
 }
 
-/** The source text of versions that are not listed any more. */
+/** Deletes the submitted source of job versions that are no longer listed. */
 export function pruneSubmissions(tx: Tx, namespace: string, jobId: string): void {
   const job = tx.job(namespace, jobId);
   for (const submission of tx.jobSubmissions(namespace, jobId)) {
@@ -66,7 +66,7 @@ export function pruneSubmissions(tx: Tx, namespace: string, jobId: string): void
   }
 }
 
-/** Marks a version stable or not; false: there is no such version. */
+/** Marks a job version as stable or unstable. Returns false if the version does not exist. */
 export function setStable(
   tx: Tx,
   version: { readonly namespace: string; readonly jobId: string; readonly version: number },
@@ -103,7 +103,7 @@ export interface TagVersion {
   readonly tag: JobVersionTag;
 }
 
-/** Names a version. A name that another version has must be taken from that one first. */
+/** Tags a job version. A tag name that another version has must be removed there first. */
 export function tagVersion(tx: Tx, of: TagVersion): void {
   const { jobId, version, tag } = of;
   const job = taggable(tx, of);
@@ -126,7 +126,7 @@ export function tagVersion(tx: Tx, of: TagVersion): void {
   writeTag(tx, { job, row, tag });
 }
 
-/** Takes the name away; then the version is only kept as long as others are. */
+/** Removes a tag from a job version, which is then subject to normal pruning. */
 export function untagVersion(
   tx: Tx,
   of: {

@@ -125,7 +125,7 @@ export interface StopJob {
   readonly trackedVersions?: number;
 }
 
-/** A stopped job is a new version of it with Stop set. */
+/** Stops a job by registering a new version with `Stop` set. */
 export function stopJob(tx: Tx, input: StopJob): Job {
   const existing = found(tx, input.namespace, input.jobId);
   return upsertJob(tx, {
@@ -141,7 +141,7 @@ export interface DeleteJob {
   readonly evals?: readonly Evaluation[];
 }
 
-/** Purge: the job and its history are gone; its allocations stay until they are collected. */
+/** Purges a job and its history. Its allocations remain until they are garbage collected. */
 export function deleteJob(tx: Tx, input: DeleteJob): void {
   const { namespace, jobId } = input;
   const job = found(tx, namespace, jobId);

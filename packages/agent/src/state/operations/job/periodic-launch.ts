@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Remembers until when the launches of a periodic job are dealt with, so that one that fell into a restart is caught up.
+// Tracks how far each periodic job's launches have been handled, so that a launch missed during a restart is caught up.
 
 import type { Job } from '@serai/api';
 import { cronSpecs, isPeriodicActive } from '#model';
@@ -7,7 +7,7 @@ import { jobKey } from '../../tables/keys.ts';
 import type { Tx } from '../../tx.ts';
 import { isoOf } from '../timestamp.ts';
 
-/** Everything that was due up to this moment (RFC 3339) was launched, or deliberately skipped. */
+/** Records that all launches of a periodic job due up to `launch` (RFC 3339) were made or deliberately skipped. */
 export function recordPeriodicLaunch(tx: Tx, job: Pick<Job, 'Namespace' | 'ID'>, launch: string): void {
   const existing = tx.periodicLaunch(job.Namespace, job.ID);
   tx.put('periodicLaunches', {
@@ -20,8 +20,8 @@ export function recordPeriodicLaunch(tx: Tx, job: Pick<Job, 'Namespace' | 'ID'>,
 }
 
 /**
- * After a registration. A schedule counts from the moment it was submitted: what a new, changed or restarted one would
- * have launched before is nothing to catch up.
+ * Updates the periodic launch record after a job is registered. A new, changed or restarted schedule starts at its
+ * submit time, so earlier launches are not caught up.
  */
 export function syncPeriodicLaunch(tx: Tx, existing: Job | undefined, job: Job): void {
   if (!isPeriodicActive(job)) {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Scaling policies, which live in the job, and the history of its scaling.
+// State operations for scaling policies, which are defined in the job, and for scaling events.
 
 import { createHash } from 'node:crypto';
 import type { Job, ScalingEvent, ScalingPolicy } from '@serai/api';
@@ -10,7 +10,7 @@ import type { Tx } from '../../tx.ts';
 /** Maximum number of scaling events kept per task group. The oldest are dropped first. */
 export const maxScalingEvents = 20;
 
-/** Makes the stored policies those of the job; a stopped job has none. */
+/** Syncs the stored scaling policies with those in the job. A stopped job has none. */
 export function syncScalingPolicies(tx: Tx, job: Job): void {
   const wanted = new Map((job.Stop ? [] : policiesOf(job)).map((policy) => [policy.ID, policy] as const));
   for (const existing of [...tx.scalingPoliciesByJob(job.Namespace, job.ID)]) {
@@ -62,7 +62,7 @@ export interface ScalingEventInput {
   readonly event: ScalingEvent;
 }
 
-/** Newest first. */
+/** Adds a scaling event to the front of a task group's history. */
 export function addScalingEvent(tx: Tx, input: ScalingEventInput): void {
   const { namespace, jobId, group } = input;
   const existing = tx.scalingEvents(namespace, jobId);

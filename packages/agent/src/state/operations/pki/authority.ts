@@ -27,7 +27,7 @@ export function activeAuthority(state: StateReader, kind: 'root' | 'signing'): P
   return authorities(state).find((each) => each.Kind === kind && each.State === 'active');
 }
 
-/** Roots that are believed, the active one first, then the newest first. */
+/** Returns the trusted root CAs: the active one first, then the others from newest to oldest. */
 export function trustedRoots(state: StateReader): readonly PkiAuthorityRow[] {
   const rank = (each: PkiAuthorityRow): number => (each.State === 'active' ? 1 : 0);
   return authorities(state)
@@ -35,7 +35,7 @@ export function trustedRoots(state: StateReader): readonly PkiAuthorityRow[] {
     .toSorted((a, b) => rank(b) - rank(a) || b.CreateIndex - a.CreateIndex);
 }
 
-/** The id of the cluster; the one that it has, or this one from now on. */
+/** Returns the cluster's metadata, creating it with the given ID if it does not exist. */
 export function ensureCluster(
   tx: Tx,
   made: { readonly id: string; readonly nowNs: number },
@@ -61,7 +61,7 @@ export function putAuthority(tx: Tx, authority: NewAuthority): void {
   });
 }
 
-/** The first root and its signing CA; false when another server was faster. */
+/** Stores the first root CA and its signing CA. Returns false if another server already did. */
 export function bootstrapAuthorities(tx: Tx, made: readonly NewAuthority[]): boolean {
   if (activeAuthority(tx, 'root')) return false;
   for (const each of made) putAuthority(tx, each);
@@ -69,8 +69,8 @@ export function bootstrapAuthorities(tx: Tx, made: readonly NewAuthority[]): boo
 }
 
 /**
- * A new root and signing CA take over; the root before stays believed. `expectActive`: the root that the new one was
- * cross-signed by.
+ * Activates a new root CA and signing CA. The previous root remains trusted. `expectActive` is the root that
+ * cross-signed the new one.
  */
 export function activateAuthorities(
   tx: Tx,
@@ -98,7 +98,7 @@ export function activateAuthorities(
   forgetRetired(tx);
 }
 
-/** A fresh signing CA below the active root; false when it was replaced meanwhile. */
+/** Replaces the signing CA under the active root. Returns false if it was replaced concurrently. */
 export function replaceSigning(tx: Tx, made: NewAuthority, expectActive: string): boolean {
   const active = activeAuthority(tx, 'signing');
   if (active?.ID !== expectActive || activeAuthority(tx, 'root')?.ID !== made.RootID) return false;
@@ -108,7 +108,7 @@ export function replaceSigning(tx: Tx, made: NewAuthority, expectActive: string)
   return true;
 }
 
-/** Roots that are only trusted are believed no longer. Returns their ids. */
+/** Retires all root CAs that are trusted but not active, and returns their IDs. */
 export function retireTrusted(tx: Tx): string[] {
   const old = trustedRoots(tx).filter(({ State }) => State === 'trusted');
   for (const each of old) retire(tx, each);

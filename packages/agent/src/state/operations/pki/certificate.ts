@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Leaves that the CA has signed, and who holds them.
+// State operations for issued leaf certificates and their holders (the identities that they were issued to).
 
 import { type PkiCertificate, zeroTime } from '@serai/api';
 import { AppError } from '#base';
@@ -19,7 +19,7 @@ export interface IssuedLeaf {
 export const holderOf = (state: StateReader, role: string, holder: string): PkiHolder | undefined =>
   state.get('pkiHolders', holderKey(role, holder));
 
-/** @throws AppError `denied` for a holder that was revoked. */
+/** Returns the record of a certificate holder, if there is one. @throws AppError `denied` if the holder was revoked */
 export function checkHolder(state: StateReader, role: string, holder: string): PkiHolder | undefined {
   const known = holderOf(state, role, holder);
   if (known && known.Revoked !== zeroTime) throw revokedError(role, holder);
@@ -34,7 +34,10 @@ export function revokedError(role: string, holder: string): AppError {
   return new AppError('denied', `${role} ${holder} was revoked; ${again}`);
 }
 
-/** @throws AppError `denied` when the holder was revoked meanwhile. */
+/**
+ * Records an issued certificate and updates its holder. @throws AppError `denied` if the holder was revoked in the
+ * meantime
+ */
 export function recordCertificate(tx: Tx, issued: IssuedLeaf): void {
   const { certificate } = issued;
   const { Role, Holder } = certificate;
@@ -68,7 +71,7 @@ export const certificatesOf = (
   holder: string,
 ): readonly PkiCertificateRow[] => state.byIndex('pkiCertificates', 'holder', holderKey(role, holder));
 
-/** Holders whose newest certificate still counts. */
+/** Iterates over the certificate holders that are not revoked and whose newest certificate has not expired. */
 export function* liveHolders(state: StateReader, nowMs: number): Generator<PkiHolder> {
   for (const holder of state.list('pkiHolders')) {
     if (holder.Revoked === zeroTime && Date.parse(holder.NotAfter) > nowMs) yield holder;

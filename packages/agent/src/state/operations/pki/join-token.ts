@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Join tokens: only the hash of a secret is here.
+// State operations for join tokens. Only the hash of each secret is stored.
 
 import { AppError } from '#base';
 import type { JoinTokenRow } from '../../tables/pki-rows.ts';
@@ -27,7 +27,7 @@ export function deleteJoinToken(tx: Tx, id: string): void {
   tx.delete('joinTokens', id);
 }
 
-/** Takes one use. False: it is used up, expired or gone. */
+/** Consumes one use of a join token. Returns false if it is used up, expired or unknown. */
 export function useJoinToken(tx: Tx, id: string, nowMs: number): boolean {
   const token = tx.get('joinTokens', id);
   if (!token || token.UsesLeft <= 0 || Date.parse(token.Expires) <= nowMs) return false;

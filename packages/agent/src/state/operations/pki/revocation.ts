@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Taking trust back, and forgetting what time has taken it back from.
+// Certificate revocation, and garbage collection of expired PKI rows.
 
 import { zeroTime } from '@serai/api';
 import { AppError } from '#base';
@@ -9,7 +9,9 @@ import type { PkiCertificateRow } from '../../tables/pki-rows.ts';
 import type { Tx } from '../../tx.ts';
 import { certificatesOf, holderOf } from './certificate.ts';
 
-/** How long a machine may sleep past its certificate and still come back by its key. Milliseconds: 90 days. */
+/**
+ * Time in milliseconds (90 days) after its certificate expires during which a machine can still rejoin with its key.
+ */
 export const holderKeptMs = 90 * 86_400_000;
 /** Maximum number of expired PKI rows that one garbage collection deletes. The rest waits for the next. */
 export const maxExpiredRows = 500;
@@ -21,8 +23,8 @@ export interface Revocation {
 }
 
 /**
- * One certificate; its key can't be used to come back either. Returns the serials.
- * @throws AppError `not-found`
+ * Revokes one certificate, whose key then can't be used to rejoin. Returns the revoked serials. @throws AppError
+ * `not-found`
  */
 export function revokeSerial(tx: Tx, serial: string, why: Revocation): string[] {
   const certificate = tx.get('pkiCertificates', serial);
@@ -41,8 +43,7 @@ export function revokeSerial(tx: Tx, serial: string, why: Revocation): string[] 
 }
 
 /**
- * All certificates that a holder has, and whatever it would ask for later. Also of one that has none yet: who is
- * revoked before it joins can't join.
+ * Revokes all of a holder's certificates and denies it new ones. A holder that is revoked before it joins can't join.
  */
 export function revokeHolder(tx: Tx, role: string, holder: string, why: Revocation): string[] {
   const open = certificatesOf(tx, role, holder).filter(({ Revoked }) => Revoked === zeroTime);
@@ -75,7 +76,7 @@ export interface Revoked {
   readonly holders: readonly string[];
 }
 
-/** What has not expired by itself: the rest needs no list. */
+/** Returns the current revocation list. Expired entries are omitted, since they are invalid anyway. */
 export function revokedNow(state: StateReader, nowMs: number): Revoked {
   const live = ({ NotAfter }: { readonly NotAfter: string }): boolean => Date.parse(NotAfter) > nowMs;
   return {
@@ -90,7 +91,10 @@ export function revokedNow(state: StateReader, nowMs: number): Revoked {
   };
 }
 
-/** Certificates and tokens that have expired, and holders that were away for too long. Returns how many rows went. */
+/**
+ * Deletes expired certificates and join tokens, and holders that have been absent too long. Returns the number of
+ * deleted rows.
+ */
 export function expirePki(tx: Tx, nowMs: number): number {
   const expired = { certificates: [] as string[], tokens: [] as string[], holders: [] as string[] };
   let left = maxExpiredRows;

@@ -30,12 +30,15 @@ function put(tx: Tx, key: Omit<RootKeyRow, 'CreateIndex' | 'ModifyIndex'>): Root
   return row;
 }
 
-/** The first one; the one that there is when another server was faster. */
+/** Stores the first root key, or returns the active one if another server already did. */
 export function bootstrapRootKey(tx: Tx, key: NewRootKey): RootKeyRow {
   return activeRootKey(tx) ?? put(tx, { ...key, State: 'active', RetiredTime: 0 });
 }
 
-/** `full`: what the key of before has sealed will be sealed anew, and its state says so until that is done. */
+/**
+ * Adds a root key by rotation. With `full`, data encrypted with the previous key is re-encrypted, and that key is
+ * `rekeying` until then.
+ */
 export function rotateRootKey(
   tx: Tx,
   key: NewRootKey,
@@ -52,7 +55,7 @@ export function rotateRootKey(
   return put(tx, { ...key, State: 'active', RetiredTime: 0 });
 }
 
-/** The time of a prepublished key has come; false: it is gone or active already. */
+/** Activates a prepublished root key. Returns false if it is missing or no longer prepublished. */
 export function activateRootKey(tx: Tx, id: string, nowNs: number): boolean {
   const key = tx.get('rootKeys', id);
   if (key?.State !== 'prepublished') return false;
@@ -69,7 +72,7 @@ function retireActive(tx: Tx, how: { readonly full: boolean; readonly nowNs: num
   }
 }
 
-/** Nothing is sealed by these any more, or somebody else looks after them. */
+/** Marks `rekeying` root keys as `inactive`, once re-encryption is complete or handled elsewhere. */
 export function endRekeying(tx: Tx, ids: readonly string[]): void {
   for (const id of ids) {
     const key = tx.get('rootKeys', id);
@@ -77,13 +80,16 @@ export function endRekeying(tx: Tx, ids: readonly string[]): void {
   }
 }
 
-/** Wrapped once more: by the sealing key that is in use now. */
+/** Replaces a root key's wrapped copies after it was wrapped with the current sealing key. */
 export function rewrapRootKey(tx: Tx, id: string, wrapped: Readonly<Record<string, string>>): void {
   const key = tx.get('rootKeys', id);
   if (key) put(tx, { ...key, Wrapped: wrapped });
 }
 
-/** A task may still have a token that this key has signed: it was started before the key was retired, and runs. */
+/**
+ * Whether a running allocation may still hold a workload identity signed by this key, because it was created before the
+ * key was retired.
+ */
 export function mayHaveSignedFor(state: StateReader, key: Pick<RootKeyRow, 'RetiredTime'>): boolean {
   for (const alloc of state.allocs()) {
     if (alloc.CreateTime <= key.RetiredTime && !isClientTerminal(alloc)) return true;
@@ -91,7 +97,7 @@ export function mayHaveSignedFor(state: StateReader, key: Pick<RootKeyRow, 'Reti
   return false;
 }
 
-/** @param inUse whether a row is sealed by it, with the rows as they are in this operation */
+/** Deletes a root key. @param checks `inUse` reports whether any row in this transaction is encrypted with the key */
 export function deleteRootKey(
   tx: Tx,
   id: string,

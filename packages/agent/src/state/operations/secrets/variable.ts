@@ -84,8 +84,8 @@ function put(
 }
 
 /**
- * Makes the variable where there is none.
- * @param write.sealed its new items; `keep`: those that it has stay
+ * Acquires a variable's lock, creating the variable if necessary. `write.sealed` holds its new encrypted items, and
+ * `write.keep` keeps the existing items instead.
  */
 export function lockVariable(
   tx: Tx,
@@ -108,7 +108,10 @@ export function lockVariable(
   return { kind: 'ok', row: put(tx, place, existing, change) };
 }
 
-/** `lost`: its holder was silent for too long, so nobody gets it before the lock's delay is over. */
+/**
+ * Releases a variable's lock. `lost` means that its TTL expired, so the lock delay applies before anyone can acquire
+ * it.
+ */
 export function unlockVariable(
   tx: Tx,
   place: VariablePlace,

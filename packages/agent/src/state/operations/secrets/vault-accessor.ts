@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Accessors of tasks' Vault tokens: stored before a task gets its token, so that whoever leads can revoke it.
+// State operations for the accessors of tasks' Vault tokens. Each is stored before the task gets its token, so that any
+// leader can revoke it.
 
 import { isClientTerminal } from '#model';
 import type { StateReader } from '../../reader.ts';
@@ -13,13 +14,13 @@ export function addVaultAccessors(tx: Tx, accessors: readonly NewVaultAccessor[]
     tx.put('vaultAccessors', { ...accessor, CreateIndex: tx.index, ModifyIndex: tx.index });
 }
 
-/** They are revoked, or have run out. */
+/** Deletes the accessors of Vault tokens that were revoked or have expired. */
 export function deleteVaultAccessors(tx: Tx, accessors: readonly string[]): void {
   for (const accessor of accessors)
     if (tx.get('vaultAccessors', accessor)) tx.delete('vaultAccessors', accessor);
 }
 
-/** Nobody should use the token any more: its allocation is over, or its node is gone or counts as lost. */
+/** Whether a task's Vault token should be revoked, because its allocation is terminal or its node is gone or lost. */
 export function isVaultTokenOver(state: StateReader, { AllocID, NodeID }: VaultAccessorRow): boolean {
   const alloc = state.alloc(AllocID);
   const node = state.node(NodeID);

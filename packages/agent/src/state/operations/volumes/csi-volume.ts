@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Volumes of plugins and the allocations that have them. A claim begins with the placement, in the same commit, so that two
-// plans can't give one volume to two writers.
+// State operations for CSI volumes and their claims. A claim is created in the same commit as the placement, so that
+// two plans can't give one volume to two writers.
 
 import type { Allocation } from '@serai/api';
 import { AppError } from '#base';
@@ -17,7 +17,7 @@ import type { Tx } from '../../tx.ts';
 
 type NewRow<R> = Omit<R, 'CreateIndex' | 'ModifyIndex'>;
 
-/** @throws AppError `conflict` when it is another volume of the storage than before */
+/** Creates or updates a CSI volume. @throws AppError `conflict` if its plugin ID or external ID would change */
 export function putCsiVolume(tx: Tx, given: NewRow<CsiVolumeRow>): CsiVolumeRow {
   const before = tx.csiVolume(given.Namespace, given.ID);
   for (const field of ['PluginID', 'ExternalID'] as const) {
@@ -34,7 +34,7 @@ export function putCsiVolume(tx: Tx, given: NewRow<CsiVolumeRow>): CsiVolumeRow 
   return row;
 }
 
-/** @throws AppError `conflict` while somebody has it, unless forced; `not-found` */
+/** Deletes a CSI volume. @throws AppError `conflict` if it is claimed and `force` is not set, or `not-found` */
 export function deleteCsiVolume(
   tx: Tx,
   { namespace, id, force }: { readonly namespace: string; readonly id: string; readonly force: boolean },
@@ -54,7 +54,7 @@ function isHeld(tx: Tx, { AllocID, State }: CsiClaimRow): boolean {
   return State !== 'reserved' || (alloc !== undefined && !isTerminal(alloc));
 }
 
-/** What a new allocation will use. */
+/** Creates reserved claims on the CSI volumes that a new allocation requests. */
 export function reserveCsiVolumes(tx: Tx, alloc: Allocation): void {
   for (const { volumeId, request } of csiRequestsOf(alloc)) {
     if (!tx.csiVolume(alloc.Namespace, volumeId)) continue;
@@ -73,8 +73,8 @@ export function reserveCsiVolumes(tx: Tx, alloc: Allocation): void {
 }
 
 /**
- * From now on the node may have it mounted, and the storage attached to it. @throws AppError `unavailable` while others have
- * it in a way that does not go together: they may be about to let go of it
+ * Marks a CSI claim as published, after which the volume may be attached and mounted on the node. @throws AppError
+ * `unavailable` while there are conflicting claims, which may be about to be released
  */
 export function publishCsiClaim(tx: Tx, claim: NewRow<CsiClaimRow>): void {
   const volume = tx.csiVolume(claim.Namespace, claim.VolumeID);

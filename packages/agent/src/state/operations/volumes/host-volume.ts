@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Volumes of nodes that were made on request, and the groups that keep to them.
+// State operations for dynamic host volumes and the sticky claims of task groups.
 
 import { createHash } from 'node:crypto';
 import type { Allocation, HostVolume } from '@serai/api';
@@ -7,7 +7,9 @@ import { AppError } from '#base';
 import { allocIndex, findTaskGroup, isTerminal } from '#model';
 import type { Tx } from '../../tx.ts';
 
-/** A node has one volume of a name. @throws AppError `conflict` */
+/**
+ * Creates or updates a dynamic host volume. @throws AppError `conflict` if the node has another volume with that name
+ */
 export function putHostVolume(tx: Tx, volume: HostVolume): HostVolume {
   const other = tx
     .byIndex('hostVolumes', 'node', volume.NodeID)
@@ -23,7 +25,7 @@ export function putHostVolume(tx: Tx, volume: HostVolume): HostVolume {
   return stored;
 }
 
-/** With the claims to it. */
+/** Deletes a dynamic host volume and its claims. */
 export function deleteHostVolume(tx: Tx, id: string): void {
   const claims = tx.byIndex('volumeClaims', 'volume', id).map(({ ID }) => ID);
   for (const claim of claims) tx.delete('volumeClaims', claim);
@@ -34,7 +36,7 @@ export function deleteVolumeClaim(tx: Tx, id: string): void {
   tx.delete('volumeClaims', id);
 }
 
-/** What `sticky` asks for: the volume that a new allocation has is the group's from now on. */
+/** Records a new allocation's `sticky` host volumes as claims of its task group. */
 export function claimVolumes(tx: Tx, alloc: Allocation): void {
   const group = findTaskGroup(alloc.Job, alloc.TaskGroup);
   for (const request of Object.values(group?.Volumes ?? {})) {
@@ -63,7 +65,7 @@ export function claimVolumes(tx: Tx, alloc: Allocation): void {
   }
 }
 
-/** The job is gone, and with it whatever it kept to. */
+/** Deletes the sticky volume claims of a job that was purged. */
 export function deleteVolumeClaims(tx: Tx, namespace: string, jobId: string): void {
   for (const id of tx.volumeClaims(namespace, jobId).map(({ ID }) => ID)) tx.delete('volumeClaims', id);
 }

@@ -7,6 +7,7 @@ import { checkTokenTtl, formatErrors, type TtlRange, validateAclToken } from '#m
 import type { Sealer } from '#secrets';
 import { type AclTokenRow, aclToken, type NewAclToken, rolesOf, type StateReader, secretHash } from '#state';
 import { contentHash } from '../endpoints/content-hash.ts';
+import { tokenSecretPurpose } from '../keyring/sealed-fields.ts';
 import type { AclOptions } from '../options.ts';
 
 export interface TokenDependencies {
@@ -64,8 +65,6 @@ export function admitToken(
   };
   return { row: { ...row, Hash: hashOf(row) }, secret };
 }
-
-export const tokenSecretPurpose = (accessorId: string): string => `ACL token ${accessorId}`;
 
 /** What is kept of a secret so that it can be read again: nothing, unless the configuration asks for it. */
 export function sealedSecret(

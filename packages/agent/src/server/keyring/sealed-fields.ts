@@ -5,8 +5,6 @@
 import type { CsiVolumeRow } from '#model';
 import { rootKeyIdOf, type Sealer } from '#secrets';
 import type { PkiAuthorityRow, Rows, StateReader, TableName, Tx, VariableRow } from '#state';
-import { clientSecretPurpose } from '../acl/login/client-secret.ts';
-import { tokenSecretPurpose } from '../acl/token.ts';
 
 export interface SealedField<N extends TableName = TableName> {
   readonly table: N;
@@ -27,6 +25,8 @@ export const variablePurpose = (of: Pick<VariableRow, 'Namespace' | 'Path'>): st
 export const csiSecretsPurpose = (of: Pick<CsiVolumeRow, 'Namespace' | 'ID'>): string =>
   `CSI volume ${of.Namespace}/${of.ID}`;
 export const authorityPurpose = (id: string): string => `CA ${id}`;
+export const tokenSecretPurpose = (accessorId: string): string => `ACL token ${accessorId}`;
+export const clientSecretPurpose = (method: string): string => `OIDC client secret of ${method}`;
 
 export const sealedFields: readonly SealedField[] = [
   field<'variables'>({

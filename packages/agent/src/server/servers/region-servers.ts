@@ -16,11 +16,11 @@ import { AppError, type Clock, type Logger, type Metrics, type Random } from '#b
 import { type Engine, isShared } from '#engine';
 import { connectionError, connectionFailure, type NodeConnections, type RpcStream } from '#rpc';
 import { type StateStore, wasNotWritten } from '#state';
-import { changesGlobalAcl } from '../acl/regions/authority-region.ts';
 import { tokenBehind } from '../acl/session-secret.ts';
 import type { IncomingCall } from '../incoming-call.ts';
 import type { ServerOptions } from '../options.ts';
 import { isGone } from './dead-servers.ts';
+import { changesGlobalAcl } from './global-changes.ts';
 import { LeaderContact } from './leadership/leader-contact.ts';
 import { passedOn } from './pass-on.ts';
 import type { Peer, Peers } from './peers.ts';

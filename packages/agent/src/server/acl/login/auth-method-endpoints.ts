@@ -14,10 +14,10 @@ import type { ServerContext } from '../../context.ts';
 import { contentHash } from '../../endpoints/content-hash.ts';
 import type { Endpoint } from '../../endpoints/endpoint.ts';
 import { query } from '../../endpoints/query.ts';
+import { clientSecretPurpose } from '../../keyring/sealed-fields.ts';
 import { aclEndpoint, refuseIfWrong, someOf } from '../acl-endpoint.ts';
 import { ttlRange } from '../token.ts';
 import { wrongConfig } from './auth-method-config.ts';
-import { clientSecretPurpose } from './client-secret.ts';
 
 export function authMethodEndpoints(context: ServerContext): readonly Endpoint[] {
   return [

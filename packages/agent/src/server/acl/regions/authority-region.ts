@@ -2,33 +2,12 @@
 // One region decides about policies, roles, global tokens, ways to log in, namespaces, node pools and quotas
 // (`authoritative_region`). Changes of them go there, whichever region is asked; the others take over what it has.
 
-import { ACL_Replicate, type ACLToken, make, type RpcMethod } from '@serai/api';
+import { ACL_Replicate, make } from '@serai/api';
 import { AppError } from '#base';
-import { type GlobalAcl, replaceGlobalAcl, type StateReader } from '#state';
+import { type GlobalAcl, replaceGlobalAcl } from '#state';
 import type { ServerContext } from '../../context.ts';
 import { type AskRegion, aclOfNomad } from './nomad-authority.ts';
 import { withSealedSecrets } from './replicated-secrets.ts';
-
-/** Whether the call changes what all regions share. */
-export function changesGlobalAcl(
-  { access }: Pick<RpcMethod, 'access'>,
-  args: unknown,
-  state: StateReader,
-): boolean {
-  const { Tokens, AccessorIDs, AuthMethodName } = args as {
-    readonly Tokens?: readonly ACLToken[] | null;
-    readonly AccessorIDs?: readonly string[] | null;
-    readonly AuthMethodName?: string;
-  };
-  if (access.global === 'by-auth-method')
-    return state.get('aclAuthMethods', AuthMethodName ?? '')?.TokenLocality === 'global';
-  if (access.global === 'by-token')
-    return (
-      (Tokens ?? []).some(({ Global }) => Global) ||
-      (AccessorIDs ?? []).some((id) => state.get('aclTokens', id)?.Global === true)
-    );
-  return access.global === 'always';
-}
 
 /** Pause after a question that failed. Milliseconds. */
 const retryMs = 5_000;

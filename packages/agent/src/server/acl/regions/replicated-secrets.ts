@@ -4,7 +4,7 @@
 import type { ACLAuthMethod } from '@serai/api';
 import type { Sealer } from '#secrets';
 import type { GlobalAcl, StateReader } from '#state';
-import { clientSecretPurpose } from '../login/client-secret.ts';
+import { clientSecretPurpose } from '../../keyring/sealed-fields.ts';
 
 /** As it is sent to whoever shows a management token of this region; on its way it is as safe as that token. */
 export function withOpenSecrets(methods: readonly ACLAuthMethod[], sealer: Sealer): ACLAuthMethod[] {

@@ -19,7 +19,7 @@ export interface Limit {
 
 const named = /^(default)?[mM]ax[A-Z]|(Limits?|TimeoutMs|BodyBytes|Pool)$/;
 /** Lists of defaults under a plainer name. */
-const defaultsFiles = ['rpc/server/rpc-listener.ts', 'server/leader/eval-broker.ts'];
+const defaultsFiles = ['rpc/server/rpc-listener.ts', 'server/evals/eval-broker.ts'];
 const declaration = /^(?:export )?const (\w+)(?:: [\w<>., ]+)? = (.+)$/;
 
 export function findLimits(): Limit[] {

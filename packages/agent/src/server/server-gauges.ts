@@ -7,7 +7,7 @@ import type { GaugeTable, Labels, MetricsSnapshot, Series } from '#base';
 import { jobLabels } from '#model';
 import type { StateSnapshot } from '#state';
 import type { ServerContext } from './context.ts';
-import { ReplyCache } from './endpoints/query.ts';
+import { ReplyCache } from './core/query.ts';
 
 type Gauge = Series & { readonly value: number };
 export type ServerGauges = Pick<MetricsSnapshot, 'gauges' | 'table'>;

@@ -5,7 +5,7 @@ import type { RpcMethod } from '@serai/api';
 import { AppError } from '#base';
 import { formatErrors } from '#model';
 import type { ServerContext } from '../context.ts';
-import { type Endpoint, endpoint, type Handler } from '../endpoints/endpoint.ts';
+import { type Endpoint, endpoint, type Handler } from '../core/endpoint.ts';
 
 /** Policies, tokens, roles and the like in one request. */
 export const maxAclObjectsAtOnce = 100;

@@ -2,7 +2,7 @@
 // All of ACL.*.
 
 import type { ServerContext } from '../context.ts';
-import type { Endpoint } from '../endpoints/endpoint.ts';
+import type { Endpoint } from '../core/endpoint.ts';
 import { aclBootstrapEndpoint } from './bootstrap-endpoint.ts';
 import { explainEndpoint } from './explain/explain-endpoint.ts';
 import { mayEndpoints } from './explain/may-endpoints.ts';

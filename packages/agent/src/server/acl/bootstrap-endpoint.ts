@@ -6,7 +6,7 @@ import { ACL_Bootstrap, ACLToken, make } from '@serai/api';
 import { AppError } from '#base';
 import { aclTokenBySecretHash, bootstrapAcl, secretHash } from '#state';
 import type { ServerContext } from '../context.ts';
-import type { Endpoint } from '../endpoints/endpoint.ts';
+import type { Endpoint } from '../core/endpoint.ts';
 import { aclEndpoint } from './acl-endpoint.ts';
 import { hashOf, sealedSecret, shownToken } from './token.ts';
 

@@ -3,8 +3,8 @@
 
 import { AppError } from '#base';
 import { type AclTokenRow, aclToken, rolesOf, type StateReader } from '#state';
-import { anonymousId } from '../authority/caller.ts';
-import type { ServerCall } from '../endpoints/endpoint.ts';
+import { anonymousId } from '../authz/caller.ts';
+import type { ServerCall } from '../core/endpoint.ts';
 
 export interface Holder {
   readonly management: boolean;

@@ -3,11 +3,11 @@
 
 import { ACL_ExchangeOneTimeToken, ACL_UpsertOneTimeToken, isSessionSecret } from '@serai/api';
 import { putOneTimeToken, secretHash, takeOneTimeToken } from '#state';
+import { openWithSecret, sealWithSecret } from '../authz/sealed-secret.ts';
 import type { ServerContext } from '../context.ts';
-import type { Endpoint } from '../endpoints/endpoint.ts';
+import type { Endpoint } from '../core/endpoint.ts';
 import { aclEndpoint } from './acl-endpoint.ts';
 import { denied, holderOf } from './holder.ts';
-import { openWithSecret, sealWithSecret } from './sealed-secret.ts';
 import { currentRoles, shownToken } from './token.ts';
 
 /** How long a one-time token can be exchanged. Milliseconds: ten minutes. */

@@ -14,9 +14,9 @@ import { AppError } from '#base';
 import { validateAclRole } from '#model';
 import { aclRole, aclRoleByName, deleteAclRoles, type StateReader, upsertAclRoles } from '#state';
 import type { ServerContext } from '../context.ts';
-import { contentHash } from '../endpoints/content-hash.ts';
-import type { Args, Endpoint, ServerCall } from '../endpoints/endpoint.ts';
-import { query } from '../endpoints/query.ts';
+import { contentHash } from '../core/content-hash.ts';
+import type { Args, Endpoint, ServerCall } from '../core/endpoint.ts';
+import { query } from '../core/query.ts';
 import { aclEndpoint, refuseIfWrong, someOf } from './acl-endpoint.ts';
 import { holderOf } from './holder.ts';
 

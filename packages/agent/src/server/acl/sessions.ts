@@ -19,13 +19,13 @@ import {
   type StateReader,
   secretHash,
 } from '#state';
+import { sealWithSecret } from '../authz/sealed-secret.ts';
+import { sessionOf } from '../authz/session-secret.ts';
 import type { ServerContext } from '../context.ts';
-import type { Endpoint } from '../endpoints/endpoint.ts';
-import { query } from '../endpoints/query.ts';
+import type { Endpoint } from '../core/endpoint.ts';
+import { query } from '../core/query.ts';
 import { aclEndpoint } from './acl-endpoint.ts';
 import { denied, holderOf } from './holder.ts';
-import { sealWithSecret } from './sealed-secret.ts';
-import { sessionOf } from './session-secret.ts';
 
 /** Longest session. Milliseconds: twelve hours. */
 export const sessionTtlMs = 12 * 3_600_000;

@@ -21,13 +21,13 @@ import {
   secretHash,
   upsertAclTokens,
 } from '#state';
+import { sessionOf } from '../authz/session-secret.ts';
 import type { ServerContext } from '../context.ts';
-import type { Endpoint } from '../endpoints/endpoint.ts';
-import { query } from '../endpoints/query.ts';
-import { rawExecWarnings } from '../posture/raw-exec.ts';
+import type { Endpoint } from '../core/endpoint.ts';
+import { query } from '../core/query.ts';
 import { aclEndpoint, someOf } from './acl-endpoint.ts';
 import { holderOf } from './holder.ts';
-import { sessionOf } from './session-secret.ts';
+import { rawExecWarnings } from './raw-exec.ts';
 import { admitToken, currentRoles, readableSecret, shownToken } from './token.ts';
 
 export function aclTokenEndpoints(context: ServerContext): readonly Endpoint[] {

@@ -6,7 +6,7 @@ import { AppError, type Clock, type Random } from '#base';
 import { checkTokenTtl, formatErrors, type TtlRange, validateAclToken } from '#model';
 import type { Sealer } from '#secrets';
 import { type AclTokenRow, aclToken, type NewAclToken, rolesOf, type StateReader, secretHash } from '#state';
-import { contentHash } from '../endpoints/content-hash.ts';
+import { contentHash } from '../core/content-hash.ts';
 import { tokenSecretPurpose } from '../keyring/sealed-fields.ts';
 import type { AclOptions } from '../options.ts';
 

@@ -12,7 +12,7 @@ import {
   withImpliedConstraints,
 } from '#model';
 import type { StateReader } from '#state';
-import { anonymousId } from '../authority/caller.ts';
+import { anonymousId } from '../authz/caller.ts';
 import type { ServerContext } from '../context.ts';
 import { withVaultIdentities } from '../vault/job-vault.ts';
 import type { Findings, Submitter } from './rule.ts';

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 
 import type { ServerContext } from '../context.ts';
-import type { Endpoint } from '../endpoints/endpoint.ts';
+import type { Endpoint } from '../core/endpoint.ts';
 import { catalogAclEndpoints } from './acl/endpoints.ts';
 import { coordinateEndpoints, userEventEndpoints } from './events.ts';
 import { kvEndpoints } from './kv.ts';

@@ -6,8 +6,8 @@ import { AppError } from '#base';
 import { allows, demand } from '#catalog';
 import { addUserEvent, catalogNodeKey, putCoordinate } from '#state';
 import type { ServerContext } from '../context.ts';
-import { type Endpoint, endpoint } from '../endpoints/endpoint.ts';
-import { query } from '../endpoints/query.ts';
+import { type Endpoint, endpoint } from '../core/endpoint.ts';
+import { query } from '../core/query.ts';
 import { rightsOf } from './rights.ts';
 
 /** Bytes of an event's payload, in base64. */

@@ -18,8 +18,8 @@ import {
   withOwnIndex,
 } from '#state';
 import type { ServerContext } from '../context.ts';
-import { type Args, type Endpoint, endpoint } from '../endpoints/endpoint.ts';
-import { query } from '../endpoints/query.ts';
+import { type Args, type Endpoint, endpoint } from '../core/endpoint.ts';
+import { query } from '../core/query.ts';
 import { rightsOf, visible } from './rights.ts';
 
 export function kvEndpoints(context: ServerContext): readonly Endpoint[] {

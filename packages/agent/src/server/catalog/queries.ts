@@ -15,8 +15,8 @@ import { AppError } from '#base';
 import { allows, byDistance, checkTemplate, demand, renderQuery } from '#catalog';
 import { deleteQuery, findQuery, putQuery, type StateSnapshot } from '#state';
 import type { ServerContext } from '../context.ts';
-import { type Args, type Endpoint, endpoint } from '../endpoints/endpoint.ts';
-import { metaAt, query } from '../endpoints/query.ts';
+import { type Args, type Endpoint, endpoint } from '../core/endpoint.ts';
+import { metaAt, query } from '../core/query.ts';
 import { instancesInMesh, instancesOf } from './instances.ts';
 import { rightsOf, visible } from './rights.ts';
 

@@ -13,8 +13,8 @@ import {
 import { type Authorizer, allows } from '#catalog';
 import { catalogNodeKey, type StateReader, serviceIndexOf, type WatchSet } from '#state';
 import type { ServerContext } from '../context.ts';
-import { type Args, type Endpoint, endpoint } from '../endpoints/endpoint.ts';
-import { query } from '../endpoints/query.ts';
+import { type Args, type Endpoint, endpoint } from '../core/endpoint.ts';
+import { query } from '../core/query.ts';
 import { instancesInMesh, instancesOf } from './instances.ts';
 import { rightsOf, visible, visibleAgain } from './rights.ts';
 

@@ -15,8 +15,8 @@ import {
   removeNode,
   type StateSnapshot,
 } from '#state';
+import { serverEntries } from '../cluster/server-list.ts';
 import type { ServerContext } from '../context.ts';
-import { serverEntries } from '../servers/server-list.ts';
 
 /** Nodes and services in one write. */
 const atOnce = 200;

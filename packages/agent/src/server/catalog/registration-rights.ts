@@ -6,7 +6,7 @@ import type { Catalog_Register, CatalogNode } from '@serai/api';
 import { type Authorizer, demand } from '#catalog';
 import { equalObjects } from '#model';
 import { catalogKey, catalogNodeKey, type StateReader } from '#state';
-import type { Args } from '../endpoints/endpoint.ts';
+import type { Args } from '../core/endpoint.ts';
 
 /** @throws AppError `denied` */
 export function demandRegistration(

@@ -3,7 +3,7 @@
 
 import type { Authorizer } from '#catalog';
 import type { ServerContext } from '../context.ts';
-import { type Endpoint, endpoint } from '../endpoints/endpoint.ts';
+import { type Endpoint, endpoint } from '../core/endpoint.ts';
 
 /** Of the token that a request carries. @throws AppError `denied` for one that nobody has */
 export function rightsOf(

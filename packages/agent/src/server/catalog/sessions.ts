@@ -6,8 +6,8 @@ import { AppError } from '#base';
 import { allows, demand } from '#catalog';
 import { catalogNodeKey, createSession, endSession } from '#state';
 import type { ServerContext } from '../context.ts';
-import { type Endpoint, endpoint } from '../endpoints/endpoint.ts';
-import { query } from '../endpoints/query.ts';
+import { type Endpoint, endpoint } from '../core/endpoint.ts';
+import { query } from '../core/query.ts';
 import { rightsOf, visible } from './rights.ts';
 
 /** Shortest time to live of a session, in milliseconds. */

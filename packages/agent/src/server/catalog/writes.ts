@@ -16,7 +16,7 @@ import {
   TxnRefused,
 } from '#state';
 import type { ServerContext } from '../context.ts';
-import { type Args, type Endpoint, endpoint } from '../endpoints/endpoint.ts';
+import { type Args, type Endpoint, endpoint } from '../core/endpoint.ts';
 import { demandRegistration } from './registration-rights.ts';
 import { rightsOf } from './rights.ts';
 

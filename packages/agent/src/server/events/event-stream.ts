@@ -4,9 +4,9 @@
 import { Event_Stream, type RequestOf, type Requirement } from '@serai/api';
 import { AppError, type Clock } from '#base';
 import type { RpcStream } from '#rpc';
-import type { Guard } from '../authority/guard.ts';
+import type { Guard } from '../authz/guard.ts';
 import type { ServerContext } from '../context.ts';
-import { type ServerCall, type StreamEndpoint, streamEndpoint } from '../endpoints/endpoint.ts';
+import { type ServerCall, type StreamEndpoint, streamEndpoint } from '../core/endpoint.ts';
 import type { EventBroker } from './event-broker.ts';
 import { type EventScope, eventFilter } from './event-filter.ts';
 import { emptyFrame } from './event-frames.ts';

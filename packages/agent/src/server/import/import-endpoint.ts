@@ -3,8 +3,8 @@
 
 import { type ImportReport, make, Operator_Import } from '@serai/api';
 import type { ServerContext } from '../context.ts';
-import { type StreamEndpoint, streamEndpoint } from '../endpoints/endpoint.ts';
-import { sentBytes } from '../snapshot-stream.ts';
+import { type StreamEndpoint, streamEndpoint } from '../core/endpoint.ts';
+import { sentBytes } from '../operator/snapshot-stream.ts';
 import { importCluster } from './import-cluster.ts';
 import { readBundle } from './read-bundle.ts';
 

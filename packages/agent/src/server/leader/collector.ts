@@ -15,8 +15,8 @@ import {
   type Tx,
 } from '#state';
 import type { ServerContext } from '../context.ts';
-import { loseStopped } from '../node-status.ts';
-import { stampFor } from '../stamp.ts';
+import { stampFor } from '../core/stamp.ts';
+import { loseStopped } from '../nodes/node-status.ts';
 import { type Cutoffs, type DeadJob, type Garbage, gatherGarbage, timesOf } from './garbage.ts';
 import { TimeTable } from './time-table.ts';
 

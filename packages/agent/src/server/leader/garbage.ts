@@ -13,7 +13,7 @@ import {
   isTerminalEval,
 } from '#model';
 import { isTerminalDeployment, type StateReader } from '#state';
-import { strayAllocs } from '../node-status.ts';
+import { strayAllocs } from '../nodes/node-status.ts';
 import type { IndexAtTime } from './time-table.ts';
 
 /** Objects last changed at or before these indexes are old enough. */

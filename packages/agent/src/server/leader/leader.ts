@@ -19,23 +19,23 @@ import {
 import { followGlobalAcl } from '../acl/regions/authority-region.ts';
 import { makeInitialToken } from '../catalog/acl/token-writes.ts';
 import { RegionFollower } from '../catalog/region-follower.ts';
+import { cleanUpServers } from '../cluster/dead-servers.ts';
+import { KeyRotation } from '../cluster/gossip/key-rotation.ts';
+import { HandOver } from '../cluster/leadership/hand-over.ts';
 import type { ServerContext } from '../context.ts';
-import { KeyRotation } from '../gossip/key-rotation.ts';
-import { acceptsAllocs, offersOther, silentStatus } from '../node-evaluations.ts';
-import { changeNodeStatus } from '../node-status.ts';
-import { cleanUpServers } from '../servers/dead-servers.ts';
-import { HandOver } from '../servers/leadership/hand-over.ts';
-import { stampFor } from '../stamp.ts';
+import { stampFor } from '../core/stamp.ts';
+import { DeploymentWatcher } from '../deployments/deployment-watcher.ts';
+import { PeriodicDispatcher } from '../jobs/launch/periodic.ts';
+import { Drainer } from '../nodes/drain/drainer.ts';
+import type { LiveNode } from '../nodes/heartbeats.ts';
+import { acceptsAllocs, offersOther, silentStatus } from '../nodes/node-evaluations.ts';
+import { changeNodeStatus } from '../nodes/node-status.ts';
 import { loseLock } from '../variables/variable-endpoints.ts';
 import type { LostLock } from '../variables/variable-locks.ts';
 import { VaultRevoker } from '../vault/revoker.ts';
 import { CsiClaimWatcher } from '../volumes/csi/claim-watcher.ts';
 import { Collector } from './collector.ts';
-import { DeploymentWatcher } from './deployment-watcher.ts';
-import { Drainer } from './drainer.ts';
-import type { LiveNode } from './heartbeats.ts';
 import { Housekeeping } from './housekeeping.ts';
-import { PeriodicDispatcher } from './periodic.ts';
 import { Workers } from './workers.ts';
 
 /** How often canceled and duplicate evaluations are written back and the gauges are set. Milliseconds. */

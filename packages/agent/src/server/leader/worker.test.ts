@@ -7,7 +7,7 @@ import { AppError, nullMetrics } from '#base';
 import { type Batch, type CommitOutcome, MemoryEngine } from '#engine';
 import { upsertEvals } from '#state';
 import { mockEvalOf, mockJob, mockTaskGroup, mockUpdate, TestCluster } from '#testing';
-import { defaultEvalBrokerOptions } from './eval-broker.ts';
+import { defaultEvalBrokerOptions } from '../evals/eval-broker.ts';
 import { failedFollowUpMs } from './worker.ts';
 
 const second = 1_000;

@@ -8,9 +8,9 @@ import { isTerminalEval } from '#model';
 import { type Fleet, newFleet, type Outcome, processEval } from '#scheduler';
 import { upsertEvals } from '#state';
 import type { ServerContext } from '../context.ts';
-import { type Delivery, failedQueue } from './eval-broker.ts';
-import { isQuickEval } from './lanes/eval-size.ts';
-import type { PlanningOrder } from './lanes/planning-order.ts';
+import { type Delivery, failedQueue } from '../evals/eval-broker.ts';
+import { isQuickEval } from '../evals/lanes/eval-size.ts';
+import type { PlanningOrder } from '../evals/lanes/planning-order.ts';
 import { submitPlan } from './plan/plan-applier.ts';
 
 /** Pause after an unexpected failure, before the next evaluation is taken. Milliseconds. */

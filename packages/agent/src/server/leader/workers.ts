@@ -5,7 +5,7 @@
 import type { SchedulerWorkers, SchedulerWorkersConfig } from '@serai/api';
 import { AppError, type TaskSet } from '#base';
 import type { ServerContext } from '../context.ts';
-import { PlanningOrder } from './lanes/planning-order.ts';
+import { PlanningOrder } from '../evals/lanes/planning-order.ts';
 import { Worker } from './worker.ts';
 
 /** Each holds a snapshot while it works; they share one thread, so that many bring nothing. */

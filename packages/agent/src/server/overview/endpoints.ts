@@ -2,7 +2,7 @@
 // Answers to questions that people ask of a region, each with one call.
 
 import type { ServerContext } from '../context.ts';
-import type { Endpoint } from '../endpoints/endpoint.ts';
+import type { Endpoint } from '../core/endpoint.ts';
 import { attentionEndpoint } from './attention/endpoint.ts';
 import { changesEndpoints } from './changes/endpoints.ts';
 import { impactEndpoint } from './impact/endpoint.ts';

@@ -6,12 +6,12 @@ import { AppError } from '#base';
 import { type ClusterFacts, postureReport } from '#posture';
 import type { RpcContext } from '#rpc';
 import type { StateReader } from '#state';
+import { rawExecExposures } from '../acl/raw-exec.ts';
+import { callTarget } from '../cluster/agent-endpoints.ts';
 import type { ServerContext } from '../context.ts';
-import { callTarget } from '../endpoints/agent.ts';
-import { type Args, type Endpoint, endpoint } from '../endpoints/endpoint.ts';
+import { type Args, type Endpoint, endpoint } from '../core/endpoint.ts';
 import { catalogFacts } from './catalog-facts.ts';
 import { factsOfState } from './cluster-facts.ts';
-import { rawExecExposures } from './raw-exec.ts';
 
 /** Agents that are asked at the same time. */
 const maxAsked = 32;

@@ -5,9 +5,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { CatalogACL_Bootstrap, DriverInfo, make } from '@serai/api';
 import { aclCluster, mockNode } from '#testing';
+import { rawExecExposures } from '../acl/raw-exec.ts';
 import { bootstrapToken } from '../catalog/acl/token-writes.ts';
 import { catalogFacts } from './catalog-facts.ts';
-import { rawExecExposures } from './raw-exec.ts';
 
 test('raw_exec is reported for exactly the namespaces in which a tenant can reach it', async (t) => {
   const { cluster, root, value, token } = await aclCluster(t);

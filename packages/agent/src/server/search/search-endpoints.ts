@@ -4,10 +4,10 @@
 import { Search_FuzzySearch, Search_PrefixSearch } from '@serai/api';
 import { AppError } from '#base';
 import type { TableName } from '#state';
-import type { Guard } from '../authority/guard.ts';
+import type { Guard } from '../authz/guard.ts';
 import type { ServerContext } from '../context.ts';
-import { type Args, type Endpoint, endpoint, type Reply } from '../endpoints/endpoint.ts';
-import { metaAt, namespaceOf } from '../endpoints/query.ts';
+import { type Args, type Endpoint, endpoint, type Reply } from '../core/endpoint.ts';
+import { metaAt, namespaceOf } from '../core/query.ts';
 import { type SearchContext, wantedContexts } from './context.ts';
 import { fuzzySearch } from './fuzzy-search.ts';
 import { prefixMatches } from './prefix-search.ts';

@@ -3,7 +3,7 @@
 
 import { allOf, anyOf, type Requirement } from '@serai/api';
 import type { StateReader } from '#state';
-import type { Guard } from '../authority/guard.ts';
+import type { Guard } from '../authz/guard.ts';
 import type { SearchContext } from './context.ts';
 
 export interface SearchObject {

@@ -11,12 +11,12 @@ import {
 } from '@serai/api';
 import { AppError } from '#base';
 import { deleteSentinelPolicies, upsertSentinelPolicies } from '#state';
+import { readPolicy } from '../admission/sentinel-judge.ts';
 import type { ServerContext } from '../context.ts';
-import { contentHash } from '../endpoints/content-hash.ts';
-import { type Endpoint, endpoint } from '../endpoints/endpoint.ts';
-import { atMost } from '../endpoints/namespace.ts';
-import { query } from '../endpoints/query.ts';
-import { readPolicy } from './judge.ts';
+import { contentHash } from '../core/content-hash.ts';
+import { type Endpoint, endpoint } from '../core/endpoint.ts';
+import { query } from '../core/query.ts';
+import { atMost } from '../namespaces/namespace-endpoints.ts';
 
 export function sentinelEndpoints(context: ServerContext): readonly Endpoint[] {
   return [

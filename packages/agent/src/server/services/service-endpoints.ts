@@ -23,8 +23,8 @@ import {
   upsertServiceRegistrations,
 } from '#state';
 import type { ServerContext } from '../context.ts';
-import { type Args, type Endpoint, endpoint, type Reply } from '../endpoints/endpoint.ts';
-import { namespaceOf, query, ReplyCache } from '../endpoints/query.ts';
+import { type Args, type Endpoint, endpoint, type Reply } from '../core/endpoint.ts';
+import { namespaceOf, query, ReplyCache } from '../core/query.ts';
 import { chooseInstances, parseChoice } from './service-choice.ts';
 import { checkRegistrations } from './service-input.ts';
 

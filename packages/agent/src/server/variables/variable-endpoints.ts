@@ -11,10 +11,10 @@ import {
 import { AppError } from '#base';
 import { namespaceIdToken, paginate, type Tokenizer } from '#model';
 import { type StateSnapshot, unlockVariable, type VariableRow, variableKey, variableOf } from '#state';
-import type { Guard } from '../authority/guard.ts';
+import type { Guard } from '../authz/guard.ts';
 import type { ServerContext } from '../context.ts';
-import { type Args, type Endpoint, endpoint, type Reply } from '../endpoints/endpoint.ts';
-import { namespaceOf, query } from '../endpoints/query.ts';
+import { type Args, type Endpoint, endpoint, type Reply } from '../core/endpoint.ts';
+import { namespaceOf, query } from '../core/query.ts';
 import { metadataOf, openedVariable } from './opened-variable.ts';
 import { applyVariable } from './variable-writes.ts';
 

@@ -13,10 +13,10 @@ import {
   type VariableOutcome,
   type VariablePlace,
 } from '#state';
-import type { Guard } from '../authority/guard.ts';
+import type { Guard } from '../authz/guard.ts';
 import type { ServerContext } from '../context.ts';
-import type { Args, Reply } from '../endpoints/endpoint.ts';
-import { namespaceOf } from '../endpoints/query.ts';
+import type { Args, Reply } from '../core/endpoint.ts';
+import { namespaceOf } from '../core/query.ts';
 import { variablePurpose } from '../keyring/sealed-fields.ts';
 import { openedVariable } from './opened-variable.ts';
 

@@ -14,8 +14,8 @@ import { AppError, type Secret } from '#base';
 import { findTaskGroup, isClientTerminal } from '#model';
 import { addVaultAccessors, type NewVaultAccessor, type StateReader } from '#state';
 import type { ServerContext } from '../context.ts';
-import { type Endpoint, endpoint } from '../endpoints/endpoint.ts';
-import { metaAt } from '../endpoints/query.ts';
+import { type Endpoint, endpoint } from '../core/endpoint.ts';
+import { metaAt } from '../core/query.ts';
 import { defaultVault } from './vault-clusters.ts';
 
 type Request = RequestOf<typeof Node_DeriveVaultToken>;

@@ -17,8 +17,8 @@ import { AppError } from '#base';
 import { namespaceIdToken, paginate } from '#model';
 import { deleteVolumeClaim } from '#state';
 import type { ServerContext } from '../context.ts';
-import { type Endpoint, endpoint } from '../endpoints/endpoint.ts';
-import { query } from '../endpoints/query.ts';
+import { type Endpoint, endpoint } from '../core/endpoint.ts';
+import { query } from '../core/query.ts';
 import { shownVolume } from './shown-volume.ts';
 import { putVolume, removeVolume } from './volume-writes.ts';
 

@@ -17,10 +17,10 @@ import { AppError } from '#base';
 import { formatErrors, isTerminal, validateHostVolume } from '#model';
 import { chooseVolumeNode } from '#scheduler';
 import { deleteHostVolume, putHostVolume, type StateReader } from '#state';
+import { callNode } from '../cluster/to-node.ts';
 import type { ServerContext } from '../context.ts';
-import type { Args, Reply, ServerCall } from '../endpoints/endpoint.ts';
-import { metaAt, namespaceOf } from '../endpoints/query.ts';
-import { callNode } from '../servers/to-node.ts';
+import type { Args, Reply, ServerCall } from '../core/endpoint.ts';
+import { metaAt, namespaceOf } from '../core/query.ts';
 import { shownVolume } from './shown-volume.ts';
 
 type VolumeCall = Args<typeof HostVolume_Create>;

@@ -4,10 +4,10 @@
 import { ACL_Explain } from '@serai/api';
 import { type Acl, type Decision, parseAction } from '#acl';
 import { AppError } from '#base';
-import type { Caller } from '../../authority/caller.ts';
+import type { Caller } from '../../authz/caller.ts';
 import type { ServerContext } from '../../context.ts';
-import type { Args, Endpoint, ServerCall } from '../../endpoints/endpoint.ts';
-import { metaAt, namespaceOf } from '../../endpoints/query.ts';
+import type { Args, Endpoint, ServerCall } from '../../core/endpoint.ts';
+import { metaAt, namespaceOf } from '../../core/query.ts';
 import { aclEndpoint } from '../acl-endpoint.ts';
 import { type Need, operationNeeds } from './operation-needs.ts';
 

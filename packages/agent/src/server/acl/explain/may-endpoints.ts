@@ -14,8 +14,8 @@ import { type Acl, compileAcl, type Decision, type ParsedPolicy, parsePolicy } f
 import { AppError } from '#base';
 import type { StateSnapshot } from '#state';
 import type { ServerContext } from '../../context.ts';
-import { type Endpoint, endpoint } from '../../endpoints/endpoint.ts';
-import { metaAt, namespaceOf } from '../../endpoints/query.ts';
+import { type Endpoint, endpoint } from '../../core/endpoint.ts';
+import { metaAt, namespaceOf } from '../../core/query.ts';
 import { aclEndpoint } from '../acl-endpoint.ts';
 import { decide } from './explain-endpoint.ts';
 

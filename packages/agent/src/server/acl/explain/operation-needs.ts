@@ -5,7 +5,7 @@ import { allRoutes, needsOf, type Requirement, type Right } from '@serai/api';
 import type { Action } from '#acl';
 import { operationName } from '#audit';
 import { AppError } from '#base';
-import { actionOf } from '../../authority/requirement.ts';
+import { actionOf } from '../../authz/requirement.ts';
 
 /** undefined: anybody with a token may. */
 export type Need =

@@ -11,9 +11,9 @@ import {
 import { validateAuthMethod } from '#model';
 import { authMethod, deleteAuthMethods, upsertAuthMethods } from '#state';
 import type { ServerContext } from '../../context.ts';
-import { contentHash } from '../../endpoints/content-hash.ts';
-import type { Endpoint } from '../../endpoints/endpoint.ts';
-import { query } from '../../endpoints/query.ts';
+import { contentHash } from '../../core/content-hash.ts';
+import type { Endpoint } from '../../core/endpoint.ts';
+import { query } from '../../core/query.ts';
 import { clientSecretPurpose } from '../../keyring/sealed-fields.ts';
 import { aclEndpoint, refuseIfWrong, someOf } from '../acl-endpoint.ts';
 import { ttlRange } from '../token.ts';

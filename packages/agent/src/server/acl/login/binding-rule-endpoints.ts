@@ -12,9 +12,9 @@ import { AppError } from '#base';
 import { validateBindingRule } from '#model';
 import { deleteBindingRules, upsertBindingRules } from '#state';
 import type { ServerContext } from '../../context.ts';
-import { contentHash } from '../../endpoints/content-hash.ts';
-import type { Endpoint } from '../../endpoints/endpoint.ts';
-import { query } from '../../endpoints/query.ts';
+import { contentHash } from '../../core/content-hash.ts';
+import type { Endpoint } from '../../core/endpoint.ts';
+import { query } from '../../core/query.ts';
 import { aclEndpoint, refuseIfWrong, someOf } from '../acl-endpoint.ts';
 import { templateProblem } from './bindings.ts';
 

@@ -13,7 +13,7 @@ import {
 import { AppError } from '#base';
 import { authMethod, bindingRulesOf, upsertAclTokens } from '#state';
 import type { ServerContext } from '../../context.ts';
-import type { Endpoint } from '../../endpoints/endpoint.ts';
+import type { Endpoint } from '../../core/endpoint.ts';
 import { clientSecretPurpose } from '../../keyring/sealed-fields.ts';
 import { aclEndpoint } from '../acl-endpoint.ts';
 import { admitToken, shownToken } from '../token.ts';

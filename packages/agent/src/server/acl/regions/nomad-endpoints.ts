@@ -16,10 +16,10 @@ import {
 } from '@serai/api';
 import { AppError } from '#base';
 import { aclToken, attachedPolicies, authMethod, type StateReader } from '#state';
-import { anonymousId } from '../../authority/caller.ts';
+import { anonymousId } from '../../authz/caller.ts';
 import type { ServerContext } from '../../context.ts';
-import { type Endpoint, endpoint } from '../../endpoints/endpoint.ts';
-import { metaAt, query } from '../../endpoints/query.ts';
+import { type Endpoint, endpoint } from '../../core/endpoint.ts';
+import { metaAt, query } from '../../core/query.ts';
 import { workloadIdentity } from '../../keyring/workload-identities.ts';
 import { aclEndpoint } from '../acl-endpoint.ts';
 import { currentRoles, readableSecret, shownToken } from '../token.ts';

@@ -4,8 +4,8 @@
 import { ACL_Replicate } from '@serai/api';
 import { globalAcl, globalTables } from '#state';
 import type { ServerContext } from '../../context.ts';
-import type { Endpoint } from '../../endpoints/endpoint.ts';
-import { query } from '../../endpoints/query.ts';
+import type { Endpoint } from '../../core/endpoint.ts';
+import { query } from '../../core/query.ts';
 import { aclEndpoint } from '../acl-endpoint.ts';
 import { withOpenSecrets } from './replicated-secrets.ts';
 

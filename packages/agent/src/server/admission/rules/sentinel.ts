@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
-import { judge } from '../../sentinel/judge.ts';
+
 import type { AdmissionRule } from '../rule.ts';
+import { judge } from '../sentinel-judge.ts';
 
 /** The operator's policies in the Sentinel language. */
 export const sentinel: AdmissionRule = {

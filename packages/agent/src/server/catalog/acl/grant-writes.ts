@@ -10,7 +10,7 @@ import {
   putCatalogGrant,
 } from '#state';
 import type { ServerContext } from '../../context.ts';
-import { contentHash } from '../../endpoints/content-hash.ts';
+import { contentHash } from '../../core/content-hash.ts';
 import { admitGrants, checkAuthMethod, checkBindingRule, checkPolicy, checkRole, refuse } from './admit.ts';
 import { builtInPolicy } from './built-in.ts';
 

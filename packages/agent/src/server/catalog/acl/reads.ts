@@ -19,8 +19,8 @@ import {
   type StateReader,
 } from '#state';
 import type { ServerContext } from '../../context.ts';
-import { type Endpoint, endpoint } from '../../endpoints/endpoint.ts';
-import { query } from '../../endpoints/query.ts';
+import { type Endpoint, endpoint } from '../../core/endpoint.ts';
+import { query } from '../../core/query.ts';
 import { builtInPolicies, policyById, policyByName, tokenById } from './built-in.ts';
 import { demandAcl, type RightsContext } from './demand.ts';
 import { hiddenSecret, readableSecret, shownToken } from './token-writes.ts';

@@ -14,7 +14,7 @@ import {
   secretHash,
 } from '#state';
 import type { ServerContext } from '../../context.ts';
-import { contentHash } from '../../endpoints/content-hash.ts';
+import { contentHash } from '../../core/content-hash.ts';
 import { admitGrants, refuse, uuid } from './admit.ts';
 import { anonymousId, managementPolicy, tokenById } from './built-in.ts';
 

@@ -16,7 +16,7 @@ import {
   upsertPlanResults,
 } from '#state';
 import { mockAlloc, mockEvalOf, mockJob, mockNode, mockTask, mockTaskGroup, TestState } from '#testing';
-import type { Stamp } from '../../stamp.ts';
+import type { Stamp } from '../../core/stamp.ts';
 import { type Applied, applyPlan, type SlicePlace } from './plan-applier.ts';
 import { sliceRows, slicesOf } from './plan-slices.ts';
 

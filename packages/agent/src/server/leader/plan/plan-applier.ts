@@ -7,8 +7,8 @@ import { isNoOpPlan, isTerminal, isTerminalEval, type Plan, type PlanResult } fr
 import { acceptedPart, evaluateNodePlan } from '#scheduler';
 import { isTerminalDeployment, type StateReader, type Tx, upsertPlanResults } from '#state';
 import type { ServerContext } from '../../context.ts';
-import { jobEvaluation } from '../../evaluations.ts';
-import { type Stamp, stampFor } from '../../stamp.ts';
+import { type Stamp, stampFor } from '../../core/stamp.ts';
+import { jobEvaluation } from '../../evals/evaluations.ts';
 import { slicesOf } from './plan-slices.ts';
 import { fitsQuota } from './quota-check.ts';
 import { volumesAreFree } from './volume-check.ts';

@@ -4,10 +4,10 @@
 
 import { Overview_Attention, type Requirement, requirementText } from '@serai/api';
 import type { StateSnapshot } from '#state';
-import type { Guard } from '../../authority/guard.ts';
+import type { Guard } from '../../authz/guard.ts';
 import type { ServerContext } from '../../context.ts';
-import { type Endpoint, endpoint } from '../../endpoints/endpoint.ts';
-import { query } from '../../endpoints/query.ts';
+import { type Endpoint, endpoint } from '../../core/endpoint.ts';
+import { query } from '../../core/query.ts';
 import { JobBoard } from '../job-board.ts';
 import { attentionOf } from './attention.ts';
 import type { Concern } from './concern.ts';

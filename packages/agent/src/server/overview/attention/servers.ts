@@ -2,7 +2,7 @@
 // Servers that are gone, and what keeps this one from its work.
 
 import { shellWord } from '#base';
-import type { Peer } from '../../servers/peers.ts';
+import type { Peer } from '../../cluster/peers.ts';
 import type { Concern } from './concern.ts';
 
 export interface ServersView {

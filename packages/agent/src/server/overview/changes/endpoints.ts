@@ -9,10 +9,10 @@ import {
   type RecentCall,
 } from '@serai/api';
 import { AppError } from '#base';
-import type { Guard } from '../../authority/guard.ts';
+import type { Guard } from '../../authz/guard.ts';
 import type { ServerContext } from '../../context.ts';
-import { type Args, type Endpoint, endpoint } from '../../endpoints/endpoint.ts';
-import { metaAt } from '../../endpoints/query.ts';
+import { type Args, type Endpoint, endpoint } from '../../core/endpoint.ts';
+import { metaAt } from '../../core/query.ts';
 import { changesOf } from './changes.ts';
 import { allCalls, ownCalls } from './recent.ts';
 

@@ -12,10 +12,10 @@ import { AppError, inTurns } from '#base';
 import { isSystemLike, isTerminal } from '#model';
 import { findMoves, type Move } from '#scheduler';
 import type { StateSnapshot } from '#state';
-import type { Guard } from '../../authority/guard.ts';
+import type { Guard } from '../../authz/guard.ts';
 import type { ServerContext } from '../../context.ts';
-import { type Args, type Endpoint, endpoint } from '../../endpoints/endpoint.ts';
-import { metaAt, namespaceOf } from '../../endpoints/query.ts';
+import { type Args, type Endpoint, endpoint } from '../../core/endpoint.ts';
+import { metaAt, namespaceOf } from '../../core/query.ts';
 import { whyText } from '../placement/words.ts';
 
 const actions = ['drain', 'stop', 'restart'] as const;

@@ -4,8 +4,8 @@
 import { Job_LaunchTimes, Job_Overview } from '@serai/api';
 import { isPeriodicActive } from '#model';
 import type { ServerContext } from '../../context.ts';
-import { type Endpoint, endpoint } from '../../endpoints/endpoint.ts';
-import { query } from '../../endpoints/query.ts';
+import { type Endpoint, endpoint } from '../../core/endpoint.ts';
+import { query } from '../../core/query.ts';
 import { JobBoard } from '../job-board.ts';
 import { type JobFacts, jobFacts, overviewAt } from './job-health.ts';
 import { pageOfJobs } from './job-page.ts';

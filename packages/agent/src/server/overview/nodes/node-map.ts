@@ -5,8 +5,8 @@ import { type Node, type NodeMap, nodeMapStates, Overview_NodeMap } from '@serai
 import { nodeAvailableResources } from '#model';
 import type { StateSnapshot } from '#state';
 import type { ServerContext } from '../../context.ts';
-import { type Endpoint, endpoint } from '../../endpoints/endpoint.ts';
-import { query, ReplyCache } from '../../endpoints/query.ts';
+import { type Endpoint, endpoint } from '../../core/endpoint.ts';
+import { query, ReplyCache } from '../../core/query.ts';
 
 export function nodeMapEndpoint(context: ServerContext): Endpoint {
   const cache = new ReplyCache(['nodes', 'allocs']);

@@ -5,8 +5,8 @@ import { type GroupPlacement, Job_Placement } from '@serai/api';
 import { AppError, inTurns } from '#base';
 import { findRoom } from '#scheduler';
 import type { ServerContext } from '../../context.ts';
-import { type Endpoint, endpoint } from '../../endpoints/endpoint.ts';
-import { metaAt, namespaceOf } from '../../endpoints/query.ts';
+import { type Endpoint, endpoint } from '../../core/endpoint.ts';
+import { metaAt, namespaceOf } from '../../core/query.ts';
 import { groupPlacement } from './group-placement.ts';
 
 /** Further allocations that one question may be about. */

@@ -5,9 +5,9 @@ import { Pki_Revoke, Pki_Rotate } from '@serai/api';
 import { AppError, Secret } from '#base';
 import { certificatesOf, holderOf, revokeHolder, revokeSerial, type Tx } from '#state';
 import type { ServerContext } from '../../context.ts';
-import { type Args, type Endpoint, endpoint, type Reply } from '../../endpoints/endpoint.ts';
-import { changeNodeStatus } from '../../node-status.ts';
-import { type Stamp, stampFor } from '../../stamp.ts';
+import { type Args, type Endpoint, endpoint, type Reply } from '../../core/endpoint.ts';
+import { type Stamp, stampFor } from '../../core/stamp.ts';
+import { changeNodeStatus } from '../../nodes/node-status.ts';
 import { pkiOf } from './pki-of.ts';
 
 /** Characters of a reason that are kept. */

@@ -14,9 +14,9 @@ import {
   type StateReader,
   useJoinToken,
 } from '#state';
+import { serverAddresses } from '../../cluster/self.ts';
 import type { ServerContext } from '../../context.ts';
-import { type Args, type Endpoint, endpoint, type Reply } from '../../endpoints/endpoint.ts';
-import { serverAddresses } from '../../servers/self.ts';
+import { type Args, type Endpoint, endpoint, type Reply } from '../../core/endpoint.ts';
 import { globMatches } from './name-glob.ts';
 import { pkiOf } from './pki-of.ts';
 

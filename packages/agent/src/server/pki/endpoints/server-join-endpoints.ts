@@ -18,9 +18,9 @@ import { AppError } from '#base';
 import { hasRole } from '#pki';
 import type { RpcContext } from '#rpc';
 import { clusterOf } from '#state';
+import { asCalled } from '../../cluster/pass-on.ts';
 import type { ServerContext } from '../../context.ts';
-import { type Args, type Endpoint, endpoint, type Reply, type ServerCall } from '../../endpoints/endpoint.ts';
-import { asCalled } from '../../servers/pass-on.ts';
+import { type Args, type Endpoint, endpoint, type Reply, type ServerCall } from '../../core/endpoint.ts';
 import { certificateEndpoints } from './certificate-endpoints.ts';
 import { joinEndpoints } from './join-endpoints.ts';
 

@@ -14,8 +14,8 @@ import {
 } from '#pki';
 import { createJoinTokenRow, deleteJoinToken, type JoinTokenRow } from '#state';
 import type { ServerContext } from '../../context.ts';
-import { type Args, type Endpoint, endpoint, type Reply } from '../../endpoints/endpoint.ts';
-import { metaAt } from '../../endpoints/query.ts';
+import { type Args, type Endpoint, endpoint, type Reply } from '../../core/endpoint.ts';
+import { metaAt } from '../../core/query.ts';
 import { pkiOf } from './pki-of.ts';
 
 /** Machines that one token may bring in. */

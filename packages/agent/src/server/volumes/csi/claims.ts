@@ -20,10 +20,10 @@ import {
   isTerminal,
 } from '#model';
 import { deleteCsiClaim, publishCsiClaim, putCsiClaim, type StateReader } from '#state';
+import { callNode } from '../../cluster/to-node.ts';
 import type { ServerContext } from '../../context.ts';
-import type { Args, Reply, ServerCall } from '../../endpoints/endpoint.ts';
-import { metaAt, namespaceOf } from '../../endpoints/query.ts';
-import { callNode } from '../../servers/to-node.ts';
+import type { Args, Reply, ServerCall } from '../../core/endpoint.ts';
+import { metaAt, namespaceOf } from '../../core/query.ts';
 import { askController } from './controllers.ts';
 import { secretsOf } from './volume-writes.ts';
 

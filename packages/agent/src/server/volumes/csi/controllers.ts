@@ -4,9 +4,9 @@
 import { make, type RpcMethod } from '@serai/api';
 import { AppError } from '#base';
 import { hasCsiController } from '#model';
+import { callNode } from '../../cluster/to-node.ts';
 import type { ServerContext } from '../../context.ts';
-import type { Args, Reply } from '../../endpoints/endpoint.ts';
-import { callNode } from '../../servers/to-node.ts';
+import type { Args, Reply } from '../../core/endpoint.ts';
 
 /** Controllers that are asked when one can't be reached. */
 const maxControllers = 3;

@@ -24,8 +24,8 @@ import {
 import { idToken, namespaceIdToken, paginate } from '#model';
 import { csiVolumeKey } from '#state';
 import type { ServerContext } from '../../context.ts';
-import { type Endpoint, endpoint } from '../../endpoints/endpoint.ts';
-import { namespaceOf, query } from '../../endpoints/query.ts';
+import { type Endpoint, endpoint } from '../../core/endpoint.ts';
+import { namespaceOf, query } from '../../core/query.ts';
 import { claimVolume, unpublishVolume } from './claims.ts';
 import { csiPlugins, withAllocations } from './plugins.ts';
 import { csiVolumeStub, shownCsiVolume } from './shown-volume.ts';

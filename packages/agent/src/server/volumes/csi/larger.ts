@@ -5,8 +5,8 @@
 import { type CSIPlugin, type CSIVolume, CSIVolumeClaim, csiCalls, make } from '@serai/api';
 import { AppError } from '#base';
 import type { CsiVolumeRow } from '#model';
+import { callNode } from '../../cluster/to-node.ts';
 import type { ServerContext } from '../../context.ts';
-import { callNode } from '../../servers/to-node.ts';
 import { askController } from './controllers.ts';
 import { csiPlugins } from './plugins.ts';
 

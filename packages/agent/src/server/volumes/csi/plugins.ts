@@ -13,7 +13,7 @@ import {
 } from '@serai/api';
 import { isServerTerminal, isSystemLike } from '#model';
 import type { StateReader } from '#state';
-import { allocListStub } from '../../endpoints/alloc-stub.ts';
+import { allocListStub } from '../../lists/alloc-stub.ts';
 
 type JobList = Record<string, Record<string, { Namespace: string; ID: string; Expected: number }>>;
 

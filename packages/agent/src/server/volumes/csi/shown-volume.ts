@@ -4,7 +4,7 @@
 import { type Allocation, type CSIPlugin, CSIVolListStub, type CSIVolume, make } from '@serai/api';
 import type { CsiClaimRow, CsiVolumeRow } from '#model';
 import type { StateReader } from '#state';
-import { allocListStub } from '../../endpoints/alloc-stub.ts';
+import { allocListStub } from '../../lists/alloc-stub.ts';
 
 /** Mount options may hold passwords. */
 const redacted = '[REDACTED]';

@@ -11,8 +11,8 @@ import {
 } from '@serai/api';
 import { AppError } from '#base';
 import type { ServerContext } from '../../context.ts';
-import type { Args, Reply, ServerCall } from '../../endpoints/endpoint.ts';
-import { metaAt, namespaceOf } from '../../endpoints/query.ts';
+import type { Args, Reply, ServerCall } from '../../core/endpoint.ts';
+import { metaAt, namespaceOf } from '../../core/query.ts';
 import { askController } from './controllers.ts';
 import { secretsOf } from './volume-writes.ts';
 

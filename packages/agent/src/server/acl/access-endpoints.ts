@@ -1,0 +1,93 @@
+// SPDX-License-Identifier: MPL-2.0
+// ACL.Authorize for agents that have no tables, ACL.GetRefusal for operators.
+
+import { ACL_Authorize, ACL_GetRefusal, type ACLRefusal, type AgentRight, agentRights } from '@serai/api';
+import { describeAction } from '#acl';
+import { AppError } from '#base';
+import { authorize } from '../authz/authorize.ts';
+import { anonymousId } from '../authz/caller.ts';
+import type { Refusal } from '../authz/refusals.ts';
+import type { ServerContext } from '../context.ts';
+import { type Args, type Endpoint, endpoint } from '../core/endpoint.ts';
+import { metaAt, namespaceOf } from '../core/query.ts';
+
+/** Characters of an operation's name that are kept. */
+const maxOperation = 128;
+/** For other servers to say whether they refused something. Milliseconds. */
+const askTimeoutMs = 3_000;
+
+export function accessEndpoints(context: ServerContext): readonly Endpoint[] {
+  return [
+    // Whoever has a token may ask what it is good for.
+    endpoint(ACL_Authorize, (args, rpc) => {
+      const caller = authorize(context, {
+        token: args.AuthToken,
+        right: rightOf(args.Right),
+        operation: args.Operation.slice(0, maxOperation),
+        namespace: namespaceOf(args),
+        remoteAddress: rpc.remoteAddress,
+      });
+      const { acl, id, name, policies = [], roles = [], global = false, expiresMs } = caller;
+      return {
+        Enabled: context.authority.enabled,
+        AccessorID: id === anonymousId ? '' : id,
+        Name: name,
+        Management: acl.management,
+        Global: global,
+        Policies: [...policies],
+        Roles: [...roles],
+        ExpirationTime: expiresMs === undefined ? null : new Date(expiresMs).toISOString(),
+        ...metaAt(context.store.index),
+      };
+    }),
+    endpoint(ACL_GetRefusal, async (args, { signal }) => {
+      const refusal = context.refusals.find(args.RequestID);
+      const Refusal = refusal ? shown(refusal) : await refusalElsewhere(context, args, signal);
+      return { Refusal, ...metaAt(context.store.index) };
+    }),
+  ];
+}
+
+/** The server that refused keeps it, and nobody knows which one that was. */
+async function refusalElsewhere(
+  { servers, calls }: ServerContext,
+  args: Args<typeof ACL_GetRefusal>,
+  signal: AbortSignal,
+): Promise<ACLRefusal | null> {
+  if (args.Forwarded) return null;
+  const question = { ...args, Forwarded: true, AllowStale: true };
+  const options = { signal, timeoutMs: askTimeoutMs };
+  const answers = await Promise.all(
+    servers.neighbours.map((peer) =>
+      calls
+        .to(peer)
+        .call(ACL_GetRefusal, question, options)
+        // A server that does not answer has nothing to say.
+        .catch(() => undefined),
+    ),
+  );
+  return answers.find((each) => each?.Refusal)?.Refusal ?? null;
+}
+
+function rightOf(text: string): AgentRight | '' {
+  const known = text === '' ? '' : (Object.keys(agentRights) as AgentRight[]).find((right) => right === text);
+  if (known === undefined)
+    throw new AppError('invalid', `unknown right ${JSON.stringify(text.slice(0, 64))}`);
+  return known;
+}
+
+function shown({ id, at, method, caller, remoteAddress, action, decision }: Refusal): ACLRefusal {
+  const { rule, remedy } = decision;
+  return {
+    ID: id,
+    Time: at,
+    Operation: method,
+    AccessorID: caller.id,
+    TokenName: caller.name,
+    RemoteAddress: remoteAddress,
+    Action: action,
+    Needed: describeAction(action),
+    Rule: rule ? { Policy: rule.policy, Block: rule.block, Line: rule.line, Grants: [...rule.grants] } : null,
+    Remedy: remedy,
+  };
+}

@@ -1,0 +1,79 @@
+// SPDX-License-Identifier: MPL-2.0
+// Finds who can run raw_exec tasks, and thereby control a node, without a management token.
+
+import type { Acl } from '#acl';
+import { allowsDriver, allowsPool, isUsable } from '#model';
+import { disableRawExec, type RawExecExposure, someNames } from '#posture';
+import { isTokenExpired, rolesOf, type StateReader } from '#state';
+import { PolicyRights } from '../authz/policy-rights.ts';
+
+type Reach = Omit<RawExecExposure, 'submitters'>;
+
+/** Namespaces whose jobs can be placed on a node with raw_exec. Nodes that are down count: they may come back. */
+function reachingNamespaces(state: StateReader): Reach[] {
+  const nodes = [...state.nodes()].filter((node) => isUsable('raw_exec', node));
+  if (nodes.length === 0) return [];
+  const pools = [...new Set(nodes.map(({ NodePool }) => NodePool))];
+  return [...state.list('namespaces')].flatMap((namespace) => {
+    // A job in the built-in pool "all" can be placed on any node.
+    const allowed = new Set(
+      pools.filter((pool) => allowsPool(namespace, 'all') || allowsPool(namespace, pool)),
+    );
+    if (allowed.size === 0 || !allowsDriver(namespace, 'raw_exec')) return [];
+    const names = nodes.filter(({ NodePool }) => allowed.has(NodePool)).map(({ Name }) => Name);
+    return [{ namespace: namespace.Name, nodes: names }];
+  });
+}
+
+const maySubmit = (acl: Acl, namespace: string): boolean =>
+  acl.allows({ on: 'namespace', namespace, capability: 'submit-job' });
+
+/** Everyone who holds policies or can get them by logging in, with the names of those policies. */
+function* policyHolders(state: StateReader, nowMs: number): Generator<readonly [string, readonly string[]]> {
+  yield ['anonymous requests', ['anonymous']];
+  for (const token of state.list('aclTokens')) {
+    if (token.Type === 'management' || isTokenExpired(token, nowMs)) continue;
+    const ofRoles = rolesOf(state, token).flatMap(({ Policies }) => (Policies ?? []).map(({ Name }) => Name));
+    const name = `token ${token.AccessorID.slice(0, 8)}${token.Name ? ` ${JSON.stringify(token.Name)}` : ''}`;
+    yield [name, [...(token.Policies ?? []), ...ofRoles]];
+  }
+  const policies = [...state.list('aclPolicies')];
+  for (const { Name, JobACL } of policies) if (JobACL?.Namespace) yield [`tasks with policy ${Name}`, [Name]];
+  for (const { AuthMethod, BindType, BindName } of state.list('aclBindingRules')) {
+    // A name with a claim in it can become any name that has the same beginning.
+    const [prefix = '', claim] = BindName.split('${');
+    const isBound = ({ Name }: { readonly Name: string }): boolean =>
+      claim === undefined ? Name === BindName : Name.startsWith(prefix);
+    const who = `logins with ${AuthMethod}`;
+    if (BindType === 'policy') for (const { Name } of policies.filter(isBound)) yield [who, [Name]];
+    if (BindType === 'role')
+      for (const { Policies } of [...state.list('aclRoles')].filter(isBound))
+        yield [who, (Policies ?? []).map(({ Name }) => Name)];
+  }
+}
+
+export function rawExecExposures(state: StateReader, nowMs: number): RawExecExposure[] {
+  const reaching = reachingNamespaces(state);
+  if (reaching.length === 0) return [];
+  const rights = new PolicyRights();
+  const holders = Map.groupBy(policyHolders(state, nowMs), ([, policies]) => rights.of(state, policies));
+  return reaching.flatMap((reach) => {
+    const names = [...holders].flatMap(([acl, all]) =>
+      maySubmit(acl, reach.namespace) ? all.map(([name]) => name) : [],
+    );
+    return names.length > 0 ? [{ ...reach, submitters: [...new Set(names)] }] : [];
+  });
+}
+
+/** A warning if the policies, taken together, allow raw_exec tasks. `subject` names the policy or token that has them. */
+export function rawExecWarnings(state: StateReader, subject: string, policies: readonly string[]): string[] {
+  const acl = new PolicyRights().of(state, policies);
+  const reached = reachingNamespaces(state).filter(({ namespace }) => maySubmit(acl, namespace));
+  const [first] = reached;
+  if (!first) return [];
+  const namespaces = someNames(reached.map(({ namespace }) => namespace));
+  const nodes = someNames([...new Set(reached.flatMap(({ nodes }) => nodes))]);
+  return [
+    `${subject} allows raw_exec tasks in namespace ${namespaces}, which gives full control of node ${nodes}. Disable the driver in each namespace: ${disableRawExec(first.namespace)}`,
+  ];
+}

@@ -1,0 +1,76 @@
+// SPDX-License-Identifier: MPL-2.0
+// What the stored policies say of a job.
+
+import type { Job, SentinelPolicy } from '@serai/api';
+import { AppError, type Slices } from '#base';
+import { nomadImport, Policy, type PolicyInput, reportLines, submissionGlobals } from '#policy';
+import type { StateReader } from '#state';
+import type { Findings, Submitter } from './rule.ts';
+
+const imports = new Map([['nomad', nomadImport]]);
+
+/** Rows of the state never change: a policy is read once for each of them. */
+const read = new WeakMap<SentinelPolicy, Policy>();
+
+/** @throws AppError `invalid` with line and column */
+export function readPolicy(row: SentinelPolicy): Policy {
+  let policy = read.get(row);
+  if (!policy) {
+    policy = new Policy(row.Name, row.Policy ?? '', { imports });
+    read.set(row, policy);
+  }
+  return policy;
+}
+
+export interface Submitted {
+  readonly job: Job;
+  readonly state: StateReader;
+  readonly submitter: Submitter;
+  readonly nowMs: number;
+}
+
+/** Asks every policy; others may have their turn in between. */
+export function* judge({ job, state, submitter, nowMs }: Submitted): Slices<Findings> {
+  const policies = [...state.list('sentinelPolicies')].filter(
+    ({ Namespace }) => (Namespace ?? '') === '' || Namespace === job.Namespace,
+  );
+  if (policies.length === 0) return {};
+  const globals = submissionGlobals({
+    job,
+    existing: state.job(job.Namespace, job.ID),
+    namespace: state.namespace(job.Namespace),
+    token: state.get('aclTokens', submitter.accessorId),
+  });
+  const errors: string[] = [];
+  const warnings: string[] = [];
+  for (const row of policies) {
+    const failure = failureOf(row, { globals, nowMs });
+    yield;
+    if (failure === undefined) continue;
+    const isLetThrough =
+      row.EnforcementLevel === 'advisory' ||
+      (row.EnforcementLevel === 'soft-mandatory' && submitter.overrides);
+    if (isLetThrough)
+      warnings.push(`${row.Name} : Result: false (allowed failure based on level)\n${failure}`);
+    else errors.push(`${row.Name} : Result: false${hintFor(row)}\n${failure}`);
+  }
+  return { errors, warnings };
+}
+
+function hintFor({ EnforcementLevel }: SentinelPolicy): string {
+  return EnforcementLevel === 'soft-mandatory' ? ' (who may, gets past it with -policy-override)' : '';
+}
+
+/** Undefined: the job passes. What can't be asked does not let it through. */
+function failureOf(row: SentinelPolicy, input: PolicyInput): string | undefined {
+  try {
+    const policy = readPolicy(row);
+    if (policy.run(input).passed) return undefined;
+    const { message, position, output, rules } = policy.explain(input);
+    const place = position ? `${row.Name}:${position.line}:${position.column}: ` : '';
+    const said = output === '' ? [] : ['', 'Print messages:', output.trimEnd()];
+    return ['', `${place}${message}`, ...said, '', ...reportLines(policy, rules)].join('\n');
+  } catch (error) {
+    return AppError.from(error).message;
+  }
+}

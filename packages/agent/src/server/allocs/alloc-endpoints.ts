@@ -1,0 +1,162 @@
+// SPDX-License-Identifier: MPL-2.0
+// Alloc.*: reads of allocations, and stopping one.
+
+import {
+  Alloc_GetAlloc,
+  Alloc_GetAllocs,
+  Alloc_List,
+  Alloc_Stop,
+  Alloc_UpdateDesiredTransition,
+  Allocation,
+  type AllocListStub,
+  type DesiredTransition,
+} from '@serai/api';
+import { AppError } from '#base';
+import { createIndexToken, idToken, paginate, sortedPage } from '#model';
+import { type StateSnapshot, updateAllocDesiredTransition } from '#state';
+import type { ServerContext } from '../context.ts';
+import { type Args, type Endpoint, endpoint, type ServerCall } from '../core/endpoint.ts';
+import { checkIdPrefix, listKey, query, ReplyCache, totalOf } from '../core/query.ts';
+import { stampFor } from '../core/stamp.ts';
+import { newEvaluation } from '../evals/evaluations.ts';
+import { allocListStub } from '../lists/alloc-stub.ts';
+import { allocOrders, idOf } from '../lists/orders.ts';
+import { allocForNode, withoutIdentities } from './alloc-for-node.ts';
+
+/** One page of allocations, as lists show them. */
+function listAllocs(
+  snapshot: StateSnapshot,
+  args: Args<typeof Alloc_List>,
+  include: (alloc: Allocation) => boolean,
+): { Allocations: readonly AllocListStub[]; NextToken: string; Total?: number } {
+  const allocs =
+    args.Prefix === '' ? snapshot.allocsByCreation() : snapshot.allocsByPrefix(checkIdPrefix(args.Prefix));
+  const options = {
+    perPage: args.PerPage,
+    nextToken: args.NextToken,
+    filter: args.Filter,
+    schema: Allocation,
+    reverse: args.Reverse,
+    include,
+  };
+  const tokenizer = args.Prefix === '' ? createIndexToken : idToken;
+  const page =
+    args.Sort === ''
+      ? paginate<Allocation>(allocs, { ...options, tokenizer })
+      : sortedPage<Allocation>(allocs, { ...options, sort: args.Sort, orders: allocOrders, keyOf: idOf });
+  const fields = {
+    resources: args.Fields?.Resources ?? false,
+    taskStates: args.Fields?.TaskStates ?? true,
+  };
+  return {
+    Allocations: page.items.map((alloc) => allocListStub(alloc, fields)),
+    NextToken: page.nextToken,
+    ...totalOf(page),
+  };
+}
+
+export function allocEndpoints(context: ServerContext): readonly Endpoint[] {
+  const lists = new ReplyCache(['allocs']);
+  return [
+    endpoint(Alloc_List, (args, rpc) =>
+      query(context, { args, rpc, leastIndex: 0 }, (snapshot, watch) => {
+        watch.table('allocs');
+        const include = rpc.guard.listed();
+        const asked = { key: listKey(rpc.guard.view, args), perPage: args.PerPage };
+        const value = lists.getList(snapshot, asked, () => listAllocs(snapshot, args, include));
+        return { index: snapshot.lastChange('allocs'), value };
+      }),
+    ),
+    endpoint(Alloc_GetAlloc, (args, rpc) =>
+      query(context, { args, rpc }, (snapshot, watch) => {
+        watch.row('allocs', args.AllocID);
+        const found = rpc.guard.own(snapshot.alloc(args.AllocID)) ?? null;
+        const value = { Alloc: found && withoutIdentities(found) };
+        return { index: found?.ModifyIndex ?? snapshot.tableIndex('allocs'), value };
+      }),
+    ),
+    endpoint(Alloc_GetAllocs, (args, rpc) => getAllocs(context, args, rpc)),
+    endpoint(Alloc_Stop, (args, rpc) => stopAlloc(context, args, rpc)),
+    endpoint(Alloc_UpdateDesiredTransition, async (args) => {
+      const nowNs = context.clock.nowNs();
+      const written = await context.writes.write('update desired transitions', (tx) =>
+        updateAllocDesiredTransition(tx, {
+          transitions: new Map(Object.entries(args.Allocs ?? {})),
+          evals: args.Evals ?? [],
+          nowNs,
+        }),
+      );
+      return { Index: written.index };
+    }),
+  ];
+}
+
+/**
+ * Waits until one of them is newer than MinQueryIndex. When one of them is not there (collected meanwhile, or not yet
+ * here) it answers without any at once: the caller asks for its list again.
+ */
+async function getAllocs(
+  context: ServerContext,
+  args: Args<typeof Alloc_GetAllocs>,
+  rpc: Parameters<Endpoint['handler']>[1],
+): Promise<{ Allocs: Allocation[] | null } & Awaited<ReturnType<typeof query>>> {
+  const ids = args.AllocIDs ?? [];
+  return query(context, { args, rpc }, (snapshot, watch) => {
+    const node = args.AuthToken === '' ? undefined : snapshot.nodeBySecret(args.AuthToken);
+    const found: Allocation[] = [];
+    let newest = 0;
+    for (const id of ids) {
+      const alloc = snapshot.alloc(id);
+      if (!alloc) break;
+      found.push(alloc);
+      newest = Math.max(newest, alloc.ModifyIndex);
+    }
+    const isWhole = found.length === ids.length;
+    const ready = isWhole && (newest > args.MinQueryIndex || args.MinQueryIndex === 0);
+    if (!ready) for (const id of ids) watch.row('allocs', id);
+    return {
+      index: isWhole ? newest : snapshot.tableIndex('allocs'),
+      get value() {
+        return { Allocs: ready ? found.map((alloc) => allocForNode(context, alloc, node)) : null };
+      },
+    };
+  });
+}
+
+const migrate: DesiredTransition = {
+  Migrate: true,
+  Reschedule: null,
+  ForceReschedule: null,
+  NoShutdownDelay: null,
+};
+
+async function stopAlloc(
+  context: ServerContext,
+  args: Args<typeof Alloc_Stop>,
+  { guard }: ServerCall,
+): Promise<{ EvalID: string; Index: number }> {
+  const transition = { ...migrate, NoShutdownDelay: args.NoShutdownDelay ? true : null };
+  const stamp = stampFor(context);
+  const { index, result } = await context.writes.write('stop allocation', (tx) => {
+    const at = stamp();
+    const alloc = guard.own(tx.alloc(args.AllocID));
+    if (!alloc) throw new AppError('not-found', `Unknown allocation ${JSON.stringify(args.AllocID)}`);
+    const evaluation = newEvaluation(
+      {
+        Namespace: alloc.Namespace,
+        Priority: alloc.Job?.Priority ?? context.options.jobDefaultPriority,
+        Type: alloc.Job?.Type ?? 'service',
+        TriggeredBy: 'alloc-stop',
+        JobID: alloc.JobID,
+      },
+      at,
+    );
+    updateAllocDesiredTransition(tx, {
+      transitions: new Map([[alloc.ID, transition]]),
+      evals: [evaluation],
+      nowNs: at.nowNs,
+    });
+    return evaluation.ID;
+  });
+  return { EvalID: result, Index: index };
+}

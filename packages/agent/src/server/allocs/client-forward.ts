@@ -1,0 +1,122 @@
+// SPDX-License-Identifier: MPL-2.0
+// Calls that a client has to answer: find the node, then call it over the connection it made.
+
+import {
+  type Allocation,
+  Allocations_Checks,
+  Allocations_Exec,
+  Allocations_GarbageCollect,
+  Allocations_GarbageCollectAll,
+  Allocations_Restart,
+  Allocations_Signal,
+  Allocations_Stats,
+  ClientAllocations_Checks,
+  ClientAllocations_GarbageCollect,
+  ClientAllocations_GarbageCollectAll,
+  ClientAllocations_Restart,
+  ClientAllocations_Signal,
+  ClientAllocations_Stats,
+  ClientHostVolume_Create,
+  ClientHostVolume_Delete,
+  ClientStats_Stats,
+  csiCalls,
+  FileSystem_List,
+  FileSystem_Logs,
+  FileSystem_Snapshot,
+  FileSystem_Stat,
+  FileSystem_Stream,
+  NodeMeta_Apply,
+  NodeMeta_Read,
+  type RpcMethod,
+  type StreamMethod,
+} from '@serai/api';
+import { AppError, must } from '#base';
+import type { Guard } from '../authz/guard.ts';
+import { pipe } from '../cluster/pipe.ts';
+import { callNode, streamNode } from '../cluster/to-node.ts';
+import type { ServerContext } from '../context.ts';
+import { type Endpoint, endpoint, type StreamEndpoint, streamEndpoint } from '../core/endpoint.ts';
+import { demandExecRights } from '../jobs/job-rights.ts';
+
+export function clientForwardEndpoints(context: ServerContext): readonly Endpoint[] {
+  return [
+    toAlloc(context, ClientAllocations_Restart, Allocations_Restart),
+    toAlloc(context, ClientAllocations_Signal, Allocations_Signal),
+    toAlloc(context, ClientAllocations_Stats, Allocations_Stats),
+    toAlloc(context, ClientAllocations_Checks, Allocations_Checks),
+    toAlloc(context, ClientAllocations_GarbageCollect, Allocations_GarbageCollect),
+    toAlloc(context, FileSystem_List),
+    toAlloc(context, FileSystem_Stat),
+    toNode(context, ClientAllocations_GarbageCollectAll, Allocations_GarbageCollectAll),
+    toNode(context, ClientStats_Stats),
+    toNode(context, NodeMeta_Apply),
+    toNode(context, NodeMeta_Read),
+    toNode(context, ClientHostVolume_Create),
+    toNode(context, ClientHostVolume_Delete),
+    ...Object.values(csiCalls).map(({ from, to }) => toNode(context, from, to)),
+  ];
+}
+
+export function clientForwardStreams(context: ServerContext): readonly StreamEndpoint[] {
+  return [FileSystem_Logs, Allocations_Exec, FileSystem_Stream, FileSystem_Snapshot].map((method) =>
+    streamToAlloc(context, method),
+  );
+}
+
+/** `to`: what the node calls it. */
+function toAlloc(context: ServerContext, from: RpcMethod, to = from): Endpoint {
+  return endpoint(from, async (args, rpc) => {
+    const alloc = allocOf(context, (args as { AllocID: string }).AllocID, rpc.guard);
+    return (await callNode(context, { nodeId: alloc.NodeID, from, to, args: args as object, rpc })) as never;
+  });
+}
+
+function toNode(context: ServerContext, from: RpcMethod, to = from): Endpoint {
+  return endpoint(from, async (args, rpc) => {
+    const { NodeID, ControllerNodeID } = args as { NodeID?: string; ControllerNodeID?: string };
+    const nodeId = ControllerNodeID ?? NodeID ?? '';
+    if (nodeId === '') throw new AppError('invalid', 'missing NodeID');
+    if (!context.store.snapshot().node(nodeId)) {
+      throw new AppError('not-found', `Unknown node ${JSON.stringify(nodeId)}`);
+    }
+    return (await callNode(context, { nodeId, from, to, args: args as object, rpc })) as never;
+  });
+}
+
+function allocOf(context: ServerContext, allocId: string, guard: Guard): Allocation {
+  if (allocId === '') throw new AppError('invalid', 'missing allocation ID');
+  const alloc = guard.own(context.store.snapshot().alloc(allocId));
+  if (!alloc) throw new AppError('not-found', `Unknown allocation ${JSON.stringify(allocId)}`);
+  if (!context.store.snapshot().node(alloc.NodeID)) {
+    throw new AppError('not-found', `Unknown node ${JSON.stringify(alloc.NodeID)}`);
+  }
+  return alloc;
+}
+
+/** A node may have the disk of those allocations whose place its own ones take, and of no others. */
+function predecessorOf(context: ServerContext, allocId: string, guard: Guard): Allocation {
+  const snapshot = context.store.snapshot();
+  const heir = snapshot.allocsByNode(guard.caller.id).find((alloc) => alloc.PreviousAllocation === allocId);
+  const alloc = guard.own(heir) && snapshot.alloc(allocId);
+  if (!alloc) throw new AppError('not-found', `Unknown allocation ${JSON.stringify(allocId)}`);
+  return alloc;
+}
+
+function streamToAlloc(context: ServerContext, method: StreamMethod): StreamEndpoint {
+  return streamEndpoint(method, async (args, stream, rpc) => {
+    const request = args as { AllocID: string } & Record<string, unknown>;
+    const alloc =
+      method === FileSystem_Snapshot && rpc.guard.caller.kind === 'node'
+        ? predecessorOf(context, request.AllocID, rpc.guard)
+        : allocOf(context, request.AllocID, rpc.guard);
+    if (method === Allocations_Exec) {
+      const node = must(context.store.snapshot().node(alloc.NodeID), 'node of the allocation');
+      demandExecRights(rpc.guard, { alloc, node, taskName: String(request['Task'] ?? '') });
+      // A heartbeat that tells the caller's agent, for its audit log, that the session is authorized.
+      await stream.send({ Error: null, Payload: Buffer.from('{}') });
+    }
+    const call = { nodeId: alloc.NodeID, from: method, to: method, args: request, rpc };
+    const remote = await streamNode(context, call);
+    await pipe(method, { caller: stream, remote, signal: rpc.signal });
+  });
+}

@@ -1,0 +1,142 @@
+// SPDX-License-Identifier: MPL-2.0
+// Calls from other machines in the audit log. What comes from this process was recorded where it came in.
+
+import { requirementText } from '@serai/api';
+import {
+  type AuditedCall,
+  type AuditedCaller,
+  type AuditedOutcome,
+  type Auditor,
+  failedOutcome,
+  operationName,
+} from '#audit';
+import { AppError } from '#base';
+import type { StateStore } from '#state';
+import { anonymousId, type Caller } from './caller.ts';
+import type { IncomingCall } from './incoming-call.ts';
+
+/** Where a record gets what the request itself does not say. */
+export interface RecordSources {
+  readonly store: Pick<StateStore, 'snapshot'>;
+  readonly catalogAuthority: {
+    resolve(token: string): { readonly accessorId: string; readonly management: boolean };
+  };
+}
+
+/** Runs a call once it is recorded that it came, and records how it ended. */
+export async function recorded<T, G extends { readonly caller: Caller }>(
+  auditor: Auditor,
+  call: IncomingCall & { readonly guard: G; readonly sources?: RecordSources },
+  run: (guard: G, running?: () => void) => Promise<T>,
+): Promise<T> {
+  if (call.rpc.origin === 'local') return await run(call.guard);
+  const record = auditor.begin(auditedCall(call, callerOf(call.guard), call.sources));
+  let isRunning = false;
+  // Called for each frame of a stream.
+  const running = (): void => {
+    if (!isRunning && call.method.access.session) record.running?.();
+    isRunning = true;
+  };
+  try {
+    if (record.ready) await record.ready;
+    const result = await run(call.guard, running);
+    record.end({ status: 200 });
+    return result;
+  } catch (error) {
+    // A stream that loses its permission midway was still allowed, and has delivered data.
+    const outcome = outcomeOf(error);
+    record.end(isRunning && outcome.status === 403 ? { status: 200 } : outcome);
+    throw error;
+  }
+}
+
+/** Of somebody whose certificate does not allow the call. */
+export function recordRefusal(auditor: Auditor, call: IncomingCall, error: AppError): void {
+  auditor.begin(auditedCall(call, undefined)).end(outcomeOf(error));
+}
+
+function outcomeOf(error: unknown): AuditedOutcome {
+  const { status, message: text } = AppError.from(error);
+  return failedOutcome(error, { status, text });
+}
+
+/** A token that is none is refused where it counts; here it is nobody's. */
+function callerOf(who: { readonly caller: Caller }): Caller | undefined {
+  try {
+    return who.caller;
+  } catch {
+    return undefined;
+  }
+}
+
+function auditedCall(
+  { method, args, rpc }: IncomingCall,
+  caller: Caller | undefined,
+  sources?: RecordSources,
+): AuditedCall {
+  const {
+    Namespace: namespace,
+    AllocID = '',
+    AuthToken = '',
+  } = args as Readonly<Record<string, string | undefined>>;
+  const alloc = method.access.session ? sources?.store.snapshot().alloc(AllocID) : undefined;
+  // Without ACLs in the region every token resolves to the anonymous caller, also a token of the catalog.
+  const identity =
+    caller && caller.id !== anonymousId ? identityOf(caller) : catalogIdentityOf(AuthToken, sources);
+  return {
+    entry: 'rpc',
+    weight: method.access.audit,
+    operation: operationName(method.name),
+    capability: requirementText(method.access.capability),
+    object: objectOf(args),
+    ...programOf(args),
+    ...(alloc && { job: alloc.JobID }),
+    namespace: alloc?.Namespace ?? (namespace || 'default'),
+    verb: 'RPC',
+    endpoint: method.name,
+    caller: { ...identity, ...certificateOf(rpc), address: rpc.remoteAddress },
+  };
+}
+
+type Identity = Pick<AuditedCaller, 'accessorId' | 'name' | 'management'>;
+
+function catalogIdentityOf(token: string, sources: RecordSources | undefined): Identity {
+  if (token === '' || !sources) return { accessorId: '' };
+  try {
+    const { accessorId, management } = sources.catalogAuthority.resolve(token);
+    return { accessorId, management };
+  } catch {
+    return { accessorId: '' };
+  }
+}
+
+function identityOf(caller: Caller): Identity {
+  return { accessorId: caller.id, name: caller.name, management: caller.acl.management };
+}
+
+function certificateOf({ peer }: IncomingCall['rpc']): Pick<AuditedCaller, 'certificate' | 'holder'> {
+  const [certificate] = peer?.names ?? [];
+  const holder = peer?.certified?.holder;
+  return {
+    ...(certificate === undefined ? {} : { certificate }),
+    ...(holder === undefined ? {} : { holder }),
+  };
+}
+
+/** Fields of a request that name what it is about; everything else in it is left alone. */
+const names = ['JobID', 'AllocID', 'NodeID', 'EvalID', 'DeploymentID', 'AccessorID', 'Name', 'Path'] as const;
+
+function objectOf(args: unknown): string {
+  const fields = args as Readonly<Record<string, unknown>>;
+  const job = fields['Job'];
+  if (typeof job === 'object' && job !== null && 'ID' in job && typeof job.ID === 'string') return job.ID;
+  const found = names.map((name) => fields[name]).find((value) => typeof value === 'string' && value !== '');
+  return typeof found === 'string' ? found : '';
+}
+
+/** What is run in a task, without its arguments. */
+function programOf(args: unknown): Pick<AuditedCall, 'program'> {
+  const { Cmd: command, Action: action } = args as { readonly Cmd?: unknown; readonly Action?: unknown };
+  const program = Array.isArray(command) ? command[0] : action;
+  return typeof program === 'string' && program !== '' ? { program } : {};
+}

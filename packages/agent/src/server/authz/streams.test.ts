@@ -1,0 +1,154 @@
+// SPDX-License-Identifier: MPL-2.0
+// Streams end when their caller may not have them any more, and show what it may see.
+
+import assert from 'node:assert/strict';
+import { type TestContext, test } from 'node:test';
+import {
+  ACLPolicy,
+  ACLToken,
+  Allocations_Exec,
+  Event_Stream,
+  type EventStreamFrame,
+  HostVolume,
+  Job_Register,
+  make,
+  Namespace,
+} from '@serai/api';
+import { AppError } from '#base';
+import { frameError, type RpcStream } from '#rpc';
+import { noAcls } from '#server';
+import { deleteAclTokens, secretHash, type Tx, upsertAclTokens } from '#state';
+import { mockJob, TestCluster } from '#testing';
+import { pipe } from '../cluster/pipe.ts';
+
+async function setUp(t: TestContext, more: Partial<ACLToken> = {}) {
+  const cluster = await TestCluster.start(t, { options: { acl: { ...noAcls, enabled: true } } });
+  const write = (operation: (tx: Tx) => unknown) => cluster.server.context.writes.write('test', operation);
+  const token = (name: string, Type: string, fields: Partial<ACLToken> = {}) => {
+    const { SecretID: _, ...row } = make(ACLToken, { AccessorID: `of-${name}`, Name: name, Type, ...fields });
+    return { ...row, SecretHash: secretHash(name) };
+  };
+  await write((tx) => {
+    tx.put('namespaces', make(Namespace, { Name: 'other' }));
+    tx.put('aclPolicies', make(ACLPolicy, { Name: 'web', Rules: 'namespace "default" { policy = "read" }' }));
+    upsertAclTokens(tx, [
+      token('root', 'management'),
+      token('web', 'client', { Policies: ['web'], ...more }),
+    ]);
+  });
+  const register = (ID: string, name: string) =>
+    cluster.call(Job_Register, { AuthToken: 'root', Namespace: name, Job: mockJob({ ID, Namespace: name }) });
+  const events = (args: object) =>
+    cluster.rpc.stream(Event_Stream, { Region: 'global', AuthToken: 'web', Topics: { Job: ['*'] }, ...args });
+  return { cluster, write, register, events };
+}
+
+/** Keys of the jobs that it tells of; then why it ended. */
+function follow(stream: RpcStream): { readonly keys: string[]; readonly ended: Promise<unknown> } {
+  const keys: string[] = [];
+  const read = async (): Promise<unknown> => {
+    for await (const frame of stream.frames()) {
+      const error = frameError(frame);
+      if (error) return error.message;
+      const { Events = [] } = JSON.parse(
+        Buffer.from((frame as EventStreamFrame).Event?.Data ?? []).toString(),
+      ) as { Events?: { Key: string }[] };
+      keys.push(...Events.map(({ Key }) => Key));
+    }
+    return 'closed';
+  };
+  return { keys, ended: read() };
+}
+
+test('events of all namespaces are those that the token may see', async (t) => {
+  const { cluster, register, events, write } = await setUp(t);
+  const { keys, ended } = follow(await events({ Namespace: '*' }));
+  await register('seen', 'default');
+  await register('hidden', 'other');
+  await register('seen-too', 'default');
+  await cluster.settle();
+  assert.deepEqual([...new Set(keys)], ['seen', 'seen-too']);
+  await write((tx) => deleteAclTokens(tx, ['of-web']));
+  assert.equal(await ended, 'ACL token not found');
+});
+
+test('the right to read nodes opens no namespace', async (t) => {
+  const { cluster, register, events, write } = await setUp(t);
+  const rules = 'namespace "default" { policy = "read" }\nnode { policy = "read" }';
+  await write((tx) => tx.put('aclPolicies', make(ACLPolicy, { Name: 'web', Rules: rules })));
+  const { keys } = follow(await events({ Namespace: '*', Topics: { Job: ['*'], Node: ['*'] } }));
+  await register('seen', 'default');
+  await register('hidden', 'other');
+  await cluster.settle();
+  assert.deepEqual([...new Set(keys)], ['seen']);
+});
+
+test('events of volumes need the rights that reading volumes needs, in each namespace', async (t) => {
+  const { events, write, cluster } = await setUp(t);
+  const allow = (Rules: string) =>
+    write((tx) => tx.put('aclPolicies', make(ACLPolicy, { Name: 'web', Rules })));
+  const refused = async (Topics: object, Namespace = 'default') =>
+    assert.equal(await follow(await events({ Namespace, Topics })).ended, 'Permission denied');
+  await allow('namespace "default" { capabilities = ["read-job"] }');
+  for (const topic of ['HostVolume', 'CSIVolume', 'CSIPlugin']) await refused({ Job: ['*'], [topic]: ['*'] });
+  await allow(`namespace "default" { capabilities = ["host-volume-read"] }
+namespace "other" { capabilities = ["read-job"] }`);
+  await refused({ HostVolume: ['*'] }, 'other');
+  const { keys } = follow(await events({ Namespace: '*', Topics: { HostVolume: ['*'] } }));
+  await write((tx) => {
+    const volume = (ID: string, Namespace: string) =>
+      tx.put('hostVolumes', make(HostVolume, { ID, Namespace, HostPath: '/v' }));
+    volume('seen', 'default');
+    volume('hidden', 'other');
+  });
+  await cluster.settle();
+  assert.deepEqual(keys, ['seen']);
+});
+
+test('an event stream ends when its token loses the right, and when it expires', async (t) => {
+  const expires = 120_000;
+  const start = new TestCluster().clock.nowMs();
+  const { cluster, events, write } = await setUp(t, {
+    ExpirationTime: new Date(start + expires).toISOString(),
+  });
+  const first = follow(await events({}));
+  await cluster.settle();
+  await write((tx) => tx.put('aclPolicies', make(ACLPolicy, { Name: 'web', Rules: '' })));
+  assert.equal(await first.ended, 'Permission denied');
+  const rules = 'namespace "default" { policy = "read" }';
+  await write((tx) => tx.put('aclPolicies', make(ACLPolicy, { Name: 'web', Rules: rules })));
+  const second = follow(await events({}));
+  await cluster.settle();
+  await cluster.clock.advance(expires + 1);
+  assert.equal(await second.ended, 'ACL token expired');
+});
+
+test('all topics at once, and those that only managers see, need a management token', async (t) => {
+  const { events } = await setUp(t);
+  for (const Topics of [null, { '*': ['*'] }, { ACLToken: ['*'] }, { Node: ['*'] }, { constructor: ['*'] }])
+    assert.equal(await follow(await events({ Topics })).ended, 'Permission denied', JSON.stringify(Topics));
+});
+
+/** Somebody at the other end of a client's stream, who says nothing until it is closed. */
+function silent(): RpcStream {
+  const closed = Promise.withResolvers<void>();
+  return {
+    send: async () => {},
+    frames: async function* () {
+      await closed.promise;
+      yield* [];
+    },
+    close: () => closed.resolve(),
+  };
+}
+
+test('whoever loses the right to a stream of a client is told why, whoever is gone is not', async () => {
+  for (const reason of [new AppError('denied', 'ACL token expired'), undefined]) {
+    const abort = new AbortController();
+    const between = { caller: silent(), remote: silent(), signal: abort.signal };
+    const done = pipe(Allocations_Exec, between);
+    abort.abort(reason);
+    if (reason) await assert.rejects(done, reason);
+    else await done;
+  }
+});

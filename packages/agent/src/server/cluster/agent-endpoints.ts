@@ -1,0 +1,124 @@
+// SPDX-License-Identifier: MPL-2.0
+// Agent.*: log, profiles, machine and certificates of this server, of another one, or of a node.
+
+import {
+  Agent_Host,
+  Agent_Monitor,
+  Agent_Profile,
+  AgentTls_Status,
+  type RequestOf,
+  type RpcMethod,
+} from '@serai/api';
+import { AppError } from '#base';
+import { noInsight, type RpcContext, type RpcStream, serveHost, serveMonitor, serveProfile } from '#rpc';
+import type { ServerContext } from '../context.ts';
+import {
+  type Endpoint,
+  endpoint,
+  type Reply,
+  type StreamEndpoint,
+  streamEndpoint,
+} from '../core/endpoint.ts';
+import type { Peer } from './peers.ts';
+import { copyFrames } from './pipe.ts';
+import { callNode, streamNode } from './to-node.ts';
+
+export function agentEndpoints(context: ServerContext): readonly Endpoint[] {
+  const insight = context.insight ?? noInsight;
+  return [
+    endpoint(Agent_Profile, async (args, rpc) => {
+      const elsewhere = await callTarget(context, { method: Agent_Profile, args, rpc });
+      if (elsewhere) return elsewhere.reply as Reply<typeof Agent_Profile>;
+      return serveProfile(args, { insight, agentId: context.options.serverId, signal: rpc.signal });
+    }),
+    endpoint(Agent_Host, async (args, rpc) => {
+      const elsewhere = await callTarget(context, { method: Agent_Host, args, rpc });
+      if (elsewhere) return elsewhere.reply as Reply<typeof Agent_Host>;
+      return serveHost(insight, context.options.serverId);
+    }),
+    endpoint(AgentTls_Status, async (args, rpc) => {
+      const elsewhere = await callTarget(context, { method: AgentTls_Status, args, rpc });
+      if (elsewhere) return elsewhere.reply as Reply<typeof AgentTls_Status>;
+      return { Status: (await context.tlsStatus?.(rpc.signal)) ?? null };
+    }),
+  ];
+}
+
+export function agentStreams(context: ServerContext): readonly StreamEndpoint[] {
+  const insight = context.insight ?? noInsight;
+  return [
+    streamEndpoint(Agent_Monitor, async (args, stream, rpc) => {
+      const remote = await openTarget(context, args, rpc);
+      if (remote) return await copyFrames(remote, stream, rpc);
+      const signal = AbortSignal.any([rpc.signal, context.stopping]);
+      return await serveMonitor(args, stream, { insight, clock: context.clock, signal });
+    }),
+  ];
+}
+
+interface TargetArgs {
+  readonly NodeID: string;
+  readonly ServerID: string;
+}
+
+/** Asks the node or the server that is meant; undefined: it is this one. */
+export async function callTarget(
+  context: ServerContext,
+  call: { readonly method: RpcMethod; readonly args: TargetArgs; readonly rpc: RpcContext },
+): Promise<{ readonly reply: unknown } | undefined> {
+  const { method, args, rpc } = call;
+  const target = targetOf(context, args);
+  if (!target) return undefined;
+  if (target.kind === 'node') {
+    return { reply: await callNode(context, { nodeId: target.id, from: method, to: method, args, rpc }) };
+  }
+  const { signal } = rpc;
+  const forwarded = { ...args, ServerID: target.peer.id, Forwarded: true };
+  return { reply: await context.calls.to(target.peer).call(method, forwarded as never, { signal }) };
+}
+
+async function openTarget(
+  context: ServerContext,
+  args: RequestOf<typeof Agent_Monitor>,
+  rpc: RpcContext,
+): Promise<RpcStream | undefined> {
+  const target = targetOf(context, args);
+  if (!target) return undefined;
+  const method = Agent_Monitor;
+  if (target.kind === 'node') {
+    return await streamNode(context, { nodeId: target.id, from: method, to: method, args, rpc });
+  }
+  const forwarded = { ...args, ServerID: target.peer.id, Forwarded: true };
+  return await context.calls.to(target.peer).stream(method, forwarded, { signal: rpc.signal });
+}
+
+type Target =
+  | { readonly kind: 'node'; readonly id: string }
+  | { readonly kind: 'server'; readonly peer: ServerPlace };
+
+/** Who is meant; undefined: this server. */
+function targetOf(context: ServerContext, args: TargetArgs): Target | undefined {
+  const { NodeID: nodeId, ServerID: serverId } = args;
+  if (nodeId !== '' && serverId !== '')
+    throw new AppError('invalid', 'Cannot target node and server simultaneously');
+  if (nodeId !== '') {
+    if (!context.store.snapshot().node(nodeId))
+      throw new AppError('not-found', `Unknown node ${JSON.stringify(nodeId)}`);
+    return { kind: 'node', id: nodeId };
+  }
+  const { name, serverId: ownId, region } = context.options;
+  if (['', name, `${name}.${region}`, ownId].includes(serverId)) return undefined;
+  if (serverId === 'leader') {
+    const leader = context.isLeader() ? undefined : context.servers.contact.known;
+    return leader && { kind: 'server', peer: { ...leader, region } };
+  }
+  const peer = context.servers.neighbours.find((each) => isNamed(each, serverId));
+  // Nomad's status: no such server is no such object.
+  if (!peer) throw new AppError('invalid', `unknown Nomad server ${serverId.slice(0, 100)}`, { status: 500 });
+  return { kind: 'server', peer };
+}
+
+type ServerPlace = Pick<Peer, 'id' | 'region' | 'address'>;
+
+const isNamed = ({ id, name, region }: Peer, wanted: string): boolean =>
+  [id, name].includes(wanted) || name === `${wanted}.${region}`;

@@ -1,0 +1,88 @@
+// SPDX-License-Identifier: MPL-2.0
+// Replaces the gossip key by itself when it is old enough. A duty of the leader.
+
+import { AppError, Secret } from '#base';
+import { GossipKey } from '#gossip';
+import { gossipRotation, recordRotation } from '#state';
+import type { ServerContext } from '../../context.ts';
+import type { ServerGossip } from '../gossip-view.ts';
+import { keyId, nextStep } from './rotation.ts';
+
+/** Steps at once: keys of a ring, and what is done with a new one. More are left for the next time. */
+const maxSteps = 24;
+
+export class KeyRotation {
+  readonly #context: ServerContext;
+  #running = false;
+
+  constructor(context: ServerContext) {
+    this.#context = context;
+  }
+
+  /** Takes the steps that can be taken now. Does nothing where it is not asked for. */
+  async run(signal: AbortSignal): Promise<void> {
+    const { options, gossip } = this.#context;
+    const afterMs = options.gossipKeyRotationMs ?? 0;
+    if (afterMs === 0 || !gossip || this.#running) return;
+    this.#running = true;
+    try {
+      for (let step = 0; step < maxSteps && !signal.aborted; step++)
+        if (!(await takeStep(this.#context, gossip, afterMs))) return;
+    } finally {
+      this.#running = false;
+    }
+  }
+}
+
+/** False: there is nothing more to do now. */
+async function takeStep(context: ServerContext, gossip: ServerGossip, afterMs: number): Promise<boolean> {
+  const { store, clock, log, random } = context;
+  const row = gossipRotation(store.snapshot());
+  const nowNs = clock.nowNs();
+  if (!row) {
+    // The age of the key is not known: it counts from now on.
+    await record(context, { KeyID: '', OldKeyIDs: null, StartTime: nowNs, DoneTime: nowNs });
+    return false;
+  }
+  const afterNs = afterMs * 1e6;
+  if (row.DoneTime !== 0 && nowNs - row.DoneTime < afterNs) return false;
+  const rings = await gossip.changeKeys('list');
+  const someAway = gossip.membership.members().some(({ status }) => status === 'failed');
+  const next = nextStep(row, rings, { nowNs, afterNs, someAway });
+  if (next.kind === 'wait') return false;
+  if (next.kind === 'change') await change(gossip, next.operation, new Secret(next.key));
+  if (next.kind === 'begin') {
+    const key = GossipKey.generate(random).text;
+    const OldKeyIDs = [...rings.keys.keys()].map(keyId);
+    // Written down before anybody has it: whoever leads next knows what is meant to happen.
+    await record(context, { KeyID: keyId(key.reveal()), OldKeyIDs, StartTime: nowNs, DoneTime: 0 });
+    log.info('the gossip key is old: a new one takes its place', { members: rings.members });
+    await change(gossip, 'install', key);
+  }
+  if (next.kind === 'done') {
+    await record(context, { ...row, DoneTime: nowNs });
+    log.info('all members use the new gossip key', { members: rings.members });
+  }
+  return true;
+}
+
+type NewRotation = Parameters<typeof recordRotation>[1];
+
+async function record({ writes }: ServerContext, rotation: NewRotation): Promise<void> {
+  await writes.write('gossip key rotation', (tx) => recordRotation(tx, rotation));
+}
+
+/** @throws AppError when not all members did it: the next time goes on from there */
+async function change(
+  gossip: ServerGossip,
+  operation: 'install' | 'use' | 'remove',
+  key: Secret,
+): Promise<void> {
+  const report = await gossip.changeKeys(operation, key);
+  if (report.answered === report.members && report.problems.size === 0) return;
+  const reasons = [...report.problems].map(([name, reason]) => `${name}: ${reason}`);
+  throw new AppError(
+    'unavailable',
+    `${report.answered - reasons.length} of ${report.members} members did "${operation}"${reasons.length > 0 ? ` (${reasons.join('; ')})` : ''}: tried again later`,
+  );
+}

@@ -1,0 +1,59 @@
+// SPDX-License-Identifier: MPL-2.0
+// What this server says of itself and of those it knows.
+
+import {
+  type AgentMember,
+  formatDuration,
+  millisecond,
+  type ReplyOf,
+  type Status_RaftStats,
+} from '@serai/api';
+import { lastLeader } from '#state';
+import type { ServerContext } from '../context.ts';
+import { agentMember } from './gossip-view.ts';
+
+/** RPC addresses of the region's servers that are there, this one's first. */
+export function serverAddresses(context: ServerContext): string[] {
+  return [context.rpcAddress(), ...context.servers.neighbours.map(({ address }) => address)];
+}
+
+/** In Nomad's words: how new this server's tables are. The leader's are old when the state does not answer it. */
+export async function raftStats(context: ServerContext): Promise<ReplyOf<typeof Status_RaftStats>> {
+  const silence = await context.servers.contact.freshSilenceMs();
+  return {
+    LastContact: silence === undefined ? 'never' : formatDuration(Math.round(silence) * millisecond),
+    LastTerm: lastLeader(context.store.snapshot())?.Term ?? 1,
+    LastIndex: context.store.index,
+    Troubles: [...context.fitness.troubles],
+  };
+}
+
+/** How this server shows itself among the members; tags as Nomad's servers gossip them. */
+export function selfMember(context: ServerContext): AgentMember {
+  const { options, gossip } = context;
+  if (gossip) return agentMember(gossip.membership.self());
+  return {
+    Name: `${options.name}.${options.region}`,
+    Addr: options.serfAdvertise.host,
+    Port: options.serfAdvertise.port,
+    Tags: {
+      role: 'nomad',
+      region: options.region,
+      dc: options.datacenter,
+      id: options.serverId,
+      build: options.version.nomad,
+      serai: options.version.serai,
+      rpc_addr: options.rpcAdvertise.host,
+      port: context.rpcAddress().split(':').at(-1) ?? '',
+      vsn: '1',
+      bootstrap: '1',
+    },
+    Status: 'alive',
+    ProtocolMin: 1,
+    ProtocolMax: 5,
+    ProtocolCur: 2,
+    DelegateMin: 2,
+    DelegateMax: 5,
+    DelegateCur: 4,
+  };
+}

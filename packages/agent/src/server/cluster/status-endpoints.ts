@@ -1,0 +1,51 @@
+// SPDX-License-Identifier: MPL-2.0
+// Status.*, Region.*: who leads and who is there.
+
+import {
+  Region_List,
+  Status_HasNodeConn,
+  Status_Leader,
+  Status_Members,
+  Status_Peers,
+  Status_Ping,
+  Status_RaftStats,
+  Status_Version,
+  zeroTime,
+} from '@serai/api';
+import type { ServerContext } from '../context.ts';
+import { type Endpoint, endpoint } from '../core/endpoint.ts';
+import { metaAt } from '../core/query.ts';
+import { agentMember } from './gossip-view.ts';
+import { raftStats, selfMember, serverAddresses } from './self.ts';
+
+export function statusEndpoints(context: ServerContext): readonly Endpoint[] {
+  const { options } = context;
+  return [
+    endpoint(Status_Ping, () => ({})),
+    endpoint(Status_Leader, () =>
+      context.isLeader() ? context.rpcAddress() : (context.servers.contact.known?.address ?? ''),
+    ),
+    endpoint(Status_Peers, () => serverAddresses(context)),
+    endpoint(Status_Members, () => ({
+      ServerName: options.name,
+      ServerRegion: options.region,
+      ServerDC: options.datacenter,
+      Members: context.gossip?.membership.members().map(agentMember) ?? [selfMember(context)],
+    })),
+    endpoint(Status_HasNodeConn, (args) => {
+      const established = context.nodes.established(args.NodeID);
+      return {
+        Connected: established !== undefined,
+        Established: established ?? zeroTime,
+        ...metaAt(context.store.index),
+      };
+    }),
+    endpoint(Status_RaftStats, () => raftStats(context)),
+    endpoint(Status_Version, () => ({
+      Build: options.version.nomad,
+      Versions: null,
+      ...metaAt(context.store.index),
+    })),
+    endpoint(Region_List, () => context.servers.regions),
+  ];
+}

@@ -1,0 +1,54 @@
+// SPDX-License-Identifier: MPL-2.0
+// Deployment.*: reads of rolling updates, and what a user may do to one.
+
+import { Deployment, Deployment_Allocations, Deployment_GetDeployment, Deployment_List } from '@serai/api';
+import { createIndexToken, idToken, paginate } from '#model';
+import type { ServerContext } from '../context.ts';
+import { type Endpoint, endpoint } from '../core/endpoint.ts';
+import { checkIdPrefix, query } from '../core/query.ts';
+import { allocListStub } from '../lists/alloc-stub.ts';
+
+export function deploymentReadEndpoints(context: ServerContext): readonly Endpoint[] {
+  return [
+    endpoint(Deployment_List, (args, rpc) =>
+      query(context, { args, rpc, leastIndex: 0 }, (snapshot, watch) => {
+        watch.table('deployments');
+        const page = paginate<Deployment>(
+          args.Prefix === ''
+            ? snapshot.deploymentsByCreation()
+            : snapshot.deploymentsByPrefix(checkIdPrefix(args.Prefix)),
+          {
+            perPage: args.PerPage,
+            nextToken: args.NextToken,
+            filter: args.Filter,
+            schema: Deployment,
+            reverse: args.Reverse,
+            tokenizer: args.Prefix === '' ? createIndexToken : idToken,
+            include: rpc.guard.listed(),
+          },
+        );
+        const value = { Deployments: page.items, NextToken: page.nextToken };
+        return { index: snapshot.lastChange('deployments'), value };
+      }),
+    ),
+    endpoint(Deployment_GetDeployment, (args, rpc) =>
+      query(context, { args, rpc }, (snapshot, watch) => {
+        watch.row('deployments', args.DeploymentID);
+        const found = rpc.guard.own(snapshot.deployment(args.DeploymentID)) ?? null;
+        return {
+          index: found?.ModifyIndex ?? snapshot.tableIndex('deployments'),
+          value: { Deployment: found },
+        };
+      }),
+    ),
+    endpoint(Deployment_Allocations, (args, rpc) =>
+      query(context, { args, rpc, leastIndex: 0 }, (snapshot, watch) => {
+        watch.index('allocs', 'deployment', args.DeploymentID);
+        const found = snapshot.allocsByDeployment(args.DeploymentID);
+        const owned = rpc.guard.own(snapshot.deployment(args.DeploymentID) ?? found[0]);
+        const allocs = owned ? found.map((alloc) => allocListStub(alloc)) : [];
+        return { index: snapshot.lastChange('allocs'), value: { Allocations: allocs } };
+      }),
+    ),
+  ];
+}

@@ -1,0 +1,125 @@
+// SPDX-License-Identifier: MPL-2.0
+// Job.Plan: what registering this job would do, found by running the scheduler on a view in which it is registered.
+
+import { type Job, Job_Plan, type PlanAnnotations, zeroTime } from '@serai/api';
+import { AppError, inTurns } from '#base';
+import { annotateDiff, diffInSlices, formatWarnings, jobSpecChanged } from '#model';
+import { acceptPlan, type Outcome, processEval, type StateView } from '#scheduler';
+import type { StateSnapshot } from '#state';
+import { admitSpecification } from '../admission/admission.ts';
+import { withServerFields } from '../admission/requests.ts';
+import type { Submitter } from '../admission/rule.ts';
+import type { ServerContext } from '../context.ts';
+import { type Args, type Endpoint, endpoint, type Reply } from '../core/endpoint.ts';
+import { namespaceOf } from '../core/query.ts';
+import { stampNow } from '../core/stamp.ts';
+import { newEvaluation } from '../evals/evaluations.ts';
+import { allocListStub } from '../lists/alloc-stub.ts';
+import { demandJobRights, submitterOf } from './job-rights.ts';
+import { nextLaunchMs } from './launch/periodic-schedule.ts';
+
+export function jobPlanEndpoints(context: ServerContext): readonly Endpoint[] {
+  return [
+    endpoint(Job_Plan, (args, { guard }) => {
+      demandJobRights(guard, { job: args.Job, override: args.PolicyOverride });
+      return plan(context, args, submitterOf(guard, args.PolicyOverride));
+    }),
+  ];
+}
+
+async function plan(
+  context: ServerContext,
+  args: Args<typeof Job_Plan>,
+  submitter: Submitter,
+): Promise<Reply<typeof Job_Plan>> {
+  if (!args.Job) throw new AppError('invalid', 'missing job for planning');
+  const { job: submitted, warnings } = await admitSpecification(context, args.Job, {
+    namespace: namespaceOf(args),
+    submitter,
+  });
+  const snapshot = context.store.snapshot();
+  const existing = snapshot.job(submitted.Namespace, submitted.ID);
+  const planned = plannedVersion(existing, submitted, snapshot.index + 1);
+  const evaluation = newEvaluation(
+    {
+      Namespace: planned.Namespace,
+      Priority: planned.Priority,
+      Type: planned.Type,
+      TriggeredBy: 'job-register',
+      JobID: planned.ID,
+      JobModifyIndex: planned.JobModifyIndex,
+      AnnotatePlan: true,
+    },
+    stampNow(context),
+  );
+  const view = viewWith(snapshot, planned);
+  const outcome = await processEval(evaluation, {
+    state: view,
+    random: context.random,
+    nowNs: () => context.clock.nowNs(),
+    submit: async (proposed) => ({ result: acceptPlan(proposed), state: view }),
+  });
+  const diff = args.Diff
+    ? annotateDiff(
+        await inTurns(diffInSlices(existing, planned, true)),
+        outcome.annotations?.DesiredTGUpdates,
+      )
+    : null;
+  return {
+    Annotations: withPreempted(outcome),
+    FailedTGAllocs: outcome.evaluation.FailedTGAllocs,
+    JobModifyIndex: existing?.JobModifyIndex ?? 0,
+    CreatedEvals: outcome.created.length > 0 ? outcome.created : null,
+    Diff: diff,
+    NextPeriodicLaunch: nextPeriodicLaunch(context, planned),
+    Warnings: formatWarnings(warnings),
+    Index: snapshot.index,
+  };
+}
+
+/** What would be evicted, as lists show allocations. */
+function withPreempted(outcome: Outcome): PlanAnnotations | null {
+  if (!outcome.annotations) return null;
+  const evicted = [...(outcome.plans.at(-1)?.nodePreemptions.values() ?? [])].flat();
+  return {
+    ...outcome.annotations,
+    PreemptedAllocs: evicted.length === 0 ? null : evicted.map((alloc) => allocListStub(alloc)),
+  };
+}
+
+function plannedVersion(existing: Job | undefined, job: Job, index: number): Job {
+  const own = withServerFields(job, existing);
+  const changed = !existing || jobSpecChanged(existing, own);
+  return {
+    ...own,
+    Version: existing ? existing.Version + (changed ? 1 : 0) : 0,
+    CreateIndex: existing?.CreateIndex ?? index,
+    ModifyIndex: index,
+    JobModifyIndex: existing && !changed ? existing.JobModifyIndex : index,
+  };
+}
+
+function nextPeriodicLaunch(context: ServerContext, job: Job): string {
+  const nextMs = nextLaunchMs(job, context.clock.nowMs());
+  return nextMs === undefined ? zeroTime : new Date(nextMs).toISOString();
+}
+
+/** The snapshot, with this job registered. */
+function viewWith(snapshot: StateSnapshot, job: Job): StateView {
+  const isIt = (namespace: string, id: string): boolean => namespace === job.Namespace && id === job.ID;
+  return {
+    index: snapshot.index,
+    nodes: () => snapshot.nodes(),
+    node: (id) => snapshot.node(id),
+    allocsByNode: (id) => snapshot.allocsByNode(id),
+    alloc: (id) => snapshot.alloc(id),
+    nodeAllocs: (id) => snapshot.nodeAllocs(id),
+    allocsByJob: (namespace, id) => snapshot.allocsByJob(namespace, id),
+    job: (namespace, id) => (isIt(namespace, id) ? job : snapshot.job(namespace, id)),
+    jobVersion: (namespace, id, version) =>
+      isIt(namespace, id) && version === job.Version ? job : snapshot.jobVersion(namespace, id, version),
+    latestDeployment: (namespace, id) => snapshot.latestDeployment(namespace, id),
+    nodePool: (name) => snapshot.nodePool(name),
+    schedulerConfig: () => snapshot.schedulerConfig(),
+  };
+}

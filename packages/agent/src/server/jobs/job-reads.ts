@@ -1,0 +1,231 @@
+// SPDX-License-Identifier: MPL-2.0
+// Job.*: reads.
+
+import {
+  type Allocation,
+  type Job,
+  Job_Allocations,
+  Job_Deployments,
+  Job_Evaluations,
+  Job_GetActions,
+  Job_GetJob,
+  Job_GetJobSubmission,
+  Job_GetJobVersions,
+  Job_LatestDeployment,
+  Job_List,
+  Job_Summary,
+  type JobAction,
+  type JobListStub,
+  Job as JobSchema,
+} from '@serai/api';
+import { AppError } from '#base';
+import { diffJobs, namespaceIdToken, paginate, sortedPage, withChildren } from '#model';
+import { jobKey, type StateSnapshot } from '#state';
+import type { ServerContext } from '../context.ts';
+import { type Args, type Endpoint, endpoint } from '../core/endpoint.ts';
+import { namespaceOf, query, ReplyCache, totalOf } from '../core/query.ts';
+import { allocListStub } from '../lists/alloc-stub.ts';
+import { lastingJobStub } from '../lists/job-stubs.ts';
+import { jobKeyOf, jobOrders } from '../lists/orders.ts';
+
+export function jobReadEndpoints(context: ServerContext): readonly Endpoint[] {
+  return [...jobLists(context), ...single(context), ...children(context)];
+}
+
+function jobLists(context: ServerContext): readonly Endpoint[] {
+  const cache = new ReplyCache(['jobs', 'jobSummaries']);
+  return [
+    endpoint(Job_List, (args, rpc) =>
+      query(context, { args, rpc, leastIndex: 0 }, (snapshot, watch) => {
+        watch.table('jobs', 'jobSummaries');
+        const include = rpc.guard.listed();
+        const key = JSON.stringify([
+          rpc.guard.view,
+          args.Prefix,
+          args.Filter,
+          args.PerPage,
+          args.NextToken,
+          args.Reverse,
+          args.Sort,
+          args.Fields?.Meta,
+        ]);
+        const value = cache.get(snapshot, key, () => listJobs(snapshot, args, include));
+        return { index: snapshot.lastChange('jobs', 'jobSummaries'), value };
+      }),
+    ),
+  ];
+}
+
+type ListArgs = Parameters<Parameters<typeof endpoint<typeof Job_List>>[1]>[0];
+
+/** `include`: further rows that are left out before pages are cut. */
+export function listJobs(
+  snapshot: StateSnapshot,
+  args: Omit<ListArgs, 'Sort'> & Partial<Pick<ListArgs, 'Sort'>>,
+  include: (job: Job) => boolean,
+): { Jobs: readonly JobListStub[]; NextToken: string; Total?: number } {
+  const namespace = args.Namespace === '*' ? {} : { namespace: namespaceOf(args) };
+  const jobs = snapshot.jobs({ ...namespace, prefix: args.Prefix });
+  const { Sort: sort = '' } = args;
+  const options = {
+    perPage: args.PerPage,
+    nextToken: args.NextToken,
+    filter: args.Filter,
+    schema: JobSchema,
+    reverse: args.Reverse,
+    include,
+  };
+  const page =
+    sort === ''
+      ? paginate<Job>(jobs, { ...options, tokenizer: namespaceIdToken })
+      : sortedPage<Job>(jobs, { ...options, sort, orders: jobOrders, keyOf: jobKeyOf });
+  const stubs = page.items.map((job) => {
+    const stub = lastingJobStub(job, snapshot.jobSummary(job.Namespace, job.ID) ?? null);
+    return args.Fields?.Meta ? { ...stub, Meta: job.Meta } : stub;
+  });
+  return { Jobs: stubs, NextToken: page.nextToken, ...totalOf(page) };
+}
+
+function single(context: ServerContext): readonly Endpoint[] {
+  return [
+    endpoint(Job_GetJob, (args, rpc) =>
+      query(context, { args, rpc }, (snapshot, watch) => {
+        const namespace = namespaceOf(args);
+        watch.row('jobs', jobKey(namespace, args.JobID));
+        const job = snapshot.job(namespace, args.JobID) ?? null;
+        return { index: job?.ModifyIndex ?? snapshot.tableIndex('jobs'), value: { Job: job } };
+      }),
+    ),
+    endpoint(Job_GetActions, (args, rpc) =>
+      query(context, { args, rpc }, (snapshot, watch) => {
+        const namespace = namespaceOf(args);
+        watch.row('jobs', jobKey(namespace, args.JobID));
+        const job = snapshot.job(namespace, args.JobID);
+        if (!job) throw new AppError('not-found', 'job not found');
+        return { index: job.ModifyIndex, value: { Actions: actionsOf(job) } };
+      }),
+    ),
+    endpoint(Job_Summary, (args, rpc) =>
+      query(context, { args, rpc }, (snapshot, watch) => {
+        const namespace = namespaceOf(args);
+        watch.row('jobSummaries', jobKey(namespace, args.JobID));
+        const summary = snapshot.jobSummary(namespace, args.JobID) ?? null;
+        return {
+          index: summary?.ModifyIndex ?? snapshot.tableIndex('jobSummaries'),
+          value: { JobSummary: summary && withChildren(summary) },
+        };
+      }),
+    ),
+    endpoint(Job_GetJobVersions, (args, rpc) =>
+      query(context, { args, rpc }, (snapshot, watch) => {
+        const namespace = namespaceOf(args);
+        watch.row('jobs', jobKey(namespace, args.JobID)).table('jobVersions');
+        const versions = snapshot.jobVersions(namespace, args.JobID);
+        const diffs = args.Diffs ? versionDiffs(versions, base(versions, args)) : null;
+        // An older version may have become stable, or (the job was purged) none be left.
+        const index = Math.max(
+          versions[0]?.ModifyIndex ?? snapshot.tableIndex('jobs'),
+          snapshot.tableIndex('jobVersions'),
+        );
+        return { index, value: { Versions: versions.length > 0 ? versions : null, Diffs: diffs } };
+      }),
+    ),
+    endpoint(Job_GetJobSubmission, (args, rpc) =>
+      query(context, { args, rpc }, (snapshot, watch) => {
+        watch.table('jobSubmissions');
+        const submission = snapshot.jobSubmission(namespaceOf(args), args.JobID, args.Version) ?? null;
+        return {
+          index: submission?.JobModifyIndex ?? snapshot.tableIndex('jobSubmissions'),
+          value: { Submission: submission },
+        };
+      }),
+    ),
+  ];
+}
+
+/** The version that all are compared to; undefined: each to the one before it. */
+function base(versions: readonly Job[], args: Args<typeof Job_GetJobVersions>): Job | undefined {
+  const { DiffVersion: number, DiffTagName: tag } = args;
+  if (number === null && tag === '') return undefined;
+  if (number !== null && tag !== '') {
+    throw new AppError('invalid', 'can only compare to a version or to a tag: give one of them');
+  }
+  const found = versions.find((job) => (tag === '' ? job.Version === number : job.VersionTag?.Name === tag));
+  if (found || versions.length === 0) return found;
+  const what = tag === '' ? `version ${number}` : `version with the tag ${JSON.stringify(tag)}`;
+  throw new AppError('not-found', `job ${JSON.stringify(args.JobID)} has no ${what}`);
+}
+
+function versionDiffs(versions: readonly Job[], to: Job | undefined): ReturnType<typeof diffJobs>[] {
+  if (to) return versions.map((job) => diffJobs(to, job, true));
+  const diffs: ReturnType<typeof diffJobs>[] = [];
+  for (const [i, job] of versions.entries()) {
+    const older = versions[i + 1];
+    if (older) diffs.push(diffJobs(older, job, true));
+  }
+  return diffs;
+}
+
+function children(context: ServerContext): readonly Endpoint[] {
+  return [
+    endpoint(Job_Allocations, (args, rpc) =>
+      query(context, { args, rpc, leastIndex: 0 }, (snapshot, watch) => {
+        const namespace = namespaceOf(args);
+        watch.index('allocs', 'job', jobKey(namespace, args.JobID));
+        const job = snapshot.job(namespace, args.JobID);
+        const ofThisJob = (alloc: Allocation): boolean =>
+          args.All || !job || alloc.Job?.CreateIndex === job.CreateIndex;
+        const allocs = snapshot.allocsByJob(namespace, args.JobID).filter(ofThisJob);
+        return {
+          index: snapshot.lastChange('allocs'),
+          value: { Allocations: allocs.map((a) => allocListStub(a)) },
+        };
+      }),
+    ),
+    endpoint(Job_Evaluations, (args, rpc) =>
+      query(context, { args, rpc, leastIndex: 0 }, (snapshot, watch) => {
+        const namespace = namespaceOf(args);
+        watch.index('evals', 'job', jobKey(namespace, args.JobID));
+        const evals = snapshot
+          .evalsByJob(namespace, args.JobID)
+          .toSorted((a, b) => b.CreateIndex - a.CreateIndex || (a.ID < b.ID ? -1 : 1));
+        return { index: snapshot.lastChange('evals'), value: { Evaluations: evals } };
+      }),
+    ),
+    endpoint(Job_Deployments, (args, rpc) =>
+      query(context, { args, rpc, leastIndex: 0 }, (snapshot, watch) => {
+        const namespace = namespaceOf(args);
+        watch.index('deployments', 'job', jobKey(namespace, args.JobID));
+        const job = snapshot.job(namespace, args.JobID);
+        const deployments = snapshot
+          .deploymentsByJob(namespace, args.JobID)
+          .filter((d) => args.All || !job || d.JobCreateIndex === job.CreateIndex)
+          .toSorted((a, b) => b.CreateIndex - a.CreateIndex);
+        return { index: snapshot.lastChange('deployments'), value: { Deployments: deployments } };
+      }),
+    ),
+    endpoint(Job_LatestDeployment, (args, rpc) =>
+      query(context, { args, rpc, leastIndex: 0 }, (snapshot, watch) => {
+        const namespace = namespaceOf(args);
+        watch.index('deployments', 'job', jobKey(namespace, args.JobID));
+        const latest = snapshot.latestDeployment(namespace, args.JobID) ?? null;
+        return {
+          index: latest?.ModifyIndex ?? snapshot.lastChange('deployments'),
+          value: { Deployment: latest },
+        };
+      }),
+    ),
+  ];
+}
+
+function actionsOf(job: Job): readonly JobAction[] {
+  return (job.TaskGroups ?? []).flatMap((group) =>
+    (group.Tasks ?? []).flatMap((task) =>
+      (task.Actions ?? []).map((action) => ({
+        ...action,
+        TaskName: task.Name,
+        TaskGroupName: group.Name,
+      })),
+    ),
+  );
+}

@@ -1,0 +1,86 @@
+// SPDX-License-Identifier: MPL-2.0
+// What a job needs besides the right to submit it, and a program beside a task besides the right to start one.
+
+import {
+  type Allocation,
+  isolationAttribute,
+  type Job,
+  type Node,
+  type Task,
+  type TaskGroup,
+} from '@serai/api';
+import type { Action } from '#acl';
+import type { Submitter } from '../admission/rule.ts';
+import type { Guard } from '../authz/guard.ts';
+import { namespaceOf } from '../core/query.ts';
+
+/** Whoever asks for an override has been asked for the right to it. */
+export function submitterOf({ caller }: Pick<Guard, 'caller'>, overrides = false): Submitter {
+  return { accessorId: caller.id, overrides };
+}
+
+/** @throws AppError `denied` */
+export function demandOverride(guard: Pick<Guard, 'demand'>, namespace: string): void {
+  guard.demand({ on: 'namespace', namespace, capability: 'sentinel-override' });
+}
+
+/** Volumes of the nodes and plugins are not the namespace's own. @throws AppError `denied` */
+export function demandJobRights(
+  guard: Guard,
+  { job, override }: { readonly job: Job | null; readonly override: boolean },
+): void {
+  if (!job) return;
+  const namespace = namespaceOf(job);
+  if (override) demandOverride(guard, namespace);
+  for (const group of job.TaskGroups ?? []) {
+    for (const action of volumeActions(group, namespace)) guard.demand(action);
+    const isPlugin = (task: Task): boolean => task.CSIPluginConfig !== null;
+    if ((group.Tasks ?? []).some(isPlugin))
+      guard.demand({ on: 'namespace', namespace, capability: 'csi-register-plugin' });
+  }
+}
+
+function* volumeActions(group: TaskGroup, namespace: string): Generator<Action> {
+  for (const [name, volume] of Object.entries(group.Volumes ?? {})) {
+    if (!volume) continue;
+    if (volume.Type === 'csi') {
+      yield { on: 'namespace', namespace, capability: 'csi-mount-volume' };
+      yield { on: 'plugin', access: 'read' };
+      continue;
+    }
+    const writes = !volume.ReadOnly || isSharedBack(group, name);
+    yield {
+      on: 'host-volume',
+      name: volume.Source,
+      capability: writes ? 'mount-readwrite' : 'mount-readonly',
+    };
+  }
+}
+
+/** What is mounted below it in the task appears on the node. */
+function isSharedBack(group: TaskGroup, volume: string): boolean {
+  return (group.Tasks ?? []).some((task) =>
+    (task.VolumeMounts ?? []).some(
+      (mount) => mount.Volume === volume && mount.PropagationMode === 'bidirectional',
+    ),
+  );
+}
+
+/**
+ * A program beside a task that is not isolated is one on the node itself. The node says which drivers isolate; one that
+ * says nothing does not. @throws AppError `denied`
+ */
+export function demandExecRights(
+  guard: Pick<Guard, 'demand'>,
+  { alloc, node, taskName }: { readonly alloc: Allocation; readonly node: Node; readonly taskName: string },
+): void {
+  const group = alloc.Job?.TaskGroups?.find(({ Name }) => Name === alloc.TaskGroup);
+  const task = group?.Tasks?.find(({ Name }) => Name === taskName);
+  if (task && isIsolated(node, task.Driver)) return;
+  guard.demand({ on: 'namespace', namespace: alloc.Namespace, capability: 'alloc-node-exec' });
+}
+
+function isIsolated({ Drivers }: Node, driver: string): boolean {
+  const info = Drivers && Object.hasOwn(Drivers, driver) ? Drivers[driver] : undefined;
+  return (info?.Attributes?.[isolationAttribute(driver)] ?? 'none') !== 'none';
+}

@@ -1,0 +1,128 @@
+// SPDX-License-Identifier: MPL-2.0
+// Job.Dispatch and Periodic.Force: launching a child of a job by request.
+
+import { type Job, Job_Dispatch, Periodic_Force } from '@serai/api';
+import { AppError } from '#base';
+import { isPeriodic, isPeriodicActive } from '#model';
+import { type Tx, upsertJob } from '#state';
+import { admitCopy } from '../../admission/admission.ts';
+import { checkRegistrationAllowed } from '../../admission/requests.ts';
+import type { Submitter } from '../../admission/rule.ts';
+import type { ServerContext } from '../../context.ts';
+import { type Args, type Endpoint, endpoint, type Reply } from '../../core/endpoint.ts';
+import { namespaceOf } from '../../core/query.ts';
+import { type Stamp, stampFor } from '../../core/stamp.ts';
+import { jobEvaluation } from '../../evals/evaluations.ts';
+import { submitterOf } from '../job-rights.ts';
+import { dispatchedChild } from './child-job.ts';
+import { checkDispatch, dispatchable } from './dispatch-check.ts';
+import { launchChild } from './periodic-launch.ts';
+import { wholeSecond } from './periodic-schedule.ts';
+
+export function launchEndpoints(context: ServerContext): readonly Endpoint[] {
+  return [
+    endpoint(Job_Dispatch, (args, { guard }) => dispatch(context, args, submitterOf(guard))),
+    endpoint(Periodic_Force, (args) => force(context, args)),
+  ];
+}
+
+/** Nomad answers a request that makes no sense for the job with status 500. */
+function refused(message: string, code: 'invalid' | 'not-found' = 'invalid'): AppError {
+  return new AppError(code, message, { status: 500 });
+}
+
+async function dispatch(
+  context: ServerContext,
+  args: Args<typeof Job_Dispatch>,
+  submitter: Submitter,
+): Promise<Reply<typeof Job_Dispatch>> {
+  if (args.JobID === '') throw refused('missing parameterized job ID');
+  const wanted = {
+    payload: args.Payload,
+    meta: args.Meta,
+    idPrefix: args.IdPrefixTemplate,
+    idempotencyToken: args.IdempotencyToken,
+    priority: args.Priority,
+  };
+  checkPriority(args.Priority, context.options.jobMaxPriority);
+  const { jobTrackedVersions: trackedVersions } = context.options;
+  const stamp = stampFor(context);
+  const { index, result } = await context.writes.write('dispatch job', (tx) => {
+    checkRegistrationAllowed(tx);
+    const parent = dispatchable(tx.job(namespaceOf(args), args.JobID), args.JobID);
+    checkDispatch(parent, wanted);
+    // The same request again, because its caller missed the answer: it gets the job of the first one.
+    const earlier = tx.dispatchedJob(parent.Namespace, parent.ID, args.IdempotencyToken);
+    if (earlier) return { job: earlier, evalId: '', known: true };
+    const now = stamp();
+    const child = dispatchedChild(parent, wanted, now);
+    admitCopy(context, tx, { job: child, submitter });
+    return launchDispatched(tx, { child, stamp: now, trackedVersions });
+  });
+  const { job, evalId, known } = result;
+  return {
+    DispatchedJobID: job.ID,
+    EvalID: evalId,
+    EvalCreateIndex: evalId === '' ? 0 : index,
+    JobCreateIndex: job.CreateIndex,
+    Index: known ? job.ModifyIndex : index,
+  };
+}
+
+/** 0: that of the parameterized job. */
+function checkPriority(priority: number, most: number): void {
+  if (priority === 0 || (priority >= 1 && priority <= most)) return;
+  throw refused(`job priority must be between [1, ${most}]`);
+}
+
+interface Dispatched {
+  readonly job: Job;
+  /** '' when it is launched by the clock later */
+  readonly evalId: string;
+  readonly known: boolean;
+}
+
+function launchDispatched(
+  tx: Tx,
+  of: {
+    readonly child: Job;
+    readonly stamp: Stamp;
+    readonly trackedVersions: number;
+  },
+): Dispatched {
+  const { child } = of;
+  const evals = isPeriodic(child) ? [] : [jobEvaluation(child, { triggeredBy: 'job-register' }, of.stamp)];
+  const job = upsertJob(tx, { job: child, evals, trackedVersions: of.trackedVersions });
+  return { job, evalId: evals[0]?.ID ?? '', known: false };
+}
+
+async function force(
+  context: ServerContext,
+  args: Args<typeof Periodic_Force>,
+): Promise<Reply<typeof Periodic_Force>> {
+  if (args.JobID === '') throw refused('missing job ID for evaluation');
+  const namespace = namespaceOf(args);
+  const { jobTrackedVersions: trackedVersions } = context.options;
+  const stamp = stampFor(context);
+  const { index, result } = await context.writes.write('force periodic job', (tx) => {
+    const job = tx.job(namespace, args.JobID);
+    if (!job) throw refused('job not found', 'not-found');
+    if (!isPeriodic(job)) throw refused("can't force launch non-periodic job");
+    if (!isPeriodicActive(job)) throw notLaunched(job);
+    const now = stamp();
+    return launchChild(tx, job, { atMs: wholeSecond(now.nowMs), stamp: now, trackedVersions });
+  });
+  return { EvalID: result.ID, EvalCreateIndex: index, Index: index };
+}
+
+function notLaunched(job: Job): AppError {
+  const id = JSON.stringify(job.ID);
+  const why = job.Stop
+    ? 'it is stopped'
+    : job.Periodic?.Enabled
+      ? 'it is parameterized'
+      : 'it is not enabled';
+  return refused(
+    `force launch for job ${id} failed: can't force run non-tracked job ${id} (${job.Namespace}): ${why}`,
+  );
+}

@@ -1,0 +1,65 @@
+// SPDX-License-Identifier: MPL-2.0
+// Keyring.*: the root keys without their secrets, and what others need to check workload identities.
+
+import {
+  Alloc_SignIdentities,
+  Keyring_Delete,
+  Keyring_GetConfig,
+  Keyring_List,
+  Keyring_ListPublic,
+  Keyring_Rotate,
+  make,
+  RootKeyMeta,
+} from '@serai/api';
+import { AppError } from '#base';
+import { type RootKeyRow, rootKeys } from '#state';
+import type { ServerContext } from '../context.ts';
+import { type Endpoint, endpoint } from '../core/endpoint.ts';
+import { metaAt, query } from '../core/query.ts';
+import { signIdentities } from './workload-identities.ts';
+
+export function keyringEndpoints(context: ServerContext): readonly Endpoint[] {
+  return [
+    endpoint(Keyring_List, (args, rpc) =>
+      query(context, { args, rpc }, (snapshot, watch) => {
+        watch.table('rootKeys');
+        return { index: snapshot.tableIndex('rootKeys'), value: { Keys: rootKeys(snapshot).map(metaOf) } };
+      }),
+    ),
+    endpoint(Keyring_Rotate, async ({ Algorithm, Full, PublishTime }) => {
+      if (!['', 'aes256-gcm'].includes(Algorithm)) {
+        throw new AppError('invalid', `root keys are of aes256-gcm, not of ${JSON.stringify(Algorithm)}`);
+      }
+      const key = await context.keyring.rotate({ full: Full, publishNs: PublishTime });
+      return { Key: metaOf(key), Index: key.ModifyIndex };
+    }),
+    endpoint(Keyring_Delete, async ({ KeyID, Force }) => {
+      if (KeyID === '') throw new AppError('invalid', 'root key ID is required');
+      return { Index: await context.keyring.remove(KeyID, { force: Force }) };
+    }),
+    endpoint(Keyring_ListPublic, (args, rpc) =>
+      query(context, { args, rpc }, (snapshot, watch) => {
+        watch.table('rootKeys');
+        const PublicKeys = rootKeys(snapshot).flatMap(jsonWebKeys);
+        const RotationThreshold = context.keyring.options.rotationThresholdMs * 1e6;
+        return { index: snapshot.tableIndex('rootKeys'), value: { PublicKeys, RotationThreshold } };
+      }),
+    ),
+    endpoint(Keyring_GetConfig, () => ({
+      Issuer: context.keyring.options.issuer,
+      ...metaAt(context.store.index),
+    })),
+    endpoint(Alloc_SignIdentities, (args) => ({
+      ...signIdentities(context, args),
+      ...metaAt(context.store.index),
+    })),
+  ];
+}
+
+function metaOf(row: RootKeyRow): RootKeyMeta {
+  const { KeyID, Algorithm, CreateTime, CreateIndex, ModifyIndex, State, PublishTime } = row;
+  return make(RootKeyMeta, { KeyID, Algorithm, CreateTime, CreateIndex, ModifyIndex, State, PublishTime });
+}
+
+const jsonWebKeys = ({ PublicKeys }: RootKeyRow): Record<string, unknown>[] =>
+  PublicKeys.map(({ id, algorithm, jwk }) => ({ ...jwk, kid: id, use: 'sig', alg: algorithm }));

@@ -1,0 +1,85 @@
+// SPDX-License-Identifier: MPL-2.0
+// Namespace.*: reads and writes.
+
+import {
+  type Namespace,
+  Namespace_DeleteNamespaces,
+  Namespace_GetNamespace,
+  Namespace_ListNamespaces,
+  Namespace_UpsertNamespaces,
+} from '@serai/api';
+import { AppError } from '#base';
+import { formatErrors, validateNamespace } from '#model';
+import { deleteNamespaces, upsertNamespaces } from '#state';
+import type { ServerContext } from '../context.ts';
+import { contentHash } from '../core/content-hash.ts';
+import { type Args, type Endpoint, endpoint, type Reply } from '../core/endpoint.ts';
+import { query } from '../core/query.ts';
+
+/** Namespaces or node pools in one request. */
+export const maxDivisionsAtOnce = 100;
+
+export function namespaceEndpoints(context: ServerContext): readonly Endpoint[] {
+  return [
+    endpoint(Namespace_ListNamespaces, (args, rpc) =>
+      query(context, { args, rpc }, (snapshot, watch) => {
+        watch.table('namespaces');
+        const visible = [...snapshot.namespaces(args.Prefix)].filter(({ Name: namespace }) =>
+          rpc.guard.allows({ on: 'any-of-namespace', namespace }),
+        );
+        const value = { Namespaces: visible };
+        return { index: snapshot.tableIndex('namespaces'), value };
+      }),
+    ),
+    endpoint(Namespace_GetNamespace, (args, rpc) =>
+      query(context, { args, rpc }, (snapshot, watch) => {
+        rpc.guard.demand({ on: 'any-of-namespace', namespace: args.Name });
+        watch.row('namespaces', args.Name);
+        const found = snapshot.namespace(args.Name) ?? null;
+        return {
+          index: found?.ModifyIndex ?? snapshot.tableIndex('namespaces'),
+          value: { Namespace: found },
+        };
+      }),
+    ),
+    endpoint(Namespace_UpsertNamespaces, (args) => upsert(context, args)),
+    endpoint(Namespace_DeleteNamespaces, (args) => remove(context, args)),
+  ];
+}
+
+const refused = (text: string): AppError => new AppError('invalid', text, { status: 500 });
+
+async function upsert(
+  context: ServerContext,
+  args: Args<typeof Namespace_UpsertNamespaces>,
+): Promise<Reply<typeof Namespace_UpsertNamespaces>> {
+  const namespaces = atMost(args.Namespaces ?? [], 'namespace', 'upsert').map(admitted);
+  const { index } = await context.writes.write('upsert namespaces', (tx) => upsertNamespaces(tx, namespaces));
+  return { Index: index };
+}
+
+function admitted(namespace: Namespace): Namespace {
+  const errors = validateNamespace(namespace);
+  if (errors.length > 0) {
+    throw refused(`invalid namespace ${JSON.stringify(namespace.Name)}: ${formatErrors(errors)}`);
+  }
+  return { ...namespace, Hash: contentHash(namespace) };
+}
+
+async function remove(
+  context: ServerContext,
+  args: Args<typeof Namespace_DeleteNamespaces>,
+): Promise<Reply<typeof Namespace_DeleteNamespaces>> {
+  const names = atMost(args.Namespaces ?? [], 'namespace', 'delete');
+  const { index } = await context.writes.write('delete namespaces', (tx) =>
+    deleteNamespaces(tx, names, context.options.region),
+  );
+  return { Index: index };
+}
+
+/** The items, which must be at least one and not too many. */
+export function atMost<T>(items: readonly T[], what: string, verb: string): readonly T[] {
+  if (items.length === 0) throw refused(`must specify at least one ${what} to ${verb}`);
+  if (items.length <= maxDivisionsAtOnce) return items;
+  throw new AppError('limit', `${items.length} ${what}s at once, at most ${maxDivisionsAtOnce} are taken`);
+}

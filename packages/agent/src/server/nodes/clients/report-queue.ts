@@ -1,0 +1,168 @@
+// SPDX-License-Identifier: MPL-2.0
+// Reports of clients about their allocations. Thousands of clients report a little each, so what comes in while a write
+// waits for its turn goes into that write: the counts of a job are then written once for many reports.
+
+import type { Allocation, Evaluation, Job } from '@serai/api';
+import { AppError } from '#base';
+import { findTaskGroup, isClientTerminal, isSystemLike } from '#model';
+import { type StateReader, type Tx, updateAllocsFromClient } from '#state';
+import type { ServerContext } from '../../context.ts';
+import { type Stamp, stampFor } from '../../core/stamp.ts';
+import { jobEvaluation } from '../../evals/evaluations.ts';
+
+export interface AllocReport {
+  readonly nodeId: string;
+  readonly allocs: readonly Allocation[];
+}
+
+/** Allocations of one write. Larger: fewer writes, longer turns of the event loop (about 20 us each). */
+export const reportRowsMax = 256;
+
+/** A write that still takes reports. */
+interface Gathered {
+  readonly reports: AllocReport[];
+  readonly nodes: Set<string>;
+  rows: number;
+  /** the refusals, by place in `reports` */
+  readonly written: Promise<{ readonly index: number; readonly refused: ReadonlyMap<AllocReport, AppError> }>;
+}
+
+export class ReportQueue {
+  readonly #context: Pick<ServerContext, 'writes' | 'clock' | 'random'>;
+  #open: Gathered | undefined;
+
+  constructor(context: Pick<ServerContext, 'writes' | 'clock' | 'random'>) {
+    this.#context = context;
+  }
+
+  /** Resolves with the index of the write once it is durable. */
+  async take({ nodeId, allocs }: AllocReport): Promise<number> {
+    const { maxAllocs } = this.#context.writes;
+    let index = await this.#takePart({ nodeId, allocs: allocs.slice(0, maxAllocs) });
+    for (let from = maxAllocs; from < allocs.length; from += maxAllocs)
+      index = await this.#takePart({ nodeId, allocs: allocs.slice(from, from + maxAllocs) });
+    return index;
+  }
+
+  async #takePart(report: AllocReport): Promise<number> {
+    const group = this.#groupFor(report);
+    const { index, refused } = await group.written;
+    const refusal = refused.get(report);
+    if (refusal) throw refusal;
+    return index;
+  }
+
+  #groupFor(report: AllocReport): Gathered {
+    const open = this.#open;
+    const most = Math.min(reportRowsMax, this.#context.writes.maxAllocs);
+    // The second report of a node must find what the first one wrote.
+    const joins = open && open.rows + report.allocs.length <= most && !open.nodes.has(report.nodeId);
+    const group = joins ? open : this.#begin();
+    group.reports.push(report);
+    group.nodes.add(report.nodeId);
+    group.rows += report.allocs.length;
+    return group;
+  }
+
+  #begin(): Gathered {
+    const reports: AllocReport[] = [];
+    const stamp = stampFor(this.#context);
+    const seal = (): void => {
+      if (this.#open === group) this.#open = undefined;
+    };
+    const write = this.#context.writes.write('update allocations', (tx) => {
+      // From here on the list stays as it is, so that the operation does the same when it must run again.
+      seal();
+      return takeReports(tx, reports, stamp());
+    });
+    const written = write.then(({ index, result }) => ({ index, refused: result })).finally(seal);
+    const group: Gathered = { reports, nodes: new Set(), rows: 0, written };
+    this.#open = group;
+    return group;
+  }
+}
+
+/** Writes what the reports say and returns the refused ones. Operation. */
+export function takeReports(
+  tx: Tx,
+  reports: readonly AllocReport[],
+  stamp: Stamp,
+): ReadonlyMap<AllocReport, AppError> {
+  const refused = new Map<AllocReport, AppError>();
+  const taken: Taken[] = [];
+  for (const report of reports) {
+    const refusal = refusalOf(tx, report.nodeId);
+    if (refusal) refused.set(report, refusal);
+    else taken.push(...ofItsNode(tx, report));
+  }
+  const evals = followUps(tx, taken, stamp);
+  updateAllocsFromClient(tx, { allocs: taken.map(({ reported }) => reported), evals, nowNs: stamp.nowNs });
+  return refused;
+}
+
+interface Taken {
+  readonly reported: Allocation;
+  readonly stored: Allocation;
+}
+
+/** A stored allocation of another node stays as it is. */
+function ofItsNode(state: StateReader, { nodeId, allocs }: AllocReport): Taken[] {
+  const taken: Taken[] = [];
+  for (const reported of allocs) {
+    const stored = state.alloc(reported.ID);
+    if (stored?.NodeID === nodeId) taken.push({ reported, stored });
+  }
+  return taken;
+}
+
+function refusalOf(state: StateReader, nodeId: string): AppError | undefined {
+  const node = state.node(nodeId);
+  if (!node) return new AppError('not-found', `node ${nodeId} not found`, { status: 500 });
+  // While the scheduler takes its tasks for unreachable, each report would be undone, written anew, and reported again.
+  if (node.Status !== 'down' && node.Status !== 'disconnected') return undefined;
+  return new AppError(
+    'conflict',
+    `node ${nodeId} is not allowed to update allocs while in status ${node.Status}`,
+    { status: 500 },
+  );
+}
+
+/** Jobs that have something to do after these reports. One evaluation per job. */
+function followUps(state: StateReader, reports: readonly Taken[], stamp: Stamp): Evaluation[] {
+  const byJob = new Map<string, Evaluation>();
+  for (const { reported, stored } of reports) {
+    if (stored.ClientStatus !== 'unknown' && !isClientTerminal(reported)) continue;
+    const job = state.job(stored.Namespace, stored.JobID);
+    if (!job) continue;
+    const key = `${job.Namespace}\u0000${job.ID}`;
+    if (byJob.has(key)) continue;
+    const triggeredBy = triggerOf(state, { job, stored, status: reported.ClientStatus });
+    if (triggeredBy) byJob.set(key, jobEvaluation(job, { triggeredBy }, stamp));
+  }
+  return [...byJob.values()];
+}
+
+function triggerOf(
+  state: StateReader,
+  report: { readonly job: Job; readonly stored: Allocation; readonly status: string },
+): string | undefined {
+  const { job, stored, status } = report;
+  if (stored.ClientStatus === 'unknown') return status === 'unknown' ? undefined : 'reconnect';
+  if (isClientTerminal(stored)) return undefined;
+  if (status === 'failed') return maybeRescheduled(job, stored) ? 'alloc-failure' : undefined;
+  // It ended by itself, out of reach for too long (disconnect.stop_on_client_after), and its node is back before it
+  // was missed: nobody else would replace it.
+  if (status === 'complete' && job.Type === 'service' && !job.Stop && stored.DesiredStatus === 'run')
+    return 'alloc-failure';
+  // A system allocation that a user stopped starts again on its node once the old one is gone.
+  const moved = stored.DesiredTransition.Migrate === true && isClientTerminal({ ClientStatus: status });
+  const stays = moved && isSystemLike(job.Type) && !state.node(stored.NodeID)?.DrainStrategy;
+  return stays ? 'alloc-stop' : undefined;
+}
+
+/** Without a policy nothing would come of an evaluation, or (system jobs) the same failure again at once, for ever. */
+function maybeRescheduled(job: Job, stored: Allocation): boolean {
+  if (stored.DesiredStatus !== 'run' || isSystemLike(job.Type)) return false;
+  const policy = findTaskGroup(stored.Job ?? job, stored.TaskGroup)?.ReschedulePolicy;
+  return policy ? policy.Unlimited || policy.Attempts > 0 : false;
+}

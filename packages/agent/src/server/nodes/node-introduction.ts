@@ -1,0 +1,116 @@
+// SPDX-License-Identifier: MPL-2.0
+// New nodes are let in when somebody vouches for them: a certificate, or an introduction token that an operator has made.
+// The token is signed by the root keyring and stored nowhere.
+
+import { ACL_CreateClientIntroductionToken, type Node } from '@serai/api';
+import { AppError } from '#base';
+import type { RpcContext } from '#rpc';
+import {
+  type Introduction,
+  introductionClaims,
+  looksLikeToken,
+  signToken,
+  verifyIntroduction,
+} from '#secrets';
+import type { ServerContext } from '../context.ts';
+import { type Endpoint, endpoint } from '../core/endpoint.ts';
+import { publicKey } from '../keyring/workload-identities.ts';
+
+export interface IntroductionOptions {
+  /**
+   * `strict`: each new node needs a token, unless the region's own CA has certified it. `warn`: who comes with neither
+   * token nor certificate is logged. `auto`: as `warn` where ACLs are on, else as `none`.
+   */
+  readonly enforcement: 'auto' | 'none' | 'warn' | 'strict';
+  readonly defaultTtlMs: number;
+  readonly maxTtlMs: number;
+}
+
+/** With Nomad's times. */
+export const introductionDefaults: IntroductionOptions = {
+  enforcement: 'auto',
+  defaultTtlMs: 5 * 60_000,
+  maxTtlMs: 30 * 60_000,
+};
+const minTtlMs = 1_000;
+
+type Signing = Pick<ServerContext, 'keyring' | 'clock' | 'random' | 'options'>;
+
+export function introductionEndpoints(context: ServerContext): readonly Endpoint[] {
+  return [
+    endpoint(ACL_CreateClientIntroductionToken, (args) => {
+      const { defaultTtlMs, maxTtlMs } = optionsOf(context);
+      const ttlMs = args.TTL === 0 ? defaultTtlMs : args.TTL / 1e6;
+      if (ttlMs < minTtlMs || ttlMs > maxTtlMs) {
+        throw new AppError(
+          'invalid',
+          `an introduction token lives for 1s to ${maxTtlMs / 1_000}s (server.client_introduction.max_identity_ttl)`,
+        );
+      }
+      const introduction = { name: args.NodeName, pool: args.NodePool || 'default' };
+      return { JWT: introduce(context, introduction, ttlMs), Index: context.store.index };
+    }),
+  ];
+}
+
+export function introduce(context: Signing, introduction: Introduction, ttlMs: number): string {
+  const { keyring, clock, random, options } = context;
+  const nowSeconds = Math.floor(clock.nowMs() / 1_000);
+  const claims = {
+    ...introductionClaims(introduction, options.region),
+    jti: random.uuid(),
+    iat: nowSeconds,
+    nbf: nowSeconds,
+    exp: nowSeconds + Math.ceil(ttlMs / 1_000),
+  };
+  return signToken(claims, keyring.ring.signingKey('EdDSA'));
+}
+
+/** Of a node that the servers do not know. @throws AppError `denied` */
+export function checkIntroduction(
+  context: ServerContext,
+  { node, token }: { readonly node: Node; readonly token: string },
+  { origin, peer, remoteAddress }: Pick<RpcContext, 'origin' | 'peer' | 'remoteAddress'>,
+): void {
+  // The client of this very agent.
+  if (origin === 'local') return;
+  if (looksLikeToken(token)) {
+    const problem = problemOf(context, node, token);
+    if (problem === undefined) return;
+    throw refused(`its introduction token is not accepted: ${problem}`);
+  }
+  const { enforcement } = optionsOf(context);
+  const isCertified = peer !== undefined && (enforcement !== 'strict' || context.pki !== undefined);
+  if (isCertified || enforcement === 'none' || (enforcement === 'auto' && !context.authority.enabled)) return;
+  const isLetIn = enforcement !== 'strict';
+  context.metrics.incr('nomad.client.introduction_violation_num');
+  context.log.warn(isLetIn ? 'a node came without introduction' : 'a node without introduction was refused', {
+    node_id: node.ID,
+    node_name: node.Name,
+    node_pool: node.NodePool,
+    remote: remoteAddress,
+  });
+  if (!isLetIn)
+    throw refused(
+      'new nodes need an introduction token here: make one with "serai node intro create" and start the agent with -client-intro-token',
+    );
+}
+
+function problemOf(context: ServerContext, node: Node, token: string): string | undefined {
+  const { store, clock, options } = context;
+  const state = store.snapshot();
+  const introduction = verifyIntroduction(token, {
+    key: (id) => publicKey(state, id),
+    nowMs: clock.nowMs(),
+    region: options.region,
+  });
+  if (typeof introduction === 'string') return introduction;
+  const { name, pool } = introduction;
+  if (node.NodePool !== pool) return `it is for node pool ${JSON.stringify(pool)}`;
+  return name === '' || node.Name === name ? undefined : `it is for the node ${JSON.stringify(name)}`;
+}
+
+const optionsOf = ({ options }: Pick<ServerContext, 'options'>): IntroductionOptions =>
+  options.introduction ?? introductionDefaults;
+
+const refused = (reason: string): AppError => new AppError('denied', `Permission denied: ${reason}`);

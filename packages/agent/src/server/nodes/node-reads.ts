@@ -1,0 +1,185 @@
+// SPDX-License-Identifier: MPL-2.0
+// Node.*: reads for users, and what a client asks about its own node.
+
+import {
+  Node,
+  Node_GetAllocs,
+  Node_GetClientAllocs,
+  Node_GetNode,
+  Node_List,
+  type NodeListStub,
+} from '@serai/api';
+import { AppError } from '#base';
+import { idToken, isNomadNode, paginate, sortedPage } from '#model';
+import type { RpcContext } from '#rpc';
+import { migrateToken } from '#secrets';
+import type { StateReader, StateSnapshot } from '#state';
+import type { ServerContext } from '../context.ts';
+import { type Args, type Endpoint, endpoint } from '../core/endpoint.ts';
+import { checkIdPrefix, query, ReplyCache, totalOf } from '../core/query.ts';
+import { idOf, nodeOrders } from '../lists/orders.ts';
+import { AssignedIndex } from './clients/assigned-index.ts';
+import { claimNode, refuseStrayIndex } from './clients/foreign-node.ts';
+import { Gathering } from './clients/gathering.ts';
+
+export function nodeReadEndpoints(context: ServerContext): readonly Endpoint[] {
+  return [
+    listEndpoint(context),
+    endpoint(Node_GetNode, (args, rpc) =>
+      query(context, { args, rpc }, (snapshot, watch) => {
+        watch.row('nodes', args.NodeID);
+        const node = snapshot.node(args.NodeID);
+        // The secret is the node's own; nobody gets it back.
+        const value = { Node: node ? { ...node, SecretID: '' } : null };
+        return { index: node?.ModifyIndex ?? snapshot.tableIndex('nodes'), value };
+      }),
+    ),
+    endpoint(Node_GetAllocs, (args, rpc) =>
+      query(context, { args, rpc }, (snapshot, watch) => {
+        watch.index('allocs', 'node', args.NodeID);
+        const allocs = rpc.guard.only(snapshot.allocsByNode(args.NodeID), 'read-job');
+        return { index: snapshot.tableIndex('allocs'), value: { Allocs: allocs } };
+      }),
+    ),
+    clientAllocsEndpoint(context),
+  ];
+}
+
+function listEndpoint(context: ServerContext): Endpoint {
+  const plain = { cache: new ReplyCache(['nodes']), tables: ['nodes'] } as const;
+  const withUse = { cache: new ReplyCache(['nodes', 'allocs']), tables: ['nodes', 'allocs'] } as const;
+  return endpoint(Node_List, (args, rpc) =>
+    query(context, { args, rpc }, (snapshot, watch) => {
+      const { cache, tables } = args.Fields?.Allocated || useOrders.has(args.Sort) ? withUse : plain;
+      watch.table(...tables);
+      const key = JSON.stringify([
+        args.Prefix,
+        args.Filter,
+        args.PerPage,
+        args.NextToken,
+        args.Reverse,
+        args.Sort,
+        args.Fields,
+      ]);
+      const value = cache.get(snapshot, key, () => {
+        const nodes = snapshot.nodes(checkIdPrefix(args.Prefix));
+        return listNodes(snapshot, nodes, args);
+      });
+      return { index: snapshot.tableIndex(...tables), value };
+    }),
+  );
+}
+
+/** What is promised on a node changes with its allocations. */
+const useOrders: ReadonlySet<string> = new Set(['memory', 'cpu', 'disk']);
+
+type ListArgs = Args<typeof Node_List>;
+
+/** One page of nodes, as lists show them. */
+export function listNodes(
+  state: StateSnapshot,
+  nodes: Iterable<Node>,
+  args: Omit<ListArgs, 'Prefix' | 'Sort'> & Partial<Pick<ListArgs, 'Sort'>>,
+): { Nodes: readonly NodeListStub[]; NextToken: string; Total?: number } {
+  const { Sort: sort = '' } = args;
+  const options = {
+    perPage: args.PerPage,
+    nextToken: args.NextToken,
+    filter: args.Filter,
+    schema: Node,
+    reverse: args.Reverse,
+  };
+  const page =
+    sort === ''
+      ? paginate<Node>(nodes, { ...options, tokenizer: idToken })
+      : sortedPage<Node>(nodes, { ...options, sort, orders: nodeOrders(state), keyOf: idOf });
+  const Nodes = page.items.map((node) => ({
+    ...nodeListStub(node, {
+      resources: args.Fields?.Resources ?? false,
+      os: args.Fields?.OS ?? false,
+    }),
+    ...(args.Fields?.Allocated ? { Allocated: allocatedOn(state, node.ID) } : {}),
+  }));
+  return { Nodes, NextToken: page.nextToken, ...totalOf(page) };
+}
+
+function allocatedOn(state: StateSnapshot, nodeId: string): NonNullable<NodeListStub['Allocated']> {
+  const { use } = state.nodeAllocs(nodeId);
+  return { CPU: use.cpuShares, MemoryMB: use.memoryMb, DiskMB: use.diskMb, Allocations: use.allocs };
+}
+
+function nodeListStub(node: Node, fields: { resources: boolean; os: boolean }): NodeListStub {
+  return {
+    Address: node.HTTPAddr.replace(/:\d+$/, ''),
+    ID: node.ID,
+    ...(fields.os ? { Attributes: { 'os.name': node.Attributes?.['os.name'] ?? '' } } : {}),
+    Datacenter: node.Datacenter,
+    Name: node.Name,
+    NodePool: node.NodePool,
+    NodeClass: node.NodeClass,
+    Version: node.Attributes?.['nomad.version'] ?? '',
+    Drain: node.DrainStrategy !== null,
+    SchedulingEligibility: node.SchedulingEligibility,
+    Status: node.Status,
+    StatusDescription: node.StatusDescription,
+    Drivers: node.Drivers,
+    HostVolumes: node.HostVolumes,
+    ...(fields.resources
+      ? { NodeResources: node.NodeResources, ReservedResources: node.ReservedResources }
+      : {}),
+    LastDrain: node.LastDrain,
+    CreateIndex: node.CreateIndex,
+    ModifyIndex: node.ModifyIndex,
+  };
+}
+
+/**
+ * For disks that come from another node: clients of Nomad fetch them from each other, ours over the servers where both are
+ * ours.
+ */
+function migrateTokens(state: StateReader, node: Node, heirs: Iterable<string>): Record<string, string> {
+  const tokens: Record<string, string> = {};
+  for (const id of heirs) {
+    const previous = state.alloc(state.alloc(id)?.PreviousAllocation ?? '');
+    const from = previous && previous.NodeID !== node.ID ? state.node(previous.NodeID) : undefined;
+    if (previous && from && (isNomadNode(from) || isNomadNode(node)))
+      tokens[id] = migrateToken(previous.ID, from.SecretID);
+  }
+  return tokens;
+}
+
+/** The wire takes a Map as it is. As names of properties, a million ids would all be in V8's table of texts. */
+function recordFor<T>({ origin }: RpcContext, entries: ReadonlyMap<string, T>): Readonly<Record<string, T>> {
+  return origin === 'local' ? Object.fromEntries(entries) : (entries as unknown as Record<string, T>);
+}
+
+/** What a client should run: ids and the index at which each was last changed by a server. */
+function clientAllocsEndpoint(context: ServerContext): Endpoint {
+  const assigned = new AssignedIndex(context);
+  const gathering = new Gathering(context);
+  return endpoint(Node_GetClientAllocs, async (args, rpc) => {
+    if (args.NodeID === '') throw new AppError('invalid', 'missing node ID', { status: 500 });
+    await claimNode(context, args.NodeID, args.SecretID);
+    refuseStrayIndex(context.store.snapshot(), args.NodeID, args.MinQueryIndex);
+    await gathering.pause(args.NodeID, args.MinQueryIndex);
+    return query(context, { args, rpc }, (snapshot, watch) => {
+      watch.assigned(args.NodeID).row('nodes', args.NodeID);
+      const node = snapshot.node(args.NodeID);
+      // An empty list would make a client end what it runs: it has to register first.
+      if (!node) throw new AppError('not-found', 'node not found', { status: 500 });
+      if (node.SecretID !== args.SecretID) {
+        throw new AppError('denied', 'node secret ID does not match', { status: 500 });
+      }
+      rpc.bindNode(args.NodeID);
+      return {
+        index: Math.max(1, node.CreateIndex, assigned.indexOf(args.NodeID)),
+        get value() {
+          return {
+            Allocs: recordFor(rpc, assigned.listOf(node.ID)),
+            MigrateTokens: migrateTokens(snapshot, node, assigned.heirsOf(node.ID)),
+          };
+        },
+      };
+    });
+  });
+}

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What can be read off an allocation.
+// Helpers that derive status and naming information from an allocation.
 
 import type { Allocation, Job, TaskGroup } from '@serai/api';
 
@@ -13,12 +13,12 @@ export const clientStatus = {
   unknown: 'unknown',
 } as const;
 
-/** The server wants it gone. */
+/** Whether the servers want the allocation stopped: its desired status is `stop` or `evict`. */
 export function isServerTerminal(alloc: Pick<Allocation, 'DesiredStatus'>): boolean {
   return alloc.DesiredStatus === desiredStatus.stop || alloc.DesiredStatus === desiredStatus.evict;
 }
 
-/** Its tasks will not run again. */
+/** Whether the allocation's tasks will not run again: its client status is `complete`, `failed` or `lost`. */
 export function isClientTerminal(alloc: Pick<Allocation, 'ClientStatus'>): boolean {
   return (
     alloc.ClientStatus === clientStatus.complete ||
@@ -31,12 +31,12 @@ export function isTerminal(alloc: Pick<Allocation, 'DesiredStatus' | 'ClientStat
   return isServerTerminal(alloc) || isClientTerminal(alloc);
 }
 
-/** `web.frontend[3]` */
+/** Builds an allocation's name, such as `web.frontend[3]`. */
 export function allocName(jobId: string, group: string, index: number): string {
   return `${jobId}.${group}[${index}]`;
 }
 
-/** 3 for `web.frontend[3]`; -1 when the name has none. */
+/** Returns the index in an allocation's name (3 for `web.frontend[3]`), or -1 if it has none. */
 export function allocIndex(name: string): number {
   const open = name.lastIndexOf('[');
   if (open < 0 || !name.endsWith(']')) return -1;

@@ -1,16 +1,16 @@
 // SPDX-License-Identifier: MPL-2.0
-// Who may use a CSI volume beside whom. The scheduler, the plan applier and the claims of nodes all ask here.
+// Rules for sharing a CSI volume between allocations, used by the scheduler, the plan applier and node claims.
 
 import type { Allocation, CSIVolume, Job, Node, TaskGroup, VolumeRequest } from '@serai/api';
 import { allocIndex, findTaskGroup } from './alloc.ts';
 
 /**
- * reserved: an allocation that will use it was placed. published: its node may have it mounted. unmounted: the node is done
- * with it, the storage may still have it attached.
+ * The state of a CSI volume claim. `reserved`: the allocation was placed. `published`: its node may have the volume
+ * mounted. `unmounted`: the node is done with it, but the storage may still have it attached.
  */
 export type CsiClaimState = 'reserved' | 'published' | 'unmounted';
 
-/** An allocation and its volume, from its placement until the volume is free of it. */
+/** An allocation's claim on a CSI volume, from placement until the volume is released. */
 export interface CsiClaimRow extends CsiUse {
   readonly Namespace: string;
   readonly VolumeID: string;
@@ -29,7 +29,7 @@ export interface CsiUse {
   readonly AttachmentMode: string;
 }
 
-/** A volume as it is stored: what was registered, with its secrets sealed. */
+/** A stored CSI volume: the registered volume, with its secrets encrypted. */
 export interface CsiVolumeRow {
   readonly Namespace: string;
   readonly ID: string;
@@ -43,7 +43,7 @@ export interface CsiVolumeRow {
   readonly ModifyIndex: number;
 }
 
-/** What a group asks for: by the id that the volume has, `data[3]` for the allocation with index 3 of `per_alloc`. */
+/** A group's request for a CSI volume, resolved to a volume ID: `data[3]` for allocation index 3 with `per_alloc`. */
 export interface CsiRequest {
   readonly volumeId: string;
   /** of the group's block */
@@ -71,7 +71,7 @@ export const csiUseOf = ({ ReadOnly, AccessMode, AttachmentMode }: VolumeRequest
   AttachmentMode,
 });
 
-/** Why a volume can't be had; undefined: it can. `others`: everybody else who has it. */
+/** Returns why a CSI volume can't be used as requested, or undefined if it can. `others` are its current users. */
 export function refuseCsiUse(
   { ID, RequestedCapabilities }: Pick<CSIVolume, 'ID' | 'RequestedCapabilities'>,
   wish: CsiUse,
@@ -102,7 +102,7 @@ export function refuseCsiUse(
 const exhausted = (id: string, claims: string): string =>
   `CSI volume ${id} has exhausted its available ${claims} claims`;
 
-/** Why a node can't have the volume mounted, whoever else uses it. */
+/** Returns why a node can't mount a CSI volume regardless of other users, or undefined if it can. */
 export function refuseCsiNode(
   { ID, PluginID, Topologies }: Pick<CSIVolume, 'ID' | 'PluginID' | 'Topologies'>,
   node: Node,
@@ -118,7 +118,7 @@ export function refuseCsiNode(
   return isReached ? undefined : `CSI volume ${ID} can't be reached from there (topology)`;
 }
 
-/** A controller of the plugin answers there. */
+/** Whether a node is ready and runs a healthy controller of the CSI plugin. */
 export function hasCsiController(node: Node, pluginId: string): boolean {
   const plugins = node.CSIControllerPlugins ?? {};
   return node.Status === 'ready' && Object.hasOwn(plugins, pluginId) && plugins[pluginId]?.Healthy === true;
@@ -132,7 +132,7 @@ export function hasCsiPlugin({ TaskGroups }: Job): boolean {
   return (TaskGroups ?? []).some(({ Tasks }) => (Tasks ?? []).some((task) => task.CSIPluginConfig !== null));
 }
 
-/** Volumes of a plugin that a node may have at the same time; undefined: any number. */
+/** Returns how many volumes of a CSI plugin a node may have at once, or undefined for no limit. */
 export function maxCsiVolumes(node: Node, pluginId: string): number | undefined {
   return node.CSINodePlugins?.[pluginId]?.NodeInfo?.MaxVolumes || undefined;
 }

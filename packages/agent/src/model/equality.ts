@@ -6,7 +6,9 @@ function isNil(value: unknown): boolean {
   return value === null || value === undefined || (Array.isArray(value) && value.length === 0);
 }
 
-/** Nil list = empty list, missing key = null. `ignore` names keys of the top object that do not count. */
+/**
+ * Deep equality in which nil equals an empty list and a missing key equals null. `ignore` names top-level keys to skip.
+ */
 export function equalObjects(a: unknown, b: unknown, ignore: ReadonlySet<string> = nothing): boolean {
   if (a === b) return true;
   if (isNil(a) || isNil(b)) return isNil(a) && isNil(b);
@@ -40,7 +42,7 @@ function ownValue(record: Readonly<Record<string, unknown>>, key: string): unkno
   return Object.hasOwn(record, key) ? record[key] : undefined;
 }
 
-/** Same elements, whatever their order. Quadratic: for the short lists of a job. */
+/** Whether two lists have the same elements in any order. Quadratic, so meant for a job's short lists. */
 export function equalSets(
   a: readonly unknown[] | null | undefined,
   b: readonly unknown[] | null | undefined,

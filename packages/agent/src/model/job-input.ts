@@ -32,7 +32,10 @@ const apiKeys: ReadonlySet<string> = new Set([
   'region',
 ]);
 
-/** True for the API's form: `Job` or the fields of a job at the top, not `job` with the id as a key below it. */
+/**
+ * Whether a JSON value is a job in the API's format (`Job`, or job fields at the top level), as opposed to HCL's JSON
+ * syntax (`job` with the ID as a key).
+ */
 export function isApiJson(value: unknown): boolean {
   if (!isData(value)) return false;
   if (Object.hasOwn(value, 'Job')) return true;
@@ -40,7 +43,7 @@ export function isApiJson(value: unknown): boolean {
   return !Object.hasOwn(value, 'job') && keys.some((key) => apiKeys.has(key.toLowerCase()));
 }
 
-/** Takes the API's JSON apart. Throws an AppError that names the field. */
+/** Decodes a job in the API's JSON format. @throws AppError that names the invalid field */
 export function decodeApiJob(value: unknown): Input<JobSpec> {
   if (!isData(value)) throw new AppError('invalid', 'a job must be a JSON object');
   const job = Object.hasOwn(value, 'Job') ? value['Job'] : value;
@@ -53,7 +56,10 @@ export function decodeApiJob(value: unknown): Input<JobSpec> {
   }
 }
 
-/** The body of a request that has the job in its field `Job`. Throws a DecodeError that names the field. */
+/**
+ * Decodes, in slices, a request body that has a job in its `Job` field. @throws DecodeError that names the invalid
+ * field
+ */
 export function* decodeJobBody(schema: Schema, body: unknown): Slices<unknown> {
   const job = isData(body) ? body['Job'] : undefined;
   if (!isData(body) || !isData(job)) return decodeInput(schema, body);

@@ -50,7 +50,7 @@ export function* canonicalizeSubmitted(input: Input<JobSpec>, options: Canonical
   return job;
 }
 
-/** @throws AppError `invalid` that names the exceeded limit */
+/** Checks a job against the size limits, in slices. @throws AppError `invalid` that names the exceeded limit */
 export function* checkJobSize(job: Input<JobSpec>): Slices<void> {
   const tooMany = groupCountError(job);
   if (tooMany !== undefined) throw new AppError('invalid', tooMany);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What a job's allocations and evaluations say about the job: status, summary, and what kind of job it is.
+// Derives a job's status and summary from its allocations and evaluations, and classifies jobs by kind.
 
 import type { Allocation, Evaluation, Job, JobListStub, JobSummary, TaskGroupSummary } from '@serai/api';
 import { isClientTerminal, isTerminal } from './alloc.ts';
@@ -7,29 +7,32 @@ import { isClientTerminal, isTerminal } from './alloc.ts';
 export const jobTypes = ['service', 'batch', 'system', 'sysbatch'] as const;
 export type JobType = (typeof jobTypes)[number];
 
-/** Runs on every feasible node instead of `Count` times. */
+/** Whether a job type runs on every feasible node instead of `Count` times: `system` or `sysbatch`. */
 export function isSystemLike(type: string): boolean {
   return type === 'system' || type === 'sysbatch';
 }
 
-/** A template that is launched by the clock; its children are not periodic themselves. */
+/** Whether a job is periodic. Its launched children are not. */
 export function isPeriodic(job: Pick<Job, 'Periodic'>): boolean {
   return job.Periodic !== null;
 }
 
-/** Is launched by the clock now. One that is also parameterized is not: the children dispatched from it are. */
+/**
+ * Whether a periodic job is currently launched on its schedule. One that is also parameterized is not, but its
+ * dispatched children are.
+ */
 export function isPeriodicActive(
   job: Pick<Job, 'Periodic' | 'Stop' | 'ParameterizedJob' | 'Dispatched'>,
 ): boolean {
   return job.Periodic?.Enabled === true && !job.Stop && !isParameterized(job);
 }
 
-/** A template that is launched by dispatch; the dispatched children are not. */
+/** Whether a job is a parameterized template for dispatch. Its dispatched children are not. */
 export function isParameterized(job: Pick<Job, 'ParameterizedJob' | 'Dispatched'>): boolean {
   return job.ParameterizedJob !== null && !job.Dispatched;
 }
 
-/** An evaluation that is done with. */
+/** Whether an evaluation is finished: complete, failed or canceled. */
 export function isTerminalEval(evaluation: Pick<Evaluation, 'Status'>): boolean {
   return (
     evaluation.Status === 'complete' || evaluation.Status === 'failed' || evaluation.Status === 'canceled'
@@ -37,9 +40,9 @@ export function isTerminalEval(evaluation: Pick<Evaluation, 'Status'>): boolean 
 }
 
 /**
- * Status of a job by its allocations and evaluations.
- * pending: nothing placed yet; running: something runs, or the job is a system, periodic or parameterized one that is
- * not stopped; dead: everything is over. Pass `evalsDeleted` when the last evaluation was just collected.
+ * Derives a job's status from its allocations and evaluations. `pending`: nothing is placed yet. `running`: something
+ * runs, or it is a system, periodic or parameterized job that is not stopped. `dead`: everything has finished. Pass
+ * `evalsDeleted` when the last evaluation was just garbage collected.
  */
 export function deriveJobStatus(
   job: Pick<Job, 'Type' | 'Stop' | 'Periodic' | 'ParameterizedJob' | 'Dispatched'>,
@@ -72,7 +75,10 @@ const emptyGroupSummary: TaskGroupSummary = {
   Unknown: 0,
 };
 
-/** The counter of a summary that an allocation belongs to; undefined for one that the client never saw and will not see. */
+/**
+ * Returns the job summary counter that an allocation counts toward, or undefined if it was stopped before its client
+ * saw it.
+ */
 export function summaryCounter(
   alloc: Pick<Allocation, 'DesiredStatus' | 'ClientStatus'>,
 ): Exclude<keyof TaskGroupSummary, 'Queued'> | undefined {
@@ -105,7 +111,7 @@ export interface SummaryInput {
   readonly modifyIndex: number;
 }
 
-/** The whole summary from scratch: for reconciling summaries and for tests of the incremental one. */
+/** Computes a job summary from scratch, to reconcile summaries and to test the incremental updates. */
 export function jobSummaryFor(input: SummaryInput): JobSummary {
   const summary: Record<string, Record<keyof TaskGroupSummary, number>> = {};
   for (const group of input.job.TaskGroups ?? [])
@@ -127,7 +133,7 @@ export function jobSummaryFor(input: SummaryInput): JobSummary {
   };
 }
 
-/** Children of a periodic or parameterized job by their statuses. */
+/** Counts the children of a periodic or parameterized job by status. */
 export function countChildren(statuses: Iterable<string>): NonNullable<JobSummary['Children']> {
   const count = { Pending: 0, Running: 0, Dead: 0 };
   for (const status of statuses) {
@@ -138,12 +144,12 @@ export function countChildren(statuses: Iterable<string>): NonNullable<JobSummar
   return count;
 }
 
-/** Clients of the API expect the counts with every job, also with one that never has children. */
+/** Returns a job summary with child counts, zero if necessary, because API clients expect them for every job. */
 export function withChildren(summary: JobSummary): JobSummary {
   return summary.Children ? summary : { ...summary, Children: countChildren([]) };
 }
 
-/** The job as lists show it. */
+/** Converts a job to the stub that job listings return. */
 export function jobListStub(job: Job, summary: JobSummary | null): JobListStub {
   return {
     ID: job.ID,
@@ -168,7 +174,7 @@ export function jobListStub(job: Job, summary: JobSummary | null): JobListStub {
   };
 }
 
-/** Every allocation of the job has stopped on its client. */
+/** Whether all of the allocations are client-terminal. */
 export function allClientTerminal(allocs: Iterable<Pick<Allocation, 'ClientStatus'>>): boolean {
   for (const alloc of allocs) if (!isClientTerminal(alloc)) return false;
   return true;

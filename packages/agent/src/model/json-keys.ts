@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Keys of a job in the API's JSON that would be passed over without a word: misspelt ones, and ones that come twice.
+// Finds misspelled and duplicate keys in a JSON job, which decoding would silently ignore.
 
 import { fieldName, JobSpec, type Schema } from '@serai/api';
 import { atOnce, didYouMean, type Slices } from '#base';
@@ -31,12 +31,15 @@ interface Frame {
   atKey: boolean;
 }
 
-/** The text must be valid JSON: the job, or an object that holds it as `Job`. */
+/**
+ * Returns messages about unknown and duplicate keys in a job. `text` must be valid JSON: the job, or an object that
+ * holds it as `Job`.
+ */
 export function jobKeyProblems(text: string): string[] {
   return atOnce(jobKeyProblemsInSlices(text));
 }
 
-/** The same for what somebody sends: it may be large. */
+/** Finds unknown and duplicate keys in a JSON job in slices, so that a large job does not block the event loop. */
 export function jobKeyProblemsInSlices(text: string): Slices<string[]> {
   const body: Schema = { kind: 'struct', fields: { Job: JobSpec } };
   const wrapped = /^\s*\{\s*"/.test(text) && /"Job"\s*:\s*\{/.test(text);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Metadata as a task sees it, and labels as metrics have them.
+// A task's merged metadata, and a job's metric labels.
 
 import type { Job } from '@serai/api';
 
@@ -14,7 +14,10 @@ export function combinedMeta(
   return { ...job.Meta, ...group?.Meta, ...task?.Meta };
 }
 
-/** A job that was dispatched or launched also has the id of its parent, and what tells it from its siblings. */
+/**
+ * Returns a job's metric labels. A dispatched or periodic child also gets its parent's ID and the suffix that
+ * distinguishes it from its siblings.
+ */
 export function jobLabels({
   Namespace,
   JobID,

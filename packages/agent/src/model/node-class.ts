@@ -5,14 +5,14 @@
 import { createHash } from 'node:crypto';
 import type { Node } from '@serai/api';
 
-/** Its client is Nomad's: ours say their own version beside the one of Nomad whose behaviour they have. */
+/** Whether a node runs Nomad's client rather than Serai's, which sets the `serai.version` attribute. */
 export const isNomadNode = ({ Attributes }: Pick<Node, 'Attributes'>): boolean =>
   Attributes?.['serai.version'] === undefined;
 
 /** Attributes and meta with this prefix differ from node to node and are left out of the class. */
 export const uniquePrefix = 'unique.';
 
-/** True for a constraint target that only a single node can answer, so the class can't. */
+/** Whether a constraint target is unique to a node, so that it can't be evaluated once per computed class. */
 export function isUniqueTarget(target: string): boolean {
   return (
     target.startsWith('${node.unique.') ||
@@ -22,8 +22,8 @@ export function isUniqueTarget(target: string): boolean {
 }
 
 /**
- * `v1:<number>` over everything the class-wide checks look at: datacenter, pool, class, attributes, meta, healthy
- * drivers, host volumes, host networks, network modes and devices.
+ * Computes a node's class as `v1:<number>`, a hash of everything that class-wide checks read: datacenter, pool, class,
+ * attributes, meta, healthy drivers, host volumes, host networks, network modes and devices.
  */
 export function computeNodeClass(node: Node): string {
   const text = JSON.stringify([

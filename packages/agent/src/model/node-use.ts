@@ -1,12 +1,11 @@
 // SPDX-License-Identifier: MPL-2.0
-// What the allocations of a node take together: kept beside them, so that nobody has to walk through hundreds of them to
-// know whether one more fits.
+// Running totals of the resources that a node's allocations use, so that a fit check need not iterate over them.
 
 import type { Allocation } from '@serai/api';
 import { isClientTerminal } from './alloc.ts';
 import { allocResourcesTotal } from './resources.ts';
 
-/** CPU in MHz, memory and disk in MiB. */
+/** The total resources used on a node: CPU in MHz, memory and disk in MiB, and the number of allocations. */
 export interface NodeUse {
   readonly cpuShares: number;
   readonly memoryMb: number;
@@ -17,7 +16,10 @@ export interface NodeUse {
 
 export const noUse: NodeUse = { cpuShares: 0, memoryMb: 0, diskMb: 0, allocs: 0 };
 
-/** The use once this allocation is there (sign 1) or gone (sign -1). One whose client says it ended takes nothing. */
+/**
+ * Returns a node's usage with an allocation added (sign 1) or removed (sign -1). A client-terminal allocation uses
+ * nothing.
+ */
 export function withUse(use: NodeUse, alloc: Allocation, sign: 1 | -1): NodeUse {
   if (isClientTerminal(alloc)) return use;
   const total = allocResourcesTotal(alloc);
@@ -29,7 +31,7 @@ export function withUse(use: NodeUse, alloc: Allocation, sign: 1 | -1): NodeUse 
   };
 }
 
-/** The two rows take the same from the same node. */
+/** Whether two versions of an allocation use the same resources on the same node. */
 export function usesSame(a: Allocation, b: Allocation): boolean {
   return (
     a.NodeID === b.NodeID &&
@@ -38,7 +40,7 @@ export function usesSame(a: Allocation, b: Allocation): boolean {
   );
 }
 
-/** It takes amounts only: no port, core or device that another allocation may hold. */
+/** Whether an allocation uses only quantities, and no specific port, core or device that another could hold. */
 export function takesAmountsOnly(alloc: Pick<Allocation, 'AllocatedResources'>): boolean {
   const resources = alloc.AllocatedResources;
   if (!resources) return true;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What a scheduler proposes and what the plan applier made of it.
+// Plans that a scheduler proposes, and the plan applier's results.
 
 import type {
   Allocation,
@@ -11,9 +11,9 @@ import type {
 } from '@serai/api';
 
 /**
- * Proposed changes of one evaluation. Maps are keyed by node id. Every allocation in it is complete (a changed one is
- * the newest row of the snapshot with the changed fields), indexes are the applier's business: it sets CreateIndex,
- * ModifyIndex, AllocModifyIndex and, for an allocation that exists, keeps what the client wrote since.
+ * The changes that one evaluation proposes, in maps keyed by node ID. Every allocation is complete: a changed one is
+ * the snapshot's latest row with the changed fields. The plan applier sets CreateIndex, ModifyIndex and
+ * AllocModifyIndex, and keeps what the client has since written to an existing allocation.
  */
 export interface Plan {
   readonly evalId: string;

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: MPL-2.0
-// What the namespaces of a quota take together, and whether more still fits.
+// Computes the resource usage of a quota's namespaces, and whether more fits within its limits.
 
 import type { Allocation, QuotaLimit, QuotaSpec } from '@serai/api';
 import { isTerminal } from './alloc.ts';
 import { allocResourcesTotal, type ComparableResources } from './resources.ts';
 import { maxDescriptionLength } from './validate/divisions.ts';
 
-/** CPU in MHz, memory in MiB; `count`: allocations. */
+/** Resource usage counted against a quota: CPU in MHz, memory in MiB, and `count` in allocations. */
 export interface QuotaUse {
   readonly cpu: number;
   readonly cores: number;
@@ -37,7 +37,10 @@ export function quotaUseOf(total: ComparableResources): QuotaUse {
   };
 }
 
-/** One that ended, or is to end, takes nothing: its replacement has its room. */
+/**
+ * Returns an allocation's quota usage. A terminal or stopping one uses nothing, which frees capacity for its
+ * replacement.
+ */
 export function allocQuotaUse(alloc: Allocation): QuotaUse {
   return isTerminal(alloc) ? noQuotaUse : quotaUseOf(allocResourcesTotal(alloc));
 }
@@ -61,7 +64,10 @@ const dimensions: readonly Dimension[] = [
   { name: 'count', used: 'count', limit: (limit) => limit.CountLimit ?? 0 },
 ];
 
-/** `memory exhausted (768 needed > 512 limit)` for each dimension in which `more` does not fit; none: it fits. */
+/**
+ * Returns a message such as `memory exhausted (768 needed > 512 limit)` for each quota dimension in which `more` does
+ * not fit.
+ */
 export function quotaExhausted(limit: QuotaLimit, used: QuotaUse, more: QuotaUse): string[] {
   return dimensions.flatMap(({ name, used: key, limit: limitOf }) => {
     const allowed = Math.max(0, limitOf(limit));
@@ -71,12 +77,12 @@ export function quotaExhausted(limit: QuotaLimit, used: QuotaUse, more: QuotaUse
   });
 }
 
-/** Something may fit now that did not before. */
+/** Whether quota usage dropped in any dimension, so that something may now fit. */
 export function hasMoreRoom(before: QuotaUse, after: QuotaUse): boolean {
   return dimensions.some(({ used }) => after[used] < before[used]);
 }
 
-/** Sentences about what is wrong. */
+/** Validates a quota specification and returns the error messages. */
 export function validateQuota(quota: QuotaSpec): string[] {
   const errors: string[] = [];
   if (!/^[a-zA-Z0-9-]{1,128}$/.test(quota.Name))

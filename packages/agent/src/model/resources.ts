@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: MPL-2.0
-// What an allocation takes from a node and what a node has to give, in one comparable form. Ports and devices are
-// counted elsewhere: they are things, not amounts.
+// The resources that an allocation uses and that a node offers, in one comparable form. Ports and devices are not
+// quantities and are counted elsewhere.
 
 import type { AllocatedResources, AllocatedTaskResources, Allocation, Node } from '@serai/api';
 
-/** CPU in MHz, memory and disk in MiB, cores by their id. */
+/** Resource quantities in a comparable form: CPU in MHz, memory and disk in MiB, and cores by ID. */
 export interface ComparableResources {
   readonly cpuShares: number;
   readonly cores: readonly number[];
@@ -32,7 +32,7 @@ export function addResources(a: ComparableResources, b: ComparableResources): Co
   };
 }
 
-/** The larger of each dimension: two things that never run at the same time. */
+/** Returns the larger value of each dimension, which is what two things need if they never run at the same time. */
 export function maxResources(a: ComparableResources, b: ComparableResources): ComparableResources {
   return {
     cpuShares: Math.max(a.cpuShares, b.cpuShares),
@@ -70,8 +70,8 @@ function taskResources(task: AllocatedTaskResources): ComparableResources {
 }
 
 /**
- * Most that the tasks need at one moment: the larger of prestart, main and poststop, and the prestart sidecars that
- * run through all of them; plus the shared disk.
+ * Returns an allocation's peak resource needs: the largest of its prestart, main and poststop phases, plus the prestart
+ * sidecars that run through all of them, plus the shared disk.
  */
 export function allocatedResourcesTotal(
   resources: AllocatedResources | null | undefined,
@@ -96,7 +96,7 @@ let lastTotal: { readonly of: AllocatedResources | null; readonly total: Compara
   total: noResources,
 };
 
-/** What an allocation takes from its node, without ports and devices. */
+/** Returns the resources that an allocation uses on its node, excluding ports and devices. */
 export function allocResourcesTotal(alloc: Pick<Allocation, 'AllocatedResources'>): ComparableResources {
   const { AllocatedResources: of } = alloc;
   if (of !== lastTotal.of) lastTotal = { of, total: allocatedResourcesTotal(of) };
@@ -133,7 +133,7 @@ function availableOn(node: Pick<Node, 'NodeResources' | 'ReservedResources'>): C
   };
 }
 
-/** The first dimension of `ask` that does not fit in `available`, in Nomad's words; undefined when all fit. */
+/** Returns Nomad's name for the first dimension of `ask` that does not fit in `available`, or undefined if all fit. */
 export function exhaustedDimension(
   available: ComparableResources,
   ask: ComparableResources,

@@ -5,12 +5,18 @@ import type { Affinity, Job, NetworkResource, Resources, Service, Spread, Task, 
 import { equalObjects, equalSets } from './equality.ts';
 import { combinedMeta } from './meta.ts';
 
-/** True: the group's tasks differ in a way that needs new allocations. False: an in-place update will do. */
+/**
+ * Whether a group differs between two job versions in a way that requires new allocations instead of an in-place
+ * update.
+ */
 export function tasksUpdated(a: Job, b: Job, groupName: string): boolean {
   return tasksUpdatedReason(a, b, groupName) !== undefined;
 }
 
-/** What forces a replacement, in a few words for logs and plans; undefined when an in-place update will do. */
+/**
+ * Returns a short reason why a group's allocations must be replaced, for logs and plans, or undefined if an in-place
+ * update suffices.
+ */
 export function tasksUpdatedReason(a: Job, b: Job, groupName: string): string | undefined {
   if (a === b) return undefined;
   const before = a.TaskGroups?.find((group) => group.Name === groupName);

@@ -27,7 +27,7 @@ const loose =
   /^v?(\d{1,15}(?:\.\d{1,15})*)(?:-([0-9A-Za-z~.-]+)|([A-Za-z~][0-9A-Za-z~.-]*))?(?:\+[0-9A-Za-z~.-]+)?$/;
 const strict = /^v?(\d{1,15}(?:\.\d{1,15})*)(?:-([0-9A-Za-z.-]+))?(?:\+[0-9A-Za-z.-]+)?$/;
 
-/** Undefined when the text is no version of this flavour. */
+/** Parses a version string. Returns undefined if it is not valid in this flavor. */
 export function parseVersion(text: string, flavor: VersionFlavor = 'version'): Version | undefined {
   const trimmed = text.trim();
   if (trimmed.length > maxVersionLength) return undefined;
@@ -39,7 +39,7 @@ export function parseVersion(text: string, flavor: VersionFlavor = 'version'): V
   return { segments, given, prerelease: match[2] ?? match[3] ?? '' };
 }
 
-/** Negative: a is older. Build metadata does not count. */
+/** Compares two versions, ignoring build metadata. The result is negative if `a` is older. */
 export function compareVersions(a: Version, b: Version): number {
   const length = Math.max(a.segments.length, b.segments.length);
   for (let i = 0; i < length; i++) {
@@ -80,7 +80,7 @@ interface Term {
   readonly version: Version;
 }
 
-/** Throws an AppError that names the part that can't be understood. */
+/** Parses a list of version constraints. @throws AppError that names the invalid part */
 export function parseVersionConstraint(text: string, flavor: VersionFlavor): VersionConstraint {
   if (text.length > maxConstraintLength)
     throw new AppError('invalid', `version constraint is longer than ${maxConstraintLength} characters`);

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
-// The part of a plan that still holds. A node where its placements no longer fit takes none of them. An allocation and
-// the one it replaces are one step, also across nodes: with the replacement refused, the replaced one goes on running;
-// with the replacement accepted, the replaced one is stopped, whatever else was wanted on its node.
+// Computes the part of a plan that can still be committed. A node where the placements no longer fit gets none of them.
+// An allocation and the one it replaces are treated atomically, even across nodes: if the replacement is rejected, the
+// old one keeps running, and if it is accepted, the old one is stopped regardless of other changes on its node.
 
 import type { Allocation } from '@serai/api';
 import type { Plan } from '#model';
@@ -13,7 +13,7 @@ export interface AcceptedPart extends NodeChanges {
   readonly rejectedNodes: readonly string[];
 }
 
-/** `fits` says whether the changes hold on a node. */
+/** Returns the part of a plan that can be committed. `fits` reports whether the changes are still valid on a node. */
 export function acceptedPart(
   plan: NodeChanges,
   fits: (changes: NodeChanges, nodeId: string) => boolean,

@@ -22,7 +22,7 @@ const noTransition: DesiredTransition = {
   NoShutdownDelay: null,
 };
 
-/** A canary whose health is not known yet. */
+/** The deployment status of a new canary, whose health is not known yet. */
 export const newCanary: AllocDeploymentStatus = {
   Healthy: null,
   Timestamp: zeroTime,
@@ -108,7 +108,7 @@ export function stoppedAllocation(alloc: Allocation, options: StopOptions): Allo
     : withClientStatus(stopped, options.clientStatus, options.nowNs);
 }
 
-/** Gives way to an allocation of a job that matters more. */
+/** Returns a copy of an allocation marked as evicted in favor of a higher-priority one. */
 export function preemptedAllocation(
   alloc: Allocation,
   options: { readonly byId: string; readonly nowNs: number },
@@ -122,13 +122,13 @@ export function preemptedAllocation(
   };
 }
 
-/** Sets the client status and notes when that was. */
+/** Returns a copy of an allocation with a new client status, and records the time of the change. */
 export function withClientStatus(alloc: Allocation, status: string, nowNs: number): Allocation {
   const state: AllocState = { Field: allocStateField.clientStatus, Value: status, Time: isoOfNs(nowNs) };
   return { ...alloc, ClientStatus: status, AllocStates: [...(alloc.AllocStates ?? []), state] };
 }
 
-/** RFC 3339 of Unix nanoseconds, in milliseconds. */
+/** Formats Unix nanoseconds as RFC 3339, rounded to milliseconds. */
 export function isoOfNs(unixNs: number): string {
   return new Date(Math.round(unixNs / 1e6)).toISOString();
 }

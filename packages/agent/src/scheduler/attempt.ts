@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// One look at one snapshot: what both kinds of scheduler answer.
+// One scheduling attempt against one snapshot: the types and helpers that the generic and system schedulers share.
 
 import type { Allocation, AllocMetric, Evaluation, Job, TaskGroup } from '@serai/api';
 import type { Plan } from '#model';
@@ -11,19 +11,22 @@ export interface AttemptInput {
   readonly deps: SchedulerDeps;
 }
 
-/** Placements between two breathers: some 5 ms of work. */
+/** Number of placements between two yields to the event loop, about 5 ms of work. */
 export const placementsPerBreath = 200;
 
-/** What a placement costs for which others have to go, in plain placements: every full node is looked at. */
+/** The cost of a placement that needs preemption, measured in ordinary placements. Every full node is examined. */
 export const preemptionCost = 50;
 
-/** … and the first one of a group: its demands are compared with every kind of node. */
+/**
+ * The cost of a group's first placement, measured in ordinary placements. Its requirements are checked against every
+ * node class.
+ */
 export const newGroupCost = 40;
 
-/** To see what so many groups need takes as long: others have their turn before and after. */
+/** Number of task groups from which reconciling takes long enough that the scheduler yields before and after it. */
 export const groupsPerBreath = 100;
 
-/** An attempt in slices. */
+/** A scheduling attempt as a generator that yields whenever it can be paused. */
 export type AttemptRun = Generator<Breather, Attempt, unknown>;
 
 export interface Attempt {
@@ -53,7 +56,7 @@ export function newAllocIds(plan: Pick<Plan, 'nodeAllocation'>): ReadonlySet<str
   return ids;
 }
 
-/** Failures of groups: the first one explains, the others are counted. */
+/** Collects placement failures per task group. The first keeps its metrics, and later ones are only counted. */
 export class Failures {
   readonly byGroup = new Map<string, AllocMetric>();
 
@@ -80,7 +83,7 @@ function withExhaustedResources(metric: AllocMetric, group: TaskGroup): AllocMet
   return { ...metric, ResourcesExhausted: Object.fromEntries(asked) };
 }
 
-/** A row that another job version changed in place on the same node. */
+/** Returns a copy of an allocation updated in place to another job version. */
 export function updatedInPlace(
   alloc: Allocation,
   options: { job: Job; evalId: string; deploymentId: string | undefined; nowNs: number },

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What the scheduler sees of the world and what it hands back.
+// The scheduler's interface: the state that it reads and the results that it returns.
 
 import type {
   Allocation,
@@ -68,14 +68,14 @@ export interface SchedulerDeps {
   readonly fleet?: Fleet;
 }
 
-/** What the caller answers when the scheduler yields a plan. */
+/** The caller's response to a yielded plan: its result and the state to continue from. */
 export interface PlanAnswer {
   readonly result: PlanResult;
   /** A newer snapshot when `result.refreshIndex` is not 0 (at least that index), else any snapshot. */
   readonly state: StateView;
 }
 
-/** What became of an evaluation. */
+/** The result of processing an evaluation. */
 export interface Outcome {
   /** The evaluation with its final status, FailedTGAllocs, QueuedAllocations, BlockedEval: to be stored. */
   readonly evaluation: Evaluation;
@@ -92,9 +92,14 @@ export interface Outcome {
   readonly plans: readonly Plan[];
 }
 
-/** Yielded now and then by a long evaluation, so that its runner can let others work. Needs no answer. */
+/**
+ * Marker that a long evaluation yields periodically, so that its runner can yield to the event loop. It needs no
+ * response.
+ */
 export const breather = Symbol('breather');
 export type Breather = typeof breather;
 
-/** The scheduler hands out a plan with a `yield` and goes on with the answer. Synchronous between two yields. */
+/**
+ * A scheduler run as a generator: it yields each plan and resumes with the result. It is synchronous between yields.
+ */
 export type Schedule = Generator<Plan | Breather, Outcome, PlanAnswer | undefined>;

@@ -20,13 +20,13 @@ export const trigger = {
   disconnectTimeout: 'max-disconnect-timeout',
 } as const;
 
-/** What waits for the delay of a reschedule policy. */
+/** Trigger and description of a follow-up evaluation that waits for a reschedule policy's delay. */
 export const delayedRescheduling = {
   trigger: trigger.allocFailure,
   description: 'created for delayed rescheduling',
 } as const;
 
-/** To look at the job again at a time. */
+/** Creates an evaluation that processes the job again at `waitUntilNs`. */
 export function followUpEvaluation(
   job: Job,
   options: {
@@ -55,7 +55,7 @@ export function followUpEvaluation(
   });
 }
 
-/** Waits for capacity. */
+/** Creates a blocked evaluation, which waits for capacity to become available. */
 export function blockedEvaluation(
   from: Evaluation,
   options: {
@@ -96,7 +96,7 @@ export function blockedEvaluation(
   });
 }
 
-/** Goes on with a rolling update of a system job after its stagger. */
+/** Creates the evaluation that continues a system job's rolling update after its stagger. */
 export function rollingEvaluation(
   from: Evaluation,
   options: { id: string; waitNs: number; nowNs: number },

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Service and batch jobs.
+// The generic scheduler, for service and batch jobs.
 
 import type { Allocation, Deployment, DesiredUpdates, Job, TaskGroup } from '@serai/api';
 import { isTerminal, tasksUpdated } from '#model';

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Does a plan still hold on a node? The plan applier asks this on the newest state.
+// Checks whether a plan is still valid on a node. The plan applier runs this against the latest state.
 
 import type { Allocation, Node } from '@serai/api';
 import {
@@ -29,7 +29,10 @@ function refused(reason: string): NodePlanVerdict {
 type NodeState = Pick<StateView, 'node' | 'allocsByNode' | 'alloc' | 'nodeAllocs'>;
 type NodeChanges = Pick<Plan, 'nodeUpdate' | 'nodeAllocation' | 'nodePreemptions'>;
 
-/** Stops and changes of what is there always hold; new allocations need a ready node with room. */
+/**
+ * Checks a plan's changes to one node. Stops and updates of existing allocations are always valid, while new
+ * allocations need a ready node with enough capacity.
+ */
 export function evaluateNodePlan(state: NodeState, plan: NodeChanges, nodeId: string): NodePlanVerdict {
   const planned = plan.nodeAllocation.get(nodeId) ?? [];
   if (planned.length === 0) return fits;
@@ -73,7 +76,9 @@ function sumFits(state: NodeState, added: readonly Allocation[], nodeId: string)
   return use.diskMb > available.diskMb ? refused('disk') : fits;
 }
 
-/** Do `added` fit beside `present`? Those whose client says they have ended take nothing. */
+/**
+ * Checks whether the allocations in `added` fit on a node alongside `present`. Client-terminal allocations use nothing.
+ */
 export function allocsFit(
   node: Node,
   present: readonly Allocation[],

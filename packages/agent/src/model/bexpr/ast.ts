@@ -3,7 +3,7 @@
 
 export type MatchOperator = 'equal' | 'in' | 'matches' | 'empty';
 
-/** `Meta["a"].b` is ['Meta', 'a', 'b']. */
+/** A field path in a filter expression. `Meta["a"].b` is ['Meta', 'a', 'b']. */
 export type Selector = readonly string[];
 
 export type Expression =

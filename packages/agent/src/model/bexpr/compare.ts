@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// One comparison of a found value with the text in the filter, by the type of the value.
+// Compares a selected value with a filter's literal, according to the value's type.
 
 import type { Schema } from '@serai/api';
 import { RE2JS } from 're2js';
@@ -10,7 +10,7 @@ import type { FilterBudget } from './budget.ts';
 /** Maximum length in characters of a `matches` pattern in a filter. Longer patterns are rejected. */
 export const maxPatternLength = 1024;
 
-/** A test of one value; built once per filter. */
+/** A compiled comparison that tests one value. It is built once per filter. */
 export type ValueTest = (value: unknown, budget: FilterBudget) => boolean;
 
 export function compileTest(operator: MatchOperator, text: string, selector: Selector): ValueTest {
@@ -35,7 +35,10 @@ export function compileTest(operator: MatchOperator, text: string, selector: Sel
   }
 }
 
-/** Reading the schema instead of the object: the type error comes even when the list is empty. */
+/**
+ * Checks a filter operator against the selected field's schema, so that a type error is reported even for an empty
+ * list.
+ */
 export function checkTypes(operator: MatchOperator, schema: Schema | undefined, selector: Selector): void {
   if (!schema) return;
   const composite = schema.kind === 'struct' || schema.kind === 'list' || schema.kind === 'map';

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Filter text → function that tells whether an object passes. Compiled filters are remembered, since a blocking query
-// runs its filter again on each change.
+// Compiles a filter expression into a predicate. Compiled filters are cached, since a blocking query reruns its filter
+// on each change.
 
 import type { Schema } from '@serai/api';
 import { AppError, maxRegexSize, regexSize } from '#base';
@@ -29,9 +29,9 @@ const remembered = new WeakMap<object, Map<string, Test>>();
 const noSchema = {};
 
 /**
- * Throws an AppError for a text that is no filter. A wrong type (a field that the schema doesn't have, `matches` on a
- * number) is thrown by the returned function. Without a schema a missing key is just absent. The returned
- * function has the step budget of one request: call this again for the next.
+ * Compiles a filter expression into a predicate, and throws an AppError for a syntax error. The predicate throws for
+ * type errors, such as an unknown field or `matches` on a number. Without a schema, a missing key is simply absent. The
+ * predicate has the step budget of one request, so call this again for the next.
  */
 export function compileFilter(text: string, schema?: Schema): Filter {
   const test = testOf(text, schema);

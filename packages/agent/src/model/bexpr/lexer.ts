@@ -26,7 +26,7 @@ const symbol = /==|!=|[().,[\]{}]/y;
 const doubleQuoted = /"(?:[^"\\\n]|\\[^\n])*"/y;
 const raw = /`[^`]*`/y;
 
-/** The whole text as tokens; the last one is of kind `end`. */
+/** Splits a filter expression into tokens, the last of which has the kind `end`. */
 export function tokenize(text: string): Token[] {
   const tokens: Token[] = [];
   let at = 0;

@@ -1,17 +1,17 @@
 // SPDX-License-Identifier: MPL-2.0
-// Reads what a selector names out of an object. With a schema the way is checked once, at compile time.
+// Resolves a filter's selector against an object. With a schema, the path is checked once at compile time.
 
 import type { Schema } from '@serai/api';
 import { AppError } from '#base';
 import type { Selector } from './ast.ts';
 
-/** Values in reach: the object itself under '', names bound by any/all under their name. */
+/** The values that a filter can refer to: the root object, and the names bound by `any` and `all`. */
 export interface Scope {
   readonly root: unknown;
   readonly names: ReadonlyMap<string, unknown>;
 }
 
-/** What a selector found. `absent`: a key the map doesn't have, or something inside a nil pointer. */
+/** The result of resolving a selector. `absent` means a missing map key or a field behind a nil pointer. */
 export type Found = { readonly value: unknown } | 'absent';
 
 export interface Resolved {
@@ -96,7 +96,10 @@ function schemaAt(
   return at;
 }
 
-/** How much of the selector names a list whose elements the rest is about; 0: there is none. */
+/**
+ * Returns the length of the selector prefix that names a list whose elements the rest applies to, or 0 if there is
+ * none.
+ */
 export function listAt(selector: Selector, types: TypeScope): number {
   const [first = ''] = selector;
   const bound = types.names.has(first);

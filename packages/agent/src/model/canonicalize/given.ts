@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: MPL-2.0
-// Telling what a user gave from what is missing, and putting defaults in its place.
+// Helpers that distinguish values set by the user from missing ones, and apply defaults.
 
 import type { Input } from '@serai/api';
 
-/** The text when there is one, else the default: an empty string counts as not given. */
+/** Returns `value`, or `fallback` if it is null, undefined or empty. */
 export function textOr(value: string | null | undefined, fallback: string): string {
   return value === null || value === undefined || value === '' ? fallback : value;
 }
 
-/** `base` with every field of `over` that says something: not null, missing or an empty text. */
+/** Returns `base` overridden by every field of `over` that is not null, undefined or an empty string. */
 export function overlay<T extends object>(base: Input<T>, over: Input<T> | null | undefined): Input<T> {
   if (!over) return base;
   const out: Record<string, unknown> = { ...base };
@@ -18,7 +18,7 @@ export function overlay<T extends object>(base: Input<T>, over: Input<T> | null 
   return out as Input<T>;
 }
 
-/** True when no field holds more than its zero value. */
+/** Whether every field of a block has its zero value. */
 export function isZeroBlock(block: object | null | undefined): boolean {
   return Object.values(block ?? {}).every(isZero);
 }
@@ -36,12 +36,12 @@ export function withWeight<T extends { readonly Weight?: number | null | undefin
   return { ...item, Weight: item.Weight ?? defaultWeight };
 }
 
-/** List elements that are there. */
+/** Returns a list without its null and undefined elements. A missing list gives an empty one. */
 export function present<T>(list: readonly (T | null | undefined)[] | null | undefined): T[] {
   return (list ?? []).filter((item): item is T => item !== null && item !== undefined);
 }
 
-/** Each element changed; a missing list stays null. */
+/** Maps the non-null elements of a list. A missing list stays null. */
 export function mapPresent<T, R>(
   list: readonly (T | null | undefined)[] | null | undefined,
   change: (item: T) => R,

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Work on the groups of a job in slices of some milliseconds each.
+// Processes a job's task groups in slices of a few milliseconds each.
 
 import type { Slices } from '#base';
 
@@ -10,7 +10,7 @@ interface Sized {
   readonly Tasks?: readonly unknown[] | null | undefined;
 }
 
-/** What `work` makes of each group; small jobs come in one piece. */
+/** Maps `work` over task groups, yielding between slices. Small jobs are processed in one slice. */
 export function* overGroups<G, R>(
   groups: readonly G[],
   work: (group: G, index: number) => R,

@@ -18,7 +18,7 @@ import { groupMigrate, groupReschedule, groupRestart, groupUpdate } from './poli
 import { canonicalizeService } from './service.ts';
 import { canonicalizeTask } from './task.ts';
 
-/** What a group inherits. */
+/** The job-level values that a task group inherits during canonicalization. */
 export interface GroupPlace {
   readonly jobId: string;
   readonly jobName: string;

@@ -1,23 +1,23 @@
 // SPDX-License-Identifier: MPL-2.0
-// What a job asks of a node without saying so. Pure.
+// Adds the constraints that a job implies without stating them. Pure.
 
 import type { Constraint, Job, TaskGroup } from '@serai/api';
 
-/** Nodes whose client registers services with provider nomad. */
+/** Constraint that selects nodes whose client supports services with the `nomad` provider. */
 export const serviceDiscoveryConstraint: Constraint = {
   LTarget: '${attr.nomad.service_discovery}',
   RTarget: 'true',
   Operand: '=',
 };
 
-/** Nodes that reach the vault of this name. */
+/** Returns the constraint that selects nodes with access to the named Vault cluster. */
 export const vaultConstraint = (cluster: string): Constraint => ({
   LTarget: ['', 'default'].includes(cluster) ? '${attr.vault.version}' : `\${attr.vault.${cluster}.version}`,
   RTarget: '>= 0.6.1',
   Operand: 'semver',
 });
 
-/** Each group gets what its services and its vaults need, once. */
+/** Returns the job with the constraints that each group's services and Vault blocks imply, without duplicates. */
 export function withImpliedConstraints(job: Job): Job {
   const groups = job.TaskGroups ?? [];
   const changed = groups.map((group) => withVaults(withServiceDiscovery(group)));

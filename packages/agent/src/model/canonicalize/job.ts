@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// A job as it is stored: every field present, every default filled in. Doing it twice changes nothing.
+// Canonicalizes a job into its stored form, with every field present and every default filled in. Idempotent.
 
 import {
   DecodeError,
@@ -36,12 +36,12 @@ export const defaultPriority = 50;
 /** Jobs that have their defaults already: whoever takes them next in this process need not work through them again. */
 const completeJobs = new WeakSet<object>();
 
-/** Fills in all defaults. Never refuses what only validation may refuse. */
+/** Fills in all of a job's defaults. Rejecting invalid values is left to validation. */
 export function canonicalizeJob(input: Input<JobSpec>, options: CanonicalizeOptions = {}): Job {
   return atOnce(canonicalizeInSlices(input, options));
 }
 
-/** The same for what somebody sends: it may be large. */
+/** Fills in all of a job's defaults in slices, so that a large submitted job does not block the event loop. */
 export function* canonicalizeInSlices(input: Input<JobSpec>, options: CanonicalizeOptions = {}): Slices<Job> {
   if (completeJobs.has(input)) return inPool(input as Job, options.nodePool);
   const job = yield* withDefaults(input, options);

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// One form for everything that means "nothing": an empty list or map is null, an optional field with its zero value
-// is left out. So equal jobs are equal objects, and stored jobs look as Nomad stores them.
+// Normalizes empty values: an empty list or map becomes null, and an optional field with its zero value is omitted.
+// Equal jobs then are equal objects, stored the way Nomad stores them.
 
 import type { Schema } from '@serai/api';
 

@@ -80,15 +80,18 @@ export function defaultReschedulePolicy(jobType: string): ReschedulePolicy {
 }
 
 /**
- * Whether a job's update block was written. A zero counts (`max_parallel = 0`: no deployments), but not in a stored job,
- * where all fields are zero when there is no block.
+ * Whether a job has an explicit `update` block. A zero value counts (`max_parallel = 0` disables deployments), except
+ * in a stored job, where all fields are zero if there was no block.
  */
 export function saysUpdate(update: Input<UpdateStrategy> | null | undefined): boolean {
   if (!isZeroBlock(update)) return true;
   return update?.Stagger !== 0 && Object.values(update ?? {}).some((value) => value === 0);
 }
 
-/** Group over job over default. Null when neither says anything and the job's type has no rolling updates. */
+/**
+ * Merges a group's update strategy over the job's and the default. Returns null if neither sets one and the job type
+ * has no rolling updates.
+ */
 export function groupUpdate(
   jobType: string,
   ofJob: Input<UpdateStrategy> | null | undefined,

@@ -6,7 +6,7 @@ import { type CheckRestart, type Input, type Service, type ServiceCheck, second 
 import { canonicalizeConnect } from './connect.ts';
 import { mapPresent, overlay, textOr } from './given.ts';
 
-/** Where a service stands. A group service has no task. */
+/** The job, group and task that contain a service, used for its defaults. A group service has no task. */
 export interface ServicePlace {
   readonly jobName: string;
   readonly namespace: string;

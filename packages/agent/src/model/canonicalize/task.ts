@@ -21,7 +21,7 @@ import { isZeroBlock, mapPresent, overlay, present, textOr, withWeight } from '.
 import { canonicalizeNetwork } from './network.ts';
 import { canonicalizeService } from './service.ts';
 
-/** What a task inherits. */
+/** The job-level and group-level values that a task inherits during canonicalization. */
 export interface TaskPlace {
   readonly jobId: string;
   readonly jobName: string;
@@ -33,7 +33,7 @@ export interface TaskPlace {
 const defaultLog: LogConfig = { MaxFiles: 10, MaxFileSizeMB: 10, Disabled: false };
 const defaultKillTimeout = 5 * second;
 
-/** Audience of the token that a task uses towards the servers themselves. */
+/** Audience of the default workload identity, with which a task authenticates to the servers. */
 export const defaultIdentityAudience = 'nomadproject.io';
 export const defaultIdentityName = 'default';
 

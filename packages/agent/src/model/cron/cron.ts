@@ -8,7 +8,7 @@ import { nextMatch, type OffsetAt } from './next-time.ts';
 /** Maximum length in characters of a cron expression. Longer ones are rejected. */
 export const maxCronLength = 256;
 
-/** Why the expression can't be used; undefined when it can. */
+/** Returns why a cron expression is invalid, or undefined if it is valid. */
 export function cronError(spec: string): string | undefined {
   try {
     compile(spec);
@@ -69,7 +69,7 @@ export function nextCronTime(
   return earliest;
 }
 
-/** All expressions of a periodic block: the old single one or the list. */
+/** Returns all cron expressions of a periodic block: the `Specs` list, or else the older single `Spec`. */
 export function cronSpecs(periodic: {
   readonly Spec: string;
   readonly Specs: readonly string[] | null;

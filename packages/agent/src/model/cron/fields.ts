@@ -20,7 +20,7 @@ export interface CronWeekdays {
   readonly nth: readonly (readonly [day: number, week: number])[];
 }
 
-/** Lists are sorted. A field of days that says `*` is undefined. */
+/** A parsed cron expression. Lists are sorted, and a day field that is `*` is undefined. */
 export interface CronFields {
   readonly seconds: readonly number[];
   readonly minutes: readonly number[];
@@ -62,7 +62,7 @@ const aliases: Readonly<Record<string, string>> = {
   '@hourly': '0 * * * *',
 };
 
-/** Throws an AppError that names the field. */
+/** Parses a cron expression. @throws AppError that names the invalid field */
 export function parseCron(spec: string): CronFields {
   const text = spec.trim().toLowerCase();
   const parts = (aliases[text] ?? text).split(/\s+/);

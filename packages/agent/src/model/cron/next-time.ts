@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// The next moment whose clock on the wall matches a cron expression. An hour that a change of clocks skips does not
-// come, one that it doubles comes twice.
+// Finds the next time at which the local wall clock matches a cron expression. An hour that daylight saving time skips
+// never matches, and a repeated hour matches twice.
 
 import type { CronFields } from './fields.ts';
 
@@ -11,10 +11,13 @@ const dayMs = 24 * 60 * minuteMs;
 /** No expression matches later. */
 const endMs = Date.UTC(2100, 0, 1);
 
-/** Milliseconds that the clocks of a place are ahead of UTC at a moment. */
+/** Returns a time zone's offset from UTC in milliseconds at a given time. */
 export type OffsetAt = (atMs: number) => number;
 
-/** Undefined: never. */
+/**
+ * Returns the first time after `afterMs` that matches a cron expression, in Unix milliseconds, or undefined if there is
+ * none.
+ */
 export function nextMatch(fields: CronFields, afterMs: number, offsetAt: OffsetAt): number | undefined {
   const from = (Math.floor(afterMs / secondMs) + 1) * secondMs;
   // Where clocks go back over midnight, yesterday comes again.

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Adds to a difference what the scheduler would do about it.
+// Annotates a job diff with the actions that the scheduler would take.
 
 import type { DesiredUpdates, FieldDiff, JobDiff, TaskDiff, TaskGroupDiff } from '@serai/api';
 
@@ -21,7 +21,7 @@ const updateNames = [
   ['Preemptions', 'preemptions'],
 ] as const satisfies readonly (readonly [keyof DesiredUpdates, string])[];
 
-/** `updates`: what the scheduler's dry run would do per group. */
+/** Returns a job diff annotated with the scheduler's actions. `updates` is the dry run's result per group. */
 export function annotateDiff(
   diff: JobDiff,
   updates: Readonly<Record<string, DesiredUpdates>> | null | undefined,

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: MPL-2.0
-// Differences of single values. A value that is missing is the empty text.
+// Diffs of scalar fields. A missing value is treated as the empty string.
 
 import type { FieldDiff } from '@serai/api';
 
 export type DiffType = 'None' | 'Added' | 'Deleted' | 'Edited';
-/** Names like `Meta[key]` with their values as text. */
+/** Flattened field names, such as `Meta[key]`, with their values as strings. */
 export type FlatFields = ReadonlyMap<string, string>;
 
 export function fieldDiff(name: string, values: { readonly old: string; readonly new: string }): FieldDiff {
@@ -17,7 +17,10 @@ function typeOf(values: { readonly old: string; readonly new: string }): DiffTyp
   return values.new === '' ? 'Deleted' : 'Edited';
 }
 
-/** Changed fields, by name. With context also the unchanged ones, but only when at least one changed. */
+/**
+ * Returns the diffs of changed fields, sorted by name. With `context`, unchanged fields are included if at least one
+ * changed.
+ */
 export function fieldDiffs(old: FlatFields, next: FlatFields, context: boolean): FieldDiff[] {
   const names = new Set([...old.keys(), ...next.keys()]);
   const all = Array.from(names, (name) =>
@@ -38,7 +41,7 @@ export function compare(a: string, b: string): number {
   return a < b ? -1 : 1;
 }
 
-/** A list whose order does not matter: what was added and what was taken away, all under one name. */
+/** Diffs two unordered lists into added and deleted entries, all under one field name. */
 export function setFieldDiffs(
   name: string,
   lists: { readonly old: readonly string[]; readonly new: readonly string[] },

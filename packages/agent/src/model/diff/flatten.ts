@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Values as flat names and texts: `command`, `args[0]`, `port_map[0][http]`, `Meta[key]`.
+// Flattens values into names and strings for diffing: `command`, `args[0]`, `port_map[0][http]`, `Meta[key]`.
 
 import type { Schema } from '@serai/api';
 
@@ -13,7 +13,7 @@ const primitives: ReadonlySet<string> = new Set([
   'bytes',
 ]);
 
-/** The schema behind pointers. */
+/** Returns the schema that a pointer schema ultimately refers to, or the schema itself. */
 export function pointee(schema: Schema): Schema {
   return schema.kind === 'pointer' && schema.of ? pointee(schema.of()) : schema;
 }
@@ -28,7 +28,7 @@ export function primitiveText(value: unknown): string {
   return typeof value === 'number' || typeof value === 'boolean' ? String(value) : JSON.stringify(value);
 }
 
-/** The struct's own primitive fields and its maps of primitives. */
+/** Flattens a struct's own primitive fields and its maps of primitives. */
 export function flattenStruct(
   schema: Schema,
   value: object | null,
@@ -55,7 +55,7 @@ export function isPrimitiveMap(schema: Schema): boolean {
   return of !== undefined && isPrimitive(of);
 }
 
-/** Free-form values (driver configuration): nested lists and maps in brackets. */
+/** Flattens a free-form value, such as driver configuration, with nested indexes and keys in brackets. */
 export function flattenAny(value: unknown): Map<string, string> {
   const out = new Map<string, string>();
   if (value === null || value === undefined || typeof value !== 'object') return out;

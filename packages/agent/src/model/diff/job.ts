@@ -19,7 +19,7 @@ export function diffJobs(
   return atOnce(diffInSlices(old, next, contextual));
 }
 
-/** The same for jobs that may be large. */
+/** Diffs two versions of a job in slices, so that large jobs do not block the event loop. */
 export function* diffInSlices(
   old: Job | null | undefined,
   next: Job | null | undefined,

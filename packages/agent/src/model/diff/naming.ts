@@ -1,7 +1,10 @@
 // SPDX-License-Identifier: MPL-2.0
-// How fields that hold objects are called in a difference, and how their elements are matched.
+// The display names of object fields in a job diff, and how their elements are matched.
 
-/** set: elements are added or deleted as a whole. name: elements with the same name are compared with each other. */
+/**
+ * How list elements are matched in a diff. `set`: elements are added or deleted whole. `name`: elements with the same
+ * name are compared.
+ */
 export type Matching = 'set' | 'name';
 
 /** Keys are `Struct.Field`. Without an entry an object is called like its field. */

@@ -65,7 +65,7 @@ function one(diff: ObjectDiff | undefined): ObjectDiff[] {
   return diff ? [diff] : [];
 }
 
-/** Undefined when there is no difference. */
+/** Diffs two versions of an object under a title. Returns undefined if they are equal. */
 export function objectDiff(
   title: string,
   schema: Schema,
@@ -169,7 +169,7 @@ function mapDiffs(title: string, schema: Schema, child: Child): ObjectDiff[] {
 
 const typeOrder: readonly string[] = ['Edited', 'Added', 'Deleted', 'None'];
 
-/** Edited first, then added, then deleted; within these by name. */
+/** Sorts object diffs: edited first, then added, then deleted, and by name within each. */
 export function sortObjects(objects: readonly ObjectDiff[]): ObjectDiff[] {
   return [...objects].sort(
     (a, b) => typeOrder.indexOf(a.Type) - typeOrder.indexOf(b.Type) || compare(a.Name, b.Name),

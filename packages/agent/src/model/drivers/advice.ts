@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: MPL-2.0
-// Why no client runs tasks of a driver, and what makes one do it. Pure.
+// Explains why no client can run a driver's tasks, and how to fix that. Pure.
 
 import type { DriverInfo } from '@serai/api';
 
-/** What a client says of a driver that its `options` keep from it. */
+/** The health description of a driver that the client's `options` disable. */
 export const deniedDescription = 'denied by the options of the client';
 /** … and of one that waits for its plugin block. */
 const disabledDescription = 'disabled';
@@ -20,7 +20,7 @@ interface Known {
   readonly needs: string;
 }
 
-/** Best isolated first. */
+/** The built-in drivers and what each needs on a client, with the best isolated first. */
 export const knownDrivers: Readonly<Record<string, Known>> = {
   exec: { needs: 'install runc or crun, and run the agent as root' },
   docker: { needs: 'install Docker (Debian: apt install docker.io), or Podman with its socket' },
@@ -29,7 +29,9 @@ export const knownDrivers: Readonly<Record<string, Known>> = {
   raw_exec: { needs: 'turn it on: plugin "raw_exec" { config { enabled = true } }' },
 };
 
-/** Clients older than driver health only set the attribute `driver.<name>`. */
+/**
+ * Whether a node can run tasks of a driver. Clients that predate driver health set only the attribute `driver.<name>`.
+ */
 export function isUsable(
   driver: string,
   { Drivers, Attributes }: { readonly Drivers: DriverNode['Drivers']; readonly Attributes?: Attributes },
@@ -39,7 +41,7 @@ export function isUsable(
   return /^(1|t|true)$/i.test(own(Attributes ?? null, `driver.${driver}`) ?? '');
 }
 
-/** One sentence for a driver that none of these nodes can use. */
+/** Returns one sentence of advice for a driver that none of these nodes can use. */
 export function driverAdvice(driver: string, nodes: readonly DriverNode[]): string {
   const seen = nodes.flatMap((node) => {
     const info = own(node.Drivers, driver);

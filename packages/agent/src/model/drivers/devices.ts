@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: MPL-2.0
-// Devices of nodes as jobs name them, and who holds which. Pure.
+// Matches jobs' device requests with nodes' devices, and tracks which devices are in use. Pure.
 
 import type { AllocatedDeviceResource, Allocation, NodeDeviceResource } from '@serai/api';
 import { isClientTerminal } from '../alloc.ts';
 
 type DeviceKind = Pick<NodeDeviceResource, 'Vendor' | 'Type' | 'Name'>;
 
-/** `gpu`, `nvidia/gpu` or `nvidia/gpu/Tesla T4`. */
+/** Whether a device matches a requested name, such as `gpu`, `nvidia/gpu` or `nvidia/gpu/Tesla T4`. */
 export function isDevice(asked: string, { Vendor, Type, Name }: DeviceKind): boolean {
   const [first, second, ...rest] = asked.split('/');
   if (second === undefined) return first === Type;
@@ -17,12 +17,12 @@ export function deviceKind({ Vendor, Type, Name }: DeviceKind): string {
   return `${Vendor}/${Type}/${Name}`;
 }
 
-/** Names one device of a node. */
+/** Returns the key that identifies one device instance on a node. */
 export function deviceKey(kind: DeviceKind, id: string): string {
   return `${deviceKind(kind)}[${id}]`;
 }
 
-/** What allocations hold whose client has not said that they have ended. */
+/** Returns the keys of the devices held by allocations that are not client-terminal. */
 export function heldDevices(allocs: Iterable<Allocation>): Set<string> {
   const held = new Set<string>();
   for (const alloc of allocs) {

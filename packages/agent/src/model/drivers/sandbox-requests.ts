@@ -22,7 +22,10 @@ export interface SandboxRequest {
 /** Maximum length in characters of a job's value that a sandbox message quotes. Longer values are truncated. */
 const maxShownLength = 80;
 
-/** Values with `${…}` are known only on the client, which checks them when it starts the task. */
+/**
+ * Returns a task's privilege requests for its user and its QEMU arguments. Values with `${…}` are known only on the
+ * client, which checks them when it starts the task.
+ */
 export function sandboxRequests(
   task: Pick<Task, 'Driver' | 'Config'> & Partial<Pick<Task, 'User'>>,
 ): SandboxRequest[] {

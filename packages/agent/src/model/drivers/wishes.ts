@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
-// What a task's `config` block asks for that a client lets tasks have only where its operator says so. Clients publish what
-// they allow as attributes of their node: so a job is told before it is placed, and placed where it may run. The driver on
-// the client has the last word. Pure.
+// Privilege requests: settings in a task's `config` block that a client permits only if its operator allows them.
+// Clients publish what they allow as node attributes, so a job can be rejected before placement and is placed only
+// where it may run. The driver on the client makes the final decision. Pure.
 
 import type { Node, Task } from '@serai/api';
 import { sandboxRequests } from './sandbox-requests.ts';
@@ -28,7 +28,10 @@ type Wish = Omit<DriverWish, 'driver'>;
  */
 const maxShown = 80;
 
-/** In the order of the job; of what is only known on the client, as `${node.datacenter}`, nothing is said. */
+/**
+ * Returns a task's privilege requests in job order. Values known only on the client, such as `${node.datacenter}`, are
+ * skipped.
+ */
 export function driverWishes(
   task: Pick<Task, 'Driver' | 'Config'> & Partial<Pick<Task, 'User'>>,
 ): DriverWish[] {
@@ -43,7 +46,7 @@ export function driverWishes(
   return [...wishes, ...sandboxRequests(task)].map((wish) => ({ driver, ...wish }));
 }
 
-/** The first wish that the node does not grant. */
+/** Returns the first privilege request that a node does not allow, or undefined if it allows all. */
 export function deniedWish(
   wishes: readonly DriverWish[],
   node: Pick<Node, 'Attributes'>,
@@ -138,7 +141,10 @@ function capabilityWishes(driver: string, config: Config): Wish[] {
   }));
 }
 
-/** Capabilities that a client's tasks of this driver may have: `chown,kill,…`. Clients of the original have none. */
+/**
+ * Returns the name of the node attribute that lists the Linux capabilities allowed for a driver's tasks
+ * (`chown,kill,…`). Nomad's clients do not set it.
+ */
 export const capabilitiesAttribute = (driver: string): string => `driver.${driver}.caps`;
 
 function tellsCapabilities(driver: string, attributes: Attributes): boolean {

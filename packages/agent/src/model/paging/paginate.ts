@@ -6,7 +6,7 @@ import type { Schema } from '@serai/api';
 import { AppError } from '#base';
 import { compileFilter, type Filter } from '../bexpr/filter.ts';
 
-/** How a position in a list is written, and the order of such positions. */
+/** Creates and orders the pagination tokens of a list. */
 export interface Tokenizer<T> {
   of(item: T): string;
   compare(a: string, b: string): number;
@@ -35,7 +35,10 @@ export interface Page<T> {
   readonly total?: number;
 }
 
-/** `items` come in ascending token order, also for `reverse`. */
+/**
+ * Returns one filtered page of a list and the next token. `items` must be in ascending token order, even with
+ * `reverse`.
+ */
 export function paginate<T extends object>(items: Iterable<T>, options: PageOptions<T>): Page<T> {
   const perPage = options.perPage ?? 0;
   const nextToken = options.nextToken ?? '';
@@ -82,22 +85,22 @@ function compareText(a: string, b: string): number {
   return a < b ? -1 : a > b ? 1 : 0;
 }
 
-/** `<ID>` */
+/** Pagination tokens of the form `<ID>`. */
 export const idToken: Tokenizer<{ readonly ID: string }> = { of: (item) => item.ID, compare: compareText };
 
-/** `<AccessorID>` */
+/** Pagination tokens of the form `<AccessorID>`. */
 export const accessorToken: Tokenizer<{ readonly AccessorID: string }> = {
   of: (item) => item.AccessorID,
   compare: compareText,
 };
 
-/** `<Name>` */
+/** Pagination tokens of the form `<Name>`. */
 export const nameToken: Tokenizer<{ readonly Name: string }> = {
   of: (item) => item.Name,
   compare: compareText,
 };
 
-/** `<Namespace>.<ID>`, ordered by namespace, then id. A namespace has no dot. */
+/** Pagination tokens of the form `<Namespace>.<ID>`, ordered by namespace, then ID. A namespace contains no dot. */
 export const namespaceIdToken: Tokenizer<{ readonly Namespace: string; readonly ID: string }> = {
   of: (item) => `${item.Namespace}.${item.ID}`,
   compare: (a, b) => {
@@ -107,7 +110,7 @@ export const namespaceIdToken: Tokenizer<{ readonly Namespace: string; readonly 
   },
 };
 
-/** `<CreateIndex>.<ID>`, ordered by number, then id. */
+/** Pagination tokens of the form `<CreateIndex>.<ID>`, ordered numerically, then by ID. */
 export const createIndexToken: Tokenizer<{ readonly CreateIndex: number; readonly ID: string }> = {
   of: (item) => `${item.CreateIndex}.${item.ID}`,
   compare: (a, b) => {
@@ -120,7 +123,7 @@ export const createIndexToken: Tokenizer<{ readonly CreateIndex: number; readonl
   },
 };
 
-/** `<ModifyIndex>.<Namespace>.<ID>`, ordered by number, then as text. */
+/** Pagination tokens of the form `<ModifyIndex>.<Namespace>.<ID>`, ordered numerically, then as strings. */
 export const modifyIndexToken: Tokenizer<{
   readonly ModifyIndex: number;
   readonly Namespace: string;

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: MPL-2.0
-// One page of a list in an order that its reader chose. A page starts at a row, which is named by what it is sorted by and by its
-// own key: rows that are equal in the first neither vanish nor come twice.
+// Pagination in a sort order that the caller chooses. A token holds a row's sort value and its key, so rows with equal
+// sort values are neither skipped nor repeated.
 
 import { AppError } from '#base';
 import { type Page, type PageOptions, pageFilter, passes } from './paginate.ts';
 
-/** What rows can be sorted by. Texts are compared without regard to capitals. */
+/** The sort keys that a list offers, by name. Strings are compared case-insensitively. */
 export type Orders<T> = Readonly<Record<string, (item: T) => string | number>>;
 
 export interface SortedPageOptions<T>

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Rules of policies, tokens, roles, auth methods and binding rules that hold whatever the state is. In Nomad's words. The text
-// of a policy and the keys of an auth method are checked by those who read them.
+// Stateless validation of ACL policies, tokens, roles, auth methods and binding rules, with Nomad's messages. A
+// policy's rules and an auth method's keys are validated by their parsers.
 
 import {
   type ACLAuthMethod,
@@ -55,13 +55,13 @@ export function validateAclToken(token: ACLToken): readonly string[] {
   return errors.messages;
 }
 
-/** Nanoseconds. */
+/** The allowed range of a token's TTL, in nanoseconds. */
 export interface TtlRange {
   readonly min: number;
   readonly max: number;
 }
 
-/** What is wrong with a token that lives for so long. */
+/** Returns an error message if a token's TTL is outside the allowed range, otherwise undefined. */
 export function checkTokenTtl(ttl: number, { min, max }: TtlRange): string | undefined {
   const wrong = (what: string): string =>
     `expiration time cannot be ${what} in the future (was ${formatDuration(ttl)})`;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Rules of namespaces and node pools, and what a namespace allows its jobs.
+// Validates namespaces and node pools, and checks jobs against their namespace's restrictions.
 
 import type { Job, Namespace, NodePool } from '@serai/api';
 import { ErrorList, quote } from './error-list.ts';
@@ -20,7 +20,7 @@ export const maxDivisionEntryLength = 1_024;
 const namespaceName = /^[a-zA-Z0-9-]{1,128}$/;
 const poolName = /^[a-zA-Z0-9_-]{1,128}$/;
 
-/** Pool that holds every node; a job may ask for it, a node may not join it. */
+/** Name of the built-in node pool that contains every node. A job may use it, but a node may not join it. */
 export const allNodesPool = 'all';
 
 export function validateNamespace(namespace: Namespace): readonly string[] {
@@ -48,7 +48,7 @@ export function validateNamespace(namespace: Namespace): readonly string[] {
   return errors.messages;
 }
 
-/** In Nomad's words, without what the caller puts before them. */
+/** Validates a node pool and returns Nomad's error messages, without the prefix that the caller adds. */
 export function validateNodePool(pool: NodePool): readonly string[] {
   const errors = new ErrorList();
   errors.addIf(
@@ -65,7 +65,7 @@ export function validateNodePool(pool: NodePool): readonly string[] {
   return errors.messages;
 }
 
-/** What the namespace forbids of this job. */
+/** Returns an error message for each thing in the job that its namespace forbids. */
 export function checkJobInNamespace(job: Job, namespace: Namespace): readonly string[] {
   const errors: string[] = [];
   if (!allowsPool(namespace, job.NodePool)) {

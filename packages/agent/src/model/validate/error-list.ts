@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// All mistakes of a job at once, printed as Nomad prints them.
+// Collects all validation errors and formats them as Nomad does.
 
 /** Collects messages; a nested list becomes one message with a heading. */
 export class ErrorList {
@@ -26,25 +26,27 @@ export class ErrorList {
   }
 }
 
-/** `2 errors occurred:` and one line with a star per message; inner lists keep their shape, indented. */
+/** Formats errors as `2 errors occurred:` followed by one bullet per message. Nested lists are indented. */
 export function formatErrors(messages: readonly string[]): string {
   const count = messages.length === 1 ? '1 error occurred:' : `${messages.length} errors occurred:`;
   return [count, ...messages.map((message) => `\t* ${message.replaceAll('\n', '\n\t')}`)].join('\n');
 }
 
-/** `1 warning:` in the form that job run and job plan print; empty when there are none. */
+/**
+ * Formats warnings under a `1 warning:` heading, as `job run` and `job plan` print them. Returns '' if there are none.
+ */
 export function formatWarnings(warnings: readonly string[]): string {
   if (warnings.length === 0) return '';
   const count = warnings.length === 1 ? '1 warning:' : `${warnings.length} warnings:`;
   return [`${count}\n`, ...warnings.map((warning) => `* ${warning}`)].join('\n');
 }
 
-/** Text in double quotes with Go's escapes. */
+/** Quotes a string for an error message, in double quotes with Go-style escapes. */
 export function quote(text: string): string {
   return JSON.stringify(text);
 }
 
-/** More warnings behind those of `formatWarnings`. */
+/** Appends warnings to the output of `formatWarnings` and updates its count. */
 export function addWarnings(text: string, more: readonly string[]): string {
   if (text === '' || more.length === 0) return text + formatWarnings(more);
   const [, count = '0'] = /^(\d+) warning/.exec(text) ?? [];

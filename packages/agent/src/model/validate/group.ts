@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// A task group.
+// Validates a task group.
 
 import type { Job, ScalingPolicy, TaskGroup } from '@serai/api';
 import { isGateway } from '../canonicalize/group.ts';

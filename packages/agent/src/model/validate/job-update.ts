@@ -4,7 +4,7 @@
 import type { Job } from '@serai/api';
 import { quote } from './error-list.ts';
 
-/** Mistakes of registering `next` over `old`; empty when it may replace it. */
+/** Returns the errors that prevent `next` from replacing the job `old`, or an empty list. */
 export function validateJobUpdate(old: Job | null | undefined, next: Job): readonly string[] {
   const errors: string[] = [];
   if (!old) {

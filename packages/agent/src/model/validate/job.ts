@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Whether a canonicalized job can be registered. Reports every mistake, not only the first.
+// Validates a canonicalized job, and reports all errors rather than only the first.
 
 import { Job, TaskGroup } from '@serai/api';
 import { atOnce, type Slices } from '#base';
@@ -29,12 +29,12 @@ export const defaultMaxPriority = 100;
 /** Maximum size in bytes of a job ID, which becomes part of keys and paths. Longer IDs are rejected. */
 export const maxJobIdBytes = 1_024;
 
-/** Checks everything that can be known without a cluster. Driver names are checked by whoever knows the drivers. */
+/** Validates everything about a job that can be checked without a cluster. Driver names are checked elsewhere. */
 export function validateJob(job: Job, options: ValidateOptions = {}): Validation {
   return atOnce(validateInSlices(job, options));
 }
 
-/** The same for what somebody sends: it may be large. */
+/** Validates a job in slices, so that a large submitted job does not block the event loop. */
 export function* validateInSlices(job: Job, options: ValidateOptions = {}): Slices<Validation> {
   const errors = new ErrorList();
   const tooLong = groupCountError(job);

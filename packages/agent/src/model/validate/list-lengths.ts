@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// A bound on every list of a job. Some comparisons look at each pair of elements, so that a list without end would
-// hold the servers up.
+// Limits the length of every list in a job. Some comparisons are quadratic, so an unbounded list could stall the
+// servers.
 
 import type { Schema } from '@serai/api';
 import type { ErrorList } from './error-list.ts';
@@ -11,7 +11,10 @@ import type { ErrorList } from './error-list.ts';
  */
 export const maxListLength = 1_000;
 
-/** To be asked first, of a job as it was sent: everything else takes time for each group. */
+/**
+ * Returns an error message if a job has too many groups. Call it first, on the job as submitted, because all other work
+ * is per group.
+ */
 export function groupCountError(job: {
   readonly TaskGroups?: readonly unknown[] | null | undefined;
 }): string | undefined {
@@ -20,7 +23,7 @@ export function groupCountError(job: {
   return `Job.TaskGroups has ${count} elements; at most ${maxListLength} are allowed: use "count" for groups that are alike, or several jobs`;
 }
 
-/** Adds one message per list that is too long. Lists within a driver's configuration are the driver's business. */
+/** Adds an error for each list that is too long. Lists in a driver's configuration are left to the driver. */
 export function validateListLengths(
   errors: ErrorList,
   schema: Schema,

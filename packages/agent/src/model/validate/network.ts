@@ -14,7 +14,7 @@ export function isHostName(text: string): boolean {
   return dnsName.test(text);
 }
 
-/** Labels of the group's own network; services refer to them. */
+/** Returns the port labels of a group's networks, to which services refer. */
 export function portLabels(networks: readonly NetworkResource[] | null): Set<string> {
   const labels = new Set<string>();
   for (const network of networks ?? []) for (const port of portsOf(network)) labels.add(port.Label);

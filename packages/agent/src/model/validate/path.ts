@@ -20,7 +20,7 @@ export function hasNull(text: string): boolean {
   return text.includes('\0');
 }
 
-/** Contains text that only the client can fill in. */
+/** Whether a string contains `${`, and so can be resolved only on the client. */
 export function isInterpolated(text: string): boolean {
   return text.includes('${');
 }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Jobs that are launched by the clock or by dispatch.
+// Validates the blocks of periodic and parameterized jobs.
 
 import type { Job, ParameterizedJobConfig, PeriodicConfig } from '@serai/api';
 import { cronError, cronSpecs, isTimeZone } from '../cron/cron.ts';

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Constraints, affinities and spreads: operators, operands and weights.
+// Validates constraints, affinities and spreads: operators, operands and weights.
 
 import type { Affinity, Constraint, Spread } from '@serai/api';
 import { RE2JS } from 're2js';
@@ -41,7 +41,7 @@ const constraintOperators: Readonly<Record<string, ValueRule>> = {
 
 const distinct: ReadonlySet<string> = new Set(['distinct_hosts', 'distinct_property']);
 
-/** Where a constraint stands; distinct_* make no sense below the group. */
+/** The level of a job at which a constraint appears. `distinct_*` operators are not valid below the group. */
 export type PlacementLevel = 'job' | 'group' | 'task' | 'device';
 
 export function validateConstraints(

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Restart, reschedule, update, migrate and disconnect blocks.
+// Validates restart, reschedule, update, migrate and disconnect blocks.
 
 import {
   type DisconnectStrategy,
@@ -142,7 +142,7 @@ export function validateMigrate(errors: ErrorList, migrate: MigrateStrategy): vo
   validateHealthTimes(errors, migrate);
 }
 
-/** What a group does when its node goes away: the block of 1.8 and the three keys it replaced. */
+/** Validates a group's `disconnect` block (Nomad 1.8) and the three keys that it replaced. */
 export function validateDisconnect(errors: ErrorList, group: TaskGroup): void {
   const stopAfter = group.StopAfterClientDisconnect;
   const maxDisconnect = group.MaxClientDisconnect;

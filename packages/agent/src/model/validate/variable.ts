@@ -1,21 +1,24 @@
 // SPDX-License-Identifier: MPL-2.0
-// Where a variable may be and what it may hold.
+// Validates the paths, contents and locks of variables.
 
 import type { Variable, VariableLock } from '@serai/api';
 import { ErrorList, quote } from './error-list.ts';
 
 /** Maximum total size in bytes of one variable's keys and values. Larger variables are rejected. */
 export const maxVariableBytes = 64 * 1024;
-/** A lock holds at least this long without a renewal, in milliseconds: shorter ones are lost by a slow network. */
+/** Minimum TTL of a variable lock in milliseconds. A slow network would lose shorter ones. */
 export const minLockTtlMs = 10_000;
 /** Maximum TTL and maximum delay of a variable lock, in milliseconds. Higher values are rejected. */
 export const maxLockTtlMs = 86_400_000;
-/** Time that a lock holds, and its delay, where nothing is said. Milliseconds. */
+/** Default TTL and default delay of a variable lock, in milliseconds. */
 export const defaultLockTtlMs = 15_000;
 
 const pathPattern = /^[a-zA-Z0-9-_~/]{1,128}$/;
 
-/** undefined: it may be there. Below `nomad/` only jobs and templates of jobs have variables. */
+/**
+ * Returns why a variable path is invalid, or undefined if it is valid. Below `nomad/`, only the paths of jobs and job
+ * templates are allowed.
+ */
 export function wrongVariablePath(path: string): string | undefined {
   if (path === '') return 'variable requires path';
   if (!pathPattern.test(path)) {
@@ -31,7 +34,7 @@ export function wrongVariablePath(path: string): string | undefined {
   return `invalid path ${quote(path)}: "nomad" is reserved; below it use nomad/jobs/… or nomad/job-templates/<name>`;
 }
 
-/** `mayBeEmpty`: a variable that is only locked needs no items. */
+/** Validates a variable and returns the error messages. `mayBeEmpty` allows one without items, for use as a lock. */
 export function validateVariable(
   variable: Variable,
   options: { readonly mayBeEmpty?: boolean } = {},
@@ -56,7 +59,7 @@ export function validateVariable(
 
 const utf8Length = (text: string): number => Buffer.byteLength(text);
 
-/** With its defaults. Nanoseconds, as in the lock. */
+/** Returns a variable lock's TTL and delay in nanoseconds, with defaults applied. */
 export function lockTimes({ TTL, LockDelay }: Pick<VariableLock, 'TTL' | 'LockDelay'>): {
   readonly TTL: number;
   readonly LockDelay: number;

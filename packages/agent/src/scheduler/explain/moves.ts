@@ -25,7 +25,9 @@ export interface Move {
   readonly room: Room | undefined;
 }
 
-/** Each allocation takes the room that those before it have left. */
+/**
+ * Simulates where allocations would be placed if they left their nodes. Each uses the capacity that earlier ones left.
+ */
 export function* findMoves({ state, deps, allocs, leaving }: MoveRequest): Slices<readonly Move[]> {
   const view = without(state, leaving);
   const fleet = newFleet();

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Everything that keeps one more allocation of a group from a node. The scheduler stops at the first reason; whoever wants to
-// change something needs them all.
+// Lists every reason why a node can't take another allocation of a group. The scheduler stops at the first reason, but
+// an operator needs them all.
 
 import type { Allocation, Job, Node, TaskGroup } from '@serai/api';
 import { isUsable } from '#model';

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// How many more allocations of a group fit, found by placing them; what keeps the next one out; and the single changes that
-// would let it in.
+// Explains capacity: how many more allocations of a group fit (by simulated placement), what blocks the next one, and
+// which single changes would let it fit.
 
 import type { Allocation, Job, Node, TaskGroup } from '@serai/api';
 import type { Slices } from '#base';
@@ -27,7 +27,7 @@ export interface ObstacleCount extends Pick<Obstacle, 'kind' | 'text'> {
   readonly only: number;
 }
 
-/** An amount that no suitable node has free. */
+/** A resource of which no feasible node has enough free. */
 export interface Shortage {
   readonly name: string;
   readonly needed: number;
@@ -36,7 +36,7 @@ export interface Shortage {
   readonly node: Node;
 }
 
-/** One change after which an allocation would fit on some nodes. */
+/** A single change that would let an allocation fit on some nodes. */
 export interface Way extends Obstacle {
   readonly nodes: number;
   /** the one that is nearest to it */
@@ -85,7 +85,7 @@ export function* findRoom(request: RoomRequest): Slices<Room> {
   return { ...next, room: isSystemLike(job.Type) ? next.free : room, byDatacenter };
 }
 
-/** What stands in the way of one more, after all that the placer has placed. */
+/** Explains what prevents one more allocation of a group, given everything that the placer has placed. */
 export function nextPlace(
   of: GroupOf,
   world: { readonly placer: Placer; readonly state: StateView; readonly jobAllocs: readonly Allocation[] },

@@ -6,14 +6,14 @@ import { isUniqueTarget } from '#model';
 import { comparisonOf, isDistinctOperator } from './operators.ts';
 import { type TargetContext, targetReader } from './target.ts';
 
-/** What a node must be like for a group. Returns the reason for which the node is refused. */
+/** A feasibility check on a node. `refuse` returns the reason why the node is filtered out, if any. */
 export interface NodeCheck {
   /** The answer may differ between nodes of one class. */
   readonly unique: boolean;
   refuse(node: Node): string | undefined;
 }
 
-/** As Nomad writes it in ConstraintFiltered: `${attr.kernel.name} = linux`. */
+/** Formats a constraint as Nomad does in ConstraintFiltered: `${attr.kernel.name} = linux`. */
 export function constraintText(constraint: Constraint): string {
   return `${constraint.LTarget} ${constraint.Operand} ${constraint.RTarget}`;
 }
@@ -35,7 +35,7 @@ function constraintCheck(constraint: Constraint, context: TargetContext): NodeCh
   };
 }
 
-/** True when the node meets the constraint or affinity. */
+/** Compiles a constraint or affinity into a predicate on nodes. */
 export function matcherOf(
   rule: Pick<Constraint | Affinity, 'LTarget' | 'RTarget' | 'Operand'>,
   context: TargetContext,

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Volumes of plugins: who has them in the whole region, and which nodes can have them mounted.
+// Feasibility of CSI volumes: their claims across the region, and which nodes can mount them.
 
 import type { Allocation, Node } from '@serai/api';
 import {
@@ -27,7 +27,10 @@ interface CsiPlan {
   readonly isGone: (alloc: Allocation) => boolean;
 }
 
-/** `others`: what runs on the node beside it. undefined: the group has no such volume. */
+/**
+ * Returns a function that gives the reason why a node can't provide a group's CSI volumes, given the node's other
+ * allocations. Returns undefined if the group has no CSI volumes.
+ */
 export function csiRule(
   state: CsiState,
   user: VolumeUser,

@@ -18,7 +18,7 @@ export interface DeviceAsk {
   readonly device: RequestedDevice;
 }
 
-/** By task. */
+/** The devices assigned to a group, by task name. */
 export type GivenDevices = ReadonlyMap<string, readonly AllocatedDeviceResource[]>;
 
 export function deviceAsks(group: TaskGroup): readonly DeviceAsk[] {
@@ -27,7 +27,10 @@ export function deviceAsks(group: TaskGroup): readonly DeviceAsk[] {
   );
 }
 
-/** `held`: by their keys (`heldDevices`). undefined: not all that are asked for are free there. */
+/**
+ * Assigns a node's free devices to a group's requests, or returns undefined if too few are free. `held` has the keys
+ * from `heldDevices`.
+ */
 export function giveDevices(
   node: Node,
   asks: readonly DeviceAsk[],

@@ -9,7 +9,7 @@ function isOn(value: string): boolean {
   return !/^(false|f|0)$/i.test(value.trim());
 }
 
-/** Whose allocations may not share a node: `job` all of the job, `group` those of the group. */
+/** The scope of a `distinct_hosts` constraint: no two allocations of the `job`, or of the `group`, may share a node. */
 export type DistinctHosts = 'job' | 'group' | undefined;
 
 export function distinctHostsOf(job: Job, group: TaskGroup): DistinctHosts {
@@ -54,7 +54,7 @@ function allowedCount(text: string): number {
   return /^\d{1,9}$/.test(text) ? Number(text) : 0;
 }
 
-/** The reason for a node that lacks the property. */
+/** Returns the filter reason for a node that lacks the attribute of a `distinct_property` constraint. */
 export function missingProperty(attribute: string): string {
   return `missing property ${JSON.stringify(attribute)}`;
 }

@@ -6,7 +6,7 @@ import type { Node } from '@serai/api';
 import type { NodeCheck } from './constraint.ts';
 import type { GroupChecks } from './group-checks.ts';
 
-/** Reason for the nodes of a class after the first one was refused. */
+/** The filter reason for the remaining nodes of a computed class after its first node was filtered out. */
 export const classIneligible = 'computed class ineligible';
 
 const unknown = 0;
@@ -34,7 +34,7 @@ interface GroupResults {
   readonly group: ClassResults;
 }
 
-/** One per evaluation. */
+/** Caches which computed node classes are eligible for a job and its groups. There is one per evaluation. */
 export class Eligibility {
   readonly #jobs = new Map<number, ClassResults>();
   readonly #groups = new Map<string, GroupResults>();

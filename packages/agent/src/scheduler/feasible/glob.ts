@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Datacenter patterns: `*` stands for any text, everything else for itself.
 
-/** Linear in the length of the text for every pattern: each piece is searched once, from left to right. */
+/** Whether a string matches a pattern in which `*` is the only wildcard. Runs in time linear in the string's length. */
 export function matchesGlob(pattern: string, text: string): boolean {
   if (!pattern.includes('*')) return pattern === text;
   const pieces = pattern.split('*');

@@ -8,7 +8,7 @@ import { deviceAsks, giveDevices } from './devices.ts';
 import { missingHostNetwork, missingNetwork } from './network.ts';
 import type { TargetContext } from './target.ts';
 
-/** Checks in the order in which a refusal is reported. */
+/** The feasibility checks of a job and one of its groups, in the order in which failures are reported. */
 export interface GroupChecks {
   /** same answer for every task group of the job */
   readonly job: readonly NodeCheck[];
@@ -30,7 +30,7 @@ export function groupChecks(job: Job, group: TaskGroup): GroupChecks {
   };
 }
 
-/** The group's own and those of its tasks. */
+/** Returns the constraints of a group and of its tasks. */
 export function groupConstraints(group: TaskGroup): readonly Constraint[] {
   return [...(group.Constraints ?? []), ...(group.Tasks ?? []).flatMap((task) => task.Constraints ?? [])];
 }
@@ -82,7 +82,7 @@ export function hasHostVolume(node: Node, source: string, request: VolumeRequest
   return volume !== undefined && (request.ReadOnly || !volume.ReadOnly);
 }
 
-/** It has the group's devices, whoever holds them now. */
+/** Whether a node has the devices that a group requests, regardless of whether they are in use. */
 export function hasDevices(node: Node, group: TaskGroup): boolean {
   return giveDevices(node, deviceAsks(group), new Set()) !== undefined;
 }

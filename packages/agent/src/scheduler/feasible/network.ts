@@ -5,7 +5,10 @@ import { bridgeProblemAttribute, type Node, type Port } from '@serai/api';
 import { defaultHostNetwork } from '../fleet/port-use.ts';
 import { type TargetContext, targetReader } from './target.ts';
 
-/** `host` and `none` need nothing; `bridge` and `cni/<name>` have to be fingerprinted. */
+/**
+ * Whether a node supports a network mode. `host` and `none` always work, while `bridge` and `cni/<name>` must be
+ * fingerprinted.
+ */
 export function hasNetworkMode(node: Node, mode: string): boolean {
   if (mode === '' || mode === 'host' || mode === 'none') return true;
   return (
@@ -14,7 +17,9 @@ export function hasNetworkMode(node: Node, mode: string): boolean {
   );
 }
 
-/** Why a node can't give a group its network; what an operator may do about it, where the node knows. */
+/**
+ * Returns why a node lacks a network mode, with a fix if the node reports one, or undefined if it supports the mode.
+ */
 export function missingNetwork(node: Node, mode: string): string | undefined {
   if (hasNetworkMode(node, mode)) return undefined;
   const problem = mode === 'bridge' ? node.Attributes?.[bridgeProblemAttribute] : undefined;

@@ -5,7 +5,7 @@ import { RE2JS } from 're2js';
 import { maxRegexSize, regexSize } from '#base';
 import { parseVersionConstraint, type VersionConstraint, type VersionFlavor } from '#model';
 
-/** Compares what a node has with what is wanted; undefined: the node doesn't have it. */
+/** A constraint operator that compares two resolved operands. An operand is undefined if the node lacks it. */
 export type Comparison = (left: string | undefined, right: string | undefined) => boolean;
 
 /**
@@ -14,12 +14,17 @@ export type Comparison = (left: string | undefined, right: string | undefined) =
  */
 export const maxPatternLength = 4096;
 
-/** Operators that look at other allocations instead of at one node. */
+/**
+ * Whether an operator is `distinct_hosts` or `distinct_property`, which depend on other allocations rather than one
+ * node.
+ */
 export function isDistinctOperator(operator: string): boolean {
   return operator === 'distinct_hosts' || operator === 'distinct_property';
 }
 
-/** undefined for an operator nobody knows: it then filters every node. */
+/**
+ * Returns the comparison for a constraint operator, or undefined for an unknown operator, which filters out every node.
+ */
 export function comparisonOf(operator: string): Comparison | undefined {
   switch (operator) {
     case '':

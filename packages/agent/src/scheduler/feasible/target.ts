@@ -11,7 +11,10 @@ export interface TargetContext {
   readonly region: string;
 }
 
-/** A text without `${` is its own value. An unknown name is missing on every node. */
+/**
+ * Returns a function that resolves a constraint target on a node. A string without `${` is a literal, and an unknown
+ * name is missing on every node.
+ */
 export function targetReader(target: string, context: TargetContext): TargetReader {
   if (!target.startsWith('${')) return () => target;
   const name = target.endsWith('}') ? target.slice(2, -1) : '';

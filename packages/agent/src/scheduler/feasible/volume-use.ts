@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Host volumes in detail: who may use one beside whom, and to which one a group keeps. The answer differs from node to node
-// and from placement to placement, so it is asked only for groups that need it.
+// Detailed host volume feasibility: sharing rules and sticky claims. The result varies per node and per placement, so
+// it is computed only for groups that need it.
 
 import type { Allocation, Job, Node, TaskGroup, VolumeRequest } from '@serai/api';
 import { allocIndex, csiRequests, findTaskGroup, isClientTerminal, isTerminal } from '#model';
@@ -18,7 +18,10 @@ export interface VolumeUser {
 
 export type VolumeState = Pick<StateView, 'hostVolume' | 'hostVolumesNamed' | 'volumeClaims' | 'alloc'>;
 
-/** By the name that the node must have: `data[3]` for the allocation with index 3 of `per_alloc`. */
+/**
+ * Returns a group's host volume requests with the volume name that the node must have: `data[3]` for allocation index 3
+ * with `per_alloc`.
+ */
 export function hostRequests(
   group: TaskGroup,
   allocName: string,
@@ -31,7 +34,10 @@ export function hostRequests(
     ]);
 }
 
-/** Folders of a node's configuration know no rules: the checks of the node's class are enough for them. */
+/**
+ * Whether a group's volumes need per-placement checks. Static host volumes from a node's configuration need only the
+ * class-wide checks.
+ */
 export function needsVolumeRules(state: VolumeState, { group, name }: VolumeUser): boolean {
   if (csiRequests(group, name).length > 0) return true;
   return hostRequests(group, name).some(
@@ -43,7 +49,10 @@ export function needsVolumeRules(state: VolumeState, { group, name }: VolumeUser
   );
 }
 
-/** Why the node's volumes are not for this allocation. `others`: what runs there beside it. */
+/**
+ * Returns why an allocation can't use a node's host volumes, or undefined if it can. `others` are the node's other
+ * allocations.
+ */
 export function refuseVolumes(
   state: VolumeState,
   user: VolumeUser,
@@ -77,8 +86,9 @@ function writerMode(alloc: Allocation, volume: string): string | undefined {
 }
 
 /**
- * With `sticky` a volume that an allocation of the group had, and that none of them has now, is taken before any other.
- * `placed`: allocations of the group that this plan has placed so far; `isGone`: it stops this one.
+ * Enforces `sticky`: returns a reason to filter out a node if the group has an unused claimed volume that must be taken
+ * first. `placed` are the group's allocations in this plan so far, and `isGone` reports whether the plan stops an
+ * allocation.
  */
 export function refuseStrangeVolumes(
   state: VolumeState,

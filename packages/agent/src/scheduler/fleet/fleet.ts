@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// All nodes of a snapshot as columns of numbers: what they have, what is used, whether they may be used. Kept from
-// evaluation to evaluation; only nodes that changed are read again.
+// The fleet: a columnar cache of all nodes in a snapshot, with their capacity, usage and eligibility. It is kept
+// between evaluations, and only changed nodes are reread.
 
 import type { Allocation, Node } from '@serai/api';
 import { hash32, must } from '#base';
@@ -28,7 +28,7 @@ interface Source {
   state: Pick<StateView, 'allocsByNode'> | undefined;
 }
 
-/** One node. Cached parts are dropped when the node or its allocations change. */
+/** One node of the fleet. Its cached data is dropped when the node or its allocations change. */
 export class FleetRow {
   node: Node;
   addresses: HostAddresses | undefined;
@@ -67,7 +67,7 @@ interface OnNode {
   readonly use: NodeUse;
 }
 
-/** Numbers given to texts, so that columns can hold them. */
+/** Assigns a number to each distinct string, so that numeric columns can refer to strings. */
 export class Labels {
   readonly names: string[] = [];
   readonly #ids = new Map<string, number>();
@@ -245,7 +245,7 @@ export function newFleet(): Fleet {
   return new Fleet();
 }
 
-/** May receive new allocations. */
+/** Whether a node may receive new allocations: it is ready, eligible and not draining. */
 export function isReadyNode(node: Node): boolean {
   return node.Status === 'ready' && node.DrainStrategy === null && node.SchedulingEligibility === 'eligible';
 }
@@ -260,7 +260,7 @@ export function portsOf(row: FleetRow): PortUse {
   return row.ports;
 }
 
-/** Cores that allocations hold for themselves. */
+/** Returns the CPU cores reserved by a node's active allocations. */
 export function coresOf(row: FleetRow): readonly number[] {
   row.cores ??= row.active.flatMap((alloc) => allocResourcesTotal(alloc).cores);
   return row.cores;

@@ -4,7 +4,10 @@
 /** Highest port number in a port range. Higher numbers are invalid. */
 export const maxPort = 65_535;
 
-/** Numbers of a list of ports and ranges. What can't be read or is out of range is left out: it can't be taken. */
+/**
+ * Parses a list of ports and ranges into port numbers. Invalid and out-of-range entries are skipped, since they can't
+ * be in use.
+ */
 export function parsePortRanges(text: string): readonly number[] {
   if (text === '') return none;
   const ports = new Set<number>();

@@ -4,7 +4,7 @@
 import type { AllocatedPortMapping, Allocation, NetworkResource, Node, Port } from '@serai/api';
 import { parsePortRanges } from './port-ranges.ts';
 
-/** Range from which a node without its own setting hands out dynamic ports, both ends included. */
+/** Lowest dynamic port (inclusive) for a node that does not configure its own range. */
 export const defaultMinDynamicPort = 20_000;
 /** Highest dynamic port for a node that does not configure its own range. */
 export const defaultMaxDynamicPort = 32_000;
@@ -29,7 +29,10 @@ export function hostAddresses(node: Node): HostAddresses {
   return found;
 }
 
-/** Taken ports by address. One that lies over another adds to it and leaves it as it is: a fleet's own are shared. */
+/**
+ * The host ports in use on a node, by address. An instance can overlay another without modifying it, because the
+ * fleet's instances are shared.
+ */
 export class PortUse {
   readonly #byAddress = new Map<string, Set<number>>();
   readonly #under: PortUse | undefined;
@@ -121,7 +124,7 @@ export function portUseOf(node: Node, addresses: HostAddresses, allocs: Iterable
   return use;
 }
 
-/** Every host port of the allocation with its address. */
+/** Calls `visit` for every host port of an allocation, with its address and label. */
 export function forEachPort(
   alloc: Pick<Allocation, 'AllocatedResources'>,
   addresses: HostAddresses,

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What one allocation of a group asks of a node, computed once per evaluation.
+// The resources that one allocation of a group requests, computed once per evaluation.
 
 import type {
   AllocatedResources,
@@ -116,7 +116,10 @@ function portsByHostNetwork(networks: readonly NetworkResource[]): readonly Host
   }));
 }
 
-/** The same ask with whole cores given to the tasks that want them. `coreMhz` is what one core of the node is worth. */
+/**
+ * Returns a group's resources with whole cores from `free` assigned to the tasks that request them. `coreMhz` is the
+ * compute of one of the node's cores.
+ */
 export function withCores(ask: GroupAsk, free: readonly number[], coreMhz: number): AllocatedResources {
   let next = 0;
   const tasks: Record<string, AllocatedTaskResources> = {};

@@ -7,14 +7,17 @@ const maxFitScore = 18;
 /** 'binpack' prefers full nodes, 'spread' empty ones. */
 export type Algorithm = 'binpack' | 'spread';
 
-/** Free parts of cpu and memory once the allocation is placed: 1 is an empty node, 0 a full one. */
+/**
+ * Scores a node from 0 to 1 by the fractions of CPU and memory that remain free after the placement (1 is empty, 0 is
+ * full).
+ */
 export function fitScore(algorithm: Algorithm, freeCpu: number, freeMemory: number): number {
   const total = 10 ** freeCpu + 10 ** freeMemory;
   const raw = algorithm === 'spread' ? total - 2 : 20 - total;
   return Math.min(Math.max(raw, 0), maxFitScore) / maxFitScore;
 }
 
-/** Part that stays free; a node without any of it counts as full. */
+/** Returns the free fraction of a resource. A node that has none of the resource counts as full. */
 export function freePart(used: number, total: number): number {
   return total > 0 ? 1 - used / total : 0;
 }

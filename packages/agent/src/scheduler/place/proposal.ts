@@ -6,7 +6,7 @@ import { allocResourcesTotal, isClientTerminal } from '#model';
 import { addressesOf, coresOf, type Fleet, portsOf } from '../fleet/fleet.ts';
 import { forEachPort, type PortUse, portUseOf } from '../fleet/port-use.ts';
 
-/** Is told of every allocation that comes to a row or leaves it. */
+/** Is notified whenever the proposed plan adds an allocation to a fleet row or removes one. */
 export interface ProposalListener {
   changed(row: number, alloc: Allocation, change: 1 | -1): void;
 }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What the operator decided for the region or the job's node pool.
+// Resolves the scheduler settings of the region and of the job's node pool.
 
 import type { Job } from '@serai/api';
 import type { StateView } from '../contract.ts';

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// On which node a volume is made.
+// Chooses the node on which a dynamic host volume is created.
 
 import type { HostVolume, Node } from '@serai/api';
 import type { Random } from '#base';
@@ -12,7 +12,10 @@ export interface VolumeWish {
   readonly volumesOf: (nodeId: string) => readonly HostVolume[];
 }
 
-/** The node with the fewest volumes, or why there is none. A node that the volume names is held to the same. */
+/**
+ * Chooses the feasible node with the fewest volumes, or returns why none is feasible. A node that the volume names must
+ * pass the same checks.
+ */
 export function chooseVolumeNode(
   nodes: Iterable<Node>,
   wish: VolumeWish,

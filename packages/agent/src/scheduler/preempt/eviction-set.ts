@@ -2,7 +2,9 @@
 // Which allocations of one node have to go so that another one fits: those of the lowest priority first, among equals
 // the ones whose size is nearest to what is missing, and none that could stay.
 
-/** Somebody who may be evicted. Amounts have the same dimensions, in the same order, as what is missing. */
+/**
+ * An allocation that may be preempted. `gives` has the same dimensions, in the same order, as the missing resources.
+ */
 export interface Evictable {
   readonly id: string;
   readonly priority: number;
@@ -20,8 +22,8 @@ export interface EvictionRequest<E extends Evictable> {
 }
 
 /**
- * undefined: even all of them together are not enough. The result is minimal: without any one of them (but the required)
- * something would be missing; and nobody of a higher priority goes as long as those below are enough.
+ * Chooses the allocations to preempt, or returns undefined if even all of them free too little. The result is minimal
+ * apart from the required ones, and no higher-priority allocation is chosen while lower-priority ones suffice.
  */
 export function chooseEvictions<E extends Evictable>(request: EvictionRequest<E>): E[] | undefined {
   const required = request.evictable.filter((item) => request.required.has(item.id));

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Makes room for an allocation where nothing fits, by evicting allocations of jobs that matter less.
+// Preemption: frees capacity for an allocation that fits nowhere by evicting allocations of lower-priority jobs.
 
 import type { Allocation, Job, Node } from '@serai/api';
 import { allocResourcesTotal, findTaskGroup, isServerTerminal } from '#model';
@@ -10,7 +10,7 @@ import { chooseEvictions, type Evictable } from './eviction-set.ts';
 import type { EvictionTally } from './eviction-tally.ts';
 import { type Shortage, shortageOn } from './shortage.ts';
 
-/** Only jobs whose priority is lower by at least this much give way. */
+/** Minimum difference in priority for one job to preempt another. */
 export const minPriorityDelta = 10;
 
 /** Added to the distance for each allocation over the migrate limit (`max_parallel`) of its group. */

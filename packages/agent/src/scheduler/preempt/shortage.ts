@@ -17,7 +17,10 @@ export interface Shortage {
   readonly givesOf: (alloc: Allocation) => readonly number[];
 }
 
-/** undefined: no eviction can help, as the port is the node's own, there is no such network or a device is missing. */
+/**
+ * Returns what a node lacks for one more allocation, or undefined if preemption can't help: the node reserves the port,
+ * or lacks the network or a device.
+ */
 export function shortageOn(
   row: number,
   on: { readonly fit: GroupFit; readonly proposal: Proposal },

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Soft rules: how much a node is liked, between -1 and 1.
+// Affinity scoring: rates a node from -1 to 1.
 
 import type { Affinity, Job, Node, TaskGroup } from '@serai/api';
 import { isUnique, matcherOf } from '../feasible/constraint.ts';
@@ -11,7 +11,7 @@ export interface AffinityScorer {
   score(node: Node): number;
 }
 
-/** All affinities of job, group and tasks; undefined when there are none. */
+/** Returns a node scorer for the affinities of a job, a group and its tasks, or undefined if there are none. */
 export function affinityScorer(job: Job, group: TaskGroup): AffinityScorer | undefined {
   const affinities: readonly Affinity[] = [
     ...(job.Affinities ?? []),

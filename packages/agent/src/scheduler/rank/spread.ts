@@ -84,7 +84,7 @@ function wantedCounts(spread: Spread, count: number): ReadonlyMap<string, number
   return wanted;
 }
 
-/** Spreads of the job and of the group. */
+/** Creates a counter for each spread block of the group and the job. */
 export function spreadCounters(job: Job, group: TaskGroup): SpreadCounter[] {
   const spreads = [...(group.Spreads ?? []), ...(job.Spreads ?? [])];
   const weightSum = spreads.reduce((sum, spread) => sum + spread.Weight, 0);

@@ -31,7 +31,10 @@ export function stopOldCanaries(
   return kept;
 }
 
-/** The deployment's canaries that still stand, and all allocations but those that their node took away. */
+/**
+ * Separates the deployment's surviving canaries from the remaining allocations, leaving out canaries lost with their
+ * node.
+ */
 export function currentCanaries(
   allocs: readonly Allocation[],
   options: { readonly collected: Collector; readonly tainted: TaintedNodes; readonly nowNs: number },
@@ -52,7 +55,7 @@ export function currentCanaries(
   };
 }
 
-/** Those of this deployment that failed and still stand for a canary. */
+/** Returns the failed allocations of a deployment that still count as canaries. */
 export function failedCanaries(
   allocs: readonly Allocation[],
   deploymentId: string | undefined,
@@ -65,7 +68,10 @@ export function failedCanaries(
   );
 }
 
-/** Those that were promoted in the deployment of an older version: they have the places of their namesakes, too. */
+/**
+ * Returns the canaries that were promoted in an older version's deployment. They also replace the allocations with the
+ * same names.
+ */
 export function promotedBefore(
   allocs: readonly Allocation[],
   previous: Deployment | undefined,
@@ -75,7 +81,7 @@ export function promotedBefore(
   return allocs.filter((alloc) => ids.has(alloc.ID) && !isTerminal(alloc));
 }
 
-/** The newest of the other versions that these allocations run. */
+/** Returns the newest job version, other than the current one, that these allocations run. */
 export function olderVersion(job: Job, allocs: readonly Allocation[]): Job | undefined {
   let newest: Job | undefined;
   for (const { Job: candidate } of allocs) {

@@ -28,12 +28,12 @@ const description = {
   newer: 'Cancelled due to newer version of job',
 } as const;
 
-/** Not finished: more will happen. */
+/** Whether a deployment is unfinished: not failed, successful or canceled. */
 export function isActiveDeployment(deployment: Pick<Deployment, 'Status'>): boolean {
   return !['failed', 'successful', 'cancelled'].includes(deployment.Status);
 }
 
-/** The group wants its updates rolled out and watched. */
+/** Whether a group uses rolling deployments: it has an update strategy with `max_parallel` above 0. */
 export function hasUpdateStrategy(group: TaskGroup): boolean {
   return group.Update !== null && group.Update.MaxParallel > 0;
 }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What a group says about clients that are out of reach: the `disconnect` block and the older keys it replaced.
+// A group's policy for disconnected clients: the `disconnect` block and the older keys that it replaced.
 
 import { type Allocation, allocStateField, type TaskGroup } from '@serai/api';
 import { clientStatus, findTaskGroup } from '#model';
@@ -45,7 +45,7 @@ export function rulesOf(alloc: Allocation): DisconnectRules {
   return disconnectRules(findTaskGroup(alloc.Job, alloc.TaskGroup));
 }
 
-/** The allocation was marked unknown and nobody noted yet that its client is back. */
+/** Whether an allocation was marked `unknown` and its reconnection has not been recorded yet. */
 export function isAwaitingReconnect(alloc: Allocation): boolean {
   const states = (alloc.AllocStates ?? []).filter((state) => state.Field === allocStateField.clientStatus);
   return states.at(-1)?.Value === clientStatus.unknown;
@@ -59,14 +59,17 @@ function lastMarkedNs(alloc: Allocation, statuses: readonly string[]): number | 
   return state ? nsOfIso(state.Time) : undefined;
 }
 
-/** Out of reach for longer than its group allows. */
+/** Whether an allocation has been disconnected for longer than its group allows. */
 export function isExpired(alloc: Allocation, nowNs: number): boolean {
   const { lostAfterNs } = rulesOf(alloc);
   const since = lastMarkedNs(alloc, [clientStatus.unknown]);
   return lostAfterNs !== undefined && since !== undefined && nowNs - since >= lostAfterNs;
 }
 
-/** Unix nanoseconds until which a lost allocation may still run on its client; undefined: it doesn't wait. */
+/**
+ * Returns the time in Unix nanoseconds until which a lost allocation may still run on its client, or undefined if its
+ * group sets no such time.
+ */
 export function stopsOnClientAtNs(alloc: Allocation, nowNs: number): number | undefined {
   const { stopAfterNs } = rulesOf(alloc);
   if (stopAfterNs === undefined) return undefined;
@@ -76,7 +79,9 @@ export function stopsOnClientAtNs(alloc: Allocation, nowNs: number): number | un
   return since + stopAfterNs + kill;
 }
 
-/** Lost allocations that an earlier evaluation left to their clients and whose time is not up. */
+/**
+ * Returns the lost allocations that an earlier evaluation left running on their clients and whose time has not expired.
+ */
 export function stillOnClient(allocs: readonly Allocation[], nowNs: number): Allocation[] {
   return allocs.filter(
     (alloc) =>

@@ -34,7 +34,7 @@ export interface GroupInput {
   readonly collected: Collector;
 }
 
-/** True when nothing is left to do for the group and its deployment is healthy. */
+/** Reconciles one task group. Returns true if nothing is left to do and its deployment is healthy. */
 export function reconcileGroup(from: GroupInput): boolean {
   return new GroupReconciler(from).run();
 }

@@ -13,7 +13,9 @@ import { sortByTaint, type TaintedNodes } from './taint.ts';
 /** Follow-ups that fall due this close together (nanoseconds) share one evaluation. */
 const followUpWindowNs = 5_000_000_000;
 
-/** Whether a running allocation can take over the job's current version. */
+/**
+ * How a running allocation reaches the job's current version: no change, a destructive update or an in-place update.
+ */
 export type UpdateVerdict =
   | { readonly kind: 'ignore' }
   | { readonly kind: 'destructive' }
@@ -62,7 +64,7 @@ function allocsByGroup(input: ReconcileInput): Map<string, Allocation[]> {
   return groups;
 }
 
-/** What the groups add up to. */
+/** Accumulates the reconciliation results of all of a job's groups. */
 export class Collector {
   readonly progress: DeploymentProgress;
   readonly #input: ReconcileInput;

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// A client came back with allocations that were given up for the time being: who stays, the original or its
-// replacement?
+// Decides whether the original allocation or its replacement is kept when a disconnected client reconnects.
 
 import type { Allocation, Job } from '@serai/api';
 import { clientStatus, isServerTerminal, isTerminal } from '#model';
@@ -15,8 +14,8 @@ export interface ReconnectOutcome {
 }
 
 /**
- * Oldest first, so that of several that come back at once only one stays. `all` holds what may stay instead: not what is
- * lost in the same moment.
+ * Decides which allocations to keep and stop after a reconnect. It goes oldest first, so only one survives if several
+ * return at once. `all` has the alternatives, excluding those being lost at the same moment.
  */
 export function reconnect(options: {
   readonly returning: readonly Allocation[];

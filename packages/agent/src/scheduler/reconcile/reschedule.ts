@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// When a failed allocation may be placed again, and how long to wait.
+// Decides whether and when a failed allocation is rescheduled.
 
 import type { Allocation, RescheduleEvent, ReschedulePolicy, RescheduleTracker } from '@serai/api';
 import { clientStatus, findTaskGroup, isServerTerminal } from '#model';
@@ -15,7 +15,7 @@ export function reschedulePolicyOf(alloc: Allocation): ReschedulePolicy | null {
   return findTaskGroup(alloc.Job, alloc.TaskGroup)?.ReschedulePolicy ?? null;
 }
 
-/** Unix nanoseconds at which the last task ended; the last change of the row when no task says. */
+/** Returns when an allocation's last task finished, in Unix nanoseconds, or its modify time if no task reports one. */
 export function lastEventNs(alloc: Allocation): number {
   let last = 0;
   for (const state of Object.values(alloc.TaskStates ?? {})) {
@@ -24,7 +24,7 @@ export function lastEventNs(alloc: Allocation): number {
   return last === 0 ? alloc.ModifyTime : last;
 }
 
-/** Nanoseconds to wait before the next attempt. */
+/** Returns the delay in nanoseconds before an allocation's next reschedule attempt. */
 export function rescheduleDelayNs(alloc: Allocation, policy: ReschedulePolicy): number {
   const events = alloc.RescheduleTracker?.Events ?? [];
   const last = events.at(-1);
@@ -62,7 +62,7 @@ export interface RescheduleContext {
   readonly activeDeploymentId: string | undefined;
 }
 
-/** For an allocation whose client reports failure, or that is lost to a disconnected client. */
+/** Decides whether and when to reschedule an allocation that failed or whose client is disconnected. */
 export function rescheduleVerdict(
   alloc: Allocation,
   context: RescheduleContext,
@@ -99,7 +99,7 @@ function isEligible(
   return recent.length < policy.Attempts;
 }
 
-/** History of the replacement: what still counts of the old one's, and this attempt. */
+/** Returns the reschedule history for a replacement: the previous allocation's relevant events plus this attempt. */
 export function nextRescheduleTracker(previous: Allocation, nowNs: number): RescheduleTracker {
   const policy = reschedulePolicyOf(previous);
   const events = previous.RescheduleTracker?.Events ?? [];

@@ -52,7 +52,7 @@ export interface Reconciled {
   readonly desired: Readonly<Record<string, DesiredUpdates>>;
 }
 
-/** Texts that users see in `alloc status`. */
+/** The reasons for stopping an allocation, as `alloc status` shows them. */
 export const stopReason = {
   notNeeded: 'alloc not needed due to job update',
   migrating: 'alloc is being migrated',
@@ -64,7 +64,7 @@ export const stopReason = {
   unknown: 'alloc is unknown since its node is disconnected',
 } as const;
 
-/** Its node took it away. */
+/** Creates the stop for an allocation that was lost with its node. */
 export function lostStop(alloc: Allocation): Stop {
   return { alloc, description: stopReason.lost, clientStatus: clientStatus.lost };
 }

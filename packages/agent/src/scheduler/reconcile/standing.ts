@@ -4,7 +4,10 @@
 import type { Allocation } from '@serai/api';
 import { clientStatus, isClientTerminal, isServerTerminal } from '#model';
 
-/** kept: counts; failed: counts unless it can be rescheduled; gone: has ended and counts no more */
+/**
+ * Whether an allocation counts toward its group. `kept`: it counts. `failed`: it counts unless it can be rescheduled.
+ * `gone`: it has ended and no longer counts.
+ */
 export type Standing = 'kept' | 'failed' | 'gone';
 
 export function standingOf(alloc: Allocation, isBatch: boolean): Standing {

@@ -17,8 +17,8 @@ export interface ExcessInput {
 }
 
 /**
- * Those whose place a promoted canary took, in any case. Then, as many as are too many: those that failed for good, those
- * that move anyway, second ones of a name, the highest indexes.
+ * Chooses the allocations to stop. Those replaced by a promoted canary always stop. Any excess is then taken from
+ * permanently failed ones, migrating ones, duplicates of a name, and the highest indexes, in that order.
  */
 export function stopExcess(input: ExcessInput): Allocation[] {
   let excess = input.untainted.length + input.migrate.length - input.count;

@@ -23,14 +23,9 @@ export function taintedNodes(state: StateView, allocs: readonly Allocation[]): T
   return tainted;
 }
 
-/**
- * untainted: its node is fine, or it has ended anyway
- * migrate: the drainer wants it elsewhere
- * lost: it can't be running any more
- * disconnecting: its client went out of reach just now and may come back
- * reconnecting: its client came back
- * ignore: out of reach, known, waiting
- */
+// Allocations grouped by the state of their node.
+//
+//
 export interface TaintSets {
   readonly untainted: Allocation[];
   readonly migrate: Allocation[];

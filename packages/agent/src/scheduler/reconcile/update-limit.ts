@@ -14,7 +14,10 @@ export interface UpdateLimitInput {
   readonly isCanarying: boolean;
 }
 
-/** max_parallel, less those of the deployment whose health is not known yet; none once one of them is unhealthy. */
+/**
+ * Returns how many allocations may be updated now: `max_parallel` minus those in the deployment with unknown health, or
+ * 0 once one is unhealthy.
+ */
 export function updateLimit(input: UpdateLimitInput): number {
   const { group, running } = input;
   const { current, paused, failed } = input.progress;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Health checks of services.
+// Validates the health checks of services.
 
 import { formatDuration, type Service, type ServiceCheck, second } from '@serai/api';
 import { type ErrorList, quote } from '../error-list.ts';

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Consul Connect blocks of a service.
+// Validates a service's Consul Connect blocks.
 
 import type { ConsulConnect, Service } from '@serai/api';
 import { type ErrorList, quote } from '../error-list.ts';

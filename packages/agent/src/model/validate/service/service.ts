@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Services of groups and tasks: names, providers, ports and where they point.
+// Validates the services of groups and tasks: names, providers, ports and addresses.
 
 import type { Service, Task, TaskGroup } from '@serai/api';
 import { type ErrorList, quote } from '../error-list.ts';
@@ -10,7 +10,7 @@ import { validateConnect } from './connect.ts';
 
 const serviceName = /^[a-zA-Z0-9]([a-zA-Z0-9-]{0,61}[a-zA-Z0-9])?$/;
 
-/** Where a service stands. */
+/** The group and task that contain a service, with the port labels that it may use. */
 export interface ServiceOwner {
   readonly group: TaskGroup;
   /** undefined for a service of the group */

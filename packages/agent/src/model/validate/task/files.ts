@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What puts files into a task's directory: artifacts, templates, the dispatch payload.
+// Validates the blocks that put files in a task's directory: artifacts, templates and the dispatch payload.
 
 import type { Task, TaskArtifact, Template } from '@serai/api';
 import { type ErrorList, quote } from '../error-list.ts';

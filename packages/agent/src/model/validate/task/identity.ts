@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What a task may prove about itself: workload identities and Vault.
+// Validates a task's workload identities and Vault block.
 
 import type { Task, Vault, WorkloadIdentity } from '@serai/api';
 import { type ErrorList, quote } from '../error-list.ts';

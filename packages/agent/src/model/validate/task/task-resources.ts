@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What a task asks of its node, and its log files.
+// Validates a task's resources and log settings.
 
 import type { EphemeralDisk, LogConfig, RequestedDevice, Resources } from '@serai/api';
 import { type ErrorList, quote } from '../error-list.ts';

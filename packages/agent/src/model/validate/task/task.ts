@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// A task. Whether its driver exists and takes its configuration is known elsewhere.
+// Validates a task. Whether its driver exists and accepts its configuration is checked elsewhere.
 
 import { formatDuration, type Task, type TaskGroup } from '@serai/api';
 import { type ErrorList, quote } from '../error-list.ts';

@@ -7,7 +7,10 @@ import { csiAccessModes, csiAttachmentModes } from './volume.ts';
 /** Maximum length in characters of a CSI volume or plugin ID. Longer IDs are rejected. */
 export const maxCsiIdLength = 256;
 
-/** `made`: by its plugin; else the storage has it already. Empty: it can be stored. */
+/**
+ * Validates a CSI volume and returns the error messages. `made` means that its plugin creates it, as opposed to
+ * registering an existing one.
+ */
 export function validateCsiVolume(
   volume: CSIVolume,
   { made }: { readonly made: boolean },

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What a volume must be like that is made on request.
+// Validates dynamic host volumes.
 
 import type { HostVolume } from '@serai/api';
 import { quote } from '../error-list.ts';
@@ -20,7 +20,10 @@ export function isVolumePlugin(name: string): boolean {
   return pluginName.test(name);
 }
 
-/** `made`: by a plugin; else it is there already, and is registered. */
+/**
+ * Validates a dynamic host volume and returns the error messages. `made` means that a plugin creates it, as opposed to
+ * registering an existing one.
+ */
 export function validateHostVolume(volume: HostVolume, { made }: { readonly made: boolean }): string[] {
   const errors: string[] = [];
   const addIf = (wrong: boolean, text: string): void => {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Volumes of a group, their mounts in tasks, and tasks that are themselves volume plugins.
+// Validates a group's volumes, their mounts in tasks, and tasks that are volume plugins.
 
 import type { Job, Static, Task, TaskCSIPluginConfig, TaskGroup, VolumeRequest } from '@serai/api';
 import { isSystemLike } from '../../job-status.ts';

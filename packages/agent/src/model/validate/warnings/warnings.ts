@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What is allowed but probably not meant.
+// Warnings about job settings that are valid but probably unintended.
 
 import { Job, type Task, TaskGroup } from '@serai/api';
 import type { Slices } from '#base';

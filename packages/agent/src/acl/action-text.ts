@@ -40,8 +40,8 @@ const forms = `Write it as one of:
   management`;
 
 /**
- * The other way round; quotes, `on` and `of` may be left out. Where no namespace is named it is the given one.
- * Throws an AppError `invalid` that says what can be written.
+ * Parses an action such as `submit-job on namespace "prod"`. Quotes, `on` and `of` are optional, and the namespace
+ * defaults to `defaultNamespace`. @throws AppError `invalid` that describes the syntax
  */
 export function parseAction(text: string, defaultNamespace = 'default'): Action {
   const words = new Words(text);

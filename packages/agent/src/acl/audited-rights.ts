@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// From a line of the audit log to the rights that the call needed.
+// Derives the permissions that a call needed from its audit log line.
 
 import { AppError } from '#base';
 import { parseAction } from './action-text.ts';
@@ -13,7 +13,7 @@ export interface LoggedNeed {
   readonly namespace: string;
 }
 
-/** undefined: the line does not say it exactly enough. */
+/** Returns the permissions that an audited call needed, or undefined if the line is not specific enough. */
 export function rightsOfLine({ rights, capability, namespace }: LoggedNeed): UsedRight[] | undefined {
   if (rights.length > 0) return actionsOf(rights, namespace);
   if (capability === 'none' || capability.startsWith('any token')) return [];

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What the rest of the agent asks of an access control list: one question, one decision, and why.
+// The ACL interface for the rest of the agent: actions, decisions and their explanations.
 
 import type {
   Coarse,
@@ -12,8 +12,8 @@ import type {
 export type { Coarse, HostVolumeCapability, NamespaceCapability, NodePoolCapability, VariableCapability };
 
 /**
- * What somebody wants to do, on the object as it was loaded. `*` as a namespace, or as the path of a variable: in any of
- * them, so whether there is something to list; what is listed is then asked for one by one.
+ * An operation to authorize, on the object as it was loaded. `*` as a namespace or variable path means any, which tests
+ * whether there is something to list. Listed objects are then authorized one by one.
  */
 export type Action =
   | { readonly on: 'namespace'; readonly namespace: string; readonly capability: NamespaceCapability }
@@ -51,7 +51,7 @@ export interface Decision {
   readonly remedy: string;
 }
 
-/** The rights of one identity, compiled. There is always one: who has no rights has one that refuses everything. */
+/** The compiled permissions of one identity. Every identity has one, even if it denies everything. */
 export interface Acl {
   readonly management: boolean;
   /** The hot path: no allocation, no explanation. */

@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: MPL-2.0
-// From what was done to the smallest policy that allows it: names as they are, no patterns, no coarse words.
+// Generates the least-privilege policy for a set of recorded actions, with exact names, no wildcards and no
+// coarse-grained `policy` values.
 
 import { describeAction } from './action-text.ts';
 import type { Action, Coarse } from './contract.ts';
 import { coarseText, namedText, namespaceText } from './policy-text.ts';
 
-/** A right that somebody has used: what was asked when it was allowed. */
+/** A permission that was used: an action that was requested and allowed. */
 export type UsedRight = Action;
 
 const levels = ['list', 'read', 'write'] as const;
@@ -95,8 +96,8 @@ const grantsWord = (words: ReadonlySet<string>, word: string): boolean =>
   words.has(word) || (word === 'list' && words.has('read'));
 
 /**
- * The text of a policy; the order of what was used is no matter. '' when nothing was used. What only a management token
- * may do can't be in a policy: a comment says so.
+ * Generates a policy that allows the given actions, regardless of their order, or '' if there are none. Actions that
+ * need a management token are noted in a comment.
  */
 export function generatePolicy(rights: Iterable<UsedRight>): string {
   const used = new Used();

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Names that binding rules make of what is known of somebody who logs in: `team-${value.project}`. An expression may compare
-// and choose, as Nomad's may; it has no functions, and what the values say is data.
+// Name templates of binding rules, filled in from a login's claims: `team-${value.project}`. As in Nomad, expressions
+// may use comparisons and conditionals. They have no functions, and claim values are never evaluated.
 
 import { AppError } from '#base';
 import {
@@ -16,10 +16,10 @@ import {
   Source,
 } from '#hcl';
 
-/** undefined: something in it has no value */
+/** Renders a binding rule's name from claim values. Returns undefined if a referenced value is missing. */
 export type NameTemplate = (values: Readonly<Record<string, string>>) => string | undefined;
 
-/** @throws AppError `invalid` */
+/** Parses a binding rule's name template. @throws AppError `invalid` */
 export function parseNameTemplate(text: string): NameTemplate {
   if (!text.includes('${')) return () => text;
   const expression = parsed(text);

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Names with `*` in them: any number of any characters, at any place. There is no other wildcard and no escape.
+// Glob patterns in ACL policies. `*` matches any characters at any position. There are no other wildcards and no
+// escapes.
 
 export class Pattern {
   readonly text: string;

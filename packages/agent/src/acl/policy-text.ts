@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Policies as text.
+// Formats ACL rules as HCL.
 
 export interface NamespaceText {
   readonly name: string;
@@ -20,7 +20,7 @@ export function namespaceText({ name, capabilities, variables }: NamespaceText):
   return `namespace ${JSON.stringify(name)} {\n${lines.join('\n')}\n}\n`;
 }
 
-/** A node pool or a host volume. */
+/** Formats the policy block of a node pool or a host volume as HCL. */
 export function namedText(type: string, name: string, capabilities: readonly string[]): string {
   return `${type} ${JSON.stringify(name)} {\n  ${capabilitiesText(capabilities)}\n}\n`;
 }

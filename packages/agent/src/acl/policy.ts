@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// A policy after it was read.
+// The types of a parsed ACL policy.
 
 import type { Subject } from './words.ts';
 

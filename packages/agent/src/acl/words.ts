@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// The words of the policy language: what may stand where, and which capabilities the coarse words stand for.
+// The vocabulary of ACL policies: the valid capabilities of each block, and what the coarse-grained `policy` values
+// expand to.
 
 import type {
   Coarse,
@@ -9,10 +10,10 @@ import type {
   VariableCapability,
 } from './contract.ts';
 
-/** Takes everything away, whatever else is granted for the same pattern. */
+/** The `deny` capability, which overrides everything else granted for the same pattern. */
 export const deny = 'deny';
 
-/** What a rule speaks of. */
+/** The kind of resource that an ACL rule applies to. */
 export type Subject = 'namespace' | 'variable' | 'node-pool' | 'host-volume' | Coarse;
 
 export interface Vocabulary {
@@ -128,7 +129,7 @@ const partsOf: Readonly<Record<string, readonly string[]>> = {
   'dispatch-job': ['force-periodic-job'],
 };
 
-/** The capability that a word of a later version is a part of. */
+/** Returns the broader capability that includes a fine-grained capability from a later Nomad version. */
 export function wholeOf(word: string): string | undefined {
   return Object.keys(partsOf).find((whole) => partsOf[whole]?.includes(word));
 }

@@ -5,7 +5,7 @@ import { compileAcl } from './compile/compile-acl.ts';
 import type { Acl } from './contract.ts';
 import type { ParsedPolicy, PolicyRule } from './policy.ts';
 
-/** Of a verified identity. */
+/** The claims of a verified workload identity that determine its permissions. */
 export interface WorkloadClaims {
   readonly namespace: string;
   /** Of the parent, when a dispatched or periodic job runs. */
@@ -16,9 +16,9 @@ export interface WorkloadClaims {
 }
 
 /**
- * The rights of a task: it reads the variables of its job, its group and itself, and `nomad/jobs`, which all jobs of the
- * namespace share. Everything else comes from the policies that are attached to the job. Names count as they are, not as
- * patterns: job `web` has nothing of job `web-admin`.
+ * Returns a task's permissions. It may read the variables of its job, its group and itself, and `nomad/jobs`, which the
+ * namespace's jobs share. Everything else comes from policies attached to the job. Names are matched exactly, so job
+ * `web` has no access to `web-admin`.
  */
 export function workloadAcl(claims: WorkloadClaims, attached: readonly ParsedPolicy[]): Acl {
   const rules = pathsOf(claims).map((path) => ownRule(claims.namespace, path));

@@ -20,7 +20,7 @@ import { type AuditFilter, Filters } from './filter.ts';
 import type { Sink } from './sinks/sink.ts';
 import { SinkQueue } from './sinks/sink-queue.ts';
 
-/** Milliseconds between signed lines, while there is something to sign. */
+/** Interval in milliseconds between signature lines in the audit log, while there are unsigned lines. */
 export const sealIntervalMs = 5_000;
 
 export interface AuditSink {

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// The door to the audit log for everything that takes calls: one `begin` before, one `end` after.
+// The interface through which request handlers write to the audit log: one `begin` before a call and one `end` after
+// it.
 
 import type { AuditedCall, AuditedOutcome, AuditedSubject } from './call.ts';
 
@@ -19,7 +20,7 @@ export interface Auditor {
   begin(call: AuditedCall): AuditRecord;
 }
 
-/** Records nothing. */
+/** An Auditor that records nothing. */
 export const noAuditor: Auditor = { begin: () => nothing };
 
 const nothing: AuditRecord = { id: '', ready: undefined, about: () => {}, end: () => {} };

@@ -4,7 +4,7 @@
 
 import type { ErrorCode } from '#base';
 
-/** Who calls, as far as it is known when the call comes in. */
+/** The caller of an audited request, as far as it is known when the request arrives. */
 export interface AuditedCaller {
   /** public half of the token; '' for the anonymous identity */
   readonly accessorId: string;
@@ -60,7 +60,10 @@ export interface AuditedOutcome {
   readonly rights?: readonly string[];
 }
 
-/** How failures are called in the log: fixed words, since the text that the caller got may repeat what was sent. */
+/**
+ * The audit log's fixed description of each error code. Actual error messages are not logged, because they may echo the
+ * request.
+ */
 export const failureTexts: Readonly<Record<ErrorCode, string>> = {
   invalid: 'invalid request',
   unauthenticated: 'authentication failed',

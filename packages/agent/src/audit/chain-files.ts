@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What a chain needs from the disk: the key that signs it, and where it stood when the agent last ran.
+// The audit chain's persistent data: its signing key, and its head when the agent last ran.
 
 import { generateKeyPairSync, type KeyObject } from 'node:crypto';
 import { open, readFile } from 'node:fs/promises';
@@ -16,7 +16,7 @@ const headFile = 'head.json';
  */
 const maxTailBytes = 64 * 1024;
 
-/** Makes the key when there is none. */
+/** Loads the audit log's signing key from a directory, creating it if necessary. */
 export async function loadSigningKey(directory: string): Promise<KeyObject> {
   await makeDurableDirectory(directory, 0o700);
   const path = join(directory, keyFile);

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
-// Ties the lines of a log together. Each line ends with its number, the hash of the line before and its own hash, so
-// that a line can't be changed, removed or moved without a trace; signed lines in between keep anybody without the key
-// from computing all of it anew.
+// The audit log's hash chain. Each line ends with its sequence number, the previous line's hash and its own hash, so
+// changing, removing or moving a line is detectable. Periodic signed lines prevent anyone without the key from
+// recomputing the chain.
 
 import { createPrivateKey, createPublicKey, hash, type KeyObject, sign, verify } from 'node:crypto';
 
@@ -17,7 +17,7 @@ export interface ChainLink extends ChainHead {
   readonly prev: string;
 }
 
-/** Adds links; the caller writes the lines in this order. */
+/** Appends hash chain fields to audit lines. The caller must write the lines in the same order. */
 export class Chain {
   #head: ChainHead;
 
@@ -51,7 +51,7 @@ export interface ReadLink {
   readonly whole: boolean;
 }
 
-/** undefined: this is no line of a chain. */
+/** Parses the hash chain fields of an audit line. Returns undefined if it has none. */
 export function readLink(line: string): ReadLink | undefined {
   const match = ending.exec(line);
   if (!match) return undefined;

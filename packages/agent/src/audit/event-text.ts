@@ -20,7 +20,7 @@ function list(name: string, values: readonly string[] | undefined): string {
 const optional = (name: string, value: string | undefined): string =>
   value === undefined || value === '' ? '' : `,"${name}":${quoted(value)}`;
 
-/** What both lines of a call have in common; made once. */
+/** The preformatted JSON that a call's two audit lines share. */
 export interface CallText {
   readonly id: string;
   readonly middle: string;
@@ -47,7 +47,7 @@ export function callText(id: string, call: AuditedCall): CallText {
   return { id, middle: `${auth}},${request}},${action}}` };
 }
 
-/** Without the closing brace: the chain adds its own fields. */
+/** Formats the audit event for a received call, without the closing brace, because the chain appends its own fields. */
 export function receivedText(call: CallText, at: string): string {
   return `${head(call, stages.received, at)},${call.middle}}`;
 }

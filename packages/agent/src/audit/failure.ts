@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What the log says of an error.
+// Converts an error into an audit outcome.
 
 import { AppError, type ErrorCode } from '#base';
 import type { AuditedOutcome } from './call.ts';
@@ -14,7 +14,7 @@ const codeOf: Readonly<Record<number, ErrorCode>> = {
   429: 'limit',
 };
 
-/** `status` and `text`: what the caller gets. */
+/** Builds the audit outcome of a failed call. `status` and `text` are what the caller receives. */
 export function failedOutcome(
   error: unknown,
   { status, text }: { status: number; text: string },

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: MPL-2.0
-// What is left out of the log, by the words of Nomad's filters: endpoint, stage and operation, with `*`.
+// Audit log filters, as in Nomad: exclude events by endpoint, stage and operation, with `*` wildcards.
 
 import type { AuditedCall, Stage } from './call.ts';
 
-/** An empty list stands for all. A call that matches all three is not recorded. */
+/** An audit filter. A call that matches all three lists is not recorded, and an empty list matches everything. */
 export interface AuditFilter {
   readonly endpoints: readonly string[];
   readonly stages: readonly string[];
@@ -40,7 +40,7 @@ function anyOf(patterns: readonly string[]): Matcher {
   return (text) => all.some((matches) => matches(text));
 }
 
-/** `*` stands for any characters; upper and lower case are the same. */
+/** Compiles a case-insensitive pattern in which `*` matches any characters. */
 export function glob(pattern: string): Matcher {
   const parts = pattern.toLowerCase().split('*');
   const [first = '', ...rest] = parts;

@@ -48,7 +48,10 @@ const sameThing: Readonly<Record<string, string>> = {
 
 const known = new Map<string, string>();
 
-/** `name` comes from a declaration, never from a request: there are only so many. */
+/**
+ * Returns the audit log's operation name for a route or RPC method. Results are cached, so `name` must come from a
+ * declaration, never from a request.
+ */
 export function operationName(name: string): string {
   const found = known.get(name);
   if (found !== undefined) return found;

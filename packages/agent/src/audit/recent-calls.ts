@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What was changed, refused, or read that is secret, lately: for people who ask in the web UI. The log itself has everything; this
-// is kept in memory, also where there is no log.
+// Keeps recent writes, denials and secret reads in memory for the web UI, even if no audit log is configured.
 
 import { type Clock, systemRandom } from '#base';
 import type { Auditor, AuditRecord } from './auditor.ts';

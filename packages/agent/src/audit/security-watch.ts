@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Counts and logs what was refused, whether or not there is an audit log: what alerts and `grep` look for.
+// Counts and logs denied calls for alerting, whether or not an audit log is configured.
 
 import type { Clock, Logger, Metrics } from '#base';
 import type { Auditor, AuditRecord } from './auditor.ts';

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: MPL-2.0
-// What every engine asks of a batch before it looks at its own state.
+// Checks that every engine applies to a batch before it consults its own state.
 
 import { AppError } from '#base';
 import type { Batch, BatchLimits } from './contract.ts';
 
-/** Size of a batch as the limits count it. */
+/** Returns the size of a batch's keys and values in bytes, as the batch limits count it. */
 export function batchBytes(batch: Batch): number {
   let bytes = 0;
   for (const { key, value } of batch.changes) bytes += Buffer.byteLength(key) + (value?.length ?? 0);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Newest committed batches for those who follow them. Older ones must be read as rows.
+// Buffers the most recent committed batches for followers. A follower that is further behind must reload all rows.
 
 import { AppError } from '#base';
 import type { Change, CommittedBatch } from './contract.ts';

@@ -15,7 +15,7 @@ export function batchPayloadBytes(changes: readonly Change[]): number {
   return indexBytes + changesBytes(changes);
 }
 
-/** `payload` has the size that `batchPayloadBytes` says. */
+/** Encodes a batch into `payload`, which must have the size that `batchPayloadBytes` returns. */
 export function writeBatch(payload: Buffer, { index, changes }: CommittedBatch): void {
   payload.writeBigUInt64LE(BigInt(index), 0);
   writeChanges(payload, changes, indexBytes);

@@ -40,7 +40,10 @@ export interface CommittedBatch {
 
 export type Leadership = 'leader' | 'follower';
 
-/** All rows at one index. Read them, once, to the end or to a `break`: they may hold files open until then. */
+/**
+ * All rows at one index. Iterate over them once, to the end or to a `break`, because they may hold files open until
+ * then.
+ */
 export interface RowsAt {
   readonly index: number;
   readonly rows: AsyncIterable<Row>;

@@ -44,7 +44,7 @@ export function encodeFrame(kind: FrameKind, payload: Uint8Array): Buffer {
   return sealFrame(kind, frame);
 }
 
-/** Writes the header into the room that was left for it before a payload. */
+/** Fills in the header of a frame whose payload is already in the buffer. */
 export function sealFrame(kind: FrameKind, frame: Buffer): Buffer {
   frame.writeUInt32LE(magic, 0);
   frame.writeUInt32LE(kind, 4);
@@ -60,7 +60,7 @@ export interface FrameHeader {
   readonly crc: number;
 }
 
-/** undefined: not a header, or a damaged one. */
+/** Parses a frame header. Returns undefined if it is not one or is damaged. */
 export function parseFrameHeader(bytes: Buffer): FrameHeader | undefined {
   if (bytes.readUInt32LE(0) !== magic || bytes.readUInt32LE(16) !== crc32(bytes.subarray(0, 16))) {
     return undefined;
@@ -79,7 +79,7 @@ export type FrameEnd =
   /** a header or payload does not match its checksum */
   | 'damaged';
 
-/** Reads frames from chunks of bytes. After an end it must not be asked again. */
+/** Reads frames from chunks of bytes. It must not be used again after it reports an end. */
 export class FrameReader {
   readonly #source: AsyncIterator<Buffer>;
   #chunks: Buffer[] = [];

@@ -3,7 +3,7 @@
 
 import type { Leadership } from './contract.ts';
 
-/** Says `leader` and then waits until the signal or `ended` fires. */
+/** Leadership stream of a single-server engine: yields `leader`, then waits until one of the signals aborts. */
 export async function* alwaysLeader(
   ...ends: readonly (AbortSignal | undefined)[]
 ): AsyncGenerator<Leadership> {

@@ -89,7 +89,7 @@ export async function openEngine(
 
 type ManagedOptions = Extract<EngineOptions, { kind: 'managed' }>;
 
-/** Not started. */
+/** Creates a managed etcd for this server without starting it. */
 export function makeManagedEtcd(
   options: ManagedOptions,
   { region, serverId, directory }: EnginePlace,

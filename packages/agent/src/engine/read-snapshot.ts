@@ -5,7 +5,7 @@ import type { Readable } from 'node:stream';
 import type { RowsAt } from './contract.ts';
 import { damagedSnapshot, decodeRowStream } from './row-stream.ts';
 
-/** As `Engine.readSnapshot`. */
+/** Decodes a snapshot stream into rows, like `Engine.readSnapshot` but without an engine. */
 export function readSnapshot(from: Readable): Promise<RowsAt> {
   return decodeRowStream(from, damagedSnapshot);
 }

@@ -53,15 +53,15 @@ function json(value: unknown): Buffer {
   return Buffer.from(JSON.stringify(value), 'utf8');
 }
 
-/** Makes the error that says what is wrong with this stream. */
+/** Creates the error for a damaged row stream, given the reason. */
 export type Damaged = (why: string) => AppError;
 
 export const damagedSnapshot: Damaged = (why) =>
   new AppError('invalid', `the snapshot is damaged: ${why}. Nothing was changed; use another copy of it`);
 
 /**
- * Reads the header at once and the rows while they are asked for. Anything wrong throws what `damaged` makes; the rows
- * end without an error only after the trailer was checked.
+ * Decodes a row stream: the header immediately, and the rows on demand. Damage throws the error from `damaged`.
+ * Iteration completes only after the trailer is verified.
  */
 export async function decodeRowStream(chunks: AsyncIterable<Buffer>, damaged: Damaged): Promise<RowsAt> {
   const reader = new FrameReader(chunks);

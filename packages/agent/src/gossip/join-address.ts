@@ -5,7 +5,7 @@ import { isIPv6 } from 'node:net';
 import { AppError } from '#base';
 import type { Address } from './codec/address.ts';
 
-/** @throws AppError `invalid` */
+/** Parses a gossip join address, using `defaultPort` if it has none. @throws AppError `invalid` */
 export function parseJoinAddress(text: string, defaultPort: number): Address {
   const written = text.trim().split('/').at(-1) ?? '';
   if (/\bprovider=/.test(text)) {

@@ -29,7 +29,7 @@ export interface VersionRange {
   readonly current: number;
 }
 
-/** `reap`: forgotten after it had failed or left. */
+/** A change in gossip membership. `reap` means that a failed or departed member was removed from the list. */
 export interface MemberChange {
   readonly kind: 'join' | 'leave' | 'failed' | 'update' | 'reap';
   readonly member: Member;

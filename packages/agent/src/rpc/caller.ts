@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// How the rest of the agent sees RPC: a thing that can be called, whoever answers.
+// The interface through which the rest of the agent makes RPCs, whether they are served locally or remotely.
 
 import type { ReplyOf, RequestOf, RpcMethod, StreamMethod } from '@serai/api';
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What a handler is told about the call it serves.
+// The context that an RPC handler receives about its call.
 
 import type { ReplyOf, RequestOf, RpcMethod, StreamMethod } from '@serai/api';
 import type { PeerIdentity } from '#pki';
@@ -29,7 +29,10 @@ export type Handler<M extends RpcMethod> = (
   context: RpcContext,
 ) => Promise<ReplyOf<M>> | ReplyOf<M>;
 
-/** The stream closes when the promise settles; a rejection reaches the caller as the method's error frame. */
+/**
+ * Handler of a streaming RPC. The stream closes when the promise settles, and a rejection reaches the caller as the
+ * method's error frame.
+ */
 export type StreamHandler<M extends StreamMethod> = (
   args: RequestOf<M>,
   stream: RpcStream,

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// One signal for "the caller gave up" and "it took too long".
+// Combines the caller's cancellation and a timeout into one abort signal.
 
 import { AppError, type Clock } from '#base';
 import type { CallOptions } from './caller.ts';

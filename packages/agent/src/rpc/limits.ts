@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Numbers of the RPC protocol and bounds on what a peer can make us hold.
+// Constants of the RPC protocol, and limits on how much memory a peer can consume.
 
 export interface MessageLimits {
   /**
@@ -37,7 +37,7 @@ export const selector = {
   join: 0x4a,
 } as const;
 
-/** For those who want to see what the port serves. */
+/** The first byte that selects TLS on the RPC port, for code that inspects the port's certificate. */
 export const tlsSelector: number = selector.tls;
 
 /** Default RPC port, used when an address has none. */

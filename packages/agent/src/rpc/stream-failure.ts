@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// How a failing stream handler tells its caller, and how a caller reads it back.
+// Encodes a stream handler's failure as an error frame, and decodes it for the caller.
 
 import type { StreamErrWrapper, StreamMethod } from '@serai/api';
 import { AppError } from '#base';

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Errors on the wire are texts. A status survives as `RPC Error:: <status>,<message>` at the very start of the text.
+// Converts between AppError and RPC error strings. An HTTP status is preserved as the prefix `RPC Error::
+// <status>,<message>`.
 
 import { AppError, type ErrorCode } from '#base';
 
@@ -18,7 +19,7 @@ const codeOfStatus: Readonly<Record<number, ErrorCode>> = {
   501: 'unsupported',
 };
 
-/** A server that is about to end gives back what waits for a change. Any other can take it. */
+/** The error with which a stopping server ends its blocking queries. They can be retried on any other server. */
 export const leavingText = 'this server is stopping';
 
 /** Texts without a status whose meaning a caller must still be able to tell. Matched anywhere in the text. */
@@ -45,13 +46,13 @@ export function codeForStatus(status: number): ErrorCode {
 /** Before the text of a refusal: under which id its reason is kept. Who knows nothing of it looks at the end only. */
 const refusalPrefix = /^request ([0-9a-f]{1,64}): /;
 
-/** The text of an error for another agent. */
+/** Returns an error's message for another agent, prefixed with its request ID if it has one. */
 export function withRequestId(error: AppError): string {
   const id = error.context['requestId'];
   return typeof id === 'string' ? `request ${id}: ${error.message}` : error.message;
 }
 
-/** Takes the id off again. */
+/** Splits the request ID prefix that `withRequestId` added from an error message. */
 export function withoutRequestId(text: string): {
   readonly message: string;
   readonly context: { requestId?: string };
@@ -61,12 +62,15 @@ export function withoutRequestId(text: string): {
   return { message: text.slice(found[0].length), context: { requestId: found[1] } };
 }
 
-/** Errors of status 500 travel as plain text, as Nomad's do. */
+/** Encodes an error for the RPC wire. Errors with status 500 are sent as plain strings, as in Nomad. */
 export function toWireText(error: AppError): string {
   return error.status === 500 ? error.message : `${codedPrefix}${error.status},${withRequestId(error)}`;
 }
 
-/** The error a peer sent. `hop`: it came through a connection pool, so a plain text gets the pool's prefix. */
+/**
+ * Decodes an RPC error string from a peer. With `hop`, it came through a connection pool, so a plain string gets the
+ * pool's prefix.
+ */
 export function fromWireText(text: string, options: { hop?: boolean } = {}): AppError {
   const coded = /^RPC Error:: (\d{3}),/.exec(text);
   if (coded) {
@@ -80,7 +84,7 @@ export function fromWireText(text: string, options: { hop?: boolean } = {}): App
   return new AppError(known?.[1] ?? 'internal', message);
 }
 
-/** The connection failed while a call was under way or before it was sent. */
+/** Creates the error for a connection that failed before a call was sent (`dial`) or during it (`lost`). */
 export function connectionError(
   kind: 'dial' | 'lost',
   text: string,
@@ -92,7 +96,10 @@ export function connectionError(
   });
 }
 
-/** `dial`: nothing was sent. `lost`: the other side may have acted on it. */
+/**
+ * Classifies a connection error: `dial` if nothing was sent, `lost` if the peer may have acted on the call, and
+ * undefined for other errors.
+ */
 export function connectionFailure(error: unknown): 'dial' | 'lost' | undefined {
   if (!(error instanceof AppError)) return undefined;
   const kind = error.context['connection'];
@@ -103,7 +110,10 @@ export function isLeaving(error: AppError): boolean {
   return error.message.includes(leavingText);
 }
 
-/** The server that was asked could not reach the one that had to answer. Nothing was sent there; another may reach it. */
+/**
+ * Whether a server failed to forward a call because it could not reach the target. Nothing was sent there, so another
+ * server can be tried.
+ */
 export function isStranded(error: AppError): boolean {
   return connectionFailure(error) === undefined && error.message.includes('failed to get conn');
 }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Two ways to run a schedule: to its end at once, or waiting for each plan.
+// Runs a scheduler, either synchronously or awaiting the result of each plan.
 
 import type { Evaluation } from '@serai/api';
 import type { Plan, PlanResult } from '#model';
@@ -21,7 +21,7 @@ export interface AsyncOptions extends SchedulerDeps {
 
 const oneTurn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
-/** For tests, benches and `job plan`. */
+/** Processes an evaluation synchronously, for tests, benchmarks and `job plan`. */
 export function processEvalSync(evaluation: Evaluation, options: SyncOptions): Outcome {
   const steps = schedule(evaluation, options.state, options);
   let step = steps.next();
@@ -29,7 +29,7 @@ export function processEvalSync(evaluation: Evaluation, options: SyncOptions): O
   return step.value;
 }
 
-/** For a server's worker. Never runs for more than some 20 ms without letting others work. */
+/** Processes an evaluation in a server's worker. It yields to the event loop at least every 20 ms or so. */
 export async function processEval(evaluation: Evaluation, options: AsyncOptions): Promise<Outcome> {
   const steps = schedule(evaluation, options.state, options);
   let step = steps.next();
@@ -42,7 +42,7 @@ export async function processEval(evaluation: Evaluation, options: AsyncOptions)
   return step.value;
 }
 
-/** The answer of an applier that accepts everything and commits nothing: for `job plan`. */
+/** Returns the result of accepting a whole plan without committing it, for `job plan`. */
 export function acceptPlan(plan: Plan): PlanResult {
   return {
     nodeUpdate: plan.nodeUpdate,

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Root keys that are open in memory. The set is replaced as a whole, so nobody ever sees half of a change.
+// The unwrapped root keys in memory. The set is replaced atomically.
 
 import { AppError, type Random } from '#base';
 import type { RootKey, SigningAlgorithm, SigningKey } from './root-key.ts';
@@ -7,7 +7,7 @@ import { openBytes, sealBytes } from './sealed-text.ts';
 
 const prefix = 'serai-sealed-2';
 
-/** What seals small secrets before they come into the state, and opens them. */
+/** Encrypts small secrets before they are stored in the state, and decrypts them. */
 export interface Sealer {
   /**
    * @param purpose what the text is and whose: `token 4f1c…`. It opens for the same purpose only.
@@ -18,7 +18,7 @@ export interface Sealer {
   open(sealed: string, purpose: string): string;
 }
 
-/** Id of the root key that opens a sealed text; undefined: it is not sealed by one. */
+/** Returns the ID of the root key that encrypted a string, or undefined if no root key did. */
 export function rootKeyIdOf(sealed: string): string | undefined {
   const [kind, id, body] = sealed.split('.');
   return kind === prefix && id && body ? id : undefined;

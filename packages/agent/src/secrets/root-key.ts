@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: MPL-2.0
-// A root key: what seals data, and what signs workload identities. It leaves memory wrapped only.
+// A root key, which encrypts data and signs workload identities. It leaves memory only in wrapped form.
 
 import { createPrivateKey, createPublicKey, generateKeyPair, type KeyObject } from 'node:crypto';
 import { promisify } from 'node:util';
 import { AppError, type Random } from '#base';
 import { dataKeyBytes } from './sealed-text.ts';
 
-/** In this order they are preferred by who only says that it wants a signature. */
+/** The algorithms for signing workload identities, in order of preference. */
 export type SigningAlgorithm = 'EdDSA' | 'RS256';
 
 export interface SigningKey {
@@ -23,7 +23,7 @@ export interface RootKey {
   readonly signing: readonly SigningKey[];
 }
 
-/** What everybody may know of a signing key: its part of a JWK set, and of the row in state. */
+/** The public part of a signing key, as it appears in the JWK set and in the state. */
 export interface PublicSigningKey {
   readonly id: string;
   readonly algorithm: SigningAlgorithm;
@@ -35,7 +35,10 @@ const rsaBits = 2048;
 /** PKCS #8 around the 32 bytes of an Ed25519 key (RFC 8410). */
 const ed25519Prefix = Buffer.from('302e020100300506032b657004220420', 'hex');
 
-/** RSA is for relying parties that know no EdDSA; making such a key takes some 100 ms of a processor. */
+/**
+ * Generates a root key. `rsa` adds an RSA signing key for relying parties without EdDSA, which takes about 100 ms of
+ * CPU time.
+ */
 export async function makeRootKey(options: { readonly rsa: boolean }, random: Random): Promise<RootKey> {
   const id = random.uuid();
   const seed = random.bytes(32);
@@ -43,7 +46,10 @@ export async function makeRootKey(options: { readonly rsa: boolean }, random: Ra
   return rootKeyOf(id, { dataKey: random.bytes(dataKeyBytes), seed, rsa });
 }
 
-/** Of Nomad: the same 32 bytes encrypt there and are the seed of the key that signs. @throws AppError `invalid` */
+/**
+ * Imports a root key from Nomad, where the same 32 bytes are the encryption key and the signing key's seed. @throws
+ * AppError `invalid`
+ */
 export function adoptedRootKey(id: string, seed: Uint8Array): RootKey {
   if (seed.length !== dataKeyBytes)
     throw new AppError(
@@ -70,7 +76,7 @@ function rootKeyOf(
   return { id, dataKey: parts.dataKey, signing };
 }
 
-/** The bytes that are wrapped. */
+/** Serializes a root key into the bytes that are then wrapped. */
 export function packRootKey(key: RootKey): Uint8Array {
   const derOf = (algorithm: SigningAlgorithm): Buffer | undefined =>
     key.signing.find((each) => each.algorithm === algorithm)?.key.export({ type: 'pkcs8', format: 'der' }) as
@@ -85,7 +91,7 @@ export function packRootKey(key: RootKey): Uint8Array {
   );
 }
 
-/** @throws AppError `internal` when the bytes are no root key. */
+/** Parses the bytes that `packRootKey` produced. @throws AppError `internal` if they are not a root key */
 export function unpackRootKey(id: string, bytes: Uint8Array): RootKey {
   try {
     const parts = JSON.parse(Buffer.from(bytes).toString()) as Readonly<Record<string, string | undefined>>;

@@ -6,13 +6,12 @@ import type { Random } from '#base';
 
 const nonceBytes = 12;
 const tagBytes = 16;
-/** Of every key that seals. */
+/** Size in bytes of every data encryption key. */
 export const dataKeyBytes = 32;
 
 /**
- * @param purpose what the plain text is for and whose it is: it opens for the same purpose only, so a sealed text that is
- * moved to another place is worth nothing there
- * @returns base64url
+ * Encrypts bytes with AES-256-GCM and returns base64url. `purpose` names the data's use and owner and must match on
+ * decryption, so a ciphertext that is copied elsewhere is useless.
  */
 export function sealBytes(
   plain: Uint8Array,
@@ -27,7 +26,9 @@ export function sealBytes(
   );
 }
 
-/** undefined: it was changed, or sealed with another key or for another purpose. */
+/**
+ * Decrypts the output of `sealBytes`. Returns undefined if it was modified, or encrypted with another key or purpose.
+ */
 export function openBytes(
   sealed: string,
   by: { readonly key: Uint8Array; readonly purpose: string },

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Policies → the rights of an identity.
+// Compiles policies into an identity's permissions.
 
 import { describeAction } from '../action-text.ts';
 import type { Acl, Action, Decision } from '../contract.ts';
@@ -24,15 +24,15 @@ class CompiledAcl implements Acl {
   }
 }
 
-/** The order of the policies is no matter. Without any, everything is refused. */
+/** Compiles policies, in any order, into an Acl. With no policies, everything is denied. */
 export function compileAcl(policies: readonly ParsedPolicy[], own?: ParsedPolicy): Acl {
   return new CompiledAcl(new RuleBook(policies, own));
 }
 
-/** For who has no rights: there is no identity without an Acl. */
+/** An Acl that denies everything, for identities without permissions. */
 export const denyAll: Acl = compileAcl([]);
 
-/** For management tokens, and for everybody while ACLs are off. */
+/** An Acl that allows everything, for management tokens and for all callers while ACLs are disabled. */
 export const managementAcl: Acl = {
   management: true,
   allows: () => true,

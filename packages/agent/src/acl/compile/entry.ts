@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: MPL-2.0
-// What all policies of an identity say about one pattern, taken together.
+// Merges the rules of all of an identity's policies for one pattern.
 
 import { Pattern } from '../pattern.ts';
 import type { ParsedPolicy, PolicyRule } from '../policy.ts';
 import { deny, type Subject } from '../words.ts';
 
-/** A rule with the policy it stands in. */
+/** An ACL rule with the name of the policy that contains it. */
 export interface SourceRule {
   readonly policy: string;
   readonly rule: PolicyRule;
@@ -62,7 +62,7 @@ function entriesOfPolicy(policy: ParsedPolicy): readonly Entry[] {
   return entries;
 }
 
-/** One entry per pattern. */
+/** Merges the rules of several policies into one entry per pattern, grouped by subject. */
 export function joinedEntries(policies: readonly ParsedPolicy[]): Map<Subject, Entry[]> {
   const groups = new Map<string, Entry[]>();
   for (const policy of policies) {
@@ -84,7 +84,10 @@ export function joinedEntries(policies: readonly ParsedPolicy[]): Map<Subject, E
   return joined;
 }
 
-/** Nearest first. Of equally near ones the one that denies, then by text, so that the order of policies is no matter. */
+/**
+ * Comparator that sorts ACL entries most specific first. Ties put denials first and then sort by text, so the order of
+ * policies does not matter.
+ */
 export function nearestFirst(a: Entry, b: Entry): number {
   if (a.literals !== b.literals) return b.literals - a.literals;
   if (a.denied !== b.denied) return a.denied ? -1 : 1;

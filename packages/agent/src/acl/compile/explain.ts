@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Why an action is allowed or refused.
+// Explains why an action is allowed or denied.
 
 import { describeAction } from '../action-text.ts';
 import type { Action, Decision } from '../contract.ts';

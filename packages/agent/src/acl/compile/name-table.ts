@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Which of the patterns speaks of a name. Exactly one does: the exact one, else the nearest; never several together.
+// Finds the one ACL pattern that applies to a name: the exact match, or else the most specific one. Patterns are never
+// combined.
 
 import { type Entry, nearestFirst } from './entry.ts';
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// What to add to an identity so that an action is allowed: the least that does it, and nothing gets lost by it.
-// A rule for an exact name hides the pattern that spoke of it before, so it repeats what that one granted.
+// Suggests the minimal rule that would allow an action without removing other permissions. A rule for an exact name
+// shadows the pattern that matched before, so it repeats that pattern's capabilities.
 
 import type { Action } from '../contract.ts';
 import { coarseText, namedText, namespaceText } from '../policy-text.ts';

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// All rules of one identity, and which of them decides about an action. Both the quick answer and the explanation ask here.
+// Holds all of an identity's ACL rules and finds the one that decides an action. Both the decision and its explanation
+// use it.
 
 import type { Action } from '../contract.ts';
 import type { Pattern } from '../pattern.ts';

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The same for variables, whose patterns have two parts: namespace and path.
+// Finds the one ACL rule that applies to a variable. These patterns have two parts: namespace and path.
 
 import { type Entry, nearestFirst } from './entry.ts';
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Expectations against policies.
+// Checks ACL policies against the expectations in a policy test file.
 
 import { compileAcl } from '../compile/compile-acl.ts';
 import type { Decision } from '../contract.ts';
@@ -14,7 +14,7 @@ export interface BrokenExpectation {
   readonly decision: Decision;
 }
 
-/** Those that do not hold. `policyOf` gives the policy that a test names. */
+/** Returns the expectations in a policy test file that fail. `policyOf` loads a policy that a test names. */
 export function brokenExpectations(
   file: ExpectationFile,
   policyOf: (path: string) => ParsedPolicy,
@@ -33,7 +33,7 @@ function brokenOf(test: PolicyTest, policies: readonly ParsedPolicy[]): BrokenEx
     }));
 }
 
-/** Three lines and more: what was expected, what is, and which rule makes it so. */
+/** Formats a failed expectation: the expected result, the actual result and the rule that decided. */
 export function formatBroken(broken: BrokenExpectation, fileName: string): string {
   const { expectation, decision } = broken;
   const word = (allowed: boolean): string => (allowed ? 'allow' : 'deny');
@@ -46,7 +46,7 @@ export function formatBroken(broken: BrokenExpectation, fileName: string): strin
   return lines.join('\n');
 }
 
-/** Which rule decided, in one sentence without an end. */
+/** Describes which rule made an ACL decision, as a sentence without a final period. */
 export function reasonOf(decision: Decision): string {
   const { rule } = decision;
   if (!rule) return decision.allowed ? 'management tokens may do everything' : 'no rule speaks of it';

@@ -48,7 +48,7 @@ const fileSchema = schemaOf([], { test: ['name'] });
 const testSchema = schemaOf(['policies', 'allow', 'deny'], { workload: [] });
 const workloadSchema = schemaOf(['namespace', 'job', 'group', 'task']);
 
-/** Throws an AppError `invalid` that shows everything that is wrong. */
+/** Parses a policy test file. @throws AppError `invalid` that lists all errors */
 export function parseExpectations(text: string, source: { readonly name: string }): ExpectationFile {
   const diagnostics = new Diagnostics();
   const file = parseHcl({ name: source.name, text }, { diagnostics, limits: inlineLimits });

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Text of a policy, HCL or JSON → rules. Strict: what the language does not know is an error with its place, since a
-// slip in a policy is a hole or a locked door.
+// Parses an ACL policy in HCL or JSON into rules. Anything unknown is an error with its position, since a typo in a
+// policy could grant or deny access by accident.
 
 import {
   Body,
@@ -53,7 +53,7 @@ function refuseForeign(body: RawBody, diagnostics: Diagnostics): void {
   }
 }
 
-/** Throws an AppError `invalid` that shows everything that is wrong. An empty text is a policy without rules. */
+/** Parses an ACL policy. An empty string is a policy without rules. @throws AppError `invalid` that lists all errors */
 export function parsePolicy(text: string, source: PolicySource): ParsedPolicy {
   const diagnostics = new Diagnostics();
   const file = parseHcl({ name: source.name, text }, { diagnostics, limits: policyLimits, dialect: 'hcl1' });

@@ -231,7 +231,7 @@ function checkCapability(word: string, on: Subject, attribute: Attribute): void 
   );
 }
 
-/** How messages and explanations name a rule. */
+/** Returns the label of a rule for messages and explanations, such as `namespace "prod"`. */
 export function titleOf(place: Place): string {
   const name = JSON.stringify(place.name);
   switch (place.on) {

@@ -11,7 +11,7 @@ export interface PlacedLine extends LinePlace {
   readonly text: string;
 }
 
-/** A log with the closed files that belong to it. */
+/** Returns the paths of an audit log's rotated files, oldest first, followed by the current file. */
 export async function filesOf(path: string): Promise<string[]> {
   return [...(await closedFiles(path)), path];
 }

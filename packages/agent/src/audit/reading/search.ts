@@ -3,7 +3,7 @@
 
 import { glob } from '../filter.ts';
 
-/** A call as the log has it. */
+/** A call as recorded in the audit log. */
 export interface LoggedCall {
   readonly id: string;
   /** RFC 3339 */
@@ -64,7 +64,7 @@ const textOf = (value: unknown): string => (typeof value === 'string' ? value : 
 
 const textsOf = (value: unknown): string[] => (Array.isArray(value) ? value.map(textOf) : []);
 
-/** undefined: the line tells of no call. */
+/** Parses an audit log line. Returns undefined if it does not describe a call. */
 export function readCall(line: string): LoggedCall | undefined {
   let raw: RawLine;
   try {
@@ -104,7 +104,7 @@ export function objectText({ object, job, program }: LoggedCall): string {
   return details === '' ? object : `${object} (${details})`;
 }
 
-/** Says of each call whether it is asked for. */
+/** Returns a predicate that tests logged calls against search criteria. */
 export function matcher(criteria: SearchCriteria): (call: LoggedCall) => boolean {
   const operation = criteria.operation === undefined ? undefined : glob(criteria.operation);
   return (call) => {
@@ -119,7 +119,7 @@ export function matcher(criteria: SearchCriteria): (call: LoggedCall) => boolean
   };
 }
 
-/** undefined while the call is not complete. */
+/** Classifies a logged call as `ok`, `denied` or `failed`. Returns undefined if it has not completed. */
 export function outcomeOf(call: LoggedCall): SearchCriteria['outcome'] {
   if (call.status === 0) return undefined;
   if (call.status === 401 || call.status === 403) return 'denied';

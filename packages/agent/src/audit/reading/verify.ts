@@ -4,7 +4,7 @@
 import type { KeyObject } from 'node:crypto';
 import { type ChainHead, type ChainLink, isSigned, keyId, readLink } from '../chain.ts';
 
-/** Where a line stands. */
+/** The file and line number of an audit log line. */
 export interface LinePlace {
   readonly file: string;
   /** counted from 1 */
@@ -51,7 +51,7 @@ interface Gap {
   readonly moved: Set<number>;
 }
 
-/** Feed it the lines in the order of the files. */
+/** Verifies an audit log's hash chain and signatures. It must receive the lines in file order. */
 export class Verifier {
   readonly #options: VerifyOptions;
   readonly #keyId: string;

@@ -131,7 +131,7 @@ function partsOf(path: string): { directory: string; stem: string; extension: st
   return { directory: dirname(path), stem: basename(path, extension), extension };
 }
 
-/** Closed files of this log, the oldest first. */
+/** Returns the paths of an audit log's rotated files, oldest first. */
 export async function closedFiles(path: string): Promise<string[]> {
   const { directory } = partsOf(path);
   const names = await readdir(directory).catch(() => []);

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// The queue in front of a sink: gathers lines while the last batch is being written, tries again what failed, and tells
-// those who wait.
+// The queue in front of an audit sink. It batches lines while a write is in progress, retries failures and notifies
+// waiting calls.
 
 import { AppError, type Clock, type Logger, type Metrics, type Timer } from '#base';
 import type { Sink } from './sink.ts';
@@ -15,7 +15,7 @@ export const sinkRetryMs = 1_000;
 
 const notRecorded = 'so this call was refused';
 
-/** It was refused by whoever had to record it, maybe on another machine: nothing has happened. */
+/** Whether a call was rejected, possibly on another machine, because it could not be audited. It then had no effect. */
 export const wasNotRecorded = (error: unknown): boolean => AppError.from(error).message.includes(notRecorded);
 
 export interface SinkQueueOptions {

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Where lines go, and the queue in front of it: batches while the last one is being written, tries again what failed,
-// and tells those who wait.
+// The interface of audit log destinations (sinks).
 
 export interface Sink {
   readonly name: string;

@@ -5,7 +5,7 @@
 import type { Clock } from '#base';
 import type { Sink } from './sink.ts';
 
-/** By their names in configurations; the number is part of the priority. */
+/** Syslog facility codes by their name in the configuration. The code is part of a message's priority. */
 export const syslogFacilities: Readonly<Record<string, number>> = {
   KERN: 0,
   USER: 1,
@@ -37,7 +37,7 @@ export interface SyslogSinkOptions {
   readonly pid: number;
 }
 
-/** Something that takes datagrams. */
+/** A socket that sends datagrams to syslog. */
 export interface MessageSocket {
   open(): Promise<void>;
   send(message: Uint8Array): Promise<void>;

@@ -8,7 +8,7 @@ import { encodeRowStream } from '../row-stream.ts';
 import type { Disk } from './disk.ts';
 import { openView, type ViewFiles, writeStream } from './state-view.ts';
 
-/** Must be cloneable. */
+/** The input and output files of a checkpoint. It must be cloneable, since it is passed to a worker thread. */
 export interface CheckpointJob {
   /** what to read; nobody deletes these files before the checkpoint is there, except a restore */
   readonly files: ViewFiles;
@@ -16,7 +16,7 @@ export interface CheckpointJob {
   readonly path: string;
 }
 
-/** What the thread says when it is done. */
+/** The message that the checkpoint worker sends when it finishes. */
 export type CheckpointReply =
   | { readonly kind: 'done' }
   | { readonly kind: 'error'; readonly message: string };
@@ -29,7 +29,10 @@ const logPerGrowth = 3;
  */
 const maxGrowingLogBytes = 4 * 2 ** 30;
 
-/** A checkpoint drops what was overwritten or deleted. A log that holds mostly new rows would only be copied. */
+/**
+ * Whether the log is large enough for a checkpoint. A checkpoint only drops overwritten and deleted rows, so it is
+ * postponed for a log of mostly new rows.
+ */
 export function wantsCheckpoint(
   log: { readonly end: number; readonly grownBytes: number },
   leastBytes: number,
@@ -46,7 +49,10 @@ export async function writeCheckpoint(disk: Disk, job: CheckpointJob, signal?: A
   }
 }
 
-/** The same in a thread: a gigabyte of rows takes seconds of computing. The file is on the disk when it resolves. */
+/**
+ * Writes a checkpoint in a worker thread, since a gigabyte of rows takes seconds of CPU time. The file is durable when
+ * the promise resolves.
+ */
 export function writeCheckpointInThread(job: CheckpointJob, signal: AbortSignal): Promise<void> {
   return new Promise((resolve, reject) => {
     const worker = new Worker(programFiles.worker('engine/embedded/checkpoint-worker'), {

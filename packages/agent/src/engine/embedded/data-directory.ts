@@ -24,7 +24,10 @@ export function logName(from: number): string {
   return `log-${String(from).padStart(indexWidth, '0')}.log`;
 }
 
-/** Throws `invalid` when another version of this program wrote the directory in another format. */
+/**
+ * Checks the data directory's format version. @throws AppError `invalid` if another release wrote it in a different
+ * format
+ */
 export async function checkFormat(disk: Disk, directory: string): Promise<void> {
   const text = await disk.readText(`${directory}/${formatFile}`);
   const version = text === undefined ? undefined : /"version":(\d+)/.exec(text)?.[1];
@@ -45,7 +48,7 @@ export interface DataFiles {
   readonly isNew: boolean;
 }
 
-/** Throws `invalid` when files are missing that must have been there. */
+/** Finds the checkpoint and logs that make up the state. @throws AppError `invalid` if required files are missing */
 export async function findDataFiles(disk: Disk, directory: string): Promise<DataFiles> {
   const names = await disk.list(directory);
   const checkpoints = indexesOf(names, 'checkpoint');
@@ -83,7 +86,7 @@ function missing(directory: string, name: string): AppError {
   );
 }
 
-/** What a user can do about a file that can't be read. */
+/** Creates the error for a damaged state file, with recovery instructions. */
 export function corrupt(path: string, why: string): AppError {
   return new AppError(
     'invalid',

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Reads a log: checks every batch, finds where it ends, and tells a write that was cut short by a crash from damage.
+// Reads a log file: verifies every batch, finds the end, and distinguishes a torn write after a crash from corruption.
 
 import { batchIndexOf, decodeBatch } from '../change-codec.ts';
 import type { CommittedBatch } from '../contract.ts';
@@ -18,8 +18,8 @@ export interface LogScan {
 }
 
 /**
- * Reads through a log that starts after `from`. Throws `invalid` where batches are damaged or missing. Only the log
- * that was being written may end in a cut batch.
+ * Scans a log whose batches start after index `from`. Only the log that was being written may end in a torn batch.
+ * @throws AppError `invalid` if batches are damaged or missing
  */
 export async function scanLog(
   file: DiskFile,

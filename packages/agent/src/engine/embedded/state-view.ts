@@ -21,7 +21,10 @@ interface OpenLog {
   readonly end: number;
 }
 
-/** The files are closed when the rows were read or given up; call `discard` when they are never read. */
+/**
+ * Opens a view of all rows in a checkpoint and its logs. The files close when iteration ends. Call `discard` if the
+ * rows are never read.
+ */
 export async function openView(
   disk: Disk,
   files: ViewFiles,

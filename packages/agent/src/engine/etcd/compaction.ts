@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// etcd keeps every version of every row until it is told that nobody needs the old ones. The leader tells it; when etcd is full
-// anybody does, since it grants no lease, and so nobody leads after a restart.
+// Compacts etcd, which keeps every revision of every row until then. Normally the leader does this. When etcd is full
+// any server does, because a full etcd grants no lease and so there is no leader after a restart.
 
 import type { Clock, Logger } from '#base';
 import type { CallOptions, EtcdClient } from './client/etcd-client.ts';
@@ -16,7 +16,7 @@ const keepUnderPressureMs = 30_000;
 /** What counts as much: bytes written since the last compaction. */
 const pressureBytes = 512 * 1024 * 1024;
 
-/** Versions before this revision are gone when it resolves, by whomever. */
+/** Compacts etcd up to a revision. Also succeeds if another server has already done so. */
 export async function compact(
   client: Pick<EtcdClient, 'call'>,
   revision: number,

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// The engine of a region with several servers: rows in etcd, each batch one transaction that only succeeds while the
-// index is the one the writer knows. See state-keys.ts for what lies where.
+// The etcd engine, for high availability. Each batch is one transaction that succeeds only if the index is the one that
+// the writer expects. See state-keys.ts for the key layout.
 
 import { Readable } from 'node:stream';
 import { AppError, type Clock, type Logger, type Random, TaskSet } from '#base';

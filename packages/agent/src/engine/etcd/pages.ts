@@ -23,12 +23,12 @@ export interface PageRange {
   readonly limit: number;
 }
 
-/** undefined: so many rows are too long for a message */
+/** Reads one page of keys from etcd. Resolves to undefined if that many rows do not fit in one message. */
 export type ReadPage = (
   range: PageRange,
 ) => Promise<{ readonly rows: readonly Row[]; readonly more: boolean } | undefined>;
 
-/** In the order of their keys. */
+/** Iterates over all rows under a prefix in key order, one page at a time. */
 export async function* pagesBelow(prefix: string, read: ReadPage): AsyncGenerator<readonly Row[]> {
   let within = prefix;
   let from = prefix;

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// How much fits into one request to etcd. One before 3.5.5 writes log entries of 10 MiB and more, and can't read them again:
-// it never starts after one (etcd's issue 14025). So no request of ours comes near that, whatever etcd would take.
+// Size limits of etcd requests. etcd before 3.5.5 writes log entries of 10 MiB or more but can't read them back, and
+// then never starts again (etcd issue 14025). Requests therefore stay well below that, whatever etcd would accept.
 
 import { AppError } from '#base';
 import type { BatchLimits } from '../contract.ts';
@@ -16,7 +16,7 @@ export const maxRequestBytes = 8 * 1024 * 1024;
  */
 const maxChanges = 10_000;
 
-/** What an etcd was started with. */
+/** The request limits that an etcd was started with. */
 export interface RequestLimits {
   /** Maximum number of operations in one etcd transaction (`--max-txn-ops`). etcd rejects transactions with more. */
   readonly operations: number;
@@ -36,7 +36,7 @@ const requestOverheadBytes = 16 * 1024;
 /** Of a change beside its key and value: where rows lie below the prefix, and protobuf. Bytes. */
 const changeOverheadBytes = 64;
 
-/** The batches that fit, however small or large their rows are. */
+/** Returns batch limits under which a batch always fits in one etcd request, whatever the size of its rows. */
 export function batchLimits({ operations, bytes }: RequestLimits, prefix: string): BatchLimits {
   const room = Math.min(bytes, maxRequestBytes) - requestOverheadBytes;
   const eachBytes = Buffer.byteLength(prefix) + changeOverheadBytes;
@@ -45,7 +45,7 @@ export function batchLimits({ operations, bytes }: RequestLimits, prefix: string
   return { maxChanges: changes, maxBytes: room - changes * eachBytes };
 }
 
-/** @throws AppError `limit`: nothing was sent */
+/** Checks an etcd request's size before it is sent. @throws AppError `limit` */
 export function checkRequest(message: Uint8Array): void {
   if (message.length <= maxRequestBytes) return;
   throw new AppError(

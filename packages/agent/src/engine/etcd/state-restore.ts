@@ -21,7 +21,7 @@ export interface RestoreParts {
   readonly log: Logger;
 }
 
-/** The new head. A damaged snapshot changes nothing. */
+/** Replaces all rows in etcd with a snapshot's and returns the new head. A damaged snapshot changes nothing. */
 export async function restoreRows(source: RowsAt, parts: RestoreParts): Promise<HeadAt> {
   const { client, keys, random, log } = parts;
   const before = await readHead(client, keys);

@@ -24,7 +24,7 @@ export interface HeadAt extends StateHead {
   readonly revision: number;
 }
 
-/** Linearizable: what any commit that was answered has written is seen. */
+/** Reads the state's head key from etcd. The read is linearizable, so it sees every acknowledged commit. */
 export async function readHead(
   client: EtcdClient,
   keys: StateKeys,
@@ -39,7 +39,10 @@ export async function readHead(
 /** Timeout in milliseconds for finding out which server wrote an index in etcd. After it, the lookup fails. */
 const writerTimeoutMs = 3_000;
 
-/** The text of the head as the commit with this index wrote it. There must have been one, after this revision. */
+/**
+ * Returns the value that the commit with this index wrote to the head key. That commit must exist, after the given
+ * revision.
+ */
 export async function headAtIndex(
   { index, revision }: Pick<HeadAt, 'index' | 'revision'>,
   from: { readonly client: EtcdClient; readonly keys: StateKeys; readonly clock: Clock },

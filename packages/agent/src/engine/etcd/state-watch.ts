@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
-// Hears from etcd what was committed, by whomever, and puts it into the feed. All that one commit wrote has one revision
-// and comes in one message, the head among it. It listens only while somebody follows: a leader hears nothing but itself.
+// Watches etcd for commits by any server and pushes them into the batch feed. A commit's changes, including the head,
+// share one revision and arrive in one message. The watch runs only while there are followers, since a leader would see
+// only its own commits.
 
 import type { Clock, Logger } from '#base';
 import type { BatchFeed } from '../batch-feed.ts';

@@ -21,7 +21,7 @@ export function ipText(bytes: Uint8Array): string {
   return new URL(`http://[${groups.join(':')}]`).hostname.slice(1, -1);
 }
 
-/** @throws PacketError when the text is no IP address */
+/** Converts an IP address to its 4-byte or 16-byte wire form. @throws PacketError if it is not an IP address */
 export function ipBytes(text: string): Buffer {
   if (isIPv4(text)) return Buffer.from(text.split('.').map(Number));
   if (!isIPv6(text)) throw new PacketError('content', `${JSON.stringify(text)} is no IP address`);
@@ -36,7 +36,7 @@ export function ipBytes(text: string): Buffer {
   return mappedPrefix.equals(bytes.subarray(0, 12)) ? bytes.subarray(12) : bytes;
 }
 
-/** One form for each address, for comparing. */
+/** Returns the canonical string of an IP address, for comparisons. */
 export function normalIp(text: string): string {
   return ipText(ipBytes(text));
 }

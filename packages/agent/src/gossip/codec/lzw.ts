@@ -9,10 +9,7 @@ const end = 257;
 const maxWidth = 12;
 const tableSize = 1 << maxWidth;
 
-/**
- * @param maxBytes a larger result is refused while it grows
- * @throws PacketError
- */
+/** Decompresses LZW data. @throws PacketError if it is corrupt, or as soon as the output exceeds `maxBytes` */
 export function unpackLzw(packed: Uint8Array, maxBytes: number): Buffer {
   const prefix = new Uint16Array(tableSize);
   const suffix = new Uint8Array(tableSize);

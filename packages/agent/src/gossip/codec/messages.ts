@@ -111,7 +111,7 @@ export function withType(type: number, body: Uint8Array): Buffer {
   return out;
 }
 
-/** @throws PacketError */
+/** Decodes and validates a memberlist message, starting at its type byte. @throws PacketError */
 export function decodeMessage(message: Buffer): Message {
   const type = message[0];
   if (type === undefined) throw new PacketError('size', 'an empty message');
@@ -124,7 +124,7 @@ export function decodeMessage(message: Buffer): Message {
   return decoded;
 }
 
-/** @throws PacketError */
+/** Decodes the msgpack body of a gossip message. @throws PacketError */
 export function decodeBody<T>(shape: MsgpackShape<T>, body: Uint8Array): T {
   try {
     return decodeMsgpack(shape, body);
@@ -149,7 +149,7 @@ function checkMessage({ kind, body }: Message): void {
   }
 }
 
-/** What alive messages and the entries of an exchange have in common. */
+/** Validates the member fields shared by alive messages and push/pull entries. */
 export function checkNode(
   name: string,
   node: Pick<Alive, 'Addr' | 'Port' | 'Meta' | 'Vsn' | 'Incarnation'>,

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Why a packet was thrown away. Counted, never answered.
+// The error for a dropped gossip packet. Drops are counted, and the sender gets no response.
 
 export type PacketFault =
   | 'size'

@@ -98,11 +98,11 @@ function* partsOf(compound: Buffer): Generator<Buffer> {
   }
 }
 
-/** Extra bytes of each message in a compound, and of the compound itself. */
+/** Overhead in bytes of each message in a compound message, and of the compound itself. */
 export const compoundPartBytes = 2;
 export const compoundHeaderBytes = 2;
 
-/** One datagram's content. @param messages at least one, at most 255 */
+/** Packs 1 to 255 gossip messages into the content of one datagram, as a compound message if there are several. */
 export function packMessages(messages: readonly Buffer[]): Buffer {
   const [only] = messages;
   if (only && messages.length === 1) return only;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The exchange of all that two members know: a header, the members one after another, then what Serf adds.
+// The push/pull state exchange between two members: a header, the list of members, then Serf's state.
 
 import { encodeMsgpack, MsgpackError, MsgpackReader, readMsgpack } from '#base';
 import {
@@ -31,7 +31,7 @@ export function encodeExchange({ join, nodes, userState }: Exchange): Buffer {
   return withType(messageType.pushPull, Buffer.concat([header, ...states, userState]));
 }
 
-/** @param body without its type byte @throws PacketError */
+/** Decodes a push/pull message, given without its type byte. @throws PacketError */
 export function decodeExchange(body: Buffer): Exchange {
   try {
     const reader = new MsgpackReader(body);

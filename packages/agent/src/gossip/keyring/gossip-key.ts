@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// One key of gossip. It does not show itself in logs; its text is asked for by name.
+// A gossip encryption key. It is redacted in logs, and its value must be requested explicitly.
 
 import { createSecretKey, type KeyObject, timingSafeEqual } from 'node:crypto';
 import { AppError, type Random, Secret } from '#base';

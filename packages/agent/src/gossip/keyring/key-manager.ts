@@ -9,13 +9,13 @@ import { decodeSerf, encodeSerf, type KeyResponse } from '../serf/serf-messages.
 import { GossipKey } from './gossip-key.ts';
 import type { Keyring } from './keyring.ts';
 
-/** Holds the ring; a new one counts once it is stored. */
+/** Holds the gossip keyring. A replacement takes effect once it is persisted. */
 export interface KeyringStore {
   readonly ring: Keyring;
   replace(ring: Keyring): Promise<void>;
 }
 
-/** What all members together said. */
+/** The combined responses of all members to a keyring operation. */
 export interface KeyReport {
   /** members that were asked */
   readonly members: number;

@@ -14,7 +14,7 @@ const tagBytes = 16;
 export const sealOverheadBytes = 1 + nonceBytes + tagBytes;
 const labelMark = 244;
 
-/** @param extra authenticated with the content, not part of the result */
+/** Encrypts a gossip message with the primary key. `extra` is authenticated but not included in the result. */
 export function seal(plain: Uint8Array, extra: Uint8Array, by: { keyring: Keyring; random: Random }): Buffer {
   const { cipher: name, object } = by.keyring.primary;
   const nonce = by.random.bytes(nonceBytes);
@@ -23,7 +23,7 @@ export function seal(plain: Uint8Array, extra: Uint8Array, by: { keyring: Keyrin
   return Buffer.concat([Buffer.from([1]), nonce, cipher.update(plain), cipher.final(), cipher.getAuthTag()]);
 }
 
-/** @throws PacketError when no key fits */
+/** Decrypts a gossip message with any key in the keyring. @throws PacketError if no key matches */
 export function open(sealed: Buffer, extra: Uint8Array, keyring: Keyring): Buffer {
   // Version 0 pads what it encrypts, and does not say so in what it signs: who flips that byte could cut off an end. Nobody
   // has sent it for ten years.
@@ -36,7 +36,7 @@ export function open(sealed: Buffer, extra: Uint8Array, keyring: Keyring): Buffe
   throw new PacketError('key', 'No installed keys could decrypt the message');
 }
 
-/** What tells one sealed message from all others. */
+/** Returns an encrypted gossip message's nonce, which identifies it uniquely. */
 export function nonceOf(sealed: Buffer): string {
   return sealed.toString('latin1', 1, 1 + nonceBytes);
 }
@@ -63,7 +63,7 @@ export function labelHeader(label: Uint8Array): Buffer {
     : Buffer.concat([Buffer.from([labelMark, label.length]), label]);
 }
 
-/** Takes the expected header off. @throws PacketError when there is another one, or none */
+/** Strips the expected label header from a packet. @throws PacketError if it has a different one or none */
 export function withoutLabel(packet: Buffer, label: Uint8Array): Buffer {
   const header = labelHeader(label);
   if (packet.length < header.length || !packet.subarray(0, header.length).equals(header))

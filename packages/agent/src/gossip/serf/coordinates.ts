@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Network coordinates (Vivaldi): from round trips to a few members each one learns where it stands, and so how far all
-// others are.
+// Vivaldi network coordinates: from round-trip times to a few members, each member estimates its distance to all
+// others.
 
 import { encodeMsgpack, type Random } from '#base';
 import { decodeBody, withType } from '../codec/messages.ts';
@@ -28,7 +28,7 @@ const maxRttSeconds = 10;
 const maxFiltered = 4096;
 
 const shape = struct('Coordinate', { Vec: list(float), Error: float, Adjustment: float, Height: float });
-/** Seconds. */
+/** A member's network coordinate. Distances are in seconds. */
 export type Coordinate = Of<typeof shape>;
 
 const origin = (): Coordinate => ({

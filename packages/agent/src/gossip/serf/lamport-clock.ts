@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Order without a common clock: each message carries a time that is later than all its sender has seen.
+// A Lamport clock, which orders messages without synchronized time.
 
 /**
  * Maximum number of ticks that a received Lamport time may be ahead of the local clock. Later times are ignored,

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Serf's view of the members: who left on purpose, who failed, and for how long that is remembered.
+// Serf's member registry: tracks which members left gracefully and which failed, and when to remove them.
 
 import type { Member, MemberChange, MemberStatus } from '../membership.ts';
 import type { Peer } from '../swim/peer.ts';

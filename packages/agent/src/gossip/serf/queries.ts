@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Questions to all members: each answers the asker directly.
+// Serf queries, which are broadcast to all members. Each responds directly to the sender.
 
 import { RE2JS } from 're2js';
 import { encodeMsgpack, type Random } from '#base';
@@ -97,7 +97,7 @@ export class Queries {
 const namesShape = list(text);
 const tagShape = struct('filterTag', { Tag: text, Expr: text });
 
-/** Whether this member is asked. What can't be read excludes everybody. */
+/** Whether a Serf query's filters select this member. An unreadable filter selects nobody. */
 export function isAsked(
   filters: readonly (Uint8Array | null)[],
   self: { name: string; tags: Tags },

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Queries from both sides: asking all members, and answering what they ask. Answers go only to members.
+// Sends Serf queries and responds to those of others. Responses go only to known members.
 
 import { encodeMsgpack, type Random } from '#base';
 import { type Address, ipBytes, ipText, sameAddress } from '../codec/address.ts';
@@ -26,7 +26,7 @@ import type { Tags } from './tags.ts';
 
 export type KeyOperation = 'install' | 'use' | 'remove' | 'list';
 
-/** Somebody wants a key changed, or all listed. */
+/** An incoming request to change or list the gossip keys. */
 export interface KeyRequest {
   readonly operation: KeyOperation;
   /** empty for `list` */

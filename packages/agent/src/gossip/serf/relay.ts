@@ -11,7 +11,7 @@ const headerShape = struct('relayHeader', {
   DestName: text,
 });
 
-/** @param message with its type byte @throws PacketError */
+/** Decodes a Serf relay message, including its type byte, into destination and content. @throws PacketError */
 export function readRelay(message: Buffer): { readonly to: Address; readonly content: Buffer } {
   try {
     const body = message.subarray(1);

@@ -86,7 +86,7 @@ export function encodeSerf<K extends Kind>(kind: K, body: SerfBody<K>): Buffer {
   return withType(serfType[kind], encodeMsgpack(serfShapes[kind] as MsgpackShape<SerfBody<K>>, body));
 }
 
-/** @param message with its type byte, which must be that of the kind @throws PacketError */
+/** Decodes a Serf message whose type byte must match `kind`. @throws PacketError */
 export function decodeSerf<K extends Kind>(kind: K, message: Buffer): SerfBody<K> {
   if (message[0] !== serfType[kind])
     throw new PacketError('type', `expected a ${kind} of Serf, got type ${message[0]}`);

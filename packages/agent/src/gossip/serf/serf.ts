@@ -306,7 +306,7 @@ export class Serf {
   }
 }
 
-/** A message of Serf as memberlist carries it. */
+/** Wraps a Serf message in a memberlist user message. */
 export function userMessage(message: Buffer): Buffer {
   return withType(messageType.user, message);
 }

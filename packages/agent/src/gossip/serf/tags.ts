@@ -11,7 +11,7 @@ export type Tags = Readonly<Record<string, string>>;
 const tagsMark = 0xff;
 const tagsShape = map(text);
 
-/** @throws AppError `limit` when they are too long together */
+/** Encodes a member's tags as its metadata. @throws AppError `limit` if they are too large */
 export function encodeTags(tags: Tags): Buffer {
   const meta = withType(tagsMark, encodeMsgpack(tagsShape, { ...tags }));
   if (meta.length > maxMetaBytes) {
@@ -23,7 +23,7 @@ export function encodeTags(tags: Tags): Buffer {
   return meta;
 }
 
-/** A damaged list is no tags at all. */
+/** Decodes a member's tags from its metadata. Damaged metadata gives no tags. */
 export function decodeTags(meta: Buffer): Tags {
   if (meta[0] !== tagsMark) return { role: meta.toString('utf8') };
   try {

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// News that rides in packets until it was sent often enough. What was sent least goes first, newest before older.
+// Queue of broadcasts that are piggybacked on packets until they have been sent often enough. The least sent go first,
+// and newer before older.
 
 interface Broadcast {
   readonly bytes: Buffer;

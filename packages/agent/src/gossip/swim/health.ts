@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// How well this member itself is doing (Lifeguard): whoever misses answers that others see suspects itself first, and
-// takes more time.
+// Local health awareness (Lifeguard): a member that misses responses that others receive suspects itself first and
+// lengthens its timeouts.
 
 /** Highest score; probe intervals stretch to this plus one. */
 const worstHealth = 7;

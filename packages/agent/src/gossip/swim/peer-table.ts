@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// All members and the rules by which news about them is believed. At the same incarnation dead beats suspect beats alive.
+// The table of all members and the rules for accepting updates about them. At the same incarnation, dead overrides
+// suspect, which overrides alive.
 
 import type { Logger, Random } from '#base';
 import { type Address, ipBytes, ipText, sameAddress } from '../codec/address.ts';

@@ -11,7 +11,7 @@ import type { Suspicion } from './suspicion.ts';
  */
 export type PeerState = 'alive' | 'suspect' | 'dead' | 'left';
 
-/** Numbers of the states in an exchange. */
+/** Member states, indexed by their number in a push/pull exchange. */
 export const stateNumbers: readonly PeerState[] = ['alive', 'suspect', 'dead', 'left'];
 
 export interface Peer {
@@ -33,7 +33,7 @@ export function isHere(peer: Peer): boolean {
   return peer.state === 'alive' || peer.state === 'suspect';
 }
 
-/** Newest version of memberlist's protocol that it understands. */
+/** Returns the highest memberlist protocol version that a member supports. */
 export function protocolMax(peer: Peer): number {
   return peer.versions[1] ?? 0;
 }

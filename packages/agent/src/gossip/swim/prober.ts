@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Asks one member after another whether it is there: directly, then through others and over TCP, before it is suspected.
+// Probes members in turn: directly, then indirectly through others and over TCP, before suspecting them.
 
 import type { Logger } from '#base';
 import { type Address, ipBytes, ipText, sameAddress } from '../codec/address.ts';

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The time a suspected member has to object. Each other member that suspects it, too, shortens the time.
+// The suspicion timer, within which a suspected member must refute. Each independent confirmation shortens it.
 
 import type { Alarm, Timetable } from './timetable.ts';
 

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// SWIM as memberlist speaks it, without sockets and clocks: packets and time go in, packets and wishes come out.
+// The SWIM protocol as memberlist implements it, without sockets or clocks: it takes packets and the time, and returns
+// I/O requests.
 
 import type { Logger, Random } from '#base';
 import type { Address } from '../codec/address.ts';
@@ -25,7 +26,7 @@ const maxPiggybacked = 64;
 /** A user message has a type byte of its own. */
 const userPartBytes = compoundPartBytes + 1;
 
-/** What the world outside must do. */
+/** An I/O request from the SWIM state machine: send a packet, ping over TCP or run a push/pull exchange. */
 export type SwimOutput =
   | { readonly kind: 'packet'; readonly to: Address; readonly content: Buffer }
   /** a ping over TCP; an answer goes to `streamAnswered` */
@@ -39,7 +40,7 @@ export type SwimOutput =
   /** a full exchange over TCP: `localState` there, `merge` back */
   | { readonly kind: 'exchange'; readonly to: Address };
 
-/** The layer above: Serf. */
+/** The callbacks through which SWIM talks to the layer above it, Serf. */
 export interface SwimDelegate extends PeerListener {
   /** a message of the layer above */
   received(message: Buffer, from: Address): void;

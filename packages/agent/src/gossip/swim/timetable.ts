@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What is due when, without a clock: time is told by who calls.
+// A timer queue without a clock: the caller supplies the time.
 
 export interface Alarm {
   cancel(): void;

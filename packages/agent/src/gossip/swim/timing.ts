@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// How often and how long: the profiles of memberlist. Nomad's servers use the one for wide areas.
+// Memberlist's timing profiles. Nomad's servers use the WAN profile.
 
 export interface SwimTiming {
   /** one member is probed in each interval; a failure is noticed after about one round of all members */
@@ -54,7 +54,7 @@ export const localAreaTiming: SwimTiming = {
   streamTimeoutMs: 10_000,
 };
 
-/** How often one piece of news is sent before it counts as known, among so many members. */
+/** Returns how many times a broadcast is sent in a pool with this many members. */
 export function retransmitLimit(mult: number, members: number): number {
   return mult * Math.ceil(Math.log10(members + 1));
 }
@@ -67,7 +67,7 @@ export function suspicionMinMs(timing: SwimTiming, members: number): number {
 
 const pushPullScaleFrom = 32;
 
-/** Full exchanges grow with the number of members, so larger pools have fewer. */
+/** Returns the interval between push/pull exchanges, which grows with the pool because each exchange does. */
 export function pushPullDelayMs(timing: SwimTiming, members: number): number {
   if (members <= pushPullScaleFrom) return timing.pushPullIntervalMs;
   const multiplier = Math.ceil(Math.log2(members) - Math.log2(pushPullScaleFrom)) + 1;

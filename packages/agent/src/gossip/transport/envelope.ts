@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Puts messages into encrypted packets and streams, and takes them out of those that are genuine and new.
+// Encrypts gossip packets and streams, and decrypts incoming ones, rejecting forgeries and replays.
 
 import type { Random } from '#base';
 import { messageType } from '../codec/messages.ts';

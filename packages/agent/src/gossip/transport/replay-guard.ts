@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Recognises recorded messages that somebody sends again: each honest one has a nonce of its own.
+// Detects replayed gossip messages by their nonce.
 
 /** Nonces that are remembered at least; twice as many at most. */
 const remembered = 16_384;

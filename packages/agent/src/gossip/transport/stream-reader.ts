@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Reads one message from a connection whose other end nobody knows yet.
+// Reads one gossip message from a connection whose peer is not authenticated yet.
 
 import type { Socket } from 'node:net';
 import { PacketError } from '../codec/packet-error.ts';

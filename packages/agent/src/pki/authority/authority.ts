@@ -14,19 +14,21 @@ export interface AuthorityDependencies {
 }
 
 export const dayMs = 86_400_000;
-/** Of the root: 10 years. */
+/** Lifetime of a root CA certificate in milliseconds: 10 years. */
 export const rootLifetimeMs = 3_650 * dayMs;
-/** Of an intermediate: 1 year; it is replaced long before. */
+/** Lifetime of an intermediate CA certificate in milliseconds: 1 year. It is replaced long before it expires. */
 export const intermediateLifetimeMs = 365 * dayMs;
 export const defaultLeafLifetimeMs = 3 * dayMs;
 /**
- * Of what servers show each other's etcd: 2 years. All of them may be off for so long and find together again; it is
- * replaced with every other certificate of its server.
+ * Lifetime of a server's etcd peer certificate in milliseconds: 2 years. All servers can be off for that long and still
+ * form a cluster again. It is renewed along with the server's other certificate.
  */
 export const statePeerLifetimeMs = 730 * dayMs;
-/** Shorter lives leave no room for a renewal that fails twice. */
+/**
+ * Minimum lifetime of a leaf certificate in milliseconds. A shorter one leaves no time for a renewal that fails twice.
+ */
 export const minLeafLifetimeMs = 5 * 60_000;
-/** Certificates are valid this long before they are made: clocks differ. */
+/** Time in milliseconds by which a certificate's validity is backdated, to tolerate clock skew. */
 export const backdateMs = 5 * 60_000;
 
 export interface CaNames {
@@ -53,7 +55,7 @@ export async function createRoot(names: CaNames, dependencies: AuthorityDependen
   return { certificatePem, key };
 }
 
-/** It may sign leaves only, and outlives its root never. */
+/** Creates an intermediate CA that may sign only leaf certificates and never outlives its root. */
 export async function createIntermediate(
   root: Issuer,
   names: CaNames,
@@ -73,7 +75,7 @@ export async function createIntermediate(
   return { certificatePem, key };
 }
 
-/** The new root once more, signed by the old one: who knows only the old root trusts the new one's leaves with it. */
+/** Signs a new root CA with the old one, so that peers that know only the old root trust the new one's certificates. */
 export async function crossSign(
   newRoot: Pick<Issuer, 'certificatePem'>,
   oldRoot: Issuer,
@@ -114,7 +116,7 @@ export interface Leaf {
   readonly issuedMs: number;
 }
 
-/** Ends with its issuer at the latest. */
+/** Issues a leaf certificate, which expires no later than its issuer. */
 export async function issueLeaf(
   issuer: Issuer,
   request: LeafRequest,
@@ -177,7 +179,9 @@ function checkTimes({ notBeforeMs, notAfterMs }: Validity, clock: Clock): void {
   );
 }
 
-/** What a join token pins: base32 (RFC 4648, lower case, no padding) of the SHA-256 of the root's public key. */
+/**
+ * Returns the root CA's pin for join tokens: the SHA-256 of its public key in base32 (RFC 4648, lowercase, unpadded).
+ */
 export function rootPin(certificatePem: string): string {
   const spki = new X509Certificate(certificatePem).publicKey.export({ type: 'spki', format: 'der' });
   return base32(createHash('sha256').update(spki).digest());

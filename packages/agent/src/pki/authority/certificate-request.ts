@@ -11,7 +11,7 @@ import { x509Library } from './x509-library.ts';
  */
 export const maxRequestBytes = 16_384;
 
-/** @param key P-256 private key */
+/** Creates a PEM certificate signing request. @param key P-256 private key */
 export async function certificateRequest(key: KeyObject, commonName: string): Promise<string> {
   const library = await x509Library();
   const algorithm = { name: 'ECDSA', namedCurve: 'P-256' };
@@ -28,10 +28,7 @@ export async function certificateRequest(key: KeyObject, commonName: string): Pr
 
 const acceptedCurves = ['prime256v1', 'secp384r1'];
 
-/**
- * The public key of a request whose signature proves that the sender has the private one.
- * @throws AppError `invalid`
- */
+/** Verifies a certificate signing request's signature and returns its public key. @throws AppError `invalid` */
 export async function requestedKey(pem: string): Promise<KeyObject> {
   if (pem.length > maxRequestBytes) {
     throw new AppError('invalid', `the certificate request is larger than ${maxRequestBytes} bytes`);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// When a certificate is renewed, and when somebody must be told that it was not.
+// The schedule for certificate renewals, retries and expiry warnings.
 
 import type { Random } from '#base';
 
@@ -8,23 +8,32 @@ export interface Lifetime {
   readonly notAfterMs: number;
 }
 
-/** A random point between 50 and 80 % of its life, so that certificates made together are not renewed together. */
+/**
+ * Returns when to renew a certificate: at a random point between 50% and 80% of its lifetime, which spreads renewals
+ * out.
+ */
 export function renewAtMs({ issuedMs, notAfterMs }: Lifetime, random: Random): number {
   return issuedMs + (notAfterMs - issuedMs) * (0.5 + 0.3 * random.float());
 }
 
-/** After a failed renewal: doubling from 1 s, at most a twentieth of the life or 5 minutes, with jitter of a half. */
+/**
+ * Returns the backoff in milliseconds after a failed renewal. It doubles from 1 s up to a twentieth of the lifetime or
+ * 5 minutes, with 50% jitter.
+ */
 export function retryAfterMs(attempt: number, { issuedMs, notAfterMs }: Lifetime, random: Random): number {
   const most = Math.min(300_000, Math.max(1_000, (notAfterMs - issuedMs) / 20));
   const base = Math.min(most, 1_000 * 2 ** Math.min(attempt, 20));
   return base * (0.5 + 0.5 * random.float());
 }
 
-/** Percent of life left at which a warning is due; 0: expired. */
+/** Percentages of a certificate's remaining lifetime at which a warning is due. 0 means expired. */
 export const expiryLevels = [50, 20, 5, 0] as const;
 export type ExpiryLevel = (typeof expiryLevels)[number];
 
-/** The lowest level that has been reached; undefined while more than half is left. */
+/**
+ * Returns the lowest of the `expiryLevels` that a certificate has reached, or undefined while more than half of its
+ * lifetime remains.
+ */
 export function expiryLevel({ issuedMs, notAfterMs }: Lifetime, nowMs: number): ExpiryLevel | undefined {
   const life = notAfterMs - issuedMs;
   const left = life <= 0 ? 0 : (100 * (notAfterMs - nowMs)) / life;

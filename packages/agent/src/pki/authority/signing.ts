@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Making one certificate from a template. Decides nothing: who may have which names is the caller's.
+// Signs one certificate from a template. The caller decides who may have which names.
 
 import {
   createHash,
@@ -38,7 +38,7 @@ export interface CertificateTemplate {
   readonly uris?: readonly string[];
 }
 
-/** Somebody who can sign: a certificate with its key. */
+/** A CA certificate with its private key. */
 export interface Issuer {
   readonly certificatePem: string;
   readonly key: KeyObject;
@@ -54,17 +54,17 @@ const oids = {
   nameConstraints: '2.5.29.30',
 };
 
-/** A P-256 key, as everything that Serai makes. */
+/** Generates a P-256 private key, the only key type that Serai creates for certificates. */
 export function newKey(): KeyObject {
   return generateKeyPairSync('ec', { namedCurve: 'prime256v1' }).privateKey;
 }
 
-/** `sec1` is what Nomad's `tls` commands write: BEGIN EC PRIVATE KEY. */
+/** Exports a private key as PEM. `sec1` (BEGIN EC PRIVATE KEY) is what Nomad's `tls` commands write. */
 export function keyPem(key: KeyObject, form: 'pkcs8' | 'sec1' = 'pkcs8'): Secret {
   return new Secret(key.export({ type: form, format: 'pem' }).toString());
 }
 
-/** Without an issuer the certificate signs itself with `selfKey`. */
+/** Signs a certificate with an issuer, or self-signs it with `selfKey`, and returns it as PEM. */
 export async function signCertificate(
   template: CertificateTemplate,
   by: Issuer | { readonly selfKey: KeyObject },
@@ -222,7 +222,7 @@ function publicCryptoKey(key: KeyObject): webcrypto.CryptoKey {
   return shown.toCryptoKey(signatureAlgorithm(shown).key, true, ['verify']);
 }
 
-/** A CA given as PEM files. @throws AppError `invalid` when they don't belong together. */
+/** Loads a CA from its PEM certificate and key. @throws AppError `invalid` if it is not a CA or they don't match */
 export function issuerFromPem(certificatePem: string, privateKeyPem: Secret): Issuer {
   const key = createPrivateKey(privateKeyPem.reveal());
   const certificate = new X509Certificate(certificatePem);
@@ -233,7 +233,10 @@ export function issuerFromPem(certificatePem: string, privateKeyPem: Secret): Is
   return { certificatePem, key };
 }
 
-/** Whether a CA may sign CAs with so many more below them: its path length (RFC 5280 4.2.1.9). */
+/**
+ * Whether a CA's path length constraint (RFC 5280 4.2.1.9) lets it sign a CA that has `below` more levels of CAs under
+ * it.
+ */
 export async function mayIssueCas(certificatePem: string, below = 0): Promise<boolean> {
   const library = await x509Library();
   const constraints = new library.X509Certificate(certificatePem).getExtension(

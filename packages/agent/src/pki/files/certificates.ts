@@ -4,7 +4,7 @@
 import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto';
 import { bad, pemBlocks } from './pem.ts';
 
-/** In the order of the file. Blocks that are no certificates are an error: a key does not belong here. */
+/** Parses the certificates of a PEM file, in order. Any other block, such as a private key, is an error. */
 export function readCertificates(text: string, file: string): X509Certificate[] {
   return pemBlocks(text, file).map((block) => {
     if (block.label.endsWith('PRIVATE KEY')) {
@@ -22,7 +22,9 @@ export function readCertificates(text: string, file: string): X509Certificate[] 
   });
 }
 
-/** EC parameters before the key, as `openssl ecparam -genkey` writes them, are allowed. */
+/**
+ * Parses the private key of a PEM file. EC parameters before it, as `openssl ecparam -genkey` writes them, are allowed.
+ */
 export function readPrivateKey(
   text: string,
   file: string,

@@ -17,7 +17,10 @@ export interface PemBlock {
 /** Maximum size in bytes of a PEM file, enough for more than 500 certificates. Larger files are rejected. */
 export const maxPemBytes = 1_048_576;
 
-/** The text of a PEM file however it was saved. Bytes that are no text have no blocks, which `pemBlocks` tells. */
+/**
+ * Decodes the bytes of a PEM file in any supported encoding. Binary content is passed through, so that `pemBlocks`
+ * reports it.
+ */
 export function pemText(bytes: Uint8Array): string {
   try {
     return userText(bytes);
@@ -26,7 +29,10 @@ export function pemText(bytes: Uint8Array): string {
   }
 }
 
-/** @throws AppError `invalid` that names the file: empty, no PEM, cut off, no base64. */
+/**
+ * Splits a PEM file into its blocks. @throws AppError `invalid`, naming the file, if it is empty, not PEM, truncated or
+ * not base64
+ */
 export function pemBlocks(text: string, file: string): PemBlock[] {
   if (text.length > maxPemBytes) throw bad(file, `is larger than ${maxPemBytes} bytes`);
   if (text.trim() === '') throw bad(file, 'is empty');

@@ -1,15 +1,15 @@
 // SPDX-License-Identifier: MPL-2.0
-// The certificate that a server shows the etcd of the others. It lies beside the server's own, with the same key, and
-// outlives it by far: etcd has to come together before anybody can reach the CA.
+// A server's etcd peer certificate. It is stored next to the server's own certificate and uses the same key, but lives
+// much longer, because etcd must form a quorum before the CA is reachable.
 
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type TlsMaterial, tlsMaterial } from './tls-material.ts';
 
-/** Beside `ca.pem` and `key.pem`. */
+/** File name of the etcd peer certificate, in the directory of `ca.pem` and `key.pem`. */
 export const statePeerFile = 'etcd.pem';
 
-/** undefined: there is none that can be used */
+/** Loads the etcd peer certificate from a directory. Returns undefined if there is no usable one. */
 export function readStatePeer(directory: string, nowMs: number): TlsMaterial | undefined {
   const read = (name: string) => {
     const file = join(directory, name);

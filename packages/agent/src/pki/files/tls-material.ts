@@ -8,7 +8,7 @@ import { parseAliasName, type Role, type RoleAlias, roleName } from '../names/ro
 import { readCertificates, readPrivateKey } from './certificates.ts';
 import { bad } from './pem.ts';
 
-/** Text of a file and the name by which errors speak of it. */
+/** A file's contents, with the file name to use in errors. */
 export interface NamedText {
   readonly file: string;
   readonly text: string;
@@ -56,7 +56,10 @@ const minRsaBits = 2048;
  */
 const maxChain = 10;
 
-/** @throws AppError `invalid` that names the file and what is wrong with it. */
+/**
+ * Parses a CA bundle, certificate and key, and validates them together. @throws AppError `invalid` that names the file
+ * and the problem
+ */
 export function tlsMaterial(texts: TlsTexts, checks: MaterialChecks): TlsMaterial {
   const cas = trustedCas(texts.ca, checks.nowMs);
   const { leaf, chain } = certificateChain(texts.certificate, checks.nowMs);
@@ -84,7 +87,7 @@ export function tlsMaterial(texts: TlsTexts, checks: MaterialChecks): TlsMateria
   };
 }
 
-/** Several CAs may stand in one file, as during the change from one to the next. Expired ones are refused. */
+/** Parses the trusted CAs in a file, which may hold several during a rotation. Expired ones are rejected. */
 export function trustedCas({ file, text }: NamedText, nowMs: number): X509Certificate[] {
   const cas = readCertificates(text, file);
   for (const ca of cas) {
@@ -220,11 +223,11 @@ function bareName(
   return [`${file}: ${text}: programs that verify this agent's HTTPS port by name will refuse it; ${of.fix}`];
 }
 
-/** The same texts give the same answer: whether a reload has anything to do. */
+/** Whether two sets of TLS files have identical contents, in which case a reload has nothing to do. */
 export const sameTexts = (a: TlsTexts, b: TlsTexts): boolean =>
   a.ca.text === b.ca.text && a.certificate.text === b.certificate.text && a.key.text === b.key.text;
 
-/** @throws AppError `invalid` for a file that is missing or not readable. */
+/** Reads the CA, certificate and key files. @throws AppError `invalid` if one is missing or unreadable */
 export async function readTlsTexts(
   files: { readonly ca: string; readonly certificate: string; readonly key: string },
   read: (path: string) => Promise<string>,

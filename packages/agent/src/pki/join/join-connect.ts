@@ -13,7 +13,7 @@ import { handshakeFailure } from '../tls/tls-acceptor.ts';
 import { nameMismatch } from '../tls/tls-connect.ts';
 import { pinnedRoot } from './pinned-chain.ts';
 
-/** By the token's pin the first time, by the CA that it has later. */
+/** How a joining machine verifies the server: by the token's pin on the first join, and by its stored CA afterwards. */
 export type JoinTrust = { readonly pin: string } | { readonly caPem: string };
 
 export interface JoinConnectOptions {
@@ -30,8 +30,8 @@ export interface JoinConnected {
 const maxChain = 16;
 
 /**
- * Over a TCP connection that exists.
- * @throws AppError `denied` with the reason; the socket is closed then.
+ * Performs the join channel's TLS handshake on an open socket and verifies the server. @throws AppError `denied` with
+ * the reason, after closing the socket
  */
 export async function joinConnect(
   raw: Socket,

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
-// What a machine shows once to become a member: `serai-1-<role>-<pin>-<id>-<secret>`. The pin is the hash of the root
-// CA's key, so the secret is never sent to a server of another CA; the server keeps only the secret's hash.
+// Join tokens, which a machine presents to join the cluster: `serai-1-<role>-<pin>-<id>-<secret>`. The pin is the hash
+// of the root CA's key, so the secret is never sent to a server of another CA. The server stores only the secret's
+// hash.
 
 import { createHash, timingSafeEqual } from 'node:crypto';
 import { AppError, type Random, Secret } from '#base';
@@ -19,12 +20,12 @@ export interface JoinToken {
 
 const secretBytes = 16;
 const idBytes = 8;
-/** Milliseconds a token can be used, unless its maker says otherwise. */
+/** Default TTL of a join token in milliseconds. */
 export const defaultJoinTokenTtlMs = 15 * 60_000;
 /** Maximum TTL in milliseconds of a join token, which limits the harm of a leak. Longer TTLs are rejected. */
 export const maxJoinTokenTtlMs = 86_400_000;
 
-/** @param random cryptographically strong */
+/** Creates a join token with a random ID and secret. @param random must be cryptographically strong */
 export function createJoinToken(role: JoinRole, pin: string, random: Random): JoinToken {
   return {
     role,
@@ -40,7 +41,7 @@ export function formatJoinToken(token: JoinToken): Secret {
 
 const shape = /^serai-1-(server|client)-([a-z2-7]{52})-([a-z2-7]{13})-([a-z2-7]{26})$/;
 
-/** @throws AppError `invalid`; the text never repeats the token. */
+/** Parses a join token. @throws AppError `invalid`, whose message never includes the token */
 export function parseJoinToken(text: string): JoinToken {
   const match = shape.exec(text.trim());
   if (!match) {
@@ -53,12 +54,15 @@ export function parseJoinToken(text: string): JoinToken {
   return { role, pin, id, secret: new Secret(secret) };
 }
 
-/** What the server stores of the secret: hex SHA-256. It has 128 random bits, so no slow hash is needed. */
+/**
+ * Returns the hex SHA-256 hash under which a join secret is stored. The secret has 128 random bits, so no slow hash is
+ * needed.
+ */
 export function joinSecretHash(secret: Secret): string {
   return createHash('sha256').update('serai join token\0').update(secret.reveal()).digest('hex');
 }
 
-/** In constant time. */
+/** Whether a join secret matches a stored hash, compared in constant time. */
 export function joinSecretMatches(secret: Secret, hash: string): boolean {
   const given = Buffer.from(joinSecretHash(secret), 'hex');
   const stored = Buffer.from(hash, 'hex');

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Proof that a holder whose certificate has expired still has the key that was certified: a signature over the TLS
-// connection it is made on (RFC 5705 exporter), so that nobody can pass it on.
+// Proof that a machine whose certificate has expired still has the certified key. It is a signature bound to the TLS
+// connection (RFC 5705 exporter), so it can't be replayed.
 
 import { createPublicKey, type KeyObject, sign, verify } from 'node:crypto';
 import type { TLSSocket } from 'node:tls';
@@ -9,7 +9,7 @@ import type { TLSSocket } from 'node:tls';
 const label = 'EXPERIMENTAL-serai-machine-proof';
 const bindingBytes = 32;
 
-/** The same on both ends of one TLS connection, and on no other. */
+/** Returns keying material that is identical on both ends of one TLS connection and unique to it. */
 export function channelBinding(socket: TLSSocket): Buffer {
   return socket.exportKeyingMaterial(bindingBytes, label, Buffer.alloc(0));
 }
@@ -18,12 +18,12 @@ function message(binding: Uint8Array, holder: string): Buffer {
   return Buffer.concat([Buffer.from(`serai machine proof 1\0${holder}\0`), binding]);
 }
 
-/** @returns base64 signature */
+/** Signs a holder's name and a channel binding to prove possession of the key. Returns the signature in base64. */
 export function proveMachine(key: KeyObject, holder: string, binding: Uint8Array): string {
   return sign('sha256', message(binding, holder), key).toString('base64');
 }
 
-/** @param publicKey as it was certified */
+/** Verifies a proof from `proveMachine` against the public key that was certified. */
 export function machineProven(
   publicKey: KeyObject,
   claim: { readonly holder: string; readonly binding: Uint8Array; readonly proof: string },

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Whether a chain that somebody showed leads to the CA that a join token pins. The joiner knows the hash of the root's
-// key and nothing else, so the root has to be shown, too.
+// Verifies that a presented certificate chain leads to the CA that a join token pins. The joining machine knows only
+// the hash of the root's key, so the chain must include the root.
 
 import type { X509Certificate } from 'node:crypto';
 import { AppError } from '#base';
@@ -13,8 +13,8 @@ import type { JoinToken } from './join-token.ts';
 const maxShown = 16;
 
 /**
- * The root with the pinned key to which `leaf` leads by valid signatures, each certificate in its time.
- * @throws AppError `denied` that says what is missing.
+ * Returns the pinned root CA to which `leaf` chains, checking signatures and validity periods. @throws AppError
+ * `denied` that says what is missing
  */
 export function pinnedRoot(
   leaf: X509Certificate,
@@ -71,13 +71,13 @@ function checkTime(each: X509Certificate, nowMs: number): void {
   );
 }
 
-/** What a machine holds: its certificate with those above it, and the CAs that it believes. */
+/** A machine's certificate chain and its trusted CAs, as PEM. */
 export interface HeldChain {
   readonly certificatePem: string;
   readonly caPem: string;
 }
 
-/** Whether the certificate was signed under one of the CAs, or under one that `is` the right one; whatever time it is. */
+/** Whether a certificate chains to one of the trusted CAs for which `is` returns true. Validity periods are ignored. */
 export function leadsToCa(
   { certificatePem, caPem }: HeldChain,
   is: (ca: X509Certificate) => boolean = () => true,
@@ -96,6 +96,9 @@ export function leadsToCa(
   return cas.some((ca) => reached.has(ca) && is(ca));
 }
 
-/** Whether the CA that a join token pins has not signed for this machine: its region has another one by now. */
+/**
+ * Whether a machine's certificate does not chain to the CA that a join token pins, which means that the region has a
+ * different CA now.
+ */
 export const isStranger = ({ pin }: Pick<JoinToken, 'pin'>, held: HeldChain): boolean =>
   !leadsToCa(held, (ca) => rootPin(ca.toString()) === pin);

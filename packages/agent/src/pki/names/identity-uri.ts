@@ -15,7 +15,7 @@ const scheme = 'serai://';
 /** No character that means something in a URI or in OpenSSL's text form of SANs. */
 const part = /^[A-Za-z0-9_.-]{1,128}$/;
 
-/** `serai://<cluster>/<region>/<role>/<holder>` */
+/** Builds a certificate's identity URI: `serai://<cluster>/<region>/<role>/<holder>`. */
 export function identityUri(identity: CertifiedIdentity): string {
   const parts = [identity.clusterId, identity.region, identity.role, identity.holder];
   for (const each of parts) {
@@ -25,8 +25,8 @@ export function identityUri(identity: CertifiedIdentity): string {
 }
 
 /**
- * `serai://<cluster>/<region>/etcd/<server id>`: in what a server shows the other servers' etcd. It lives for years, so
- * it opens nothing else.
+ * Builds the URI of a server's etcd peer certificate: `serai://<cluster>/<region>/etcd/<server id>`. That certificate
+ * lives for years, so it grants no other access.
  */
 export function statePeerUri({ clusterId, region, holder }: Omit<CertifiedIdentity, 'role'>): string {
   return identityUri({ clusterId, region, role: 'server', holder }).replace(/\/server\/([^/]*)$/, '/etcd/$1');

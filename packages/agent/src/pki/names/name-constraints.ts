@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The DNS domains that a CA may sign for (RFC 5280 4.2.1.10), for showing them. Enforcing is OpenSSL's.
+// Reads a CA's DNS name constraints (RFC 5280 4.2.1.10) for display. OpenSSL enforces them.
 
 import type { X509Certificate } from 'node:crypto';
 
@@ -8,7 +8,7 @@ const oid = Buffer.from('0603551d1e', 'hex');
 /** [2] IMPLICIT IA5String inside a GeneralSubtree. */
 const dnsTag = 0x82;
 
-/** Empty where there are none, or where they can't be read. */
+/** Returns the DNS domains that a CA may sign for, or an empty list if it has no readable name constraints. */
 export function permittedDnsNames(certificate: X509Certificate): string[] {
   const { raw } = certificate;
   const at = raw.indexOf(oid);

@@ -23,7 +23,7 @@ export interface PeerIdentity {
   readonly forStateOnly?: true;
 }
 
-/** `alias`: of the agent that looks */
+/** Extracts a peer's identity from its verified certificate. `alias` is the local agent's role alias. */
 export function peerIdentity(certificate: X509Certificate, alias?: RoleAlias): PeerIdentity {
   const uris = altNames(certificate, 'URI');
   const forStateOnly = uris.some(isStatePeerUri);
@@ -58,7 +58,7 @@ export function spkiId(publicKey: KeyObject): string {
     .digest('hex');
 }
 
-/** `CN=a\nO=b` as `CN=a, O=b` */
+/** Formats a distinguished name on one line: `CN=a\nO=b` becomes `CN=a, O=b`. */
 export const oneLine = (name: string | undefined): string => (name ?? '').split('\n').join(', ');
 
 function commonNames(certificate: X509Certificate): string[] {
@@ -70,7 +70,10 @@ function commonNames(certificate: X509Certificate): string[] {
 
 const unescapeName = (text: string): string => text.replaceAll(/\\(.)/g, '$1');
 
-/** Entries of one kind, e.g. `DNS`. Node quotes as JSON what could be mistaken for a separator. */
+/**
+ * Returns a certificate's subject alternative names of one kind, undoing the JSON quoting that Node applies to
+ * ambiguous values.
+ */
 export function altNames(certificate: X509Certificate, kind: 'DNS' | 'IP Address' | 'URI'): string[] {
   return splitAltNames(certificate.subjectAltName ?? '').flatMap((entry) => {
     if (!entry.startsWith(`${kind}:`)) return [];

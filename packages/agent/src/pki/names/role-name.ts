@@ -15,8 +15,8 @@ export function roleName({ role, region }: RoleName): string {
 }
 
 /**
- * Exact and case-sensitive, as Nomad compares. A region may hold dots. Undefined for every other name: a host name
- * gives no role.
+ * Parses `<role>.<region>.nomad`, case-sensitively as Nomad does. The region may contain dots. Returns undefined for
+ * any other name, so a host name grants no role.
  */
 export function parseRoleName(name: string): RoleName | undefined {
   const labels = name.split('.');
@@ -28,8 +28,8 @@ export function parseRoleName(name: string): RoleName | undefined {
 }
 
 /**
- * Certificates whose names have a domain of the company instead of `<region>.nomad`: `server.<domain>` and
- * `client.<domain>`, as exact as the others, and all of one region.
+ * Maps certificate names in a custom domain (`server.<domain>` and `client.<domain>`) to the roles of one region. They
+ * are matched as strictly as `<role>.<region>.nomad`.
  */
 export interface RoleAlias {
   readonly domain: string;
@@ -39,7 +39,10 @@ export interface RoleAlias {
 /** A domain has two labels at least, so that a bare `server.lan` gives no role. */
 const minDomainLabels = 2;
 
-/** `server.nomad.example.com` → server and nomad.example.com; undefined for `<role>.<region>.nomad` and other names. */
+/**
+ * Splits a name such as `server.nomad.example.com` into its role and custom domain. Returns undefined for
+ * `<role>.<region>.nomad` and other names.
+ */
 export function parseAliasName(name: string): { readonly role: Role; readonly domain: string } | undefined {
   const [role = '', ...labels] = name.split('.');
   if (!roles.includes(role) || labels.length < minDomainLabels || labels.at(-1) === 'nomad') return undefined;
@@ -47,7 +50,7 @@ export function parseAliasName(name: string): { readonly role: Role; readonly do
   return { role: role as Role, domain: labels.join('.') };
 }
 
-/** What a name says in a cluster with this alias. */
+/** Returns the role and region that a certificate name stands for, taking the cluster's alias into account. */
 export function roleOf(name: string, alias: RoleAlias | undefined): RoleName | undefined {
   const exact = parseRoleName(name);
   if (exact || !alias) return exact;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The revocations of a trust bundle as the rule that a TlsStore asks.
+// Turns a trust bundle's revocations into the revocation check of a TlsStore.
 
 import type { TrustBundle } from '@serai/api';
 import type { Revoked } from './tls-store.ts';

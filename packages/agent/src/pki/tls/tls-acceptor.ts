@@ -35,7 +35,10 @@ interface Waiting {
   readonly reject: (error: AppError) => void;
 }
 
-/** A `tls.Server` that never listens, made anew for each generation of certificates. */
+/**
+ * Performs server-side TLS handshakes on accepted sockets. It uses a `tls.Server` that never listens, recreated for
+ * each generation of certificates.
+ */
 export class TlsAcceptor {
   readonly #options: TlsAcceptorOptions;
   readonly #store: TlsStore;
@@ -181,7 +184,7 @@ const reasons: Readonly<Record<string, string>> = {
   INVALID_CA: "the peer's certificate was signed by one that may not sign (not a CA)",
 };
 
-/** A sentence for each way in which a handshake fails. */
+/** Returns a readable explanation of a TLS handshake error. */
 export function handshakeFailure(error: Error): string {
   const code = (error as NodeJS.ErrnoException).code ?? '';
   return reasons[code] ?? reasons[error.message] ?? `the TLS handshake failed: ${error.message}`;

@@ -16,8 +16,8 @@ export interface TlsConnected {
 }
 
 /**
- * Over a TCP connection that exists. The chain is always verified; the name where the rules say so.
- * @throws AppError `denied` with the reason; the socket is closed then.
+ * Performs a client-side TLS handshake on an open socket. The chain is always verified, and the name if the settings
+ * require it. @throws AppError `denied` with the reason, after closing the socket
  */
 export async function tlsConnect(
   raw: Socket,
@@ -85,7 +85,7 @@ function verified(
   return peer;
 }
 
-/** In the words of Go's x509 package, which scripts and people look for, and then what to do. */
+/** Formats a certificate name mismatch like Go's x509 package, whose wording scripts and users search for. */
 export function nameMismatch(names: readonly string[], wanted: string): string {
   const has = names.length === 0 ? 'no names' : names.join(', ');
   return `x509: certificate is valid for ${has}, not ${wanted}`;

@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: MPL-2.0
-// Every open TLS connection of this agent, in or out, with who is at its other end: so that connections end with the
-// identity or the certificate they were opened with.
+// Tracks the agent's open TLS connections and their peers, so that a connection is closed when its identity or
+// certificate is no longer valid.
 
 import type { Clock, Logger } from '#base';
 import type { PeerIdentity } from '../names/peer-identity.ts';
 
-/** Connections of a replaced setup that still work after this long are cut. */
+/**
+ * Grace period in milliseconds for connections opened under a replaced TLS configuration. After it, they are closed.
+ */
 export const retireMs = 10_000;
 
 export interface TlsSession {

@@ -27,7 +27,7 @@ export interface TlsSetup {
   readonly rules: TlsRules;
 }
 
-/** A setup that has been found to work: OpenSSL accepted it. */
+/** One version of the agent's TLS configuration, which OpenSSL has accepted. */
 export interface TlsGeneration extends TlsSetup {
   /** counts replacements, from 1 */
   readonly number: number;
@@ -36,7 +36,7 @@ export interface TlsGeneration extends TlsSetup {
   readonly context: SecureContext;
 }
 
-/** Says why a peer with a good chain must not come in all the same; undefined: it may. */
+/** A revocation check: returns why a peer with a valid chain must be denied, or undefined if it is allowed. */
 export type Revoked = (peer: PeerIdentity) => string | undefined;
 
 export interface TlsStoreDependencies {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Agent.*: what an agent lets others see of itself. Servers and clients answer these calls alike: a server for itself
-// and for the nodes behind it, a client over the connection it made.
+// The Agent.* diagnostics RPCs: logs, profiles and host data. A server serves them for itself and for its nodes, and a
+// client serves them over the connection that it opened.
 
 import type { Agent_Host, Agent_Monitor, Agent_Profile, HostData, ReplyOf, RequestOf } from '@serai/api';
 import { AppError, type Clock, type LogLevel } from '#base';
@@ -28,7 +28,7 @@ export interface AgentInsight {
   host(): Promise<HostData>;
 }
 
-/** Of an agent that shows nothing. */
+/** The diagnostics provider of an agent that exposes none: every call fails. */
 export const noInsight: AgentInsight = {
   debug: false,
   monitor: () => {
@@ -40,14 +40,14 @@ export const noInsight: AgentInsight = {
 
 const levels: readonly LogLevel[] = ['trace', 'debug', 'info', 'warn', 'error'];
 
-/** @throws AppError `invalid` */
+/** Parses a log level name, ignoring case. @throws AppError `invalid` */
 export function logLevelOf(text: string): LogLevel {
   const level = levels.find((known) => known === text.toLowerCase());
   if (!level) throw new AppError('invalid', `Unknown log level: ${text.slice(0, 100)}`);
   return level;
 }
 
-/** Until the caller goes away. */
+/** Serves Agent.Monitor: streams the agent's log until the caller disconnects. */
 export async function serveMonitor(
   request: RequestOf<typeof Agent_Monitor>,
   stream: RpcStream,
@@ -83,7 +83,7 @@ export async function serveHost(insight: AgentInsight, agentId: string): Promise
   return { AgentID: agentId, HostData: await insight.host() };
 }
 
-/** Profile as in the path of the HTTP API ↔ the two fields of a request. */
+/** Converts a profile name from the HTTP API's path into the `ReqType` and `Profile` fields of the RPC request. */
 export function profileRequest(kind: string): { readonly ReqType: string; readonly Profile: string } {
   if (kind === 'profile') return { ReqType: 'cpu', Profile: '' };
   if (kind === 'cmdline' || kind === 'trace') return { ReqType: kind, Profile: '' };

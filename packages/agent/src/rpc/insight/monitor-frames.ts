@@ -4,7 +4,10 @@
 import type { Clock } from '#base';
 import { streamHeartbeatMs } from '../limits.ts';
 
-/** Plain: the lines themselves. Otherwise one JSON object per line, and an empty one as a sign of life. */
+/**
+ * Encodes log lines for a monitor stream: as they are with `plain`, otherwise as one JSON object per line with empty
+ * objects as heartbeats.
+ */
 export function monitorFrames(
   lines: AsyncIterable<string>,
   options: { readonly plain: boolean; readonly clock: Clock },

@@ -7,13 +7,13 @@ import { AppError, type Clock } from '#base';
 import { defaultRpcPort } from '../limits.ts';
 import { connectionError } from '../wire-error.ts';
 
-/** Opens a connection to `host:port`; rejects with a connection error of kind `dial`. */
+/** A function that opens a connection to `host:port`. It rejects with a connection error of kind `dial`. */
 export type Dial = (address: string, signal: AbortSignal) => Promise<Duplex>;
 
 /** Timeout in milliseconds for establishing a TCP connection for RPC. After it, the next server is tried. */
 export const dialTimeoutMs = 10_000;
 
-/** `host:port`, `[v6]:port` or a host alone. */
+/** Parses `host:port`, `[v6]:port` or a bare host, which gets the default RPC port. */
 export function parseAddress(address: string): { host: string; port: number } {
   const match = /^(?:\[([^\]]+)\]|([^:]+))(?::(\d{1,5}))?$/.exec(address);
   const host = match?.[1] ?? match?.[2];

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The join channel of an RPC listener: for a machine that has no certificate (any more). It can call what gives it one.
+// Dials the join channel of an RPC listener, on which a machine without a valid certificate can request one.
 
 import { Socket } from 'node:net';
 import type { TLSSocket } from 'node:tls';
@@ -25,7 +25,7 @@ export interface JoinDialDependencies {
   readonly signal: AbortSignal;
 }
 
-/** Open until `close`; the server's identity has been verified. */
+/** An RPC connection for joining, to a server whose identity was verified. It stays open until `close`. */
 export interface JoinChannel extends RpcCaller {
   readonly server: PeerIdentity;
   /** the same at the other end, and on no other connection */
@@ -40,8 +40,8 @@ export interface JoinChannel extends RpcCaller {
 const maxAnswerBytes = 1024 * 1024;
 
 /**
- * @throws AppError of a connection error (the server can't be reached), or `denied` (it can, and is not the one that
- * was asked for).
+ * Opens a join channel to a server. @throws AppError a connection error if it is unreachable, or `denied` if it is not
+ * the expected server
  */
 export async function joinDial(
   options: JoinDialOptions,

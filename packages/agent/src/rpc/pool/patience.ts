@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// How long a client waits for a sign of life. Leaving a silent server helps while another one answers. When all are silent they
-// are busy, or the client is cut off: new connections of thousands that leave and come back would keep the servers busy for good.
+// Adaptive timeout for unresponsive servers. Switching servers helps while another one responds. If none responds, they
+// are overloaded or the client is cut off, and thousands of clients reconnecting would keep them overloaded.
 
 /**
  * Maximum backoff factor for the time that a client waits for a server's response. The factor doubles each time all

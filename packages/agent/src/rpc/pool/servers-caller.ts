@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Calls to "the servers": one of the list answers, another takes over when it fails.
+// Sends RPCs to one of the known servers, and fails over to another.
 
 import {
   make,

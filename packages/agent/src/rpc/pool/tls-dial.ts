@@ -13,7 +13,10 @@ export interface SecureDialDependencies {
   readonly store: TlsStore;
 }
 
-/** To servers of the region: their certificate must carry its name. */
+/**
+ * Returns a dialer for the region's servers that uses TLS when it is enabled. A server's certificate must name the
+ * region.
+ */
 export function secureDial(
   { region, timeoutMs = dialTimeoutMs }: { readonly region: string; readonly timeoutMs?: number },
   { clock, store }: SecureDialDependencies,

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// How often one address may try to join: guessing is hopeless anyway (128 bits), this keeps the noise and the work small.
+// Rate limits join attempts per IP address. A 128-bit secret can't be guessed anyway, so this only limits noise and
+// load.
 
 import type { Clock } from '#base';
 

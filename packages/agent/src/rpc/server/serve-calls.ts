@@ -37,7 +37,7 @@ export interface ServedStream {
 
 type Outcome = { readonly answer: Buffer; readonly goOn: boolean };
 
-/** Returns when the stream is done; never throws. */
+/** Serves msgpack-RPC calls on one stream until it ends. Never throws. */
 export async function serveCalls(served: ServedStream, dependencies: ServeDependencies): Promise<void> {
   const { stream, reader, context } = served;
   try {

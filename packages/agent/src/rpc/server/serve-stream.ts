@@ -28,7 +28,10 @@ export interface IncomingStream {
   readonly budget: ByteBudget;
 }
 
-/** Returns when the stream is done; `unknown` when its first byte says nothing. Never throws. */
+/**
+ * Serves one multiplexed stream according to its first byte, until it ends. Returns `unknown` if that byte is not
+ * recognized. Never throws.
+ */
 export async function serveStream(
   incoming: IncomingStream,
   dependencies: ServeDependencies,

@@ -10,7 +10,7 @@ import { finish, send } from '../wire/send.ts';
 import { WireStream } from '../wire/wire-stream.ts';
 import type { ServeDependencies, ServedStream } from './serve-calls.ts';
 
-/** Returns when the stream is done; never throws. */
+/** Serves one streaming RPC until it ends. Never throws. */
 export async function serveStreaming(served: ServedStream, dependencies: ServeDependencies): Promise<void> {
   const { stream, reader, context } = served;
   const { log, metrics, clock } = dependencies;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The encrypted half of the RPC port: handshake, and the rule of which names may connect at all.
+// TLS on the RPC port: performs the handshake and decides which certificate names may connect.
 
 import type { Socket } from 'node:net';
 import { AppError, type Logger } from '#base';

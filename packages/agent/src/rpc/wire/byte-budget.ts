@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// A bound that several readers share.
+// A byte limit that several readers share.
 
 export class ByteBudget {
   #left: number;

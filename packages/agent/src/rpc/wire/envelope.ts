@@ -6,12 +6,12 @@ import { type Static, str, struct, uint } from '@serai/api';
 export const RequestHeader = struct('Request', { Seq: uint, ServiceMethod: str });
 export interface RequestHeader extends Static<typeof RequestHeader> {}
 
-/** Error "" means that the body is the reply; otherwise the body is an empty map. */
+/** Header of a msgpack-RPC response. If `Error` is "", the body is the reply. Otherwise it is an empty map. */
 export const ResponseHeader = struct('Response', { Error: str, Seq: uint, ServiceMethod: str });
 export interface ResponseHeader extends Static<typeof ResponseHeader> {}
 
 export const StreamingRequest = struct('StreamingRpcHeader', { Method: str });
 export const StreamingAck = struct('StreamingRpcAck', { Error: str });
 
-/** Body of an error answer. */
+/** The body of an RPC error response: an empty msgpack map. */
 export const emptyBody = Buffer.from([0x80]);

@@ -23,7 +23,10 @@ export interface OpenStreamOptions {
   readonly signal?: AbortSignal | undefined;
 }
 
-/** Destroys the stream when it fails. Aborting the signal later closes the call. */
+/**
+ * Performs the caller's handshake of a streaming RPC, and destroys the stream if it fails. Aborting the signal later
+ * closes the call.
+ */
 export async function openStream(
   stream: Duplex,
   call: { readonly method: StreamMethod; readonly args: Record<string, unknown> },

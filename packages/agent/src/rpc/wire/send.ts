@@ -11,8 +11,8 @@ const lingerMs = 5_000;
 const flushMs = 300_000;
 
 /**
- * Resolves when the stream has room again; rejects when it is gone. With `gone`: a peer that has closed its half may
- * never make room, so waiting ends then.
+ * Writes to a stream and waits for backpressure to clear. Rejects if the stream is closed. `gone` ends the wait when
+ * the peer has half-closed and may never read again.
  */
 export async function send(stream: Duplex, bytes: Buffer, gone?: AbortSignal): Promise<void> {
   if (stream.destroyed || stream.writableEnded) throw connectionError('lost', 'EOF');
@@ -38,7 +38,7 @@ export async function send(stream: Duplex, bytes: Buffer, gone?: AbortSignal): P
   });
 }
 
-/** Says that nothing more will come, and frees the stream when the other side has closed too or takes too long. */
+/** Half-closes a stream, and destroys it when the peer has closed too or takes too long. */
 export function finish(stream: Duplex, clock: Clock, gone?: AbortSignal): void {
   if (stream.destroyed) return;
   // Nobody takes what is unsent.

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: MPL-2.0
-// Notices within seconds that a server has stopped to answer, for calls that another one can take as well. The connection
-// stays: a server that was only busy goes on with what it has.
+// Detects within seconds that a server has stopped responding, for calls that another server can serve. The connection
+// stays open, so a server that was only busy can finish its work.
 
 import type { AppError, Clock, Timer } from '#base';
 import { connectionError } from '../wire-error.ts';
 import type { YamuxSession } from '../yamux/session.ts';
 
-/** Between two questions for a sign of life while such calls wait, in milliseconds. */
+/** Interval in milliseconds between liveness probes of a server while calls that could fail over are waiting. */
 export const probeIntervalMs = 750;
 /** … and when the last one had no answer by then. */
 const hurriedIntervalMs = 250;
@@ -21,7 +21,10 @@ export const maxUnansweredProbes = 2;
  */
 export const maxProbingClients = 200;
 
-/** By how much both intervals grow, so that a server hears as many questions of any number of clients. */
+/**
+ * Returns the factor by which probe intervals grow, so that a server's probe load stays bounded for any number of
+ * clients.
+ */
 export function probeSlowness({
   nodes,
   servers,
@@ -34,7 +37,7 @@ export function probeSlowness({
 
 const silenceText = 'the server gives no sign of life';
 
-/** The call was ended by a `SilenceWatch`. */
+/** Whether a `SilenceWatch` ended the call because the server was unresponsive. */
 export function isSilence(error: AppError): boolean {
   return error.message.endsWith(silenceText);
 }

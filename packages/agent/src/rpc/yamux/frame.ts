@@ -28,7 +28,7 @@ export interface FrameHeader {
   readonly length: number;
 }
 
-/** The bytes of a header, with room for a body behind it. */
+/** Encodes a yamux frame header into a buffer that has `bodyBytes` of space after it. */
 export function encodeHeader(header: FrameHeader, bodyBytes = 0): Buffer {
   const bytes = Buffer.allocUnsafe(headerBytes + bodyBytes);
   bytes[0] = 0;

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Every number of a yamux session. The protocol's own are the same in every Nomad; the others bound what a peer can
-// make us hold.
+// Settings of a yamux session. The protocol's own values match Nomad's, and the others limit how much memory a peer can
+// consume.
 
 export interface YamuxLimits {
   /**

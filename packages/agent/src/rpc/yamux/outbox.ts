@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Writes frames to the transport: several of one turn in one system call, and a clock on a transport that takes nothing.
+// Writes frames to the transport, batching those of one event loop turn into one system call, and times out a stalled
+// transport.
 
 import type { Duplex } from 'node:stream';
 import type { Clock, Timer } from '#base';

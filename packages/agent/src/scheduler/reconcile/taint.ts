@@ -23,9 +23,15 @@ export function taintedNodes(state: StateView, allocs: readonly Allocation[]): T
   return tainted;
 }
 
-// Allocations grouped by the state of their node.
-//
-//
+/**
+ * Allocations grouped by the state of their node.
+ * - untainted: the node is healthy, or the allocation has ended anyway
+ * - migrate: the drainer is moving it
+ * - lost: it can no longer be running
+ * - disconnecting: its client just became unreachable and may return
+ * - reconnecting: its client has returned
+ * - ignore: it is already known to be disconnected, and is waiting
+ */
 export interface TaintSets {
   readonly untainted: Allocation[];
   readonly migrate: Allocation[];

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Places allocations on nodes that are given: system jobs don't choose.
+// Places allocations on predetermined nodes, as system jobs require.
 
 import type { Allocation, AllocMetric, Job, Node, TaskGroup } from '@serai/api';
 import { newAllocation } from '../alloc-rows.ts';
@@ -178,7 +178,7 @@ function propertyRefusal(counts: JobCounts, node: Node): string | undefined {
   return missing === undefined ? counts.propertyRefusal(values) : missingProperty(missing);
 }
 
-/** Sum of two refusals of one group. */
+/** Merges the metrics of two placement failures of one group. */
 export function mergeMetrics(a: AllocMetric | undefined, b: AllocMetric): AllocMetric {
   if (!a) return b;
   return {

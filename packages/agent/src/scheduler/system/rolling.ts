@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// The pace of a system job's update: so many allocations at a time, and the next ones after a while. What has the job
-// evaluated (a node that comes, a plan that was refused in part) does not matter for the pace.
+// Paces a system job's rolling update: a number of allocations at a time, with a delay between steps. The pace does not
+// depend on what triggered the evaluation, such as a new node or a partly rejected plan.
 
 import type { Allocation, Job } from '@serai/api';
 import { stopReason } from '../reconcile/result.ts';
@@ -12,7 +12,7 @@ export interface RollingStep {
   readonly waitNs: number;
 }
 
-/** undefined: all at once. */
+/** Returns the current step of a system job's rolling update, or undefined if everything is updated at once. */
 export function rollingStep(job: Job, allocs: readonly Allocation[], nowNs: number): RollingStep | undefined {
   const update =
     job.Update.MaxParallel > 0 ? job.Update : job.TaskGroups?.find((group) => group.Update)?.Update;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// System and sysbatch jobs: one allocation of each group on every node that will do.
+// The system scheduler, for system and sysbatch jobs: one allocation of each group on every feasible node.
 
 import type { Allocation, AllocMetric, DesiredUpdates, Job, Node, TaskGroup } from '@serai/api';
 import { clientStatus, tasksUpdated } from '#model';

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: MPL-2.0
-// What a workload identity says: pure, from the job as it is registered.
+// Builds the claims of a workload identity from the registered job. Pure.
 
 import type { Allocation, WorkloadIdentity } from '@serai/api';
 import { findTaskGroup } from '#model';
 
-/** With Nomad's names. Times in Unix seconds. */
+/** The JWT claims of a workload identity, with Nomad's names. Times are in Unix seconds. */
 export interface WorkloadClaims {
   readonly iss?: string;
   /** `region:namespace:job:group:task:identity` */
@@ -27,7 +27,7 @@ export interface WorkloadClaims {
   readonly vault_role?: string;
 }
 
-/** The identity that every task has, and the only one that opens this cluster's own API. */
+/** Name of the workload identity that every task has, and the only one that this cluster's API accepts. */
 export const defaultIdentityName = 'default';
 export const defaultAudience = 'nomadproject.io';
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What an operator says of a machine that is to become a node: the claims of an introduction token, with Nomad's names.
+// The claims of a client introduction token, with which an operator admits a new node. They have Nomad's names.
 
 import { defaultAudience } from './claims.ts';
 import { openToken, type TokenRules } from './token.ts';
@@ -22,7 +22,10 @@ export function introductionClaims({ name, pool }: Introduction, region: string)
   };
 }
 
-/** A text says why it is refused; it is for who shows the token, too. */
+/**
+ * Verifies a client introduction token. Returns its claims, or the reason for rejection as a string that is safe to
+ * show the caller.
+ */
 export function verifyIntroduction(
   token: string,
   rules: Omit<TokenRules, 'audience'> & { readonly region: string },

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// By which a client of Nomad gets the ephemeral disk of an allocation from the node that had it: BLAKE2b-512 of the
-// allocation's id, keyed with the secret of that node.
+// The token with which a Nomad client fetches an allocation's ephemeral disk from its previous node: BLAKE2b-512 of the
+// allocation ID, keyed with that node's secret.
 
 import { timingSafeEqual } from 'node:crypto';
 import { blake2b } from '@noble/hashes/blake2.js';

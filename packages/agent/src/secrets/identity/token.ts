@@ -45,7 +45,7 @@ export function verifyToken(token: string, rules: TokenRules): Verified {
     : { kind: 'refused', reason: 'it names no workload' };
 }
 
-/** The claims of a token that is genuine, meant for this audience and not over; else why not. */
+/** Verifies a JWT's signature, audience and expiry. Returns its claims, or the reason for rejection as a string. */
 export function openToken(token: string, rules: TokenRules): Readonly<Record<string, unknown>> | string {
   if (!looksLikeToken(token)) return 'it is no token';
   const [head = '', body = '', signature = ''] = token.split('.');

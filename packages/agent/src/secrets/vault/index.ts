@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Vault and OpenBao as seen from outside: servers, clients, the CLI and the wrapping of root keys use the same calls.
+// Client for Vault and OpenBao, shared by servers, clients, the CLI and root key wrapping.
 
 export * from './vault-client.ts';
 export * from './vault-tokens.ts';

@@ -19,7 +19,7 @@ export interface VaultCall {
   readonly signal?: AbortSignal;
 }
 
-/** `auth` of an answer. */
+/** The `auth` section of a Vault response. */
 export interface VaultAuth {
   readonly token: Secret;
   readonly accessor: string;
@@ -53,7 +53,7 @@ const usualPausesMs = [1_000, 1_000];
 /** A random part of a pause is added to it, so that those who failed together do not come back together. */
 const pauseSpread = 0.5;
 
-/** Whatever answers for a vault. */
+/** The interface for making requests to Vault. */
 export interface VaultCaller {
   /**
    * @throws AppError `unavailable` when it may go better later; `denied`, `not-found` and `invalid` when not. The message

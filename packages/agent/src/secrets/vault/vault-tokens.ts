@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: MPL-2.0
-// What there is to do with tokens of a vault.
+// Operations on Vault tokens.
 
 import { AppError, type Secret } from '#base';
 import { numberOf, textOf, textsOf, type VaultAuth, type VaultCaller } from './vault-client.ts';
 
-/** Asking again can't help: the vault has understood, and says no. */
+/** Whether Vault definitively rejected a request, so that retrying can't help. */
 export function isVaultRefusal(error: unknown): boolean {
   return ['denied', 'invalid', 'not-found'].includes(AppError.from(error).code);
 }
@@ -36,7 +36,7 @@ export async function lookUpSelf(vault: VaultCaller, token: Secret): Promise<Vau
   return factsOf((await vault.call({ path: 'auth/token/lookup-self', token })).data);
 }
 
-/** Of somebody else's. */
+/** Looks up the Vault token `of`, authenticating with `token`. */
 export async function lookUpToken(
   vault: VaultCaller,
   { token, of }: { readonly token: Secret; readonly of: Secret },
@@ -52,7 +52,7 @@ interface OwnToken {
   readonly signal?: AbortSignal;
 }
 
-/** @param incrementSeconds asked for; a periodic token gets its period whatever is asked */
+/** Renews the caller's own Vault token. A periodic token gets its period regardless of `incrementSeconds`. */
 export async function renewSelf(
   vault: VaultCaller,
   of: OwnToken & { readonly incrementSeconds?: number },
@@ -62,7 +62,7 @@ export async function renewSelf(
   return authIn(await vault.call({ ...call, path: 'auth/token/renew-self', body }), 'renewed no token');
 }
 
-/** What the token opens was wrapped for it, and can be had once. */
+/** Unwraps a response-wrapped Vault token. This works only once per wrapping token. */
 export async function unwrapAuth(vault: VaultCaller, of: OwnToken): Promise<VaultAuth> {
   return authIn(
     await vault.call({ ...of, path: 'sys/wrapping/unwrap', body: {} }),
@@ -98,7 +98,10 @@ export interface ChildToken {
   readonly namespace: string;
 }
 
-/** @returns a token that opens the new one, and what the new one can be revoked by. */
+/**
+ * Creates a response-wrapped Vault token. Returns the wrapping token and the accessor with which the new token can be
+ * revoked.
+ */
 export async function createWrapped(
   vault: VaultCaller,
   token: Secret,
@@ -116,7 +119,7 @@ export async function createWrapped(
   return { wrapping: wrap.token, accessor: wrap.wrappedAccessor };
 }
 
-/** One that is gone already is as good as revoked. */
+/** Revokes a Vault token by its accessor. Succeeds if the token no longer exists. */
 export async function revokeByAccessor(vault: VaultCaller, token: Secret, accessor: string): Promise<void> {
   try {
     await vault.call({ path: 'auth/token/revoke-accessor', token, body: { accessor } });

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Where the sealing key is.
+// Options that say where the sealing key is stored.
 
 import type { Clock, Logger, Random, Secret } from '#base';
 import type { WrappingSource } from './key-wrapper.ts';

@@ -9,7 +9,7 @@ export async function privateDirectory(path: string): Promise<void> {
   await chmod(path, 0o700);
 }
 
-/** undefined: there is no such file. @throws AppError when it can't be read. */
+/** Reads a private file, or returns undefined if it does not exist. @throws AppError if it can't be read */
 export async function readPrivate(path: string): Promise<string | undefined> {
   try {
     return await readFile(path, 'utf8');

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Sealing keys as text: one key in base64 per line. The first one seals, every one opens: so a key can be changed, and the
-// snapshot of another cluster be restored, by adding a line.
+// The sealing key file format: one base64 key per line. The first key encrypts and all of them decrypt, so adding a
+// line rotates the key or allows restoring another cluster's snapshot.
 
 import { createHash } from 'node:crypto';
 import { dirname } from 'node:path';
@@ -31,7 +31,7 @@ export function localKey(key: Uint8Array, random: Pick<Random, 'bytes'>): KeyWra
   };
 }
 
-/** @param where for the error text */
+/** Parses sealing keys, one base64 key per line. `where` names the source in errors. */
 export function readSealingKeys(text: string, where: string): Uint8Array[] {
   const keys = text
     .split('\n')
@@ -56,7 +56,7 @@ function wrappingOf(keys: readonly Uint8Array[], random: Pick<Random, 'bytes'>):
 const linesOf = (keys: readonly Uint8Array[]): string =>
   keys.map((key) => `${Buffer.from(key).toString('base64')}\n`).join('');
 
-/** Keys that were handed in: by the environment, or by a test. */
+/** Returns a wrapping source for sealing keys that are passed in directly, from the environment or a test. */
 export function givenSealingKeys(keys: Secret, random: Pick<Random, 'bytes'>): WrappingSource {
   const read = (): Wrapping =>
     wrappingOf(
@@ -66,7 +66,10 @@ export function givenSealingKeys(keys: Secret, random: Pick<Random, 'bytes'>): W
   return { open: async () => read() };
 }
 
-/** A file that only the agent's user can read; made at the first start. */
+/**
+ * Returns a wrapping source for a sealing key file that only the agent's user can read. The file is created on the
+ * first start.
+ */
 export function sealingKeyFile(path: string, random: Pick<Random, 'bytes'>): WrappingSource {
   const read = async (mayMake: boolean): Promise<readonly Uint8Array[]> => {
     await privateDirectory(dirname(path));
@@ -85,7 +88,7 @@ export function sealingKeyFile(path: string, random: Pick<Random, 'bytes'>): Wra
   return { open: async ({ mayMake }) => wrappingOf(await read(mayMake), random) };
 }
 
-/** For a server that joins: what another one exported, before its first start. */
+/** Stores the sealing keys that another server exported, before a joining server's first start. */
 export async function installSealingKeys(path: string, text: string): Promise<void> {
   const keys = readSealingKeys(text, 'what the other server sent');
   await privateDirectory(dirname(path));

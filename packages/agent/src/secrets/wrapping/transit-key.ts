@@ -51,7 +51,7 @@ function transitKey(options: TransitOptions, vault: VaultClient): KeyWrapper {
   };
 }
 
-/** `older`: sealing keys from before; they open what is there and wrap nothing. */
+/** Returns a wrapping source that uses Vault's transit engine. `older` has earlier sealing keys, which only unwrap. */
 export function transitWrapping(
   options: TransitOptions,
   older: WrappingSource,

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: MPL-2.0
-// What etcd means by the errors that it answers with.
+// Classifies the errors that etcd returns.
 
 import { GrpcError, grpcStatus } from '#grpc';
 
-/** Another member, or the same one a moment later, may well answer. */
+/** Whether an etcd error is transient, so that another member or a later retry may succeed. */
 export function isPassing({ grpc, message }: GrpcError): boolean {
   // A member that catches up with the others. etcd 3.4 says "unavailable", 3.6 another code.
   if (message.includes('not supported for learner')) return true;
@@ -14,13 +14,13 @@ export function isPassing({ grpc, message }: GrpcError): boolean {
 export const isCompacted = (error: unknown): boolean =>
   error instanceof GrpcError && error.grpc === grpcStatus.outOfRange;
 
-/** There is more than fits into one message, by our limit or by etcd's. */
+/** Whether an etcd call failed because a message exceeded our size limit or etcd's. */
 export const isTooLong = (error: unknown): boolean =>
   error instanceof GrpcError &&
   error.grpc === grpcStatus.resourceExhausted &&
   /too long|larger than max/.test(error.message);
 
-/** etcd takes no more writes: its database has reached its quota. */
+/** Whether etcd rejected a write because its database has reached its quota. */
 export const isOutOfSpace = (error: unknown): boolean =>
   error instanceof GrpcError &&
   error.grpc === grpcStatus.resourceExhausted &&

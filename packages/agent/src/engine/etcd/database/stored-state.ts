@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// The state out of the database file of an etcd that can't start any more. The file has every version of every key, by
-// revision; the newest of each counts.
+// Recovers the state from the database file of an etcd that no longer starts. The file has every revision of every key,
+// and the newest one is used.
 
 import { open } from 'node:fs/promises';
 import { Readable } from 'node:stream';
@@ -15,7 +15,10 @@ const bucket = 'key';
 /** Revisions are 17 bytes long; one that deleted its key has a mark behind. */
 const revisionBytes = 17;
 
-/** etcd must not run. @throws AppError `not-found` when it never held a state below this prefix */
+/**
+ * Reads all rows from the database file of a stopped etcd. @throws AppError `not-found` if it never held a state under
+ * this prefix
+ */
 export async function storedState(path: string, prefix: string): Promise<RowsAt> {
   const keys = new StateKeys(prefix);
   const file = await open(path, 'r');
@@ -28,7 +31,7 @@ export async function storedState(path: string, prefix: string): Promise<RowsAt>
   }
 }
 
-/** The same as a snapshot, as an engine takes it for a restore. */
+/** Reads the state from a stopped etcd's database file as a snapshot stream that an engine can restore. */
 export function storedSnapshot(path: string, prefix: string): Readable {
   async function* bytes(): AsyncGenerator<Buffer> {
     yield* encodeRowStream(await storedState(path, prefix));

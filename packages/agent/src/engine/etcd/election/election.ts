@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
-// Who leads: each candidate keeps a key that lives as long as its lease, and the oldest key leads. A server that dies
-// loses its lease; one that stops in order gives it back at once. Being wrong about this is harmless: what fences a
-// deposed leader is the index that each commit compares.
+// Leader election on etcd. Each candidate holds a key bound to its lease, and the oldest key leads. A crashed server's
+// lease expires, and a server that shuts down revokes it immediately. A wrong result is harmless, because the index
+// comparison in each commit fences a deposed leader.
 
 import { TaskSet } from '#base';
 import type { Leadership } from '../../contract.ts';

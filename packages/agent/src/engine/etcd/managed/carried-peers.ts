@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
-// Members whose certificates are not for their addresses. etcd would refuse them; the agents know each other by role, and carry
-// what their etcds say: `unix://10.0.0.2:4650` is a socket of that name beside etcd, behind which the other member answers.
+// Tunnels etcd peer traffic for members whose certificates do not cover their addresses, which etcd would reject. The
+// agents authenticate each other by role and proxy the traffic: `unix://10.0.0.2:4650` is a local socket of that name
+// that leads to the other member.
 
 import { readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -8,10 +9,10 @@ import { type Clock, type Logger, writeFileAtomic } from '#base';
 import { lonePeerUrl } from './etcd-arguments.ts';
 import type { EtcdMembers } from './etcd-members.ts';
 
-/** Peer address of such a member, from the one that it would have. */
+/** Converts an etcd peer URL from `https:` to the `unix:` form that is tunneled through the agents. */
 export const carriedUrl = (url: string): string => url.replace(/^https:/, 'unix:');
 
-/** `host:port` of one; undefined: etcd itself listens there, or nobody does */
+/** Returns the `host:port` of a tunneled peer URL, or undefined if the URL is not tunneled. */
 export function carriedAddress(url: string): string | undefined {
   return /^unix:\/\/([^/]+:[1-9]\d*)$/.exec(url)?.[1];
 }
@@ -25,7 +26,7 @@ export interface CarriedPeers {
   readonly others: readonly string[];
 }
 
-/** Opens what is missing, and closes what is not wanted any more. */
+/** Updates the tunnels for etcd peers: opens missing ones and closes those no longer needed. */
 export type CarryPeers = (peers: CarriedPeers) => Promise<void>;
 
 /** What was known last: etcd names its members only once it has reached most of them. */

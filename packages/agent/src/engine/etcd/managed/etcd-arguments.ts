@@ -18,7 +18,10 @@ export const managedFiles = {
   member: 'member.json',
 } as const;
 
-/** Where a member listens that has no peers, or gets them through its agent. */
+/**
+ * Name of the socket on which a managed etcd listens for peers if it has none, or if they are tunneled through its
+ * agent.
+ */
 export const etcdPeerSocket = managedFiles.peerSocket;
 /** Peer address of a member without peers. */
 export const lonePeerUrl = `unix://${etcdPeerSocket}`;

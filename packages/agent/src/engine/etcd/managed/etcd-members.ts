@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The members of a cluster of etcd, and what is asked of a single one.
+// Manages the members of an etcd cluster, and makes maintenance calls to individual members.
 
 import type { Clock } from '#base';
 import { GrpcError } from '#grpc';

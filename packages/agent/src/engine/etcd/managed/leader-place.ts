@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// etcd has a leader of its own, who decides about commits. Its place is beside the region's leader, who makes them: then the loss
-// of any other server stops no write. Only who leads can give that up, so each server looks after its own etcd.
+// Keeps etcd's own leader on the same server as the region's leader, so that losing any other server does not interrupt
+// writes. Only etcd's leader can transfer leadership, so each server does this for its own etcd.
 
 import type { Clock, Logger } from '#base';
 import type { EtcdMembers } from './etcd-members.ts';

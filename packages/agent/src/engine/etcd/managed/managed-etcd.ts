@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// An etcd that this agent starts, watches, looks after and stops. A server alone has one without any network port; with
-// the second server its peer port opens, for servers of the region only.
+// An etcd that this agent starts, monitors, maintains and stops. With a single server it has no network port. When a
+// second server joins, its peer port opens, for the region's servers only.
 
 import { spawnSync } from 'node:child_process';
 import { closeSync, openSync } from 'node:fs';
@@ -32,7 +32,7 @@ import { restartInTurn } from './restart-turn.ts';
 import { loseStatePlace, readMember, type StoredMember, setAside, writeStored } from './state-place.ts';
 import { Upkeep } from './upkeep.ts';
 
-/** PEM texts of this server. */
+/** The CA, certificate and key, as PEM, with which this server's etcd authenticates to its peers. */
 export interface PeerCertificate {
   readonly caPem: string;
   readonly certificatePem: string;
@@ -41,7 +41,10 @@ export interface PeerCertificate {
   readonly alias?: { readonly domain: string } | undefined;
 }
 
-/** How its first start goes. Later it knows its peers. */
+/**
+ * How a managed etcd is bootstrapped on its first start: alone, together with other new members, or by joining a
+ * cluster.
+ */
 export type FirstStart =
   /** one server; others may come */
   | { readonly kind: 'alone' }

@@ -5,7 +5,7 @@ import { once } from 'node:events';
 import { createServer } from 'node:net';
 import { AppError } from '#base';
 
-/** `https://ip:port`. @throws AppError `conflict` where somebody listens there already */
+/** Checks that the etcd peer port in `https://ip:port` is free. @throws AppError `conflict` if it is in use */
 export async function checkPeerPort(listenUrl: string): Promise<void> {
   const { hostname, port } = new URL(listenUrl);
   const server = createServer();
@@ -24,5 +24,5 @@ export async function checkPeerPort(listenUrl: string): Promise<void> {
   }
 }
 
-/** What to do where two servers want the same one. */
+/** Advice for the error when two servers on one machine use the same etcd peer port. */
 export const ownPort = 'give each server on a machine its own, as server { state { peer_port = 4651 } }';

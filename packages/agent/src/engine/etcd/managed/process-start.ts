@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: MPL-2.0
-// Which process a number means: the kernel gives numbers again, but not with the same start time.
+// Identifies a process by PID and start time, since the kernel reuses PIDs.
 
 import { readFileSync } from 'node:fs';
 
-/** Ticks from boot to its start; undefined when there is no such process, or only its remains. */
+/** Returns a process's start time in clock ticks since boot, or undefined if it does not exist or is a zombie. */
 export function startTicksOf(pid: number): string | undefined {
   try {
     const stat = readFileSync(`/proc/${pid}/stat`, 'latin1');

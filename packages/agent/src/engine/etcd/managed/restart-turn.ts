@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// All members of an etcd have to start again at the same time when other CAs are to be trusted. Together they would leave the
-// region without a state, so they take turns: a key that lives as long as a lease says whose it is.
+// Rolling restart of etcd members, which all need one when the trusted CAs change. Restarting together would make the
+// state unavailable, so they take turns, using a leased key as a lock.
 
 import type { Clock, Logger, Random } from '#base';
 import type { EtcdClient } from '../client/etcd-client.ts';
@@ -27,7 +27,10 @@ export interface RestartTurnDependencies {
   readonly log: Logger;
 }
 
-/** Restarts when it is this member's turn, and gives the turn on once the member is one of the majority again. */
+/**
+ * Restarts this etcd member when it holds the restart lock, and releases the lock once the member is part of the quorum
+ * again.
+ */
 export async function restartInTurn(
   restart: () => Promise<void>,
   dependencies: RestartTurnDependencies,

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// What this server remembers of its place among those that hold the state. Who has lost it can't go on with what it has:
-// that is set aside, and the server joins as a new one.
+// Persists whether this server is a member of the etcd cluster. A server that lost its membership can't reuse its data,
+// so the data is set aside and the server joins as a new member.
 
 import { existsSync, readFileSync } from 'node:fs';
 import { rename, rm } from 'node:fs/promises';
@@ -27,14 +27,17 @@ const lost = { lost: true } as const;
 /** The state that it had, until it loses its place again. */
 const asideName = `${managedFiles.data}.former`;
 
-/** Of the server whose etcd has this directory. @throws SyntaxError when the file is damaged */
+/** Reads a server's etcd membership status from its etcd directory. @throws SyntaxError if the file is damaged */
 export function statePlace(directory: string): StatePlace {
   const stored = readMember(directory);
   if (stored === undefined) return 'none';
   return stored === 'lost' ? 'former' : 'member';
 }
 
-/** No other server was ever let in, or "recover-state" has made it the only one: there is nobody to ask or to wait for. */
+/**
+ * Whether this server is the only etcd member, because no other ever joined or after `recover-state`. It then has no
+ * peers to wait for.
+ */
 export function holdsStateAlone(directory: string): boolean {
   const stored = readMember(directory);
   return stored !== undefined && stored !== 'lost' && stored.peerUrl === lonePeerUrl;
@@ -52,13 +55,16 @@ export function readMember(directory: string): StoredMember | 'lost' | undefined
   return 'lost' in stored ? 'lost' : stored;
 }
 
-/** Etcd does not run. Interrupted, it is finished by the next call. */
+/**
+ * Records that this server lost its etcd membership, and sets its data aside. etcd must be stopped. If interrupted, the
+ * next call completes it.
+ */
 export async function loseStatePlace(directory: string): Promise<void> {
   await writeStored(directory, lost);
   await setAside(directory);
 }
 
-/** Does nothing when there is nothing. */
+/** Moves etcd's data directory aside, replacing any earlier copy. Does nothing if there is no data. */
 export async function setAside(directory: string): Promise<void> {
   const data = join(directory, managedFiles.data);
   if (!existsSync(data)) return;

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// What an etcd needs now and then: learners get their vote, free space goes back to the disk, and a full one gets room. Every
-// server does this for its own etcd, whether anybody leads or not: a full etcd grants no lease, so nobody may.
+// Periodic etcd maintenance: promotes learners, defragments, and recovers from a full database. Every server does this
+// for its own etcd even without a leader, because a full etcd grants no lease and so prevents elections.
 
 import type { Clock, Logger, Metrics } from '#base';
 import type { EtcdAlarm, EtcdStatus } from '../wire/cluster.ts';
@@ -24,7 +24,7 @@ const roomAfterAlarm = 0.1;
 /** After this time another member's alarm counts as forgotten: it is away, or gone for good. Milliseconds. */
 const othersAlarmMs = 60_000;
 
-/** True: half of the file is free, and it is worth a pause. */
+/** Whether etcd should be defragmented: more than half of its file is free, and enough to justify the pause. */
 export function wantsDefragmentation({ dbBytes, dbBytesInUse }: EtcdStatus): boolean {
   const freeBytes = dbBytes - dbBytesInUse;
   return freeBytes > minFreeBytes && freeBytes > dbBytes / 2;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Leases, members and upkeep: messages of etcd's services Lease, Cluster and Maintenance.
+// Messages of etcd's Lease, Cluster and Maintenance services.
 
 import { ProtoWriter, protoFields } from '#grpc';
 
@@ -19,7 +19,7 @@ export function encodeLease(lease: { readonly ttlSeconds: number; readonly id: b
   return writer.finish();
 }
 
-/** The answer comes when the space of the old versions is free. */
+/** Encodes a physical compaction request, to which etcd responds once the space of old revisions is free. */
 export function encodeCompaction(revision: number): Buffer {
   const writer = new ProtoWriter();
   writer.flag(2, true);
@@ -27,14 +27,14 @@ export function encodeCompaction(revision: number): Buffer {
   return writer.finish();
 }
 
-/** For every request that names one thing by its number: a lease, a member, a revision. */
+/** Encodes an etcd request whose only field is an ID: a lease, a member or a revision. */
 export function encodeId(id: bigint | number): Buffer {
   const writer = new ProtoWriter();
   writer.number(1, id);
   return writer.finish();
 }
 
-/** Seconds that a lease lives from now on; 0 or less: it is gone. */
+/** Decodes a lease's remaining TTL in seconds. 0 or less means that it has expired. */
 export function decodeTtl(message: Buffer): number {
   for (const { number, value } of protoFields(message)) {
     if (number === 3) return Number(BigInt.asIntN(64, value));
@@ -62,7 +62,7 @@ export function encodeMemberUpdate(member: {
   return writer.finish();
 }
 
-/** `field`: where the answer has the list. */
+/** Decodes the member list in an etcd response. `field` is the list's protobuf field number. */
 export function decodeMembers(message: Buffer, field: number): EtcdMember[] {
   const members: EtcdMember[] = [];
   for (const { number, bytes } of protoFields(message)) {
@@ -144,7 +144,7 @@ export interface EtcdAlarm {
 
 const alarmNumbers: Readonly<Record<AlarmKind, number>> = { nospace: 1, corrupt: 2 };
 
-/** Without an alarm: asks which there are. */
+/** Encodes an etcd request that clears an alarm or, without an argument, lists the alarms. */
 export function encodeAlarm(clear?: EtcdAlarm): Buffer {
   const writer = new ProtoWriter();
   if (!clear) return writer.finish();

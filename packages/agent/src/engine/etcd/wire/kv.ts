@@ -44,7 +44,7 @@ export interface TransactionResult {
   readonly found: readonly (readonly KeyValue[])[];
 }
 
-/** A whole message: fields are written in descending order. */
+/** Encodes an etcd transaction request. Fields are written in descending order. */
 export function encodeTransaction({ guards, operations, otherwise = [] }: Transaction): Buffer {
   let size = 1024;
   for (const operation of operations)
@@ -144,7 +144,7 @@ function rangeIn(response: Buffer): KeyValue[] {
 }
 const rangeTag = 0x0a;
 
-/** Of the header that starts every answer. */
+/** Returns the revision in an etcd response header. */
 export function revisionOf(header: Buffer): number {
   for (const { number, value } of protoFields(header)) if (number === 3) return Number(value);
   return 0;

@@ -19,12 +19,12 @@ export class DecodeError extends Error {
 /** Maximum nesting depth of a decoded JSON body. Deeper bodies are rejected. */
 export const maxDecodeDepth = 100;
 
-/** Every field present: what is missing gets its zero value. */
+/** Decodes parsed JSON by a schema, giving missing fields their zero value. */
 export function decode<S extends Schema>(schema: S, value: unknown, path = schema.name ?? ''): Static<S> {
   return decodeValue(schema, value, path, true, 0) as Static<S>;
 }
 
-/** Only the fields that were given (null counts as not given). */
+/** Decodes parsed JSON by a schema, keeping only the fields that were given. null counts as not given. */
 export function decodeInput<S extends Schema>(
   schema: S,
   value: unknown,

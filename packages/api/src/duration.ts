@@ -22,7 +22,7 @@ const units: Readonly<Record<string, number>> = {
 /** Upper bound of a Go duration, in nanoseconds (292 years). Longer durations are invalid. */
 const maxDuration = 2 ** 63;
 
-/** Nanoseconds, or undefined when Go's time.ParseDuration would refuse the text. */
+/** Parses a Go duration string into nanoseconds. Returns undefined if Go's time.ParseDuration would reject it. */
 export function parseDuration(text: string): number | undefined {
   const match = /^([+-]?)(.+)$/.exec(text);
   if (!match) return undefined;

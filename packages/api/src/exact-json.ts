@@ -1,7 +1,10 @@
 // SPDX-License-Identifier: MPL-2.0
 // JSON whose numbers keep their digits: ids of chats and accounts are longer than a double holds.
 
-/** A number that a double would round. `decode` makes a text of it where any value may stand, else the nearest number. */
+/**
+ * A JSON number that a double would round. `decode` turns it into a string in untyped fields, and into the nearest
+ * number elsewhere.
+ */
 export class ExactNumber {
   readonly text: string;
   constructor(text: string) {

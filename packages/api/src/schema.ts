@@ -47,7 +47,7 @@ export type Kind =
 
 export type Static<S> = S extends Schema<infer T> ? T : never;
 
-/** The same object as a user writes it: any field may be missing or null. */
+/** The type of an API object as a user writes it: any field may be missing or null. */
 export type Input<T> = T extends readonly (infer E)[]
   ? readonly Input<E>[] | null
   : T extends object
@@ -64,17 +64,17 @@ export const zeroTime = '0001-01-01T00:00:00Z';
 
 export const str: Schema<string> = { kind: 'string' };
 export const bool: Schema<boolean> = { kind: 'bool' };
-/** int, int8 … int64 */
+/** Schema of Go's signed integers: int and int8 to int64. */
 export const int: Schema<number> = { kind: 'int', signed: true };
-/** uint8 … uint64 */
+/** Schema of Go's unsigned integers: uint8 to uint64. */
 export const uint: Schema<number> = { kind: 'int', signed: false };
 export const float: Schema<number> = { kind: 'float' };
-/** time.Duration: integer nanoseconds; a user may also write "30s" */
+/** Schema of Go's time.Duration: integer nanoseconds. Input may also be a string such as "30s". */
 export const duration: Schema<number> = { kind: 'duration', signed: true };
 export const time: Schema<string> = { kind: 'time' };
-/** []byte: base64 text, null when nil */
+/** Schema of Go's []byte: a base64 string, or null for nil. */
 export const bytes: Schema<string | null> = { kind: 'bytes' };
-/** interface{} */
+/** Schema of Go's interface{}: any JSON value. */
 export const any: Schema<unknown> = { kind: 'any' };
 
 export function list<S extends Schema>(of: S): Schema<readonly Static<S>[] | null> {
@@ -87,11 +87,11 @@ export function map<S extends Schema>(of: S): Schema<Readonly<Record<string, Sta
 export function ptr<S extends Schema>(of: S): Schema<Static<S> | null> {
   return { kind: 'pointer', of: () => of };
 }
-/** A pointer at what thousands of objects have in common, and nobody changes. */
+/** Schema of a pointer to an immutable value that thousands of objects share. */
 export function sharedPtr<S extends Schema>(of: S): Schema<Static<S> | null> {
   return { ...ptr(of), shared: true };
 }
-/** For a struct that contains itself. */
+/** Schema of a list, map or pointer whose element schema is resolved lazily, for recursive structs. */
 export function lazy<T>(kind: 'list' | 'map' | 'pointer', of: () => Schema): Schema<T> {
   return { kind, of };
 }
@@ -112,7 +112,9 @@ export function struct<F extends Readonly<Record<string, Schema>>>(
   return { kind: 'struct', name, fields, ...options };
 }
 
-/** The value Go gives a variable nobody set. Structs inside are shared and frozen: copy, never change them. */
+/**
+ * Returns Go's zero value for a schema. Nested structs are shared and frozen, so copy them instead of modifying them.
+ */
 export function zero<T>(schema: Schema<T>): T {
   return zeroOf(schema) as T;
 }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// What is left of the work that one evaluation may do. Counted in steps, not in time, so a result never depends on the machine.
+// The remaining work budget of one evaluation. It is counted in steps, not time, so results never depend on the
+// machine.
 
 import { LimitError } from './diagnostic.ts';
 import type { HclLimits } from './limits.ts';

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What is wrong with a file, and where. Many per file; one text for the user.
+// Diagnostics: errors and warnings with their source positions, and their formatting.
 
 import { AppError } from '#base';
 import type { Range } from './source.ts';
@@ -98,7 +98,7 @@ export function diagnosticOf(
   return subject === undefined ? { severity, ...text } : { severity, ...text, subject };
 }
 
-/** Thrown inside an expression; whoever evaluates the attribute turns it into a diagnostic. */
+/** An error thrown while parsing or evaluating an expression. The attribute's evaluator turns it into a diagnostic. */
 export class HclError extends Error {
   override readonly name = 'HclError';
   readonly diagnostic: Diagnostic;
@@ -108,7 +108,10 @@ export class HclError extends Error {
   }
 }
 
-/** A limit was reached: everything ends, also where other errors are caught (recovery, try, can, conditionals). */
+/**
+ * Error for an exceeded HCL limit. It aborts everything, even where other errors are caught (recovery, `try`, `can`,
+ * conditionals).
+ */
 export class LimitError extends HclError {
   override readonly diagnostic: Diagnostic;
   constructor(summary: string, detail: string, subject?: Range) {
@@ -122,7 +125,7 @@ export function formatDiagnostics(diagnostics: Iterable<Diagnostic>): string {
   return Array.from(diagnostics, formatDiagnostic).join('\n\n');
 }
 
-/** One line `file:line,col-col: Summary; Detail`, then the source line with a caret under the place. */
+/** Formats a diagnostic as `file:line,col-col: Summary; Detail`, followed by the source line with a caret. */
 export function formatDiagnostic(diagnostic: Diagnostic): string {
   const head = formatHeadline(diagnostic);
   const snippet = diagnostic.subject ? formatSnippet(diagnostic.subject) : '';

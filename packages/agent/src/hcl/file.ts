@@ -34,7 +34,7 @@ export interface HclFile {
   readonly body: RawBody;
 }
 
-/** Never throws for what is in the text: mistakes go to the diagnostics. */
+/** Parses an HCL file in native or JSON syntax. Errors in the source go to the diagnostics and are never thrown. */
 export function parseHcl(input: HclInput, options: ParseOptions): HclFile {
   const limits = options.limits ?? defaultLimits;
   const { diagnostics } = options;
@@ -49,7 +49,10 @@ export function parseHcl(input: HclInput, options: ParseOptions): HclFile {
 
 const blanksAndComments = /(?:\s|#[^\n]*|\/\/[^\n]*|\/\*[\s\S]*?\*\/)*/y;
 
-/** JSON, whatever the name of the file says. Comments before it are a mistake that the JSON parser explains. */
+/**
+ * Whether a source is JSON, judging by its first significant character. Leading comments are skipped, and the JSON
+ * parser then reports them.
+ */
 export function looksLikeJson(text: string): boolean {
   blanksAndComments.lastIndex = 0;
   blanksAndComments.test(text);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What a file may cost. Every limit ends in a diagnostic, never in a hang or a crash.
+// Resource limits for HCL files. Exceeding one produces a diagnostic, never a hang or a crash.
 
 export interface HclLimits {
   /** Maximum size in bytes of one HCL source file. Larger files exceed the limit and are not parsed. */

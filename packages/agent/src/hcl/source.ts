@@ -86,7 +86,7 @@ function countCodePoints(text: string, from: number, to: number): number {
   return count;
 }
 
-/** Half open: `start` belongs to it, `end` doesn't. Both are offsets in the UTF-16 text of the source. */
+/** A half-open range in a source, from `start` up to but excluding `end`, in UTF-16 offsets. */
 export class Range {
   readonly source: Source;
   readonly start: number;

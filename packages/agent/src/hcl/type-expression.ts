@@ -22,7 +22,7 @@ const keywords: Readonly<Record<string, HclType>> = {
   any: anyType,
 };
 
-/** Throws HclError with the place of the mistake. */
+/** Parses a type expression such as `list(string)`. @throws HclError with the error's position */
 export function typeOfExpression(expression: Expression): HclType {
   if (expression.kind === 'traversal' && expression.steps.length === 0) return keywordType(expression);
   if (expression.kind === 'call') return constructedType(expression);

@@ -83,7 +83,7 @@ const volumeSpec: BlockSpec = blockSpec(VolumeFile, {
   },
 });
 
-/** The file itself says of which type its volume is. */
+/** Whether a volume specification describes a CSI volume, judging by its content. */
 export function isCsiVolumeFile(source: string): boolean {
   return (
     /^\s*"?type"?\s*[=:]\s*"csi"/im.test(source) ||
@@ -91,7 +91,7 @@ export function isCsiVolumeFile(source: string): boolean {
   );
 }
 
-/** @throws AppError with every mistake and its place */
+/** Parses a CSI volume specification in HCL or JSON. @throws AppError that lists each error with its position */
 export function parseCsiVolume(input: DivisionInput, random: Random): CSIVolume {
   const { source, filename } = input;
   if (input.json || (looksLikeJson(source) && /^\s*\{\s*"[A-Z]/.test(source)))

@@ -87,7 +87,9 @@ const quotaSpec: BlockSpec = blockSpec(QuotaSpec, {
   blocks: { limit: many('Limits', () => quotaLimitSpec) },
 });
 
-/** `node_pool "gpu" { … }`. Throws an AppError with every mistake and its place. */
+/**
+ * Parses a node pool specification (`node_pool "gpu" { … }`). @throws AppError that lists each error with its position
+ */
 export function parseNodePool(input: DivisionInput, random: Random): NodePool {
   if (isApiForm(input)) return named(fromJson(NodePool, input), input);
   return fromHcl(NodePool, { input, random }, (root, diagnostics) => {
@@ -111,13 +113,13 @@ export function parseNodePool(input: DivisionInput, random: Random): NodePool {
   });
 }
 
-/** The file itself is the namespace: `name = "dev"` at its top. */
+/** Parses a namespace specification, which has `name = "dev"` at the top level. */
 export function parseNamespace(input: DivisionInput, random: Random): Namespace {
   if (isApiForm(input)) return named(fromJson(Namespace, input), input);
   return fromHcl(Namespace, { input, random }, (root) => new Decoder().body(root, namespaceSpec));
 }
 
-/** The file itself is the quota: `name = "small"` at its top, and a limit block for each region. */
+/** Parses a quota specification, which has `name = "small"` at the top level and one `limit` block per region. */
 export function parseQuota(input: DivisionInput, random: Random): QuotaSpec {
   if (isApiForm(input)) return named(fromJson(QuotaSpec, input), input);
   return fromHcl(QuotaSpec, { input, random }, (root) => new Decoder().body(root, quotaSpec));

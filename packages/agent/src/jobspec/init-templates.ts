@@ -213,13 +213,13 @@ export const exampleTemplates: readonly ExampleTemplate[] = [
   { name: 'system', description: 'Runs on every machine', text: system },
 ];
 
-/** Drivers that run the examples, best isolated first; the first is what the texts have. */
+/** The drivers that can run the example jobs, best isolated first. The examples are written for the first. */
 export const exampleDrivers = ['exec', 'docker', 'raw_exec'] as const;
 export type ExampleDriver = (typeof exampleDrivers)[number];
 
 const images: Readonly<Record<string, string>> = { '/bin/sh': 'busybox:1', python3: 'python:3-alpine' };
 
-/** The same programs, run by another driver. */
+/** Rewrites an example job to run with another driver. */
 export function exampleWith(text: string, driver: ExampleDriver): string {
   const named = text.replaceAll('driver = "exec"', `driver = "${driver}"`);
   if (driver !== 'docker') return named;

@@ -7,7 +7,7 @@ import { join, relative, resolve } from 'node:path';
 import { AppError } from '#base';
 import type { FileAccess } from '#hcl';
 
-/** Relative paths start at `directory`, which is where the command runs. */
+/** Returns file access to the local machine for HCL's file functions. Relative paths start at `directory`. */
 export function localFiles(directory: string): FileAccess {
   const absolute = (path: string): string => resolve(directory, expandHome(path));
   return {

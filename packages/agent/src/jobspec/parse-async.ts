@@ -10,7 +10,7 @@ export interface ParseJobAsyncDependencies {
   readonly clock: Clock;
 }
 
-/** File functions are off: the text comes from somebody else. Holds the event loop for less than 50 ms. */
+/** Parses an untrusted job file, with file functions disabled, without blocking the event loop for more than 50 ms. */
 export async function parseJobAsync(
   input: ParseJobInput,
   dependencies: ParseJobAsyncDependencies,
@@ -24,7 +24,7 @@ export async function parseJobAsync(
   return result as ParsedJob;
 }
 
-/** What the worker thread does; here so that tests reach it without a thread. */
+/** Parses a job inside the worker thread. It is exported so that tests can call it without a thread. */
 export function parseInWorker(input: unknown): ParsedJob {
   const { parsed, diagnostics } = attemptParse(input as ParseJobInput, { random: systemRandom });
   if (!parsed) throw diagnostics.toError();

@@ -58,13 +58,13 @@ export interface ParsedJob {
   readonly leftOut?: readonly string[];
 }
 
-/** What came of an attempt: `limitReached` says that larger limits could have another outcome. */
+/** The result of trying to parse a job. If `diagnostics.limitReached` is set, higher limits might succeed. */
 export interface ParseAttempt {
   readonly parsed: ParsedJob | undefined;
   readonly diagnostics: Diagnostics;
 }
 
-/** Throws an AppError with every mistake: file, line, column, the source line and what to do. */
+/** Parses a job file. @throws AppError that lists each error with its file, line, column, source line and fix */
 export function parseJob(input: ParseJobInput, dependencies: ParseJobDependencies): ParsedJob {
   const { parsed, diagnostics } = attemptParse(input, dependencies);
   diagnostics.throwIfErrors();
@@ -72,7 +72,10 @@ export function parseJob(input: ParseJobInput, dependencies: ParseJobDependencie
   return parsed;
 }
 
-/** Never throws for what is in the text, except for the API's JSON, whose errors have no place in a file. */
+/**
+ * Parses a job file and returns errors as diagnostics. It throws only for invalid API JSON, whose errors have no
+ * position.
+ */
 export function attemptParse(input: ParseJobInput, dependencies: ParseJobDependencies): ParseAttempt {
   const diagnostics = new Diagnostics();
   const limits = dependencies.limits ?? defaultLimits;

@@ -16,7 +16,7 @@ const variableSpec: BlockSpec = blockSpec(Variable, {
   blocks: { lock: one('Lock', () => lockSpec) },
 });
 
-/** Throws an AppError with every mistake and its place. */
+/** Parses a variable specification in HCL or JSON. @throws AppError that lists each error with its position */
 export function parseVariable(input: DivisionInput, random: Random): Variable {
   if (input.json) return fromJson(Variable, input, withTextItems);
   return fromHcl(Variable, { input, random }, (root) => new Decoder().body(root, variableSpec));

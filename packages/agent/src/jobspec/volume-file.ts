@@ -52,7 +52,7 @@ const volumeFileSpec: BlockSpec = blockSpec(VolumeFile, {
   },
 });
 
-/** A volume of a node. @throws AppError with every mistake and its place */
+/** Parses a dynamic host volume specification. @throws AppError that lists each error with its position */
 export function parseVolume(input: DivisionInput, random: Random): HostVolume {
   const { source, filename } = input;
   if (input.json || (looksLikeJson(source) && /^\s*\{\s*"[A-Z]/.test(source))) {
@@ -83,7 +83,7 @@ export function parseVolume(input: DivisionInput, random: Random): HostVolume {
   });
 }
 
-/** '' : 0. @throws AppError */
+/** Parses a size in a volume specification into bytes, where '' is 0. @throws AppError `invalid` */
 export function sizeOf(filename: string, key: string, text: string): number {
   const size = text === '' ? 0 : parseSize(text);
   if (size === undefined)

@@ -169,7 +169,10 @@ function decodeAnswer(route: Route, text: string): unknown {
   return decode(response.schema, parsed);
 }
 
-/** Zero where a header is missing. LastContact travels in milliseconds. */
+/**
+ * Reads a response's query metadata from its headers, using zero for missing ones. The LastContact header is in
+ * milliseconds.
+ */
 export function readMeta(headers: Readonly<Record<string, string>>): ReplyMeta {
   const total = headers['x-total-count'];
   return {

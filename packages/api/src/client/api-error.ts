@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// An answer with a status that says no.
+// The error for an API response with a failure status.
 
 /**
  * Maximum number of characters kept of an API error's body, enough for the conflicting variable in a conflict response.

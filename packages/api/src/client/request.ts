@@ -34,7 +34,10 @@ export type RouteInput<R> = ParamsInput<PathOf<R>> & {
   readonly signal?: CancelSignal;
 };
 
-/** `/v1/job/a/b/plan`: slashes of an id stay, everything else is percent-encoded. */
+/**
+ * Fills in a route's path parameters, as in `/v1/job/a/b/plan`. Slashes in an ID are kept, and everything else is
+ * percent-encoded.
+ */
 export function buildPath(path: string, params: Readonly<Record<string, string>>): string {
   return path.replace(/:([a-z_]+)/g, (_, name: string) => {
     const value = params[name];
@@ -57,7 +60,7 @@ const commonNames: Readonly<Record<keyof CommonOptions, string>> = {
   pretty: 'pretty',
 };
 
-/** `a=1&b=x`; '' when there is nothing. */
+/** Builds a query string such as `a=1&b=x`, or '' if there are no parameters. */
 export function buildQuery(query: Readonly<Record<string, unknown>>, options: CommonOptions): string {
   const pairs: string[] = [];
   const add = (name: string, value: unknown): void => {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The door through which the api client reaches an agent. Node's and the browser's transports implement it.
+// The transport interface through which the API client reaches an agent, implemented for Node and for browsers.
 
 /** An AbortSignal, without needing the DOM's types. */
 export interface CancelSignal {
@@ -18,7 +18,7 @@ export interface ApiRequest {
   readonly signal?: CancelSignal;
 }
 
-/** The head has arrived, the body has not. One of the body readers is used, once; or `close`. */
+/** An HTTP response whose body has not been read yet. Call exactly one of the body readers, or `close`. */
 export interface ApiResponse {
   readonly status: number;
   /** names in lower case */
@@ -31,5 +31,5 @@ export interface ApiResponse {
   close(): void;
 }
 
-/** Rejects only when no answer came. */
+/** Sends an HTTP request. It rejects only if no response arrives, not for an error status. */
 export type ApiTransport = (request: ApiRequest) => Promise<ApiResponse>;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// A browser that is signed in. It has no token, but a cookie that its pages can't read.
+// Web UI sessions. A signed-in browser holds no token, only a cookie that scripts can't read.
 
 import { bool, type Static, str, struct, time } from '../schema.ts';
 
@@ -25,7 +25,7 @@ export const sessionSecret = (random: string): string => secretPrefix + random;
 export const isSessionSecret = (text: string): boolean => text.startsWith(secretPrefix);
 
 /**
- * Pages of the UI send it with each request. Those of other origins can't, unless the agent allowed it, which it does not: so it
- * tells them apart where the browser itself says nothing.
+ * The header that the web UI sends with each request, as CSRF protection when the browser sends no origin information.
+ * Other origins can't set it, since the agent never allows that.
  */
 export const uiHeader = 'x-serai-ui';

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Who may do what: policies, tokens, roles, and the ways to log in.
+// ACL objects: policies, tokens, roles, auth methods and binding rules.
 
 import {
   any,
@@ -72,7 +72,7 @@ export const ACLToken = struct('ACLToken', {
   ModifyIndex: uint,
 });
 export interface ACLToken extends Static<typeof ACLToken> {}
-/** As the HTTP API writes it: the TTL is text such as "8h0m0s", '' without one. */
+/** An ACL token as the HTTP API returns it, with the TTL as a string such as "8h0m0s", or '' if it has none. */
 export const ACLTokenAnswer = struct('ACLToken', {
   ...tokenFields,
   ExpirationTTL: str,
@@ -98,7 +98,7 @@ export const ACLTokenListStub = struct('ACLTokenListStub', {
 });
 export interface ACLTokenListStub extends Static<typeof ACLTokenListStub> {}
 
-/** Can be exchanged once for the token that it was made with. */
+/** A one-time token, which can be exchanged once for the ACL token that created it. */
 export const OneTimeToken = struct('OneTimeToken', {
   OneTimeSecretID: str,
   AccessorID: str,
@@ -178,7 +178,7 @@ export const ACLAuthMethod = struct('ACLAuthMethod', {
   ...authMethodTail,
 });
 export interface ACLAuthMethod extends Static<typeof ACLAuthMethod> {}
-/** As the HTTP API writes it: durations are text. */
+/** An auth method as the HTTP API returns it, with durations as strings. */
 export const ACLAuthMethodAnswer = struct('ACLAuthMethod', {
   ...authMethodFields,
   MaxTokenTTL: str,
@@ -207,7 +207,7 @@ export const ACLAuthMethodStub = struct('ACLAuthMethodStub', {
 });
 export interface ACLAuthMethodStub extends Static<typeof ACLAuthMethodStub> {}
 
-/** What somebody who logs in gets, when the selector fits. */
+/** A binding rule: what a login through an auth method is granted if the selector matches. */
 export const ACLBindingRule = struct('ACLBindingRule', {
   ID: str,
   Description: str,

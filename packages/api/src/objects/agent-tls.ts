@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What an agent says about its TLS: rules, certificate, and how many of its connections are encrypted.
+// An agent's TLS status: its settings, its certificate and how many of its connections are encrypted.
 
 import { bool, int, list, ptr, type Static, str, struct, time } from '../schema.ts';
 

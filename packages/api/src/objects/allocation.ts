@@ -67,7 +67,7 @@ export const AllocatedResources = struct('AllocatedResources', {
 });
 export interface AllocatedResources extends Static<typeof AllocatedResources> {}
 
-/** Time in Unix nanoseconds, KillTimeout and StartDelay in nanoseconds. */
+/** An event in a task's history. Time is in Unix nanoseconds, and KillTimeout and StartDelay are in nanoseconds. */
 export const TaskEvent = struct('TaskEvent', {
   Type: str,
   Time: int,
@@ -98,7 +98,7 @@ export interface TaskEvent extends Static<typeof TaskEvent> {}
 
 export const TaskHandle = struct('TaskHandle', { Version: int, DriverState: bytes });
 
-/** State: pending, running or dead. */
+/** The state of one task in an allocation. State is pending, running or dead. */
 export const TaskState = struct('TaskState', {
   State: str,
   Failed: bool,
@@ -141,7 +141,7 @@ export const RescheduleTracker = struct('RescheduleTracker', {
 });
 export interface RescheduleTracker extends Static<typeof RescheduleTracker> {}
 
-/** What Field says: which status of the allocation got the value. */
+/** The values of `AllocState.Field`, which says which of an allocation's statuses changed. */
 export const allocStateField = { clientStatus: 0, desiredStatus: 1 } as const;
 export const AllocState = struct('AllocState', { Field: uint, Value: str, Time: time });
 export interface AllocState extends Static<typeof AllocState> {}
@@ -154,7 +154,10 @@ export const AllocNetworkStatus = struct('AllocNetworkStatus', {
 });
 export interface AllocNetworkStatus extends Static<typeof AllocNetworkStatus> {}
 
-/** CreateTime and ModifyTime in Unix nanoseconds. Job is left out of lists. */
+/**
+ * An allocation: one instance of a task group on a node. CreateTime and ModifyTime are in Unix nanoseconds. Listings
+ * omit Job.
+ */
 export const Allocation = struct(
   'Allocation',
   {

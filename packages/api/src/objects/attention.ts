@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What fails, waits or ends in a region, for whoever looks after it. Serai's, not Nomad's.
+// Issues that need an operator's attention: what is failing, waiting or expiring in a region. Not in Nomad.
 
 import { int, list, map, type Static, str, struct, time } from '../schema.ts';
 

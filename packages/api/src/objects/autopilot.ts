@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// How servers look after themselves.
+// Autopilot objects, for the automatic management of servers.
 
 import { bool, duration, int, list, type Static, str, struct, time, uint } from '../schema.ts';
 
@@ -41,7 +41,7 @@ export const OperatorHealthReply = struct('OperatorHealthReply', {
 });
 export interface OperatorHealthReply extends Static<typeof OperatorHealthReply> {}
 
-/** As the HTTP API writes them: durations are text such as "200ms". */
+/** The autopilot configuration as the HTTP API returns it, with durations as strings such as "200ms". */
 export const AutopilotConfigAnswer = struct('AutopilotConfig', {
   ...AutopilotConfig.fields,
   ServerStabilizationTime: str,

@@ -1,15 +1,15 @@
 // SPDX-License-Identifier: MPL-2.0
-// Consul's access control: who may have what of the catalog. Names and shapes are Consul's; what may be left out there is so here.
+// Consul's ACL objects, which control access to the catalog. Names, shapes and optional fields match Consul's.
 
 import { any, bool, bytes, list, map, opt, type Static, str, struct, time, uint } from '../schema.ts';
 
 const indexes = { CreateIndex: uint, ModifyIndex: uint } as const;
 
-/** Of a policy or a role; one of both is enough to name it. */
+/** A reference to a catalog ACL policy or role. Either the ID or the name is enough. */
 export const CatalogLink = struct('ACLLink', { ID: str, Name: str });
 export interface CatalogLink extends Static<typeof CatalogLink> {}
 
-/** Datacenters: left out, all of them. */
+/** A service identity of a catalog token or role. Without Datacenters, it applies in all of them. */
 export const ServiceIdentity = struct('ACLServiceIdentity', {
   ServiceName: str,
   Datacenters: opt(list(str)),

@@ -36,7 +36,7 @@ export interface CatalogNode extends Static<typeof CatalogNode> {}
 const address = struct('ServiceAddress', { Address: str, Port: int });
 const weights = struct('ServiceWeights', { Passing: int, Warning: int });
 
-/** One instance, as its node offers it. */
+/** One service instance registered on a catalog node. */
 export const CatalogService = struct('CatalogService', {
   /** '' for what is no part of a mesh */
   Kind: opt(str),

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What was changed, refused or read that is secret, by whom and when. Serai's, not Nomad's.
+// Recent writes, denials and secret reads, with their caller and time. Not in Nomad.
 
 import { int, list, type Static, str, struct, time } from '../schema.ts';
 
@@ -48,7 +48,7 @@ export const RecentCalls = struct('RecentCalls', {
   Silent: list(str),
 });
 
-/** One line of a job's output. `{}` is a sign of life. */
+/** One line of a job's merged logs. `{}` is a heartbeat. */
 export const JobLogLine = struct('JobLogLine', {
   /** as the line says it, else when it came; '' : not known */
   Time: str,

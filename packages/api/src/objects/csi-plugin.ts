@@ -23,7 +23,10 @@ export const CSIControllerInfo = struct('CSIControllerInfo', {
 });
 export interface CSIControllerInfo extends Static<typeof CSIControllerInfo> {}
 
-/** ID: of the node, as its plugin calls it. MaxVolumes: 0 without a limit. */
+/**
+ * A CSI node plugin's information about its node. ID is the plugin's own name for the node, and a MaxVolumes of 0 means
+ * no limit.
+ */
 export const CSINodeInfo = struct('CSINodeInfo', {
   ID: str,
   MaxVolumes: int,
@@ -35,7 +38,7 @@ export const CSINodeInfo = struct('CSINodeInfo', {
 });
 export interface CSINodeInfo extends Static<typeof CSINodeInfo> {}
 
-/** A plugin on one node. */
+/** The status of a CSI plugin on one node. */
 export const CSIInfo = struct('CSIInfo', {
   PluginID: str,
   AllocID: str,
@@ -53,7 +56,7 @@ export interface CSIInfo extends Static<typeof CSIInfo> {}
 
 const JobDescription = struct('JobDescription', { Namespace: str, ID: str, Expected: int });
 
-/** By node id; jobs by namespace and id. */
+/** A CSI plugin across the region. Controllers and Nodes are keyed by node ID, and jobs by namespace and ID. */
 export const CSIPlugin = struct('CSIPlugin', {
   ID: str,
   Provider: str,

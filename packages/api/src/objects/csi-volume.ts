@@ -7,8 +7,9 @@ import { CSITopology } from './csi-plugin.ts';
 import { CSIMountOptions } from './job.ts';
 
 /**
- * AccessMode: single-node-reader-only, single-node-writer, multi-node-reader-only, multi-node-single-writer,
- * multi-node-multi-writer. AttachmentMode: file-system, block-device.
+ * A way in which a CSI volume can be used. AccessMode is single-node-reader-only, single-node-writer,
+ * multi-node-reader-only, multi-node-single-writer or multi-node-multi-writer. AttachmentMode is file-system or
+ * block-device.
  */
 export const CSIVolumeCapability = struct('CSIVolumeCapability', { AttachmentMode: str, AccessMode: str });
 export interface CSIVolumeCapability extends Static<typeof CSIVolumeCapability> {}
@@ -18,7 +19,7 @@ export const CSITopologyRequest = struct('CSITopologyRequest', {
   Preferred: list(CSITopology),
 });
 
-/** AccessMode and AttachmentMode: as it is used now. Secrets go in and never come out again. */
+/** A registered CSI volume. AccessMode and AttachmentMode reflect its current use. Secrets are write-only. */
 export const CSIVolume = struct('CSIVolume', {
   ID: str,
   Name: str,
@@ -80,7 +81,7 @@ export const CSIVolListStub = struct('CSIVolListStub', {
 });
 export interface CSIVolListStub extends Static<typeof CSIVolListStub> {}
 
-/** What the storage has, whether it is registered or not. */
+/** A volume as the storage provider lists it, whether or not it is registered. */
 export const CSIVolumeExternalStub = struct('CSIVolumeExternalStub', {
   ExternalID: str,
   CapacityBytes: int,
@@ -93,7 +94,7 @@ export const CSIVolumeExternalStub = struct('CSIVolumeExternalStub', {
 });
 export interface CSIVolumeExternalStub extends Static<typeof CSIVolumeExternalStub> {}
 
-/** CreateTime in Unix seconds. SourceVolumeID: as it is registered. */
+/** A snapshot of a CSI volume. CreateTime is in Unix seconds, and SourceVolumeID is the registered volume's ID. */
 export const CSISnapshot = struct('CSISnapshot', {
   ID: str,
   ExternalSourceVolumeID: str,

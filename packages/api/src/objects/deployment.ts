@@ -18,7 +18,10 @@ export const DeploymentState = struct('DeploymentState', {
 });
 export interface DeploymentState extends Static<typeof DeploymentState> {}
 
-/** Status: initializing, running, paused, failed, successful, cancelled, pending, blocked, unblocking. */
+/**
+ * The rollout of one job version. Status is initializing, running, paused, failed, successful, cancelled, pending,
+ * blocked or unblocking.
+ */
 export const Deployment = struct('Deployment', {
   ID: str,
   Namespace: str,

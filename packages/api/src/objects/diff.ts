@@ -5,7 +5,7 @@ import { lazy, list, map, ptr, type Schema, type Static, str, struct, time, uint
 import { AllocListStub } from './allocation.ts';
 import { AllocMetric, DesiredUpdates, Evaluation } from './evaluation.ts';
 
-/** Type: None, Added, Deleted, Edited. */
+/** The change to one field in a job diff. Type is None, Added, Deleted or Edited. */
 export const FieldDiff = struct('FieldDiff', {
   Type: str,
   Name: str,

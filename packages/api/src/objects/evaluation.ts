@@ -48,7 +48,10 @@ export const EvaluationStub = struct('EvaluationStub', {
 });
 export interface EvaluationStub extends Static<typeof EvaluationStub> {}
 
-/** Status: blocked, pending, complete, failed, canceled. Times in Unix nanoseconds. */
+/**
+ * An evaluation: one scheduler run for a job. Status is blocked, pending, complete, failed or canceled. Times are in
+ * Unix nanoseconds.
+ */
 export const Evaluation = struct(
   'Evaluation',
   {

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: MPL-2.0
-// All nodes of a region for one picture: a column for each thing, so that thousands take little room. Serai's, not Nomad's.
+// The node map: all of a region's nodes in a columnar format that stays small for thousands of nodes. Not in Nomad.
 
 import { bool, int, list, type Static, str, struct } from '../schema.ts';
 
-/** What `State` of a node stands for, by its number. */
+/** The node states of the node map, indexed by the number in its `State` column. */
 export const nodeMapStates = [
   'ready',
   'ineligible',

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What a drain, a stop or a restart would hit, before anybody does it. Serai's, not Nomad's.
+// A preview of what a drain, stop or restart would affect. Not in Nomad.
 
 import { int, list, type Static, str, struct } from '../schema.ts';
 

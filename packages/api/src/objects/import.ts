@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// A cluster of Nomad on its way into this one: lines of JSON, each with what it is and the object as Nomad's API gives it.
+// The format for migrating a Nomad cluster: JSON lines, each with a kind and an object as Nomad's API returns it.
 
 import { bool, int, list, map, type Schema, type Static, str, struct, uint } from '../schema.ts';
 import { ACLAuthMethod, ACLBindingRule, ACLPolicy, ACLRole, ACLToken } from './acl.ts';
@@ -12,17 +12,17 @@ import { Namespace, Node, NodePool } from './node.ts';
 import { ServiceRegistration } from './service.ts';
 import { Variable } from './variable.ts';
 
-/** Comes first. Index: the newest of that cluster. */
+/** The first line of a migration, which describes the source cluster. Index is that cluster's latest index. */
 export const ImportedCluster = struct('ImportedCluster', { Region: str, Index: uint });
 export interface ImportedCluster extends Static<typeof ImportedCluster> {}
 
-/** By it identities were signed: the id and the 32 bytes of a file in the keystore of a server, in base64. */
+/** A Nomad root key that signed workload identities: its ID and, in base64, the 32 bytes from a server's keystore. */
 export const ImportedRootKey = struct('ImportedRootKey', { KeyID: str, Key: str });
 export interface ImportedRootKey extends Static<typeof ImportedRootKey> {}
 
 /**
- * `job` is the newest version, `version` an older one that is remembered or has allocations. Of the job of an allocation
- * only CreateIndex and Version are needed.
+ * The kinds of lines in a migration, with their schemas. `job` is a job's latest version, and `version` an older one
+ * that is tracked or has allocations. An allocation's job needs only CreateIndex and Version.
  */
 export const importKinds = {
   cluster: ImportedCluster,
@@ -48,7 +48,10 @@ export const importKinds = {
 } as const satisfies Readonly<Record<string, Schema>>;
 export type ImportKind = keyof typeof importKinds;
 
-/** Index: of the state after it; 0 for a trial. Remarks: what is not as it was, each with its reason. */
+/**
+ * The result of a migration. Index is the state's index afterwards, or 0 for a dry run. Remarks explain what could not
+ * be preserved.
+ */
 export const ImportReport = struct('ImportReport', {
   Index: uint,
   Trial: bool,

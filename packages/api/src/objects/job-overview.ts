@@ -3,7 +3,7 @@
 
 import { bool, int, list, map, ptr, type Static, str, struct, time, uint } from '../schema.ts';
 
-/** Worst first: the order of a list that is sorted by state. */
+/** The health states of a job in the overview, worst first, which is the order for sorting by state. */
 export const jobStates = [
   'failing',
   'failed',
@@ -66,7 +66,10 @@ export const JobOverview = struct('JobOverview', {
 });
 export interface JobOverview extends Static<typeof JobOverview> {}
 
-/** Total and States count what the filter lets through, on all pages; States leaves the filter by state out. */
+/**
+ * One page of the job overview. Total and States count all matching jobs across pages, and States ignores the state
+ * filter.
+ */
 export const JobOverviewPage = struct('JobOverviewPage', {
   Jobs: list(JobOverview),
   Total: int,
@@ -74,7 +77,7 @@ export const JobOverviewPage = struct('JobOverviewPage', {
 });
 export interface JobOverviewPage extends Static<typeof JobOverviewPage> {}
 
-/** When a periodic job is launched. Times in Unix seconds; More: there are others before `Until`. */
+/** A periodic job's launch times, in Unix seconds. More is set if there are further ones before `Until`. */
 export const JobLaunchTimes = struct('JobLaunchTimes', {
   ID: str,
   Namespace: str,

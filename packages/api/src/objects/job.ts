@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// The desired state that a user submits. Field names and order: nomad/structs of the original; see the job
-// specification reference for meaning and defaults.
+// Jobs: the desired state that a user submits. Field names and order follow Nomad's nomad/structs. See the job
+// specification reference for meanings and defaults.
 
 import {
   any,
@@ -21,7 +21,7 @@ import {
 export const Constraint = struct('Constraint', { LTarget: str, RTarget: str, Operand: str });
 export interface Constraint extends Static<typeof Constraint> {}
 
-/** Weight: -100..100, not 0. */
+/** A placement preference. Weight is from -100 to 100, and not 0. */
 export const Affinity = struct('Affinity', { LTarget: str, RTarget: str, Operand: str, Weight: int });
 export interface Affinity extends Static<typeof Affinity> {}
 
@@ -34,7 +34,10 @@ export interface Spread extends Static<typeof Spread> {}
 export const DNSConfig = struct('DNSConfig', { Servers: list(str), Searches: list(str), Options: list(str) });
 export interface DNSConfig extends Static<typeof DNSConfig> {}
 
-/** Value is the host port, To the port inside the network namespace (-1: same as the host port). */
+/**
+ * A port of a network block. Value is the host port, and To the port inside the network namespace (-1 for the same as
+ * the host port).
+ */
 export const Port = struct('Port', {
   Label: str,
   Value: int,
@@ -72,7 +75,7 @@ export interface RequestedDevice extends Static<typeof RequestedDevice> {}
 export const NUMA = struct('NUMA', { Affinity: str, Devices: list(str) });
 export interface NUMA extends Static<typeof NUMA> {}
 
-/** CPU in MHz, memory and disk in MiB. */
+/** The resources that a task requests: CPU in MHz, memory and disk in MiB. */
 export const Resources = struct('Resources', {
   CPU: int,
   Cores: int,
@@ -185,7 +188,7 @@ export const VolumeMount = struct('VolumeMount', {
 });
 export interface VolumeMount extends Static<typeof VolumeMount> {}
 
-/** File and Env: where the token is written; the rest since 1.7. */
+/** A task's `identity` block. File and Env say where the token is exposed. The other fields exist since Nomad 1.7. */
 export const WorkloadIdentity = struct('WorkloadIdentity', {
   Name: opt(str),
   Audience: opt(list(str)),
@@ -245,7 +248,7 @@ export const ConsulHTTPHeaderModifiers = struct('ConsulHTTPHeaderModifiers', {
   Set: map(str),
   Remove: list(str),
 });
-/** Everything but name and hosts since 1.7. */
+/** A service exposed by a Consul ingress gateway. Fields other than Name and Hosts exist since Nomad 1.7. */
 export const ConsulIngressService = struct('ConsulIngressService', {
   Name: str,
   Hosts: list(str),
@@ -370,7 +373,7 @@ export const Vault = struct('Vault', {
 });
 export interface Vault extends Static<typeof Vault> {}
 
-/** Hook: prestart, poststart or poststop. */
+/** A task's `lifecycle` block. Hook is prestart, poststart or poststop. */
 export const TaskLifecycleConfig = struct('TaskLifecycleConfig', { Hook: str, Sidecar: bool });
 export interface TaskLifecycleConfig extends Static<typeof TaskLifecycleConfig> {}
 
@@ -399,7 +402,7 @@ export const TaskCSIPluginConfig = struct('TaskCSIPluginConfig', {
 export interface TaskCSIPluginConfig extends Static<typeof TaskCSIPluginConfig> {}
 export const DispatchPayloadConfig = struct('DispatchPayloadConfig', { File: str });
 
-/** Mode: fail or delay. */
+/** How a failed task is restarted in its allocation. Mode is fail or delay. */
 export const RestartPolicy = struct('RestartPolicy', {
   Attempts: int,
   Interval: duration,
@@ -423,7 +426,7 @@ export const ScalingPolicy = struct('ScalingPolicy', {
 export interface ScalingPolicy extends Static<typeof ScalingPolicy> {}
 
 export const TaskAction = struct('Action', { Name: str, Command: str, Args: list(str) });
-/** An action, and where in the job it stands. */
+/** A job's action, with the task and group that define it. */
 export const JobAction = struct('JobAction', {
   Name: str,
   Command: str,
@@ -481,7 +484,7 @@ export interface Task extends Static<typeof Task> {}
 export const EphemeralDisk = struct('EphemeralDisk', { Sticky: bool, SizeMB: int, Migrate: bool });
 export interface EphemeralDisk extends Static<typeof EphemeralDisk> {}
 
-/** HealthCheck: checks, task_states or manual. */
+/** How a new job version is rolled out (the `update` block). HealthCheck is checks, task_states or manual. */
 export const UpdateStrategy = struct('UpdateStrategy', {
   Stagger: duration,
   MaxParallel: int,
@@ -503,7 +506,7 @@ export const MigrateStrategy = struct('MigrateStrategy', {
 });
 export interface MigrateStrategy extends Static<typeof MigrateStrategy> {}
 
-/** DelayFunction: constant, exponential or fibonacci. */
+/** How a failed allocation is replaced. DelayFunction is constant, exponential or fibonacci. */
 export const ReschedulePolicy = struct('ReschedulePolicy', {
   Attempts: int,
   Interval: duration,
@@ -585,7 +588,7 @@ export const JobUIConfig = struct('JobUIConfig', { Description: str, Links: list
 export const JobVersionTag = struct('JobVersionTag', { Name: str, Description: str, TaggedTime: int });
 export interface JobVersionTag extends Static<typeof JobVersionTag> {}
 
-/** Status: pending, running or dead. SubmitTime in Unix nanoseconds. */
+/** A registered job. Status is pending, running or dead. SubmitTime is in Unix nanoseconds. */
 export const Job = struct('Job', {
   Stop: bool,
   Region: str,

@@ -36,7 +36,7 @@ export const NodeNetworkResource = struct('NodeNetworkResource', {
 });
 export interface NodeNetworkResource extends Static<typeof NodeNetworkResource> {}
 
-/** CpuShares in MHz. */
+/** A node's CPU capacity. CpuShares is in MHz. */
 export const NodeCpuResources = struct('NodeCpuResources', {
   CpuShares: int,
   TotalCpuCores: uint,
@@ -90,11 +90,11 @@ export const DriverInfo = struct('DriverInfo', {
 export interface DriverInfo extends Static<typeof DriverInfo> {}
 
 /**
- * Among the attributes of a driver: what keeps its tasks from the files of the node (`chroot`, `image`), or `none`.
+ * Returns the name of the node attribute that reports a driver's file system isolation: `chroot`, `image` or `none`.
  */
 export const isolationAttribute = (driver: string): string => `driver.${driver}.fs_isolation`;
 
-/** Attribute of a node without the network `bridge`: what is missing there, and what to install. */
+/** Name of the node attribute that explains why `bridge` networking is unavailable and what to install. */
 export const bridgeProblemAttribute = 'nomad.bridge.problem';
 
 export const NodeEvent = struct('NodeEvent', {
@@ -106,7 +106,7 @@ export const NodeEvent = struct('NodeEvent', {
 });
 export interface NodeEvent extends Static<typeof NodeEvent> {}
 
-/** Deadline in nanoseconds: 0 none, negative force. */
+/** How a node is drained. Deadline is in nanoseconds: 0 means none, and a negative value forces the drain. */
 export const DrainStrategy = struct('DrainStrategy', {
   Deadline: duration,
   IgnoreSystemJobs: bool,
@@ -138,7 +138,10 @@ export const ClientHostNetworkConfig = struct('ClientHostNetworkConfig', {
   ReservedPorts: str,
 });
 
-/** Status: initializing, ready, down, disconnected. SchedulingEligibility: eligible, ineligible. */
+/**
+ * A registered client node. Status is initializing, ready, down or disconnected. SchedulingEligibility is eligible or
+ * ineligible.
+ */
 export const Node = struct('Node', {
   ID: str,
   SecretID: str,
@@ -176,7 +179,7 @@ export const Node = struct('Node', {
 });
 export interface Node extends Static<typeof Node> {}
 
-/** What the allocations of a node were promised: CPU in MHz, memory and disk in MiB. Serai's. */
+/** The resources allocated on a node: CPU in MHz, memory and disk in MiB. Not in Nomad. */
 export const NodeAllocated = struct('NodeAllocated', {
   CPU: int,
   MemoryMB: int,
@@ -254,7 +257,7 @@ export const PreemptionConfig = struct('PreemptionConfig', {
   BatchSchedulerEnabled: bool,
   ServiceSchedulerEnabled: bool,
 });
-/** SchedulerAlgorithm: binpack or spread. */
+/** The region's scheduler settings. SchedulerAlgorithm is binpack or spread. */
 export const SchedulerConfiguration = struct('SchedulerConfiguration', {
   SchedulerAlgorithm: str,
   PreemptionConfig: PreemptionConfig,

@@ -43,7 +43,7 @@ export const PkiCertificate = struct('PkiCertificate', {
 });
 export interface PkiCertificate extends Static<typeof PkiCertificate> {}
 
-/** What is shown of a join token: never its secret. */
+/** A join token's metadata, without its secret. */
 export const JoinTokenStub = struct('JoinTokenStub', {
   ID: str,
   Role: str,
@@ -61,7 +61,7 @@ export const JoinTokenStub = struct('JoinTokenStub', {
 });
 export interface JoinTokenStub extends Static<typeof JoinTokenStub> {}
 
-/** What every agent follows: whom to trust, whom not. */
+/** The trusted CAs and the revocation list that every agent keeps in sync. */
 export const TrustBundle = struct('TrustBundle', {
   ClusterID: str,
   /** roots, and cross-signed roots while they change */

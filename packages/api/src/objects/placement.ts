@@ -3,7 +3,7 @@
 
 import { int, list, map, type Static, str, struct } from '../schema.ts';
 
-/** What keeps allocations of a group from nodes. */
+/** A reason why nodes can't take a group's allocations, with the number of nodes affected. */
 export const PlacementObstacle = struct('PlacementObstacle', {
   /** status, pool, datacenter, constraint, driver, neighbour, resource */
   Kind: str,
@@ -15,7 +15,7 @@ export const PlacementObstacle = struct('PlacementObstacle', {
 });
 export interface PlacementObstacle extends Static<typeof PlacementObstacle> {}
 
-/** Memory and disk in MiB, CPU in MHz. */
+/** A resource of which no node has enough free for an allocation. Memory and disk are in MiB, and CPU in MHz. */
 export const PlacementShortage = struct('PlacementShortage', {
   Resource: str,
   Needed: int,

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Weak places of a cluster, and what an agent tells of itself so that they can be found. Serai's, not Nomad's.
+// A cluster's security findings, and the facts that agents report to produce them. Not in Nomad.
 
 import { bool, duration, int, list, ptr, type Static, str, struct, time } from '../schema.ts';
 import { AgentTlsStatus } from './tls-status.ts';

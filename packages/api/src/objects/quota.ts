@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Quotas: what the namespaces that name one may take together, region by region.
+// Quotas: per-region limits on the combined resources of the namespaces that use them.
 
 import { bytes, int, list, map, opt, ptr, type Static, str, struct, uint } from '../schema.ts';
 import { Resources } from './job.ts';
@@ -25,7 +25,7 @@ export const QuotaSpec = struct('QuotaSpec', {
 });
 export interface QuotaSpec extends Static<typeof QuotaSpec> {}
 
-/** Used: by the hash of the limit, in the region that answers. */
+/** A quota's usage in the responding region. Used is keyed by the hash of the limit. */
 export const QuotaUsage = struct('QuotaUsage', {
   Name: str,
   Used: map(ptr(QuotaLimit)),

@@ -14,7 +14,7 @@ export const ScalingPolicyListStub = struct('ScalingPolicyListStub', {
 });
 export interface ScalingPolicyListStub extends Static<typeof ScalingPolicyListStub> {}
 
-/** Counts of allocations; `Events` newest first. */
+/** A task group's scaling status: allocation counts, and `Events` with the newest first. */
 export const TaskGroupScaleStatus = struct('TaskGroupScaleStatus', {
   Desired: int,
   Placed: int,

@@ -3,7 +3,7 @@
 
 import { int, list, map, opt, type Static, str, struct, uint } from '../schema.ts';
 
-/** How a check of an instance is, as the catalog shows it. Not Nomad's. */
+/** The state of one check of a service instance, as the catalog shows it. Not in Nomad. */
 export const ServiceCheckState = struct('ServiceCheckState', {
   ID: str,
   Name: str,
@@ -36,7 +36,7 @@ export const ServiceRegistration = struct('ServiceRegistration', {
 });
 export interface ServiceRegistration extends Static<typeof ServiceRegistration> {}
 
-/** All instances of a name, with the tags that any of them has. */
+/** A service in a listing: its name, and the union of its instances' tags. */
 export const ServiceRegistrationStub = struct('ServiceRegistrationStub', {
   ServiceName: str,
   Tags: list(str),
@@ -50,8 +50,8 @@ export const ServiceRegistrationListStub = struct('ServiceRegistrationListStub',
 export interface ServiceRegistrationListStub extends Static<typeof ServiceRegistrationListStub> {}
 
 /**
- * What a check found last. Status: success, failure, pending. Mode: healthiness (deployments wait for it) or readiness
- * (`on_update = "ignore"`). Timestamp in Unix seconds.
+ * The latest result of a health check. Status is success, failure or pending. Mode is healthiness (deployments wait for
+ * it) or readiness (`on_update = "ignore"`). Timestamp is in Unix seconds.
  */
 export const CheckQueryResult = struct('CheckQueryResult', {
   ID: str,

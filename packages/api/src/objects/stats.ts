@@ -41,7 +41,7 @@ export const HostDiskStats = struct('HostDiskStats', {
   UsedPercent: float,
   InodesUsedPercent: float,
 });
-/** Sizes in bytes, Uptime in seconds, Timestamp in Unix nanoseconds. */
+/** A client host's resource statistics. Sizes are in bytes, Uptime in seconds and Timestamp in Unix nanoseconds. */
 export const HostStats = struct('HostStats', {
   Memory: ptr(HostMemoryStats),
   CPU: list(HostCPUStats),

@@ -3,7 +3,10 @@
 
 import { duration, int, map, opt, ptr, type Static, str, struct, uint } from '../schema.ts';
 
-/** TTL: how long it holds without a renewal. LockDelay: how long nobody gets it after it was lost that way. */
+/**
+ * The lock on a variable. TTL is how long it holds without renewal, and LockDelay how long it can't be acquired after
+ * it expires.
+ */
 export const VariableLock = struct('VariableLock', { ID: str, TTL: duration, LockDelay: duration });
 export interface VariableLock extends Static<typeof VariableLock> {}
 
@@ -41,7 +44,10 @@ export const VariableAnswer = struct('Variable', {
 });
 export interface VariableAnswer extends Static<typeof VariableAnswer> {}
 
-/** State: active, inactive, rekeying (what it has encrypted moves to the active one), prepublished. */
+/**
+ * A root key's metadata. State is active, inactive, rekeying (its data is being re-encrypted with the active key) or
+ * prepublished.
+ */
 export const RootKeyMeta = struct('RootKeyMeta', {
   KeyID: str,
   Algorithm: str,

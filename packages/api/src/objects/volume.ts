@@ -1,17 +1,17 @@
 // SPDX-License-Identifier: MPL-2.0
-// Volumes of nodes that are made on request, as since Nomad 1.10.
+// Dynamic host volumes, as in Nomad 1.10 and later.
 
 import { int, list, map, type Static, str, struct, uint } from '../schema.ts';
 import { Constraint } from './job.ts';
 
 /**
- * AccessMode: single-node-reader-only, single-node-writer, single-node-single-writer, single-node-multi-writer.
- * AttachmentMode: file-system.
+ * A way in which a host volume can be used. AccessMode is single-node-reader-only, single-node-writer,
+ * single-node-single-writer or single-node-multi-writer. AttachmentMode is file-system.
  */
 export const VolumeAccess = struct('HostVolumeCapability', { AttachmentMode: str, AccessMode: str });
 export interface VolumeAccess extends Static<typeof VolumeAccess> {}
 
-/** State: pending, ready, unavailable. Times in Unix nanoseconds. */
+/** A dynamic host volume. State is pending, ready or unavailable. Times are in Unix nanoseconds. */
 export const HostVolume = struct('HostVolume', {
   Namespace: str,
   ID: str,
@@ -50,7 +50,7 @@ export const HostVolumeStub = struct('HostVolumeStub', {
 });
 export interface HostVolumeStub extends Static<typeof HostVolumeStub> {}
 
-/** A group keeps to the volume that one of its allocations had: `sticky = true`. */
+/** A task group's claim on the host volume that one of its allocations used, for `sticky = true`. */
 export const TaskGroupHostVolumeClaim = struct('TaskGroupHostVolumeClaim', {
   ID: str,
   Namespace: str,
@@ -64,5 +64,8 @@ export const TaskGroupHostVolumeClaim = struct('TaskGroupHostVolumeClaim', {
 });
 export interface TaskGroupHostVolumeClaim extends Static<typeof TaskGroupHostVolumeClaim> {}
 
-/** Whether it is there for tasks is known to its node alone, which the servers know as it last registered. */
+/**
+ * The states of a dynamic host volume. Only its node knows whether it is usable, so the servers rely on the node's last
+ * registration.
+ */
 export const hostVolumeStates = { pending: 'pending', ready: 'ready', unavailable: 'unavailable' } as const;

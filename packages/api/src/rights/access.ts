@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: MPL-2.0
-// The other half of a method's declaration: who may call it, what it needs, how it counts, and which server answers it.
-// Authorization, rate limits, audit and forwarding read this; a method without it does not compile.
+// The access part of an RPC method's declaration: who may call it, the permissions it needs, its rate class and which
+// server serves it. Authorization, rate limiting, auditing and forwarding all read it, and a method without it does not
+// compile.
 
 import type { Requirement } from './requirement.ts';
 
 /**
- * `self`: the server that was asked, whatever region the call names. `here`: the same, in the region of the call. `tables`: any, once its tables are as new as the call asks for.
- * `leader`: the one that writes.
+ * Which server serves an RPC. `self`: the one that received it, whatever region the call names. `here`: the same, but
+ * within the call's region. `tables`: any server whose tables are as current as the call requires. `leader`: the
+ * leader.
  */
 export type Place = 'self' | 'here' | 'tables' | 'leader';
 
@@ -43,7 +45,7 @@ export interface Access {
   readonly session?: true;
 }
 
-/** Reads of one object or of a list in a namespace. */
+/** Declares an RPC that reads an object or a list in the request's namespace. */
 export const reads = (capability: Requirement, rate: 'read' | 'list' = 'read'): Access => ({
   callers: ['user', 'server'],
   capability,
@@ -51,14 +53,14 @@ export const reads = (capability: Requirement, rate: 'read' | 'list' = 'read'): 
   rate,
   audit: 'read',
 });
-/** Lists of a namespace, or of all that the caller may see. */
+/** Declares an RPC that lists one namespace or, with `*`, all that the caller may see. */
 export const lists = (capability: Requirement): Access => ({ ...reads(capability, 'list'), wildcard: true });
-/** Reads of an object that is found by its id alone: its own namespace counts. */
+/** Declares an RPC that reads an object by ID and is authorized against that object's namespace. */
 export const readsObject = (capability: Requirement): Access => ({
   ...reads(capability),
   namespace: 'object',
 });
-/** Reads of what belongs to no namespace. */
+/** Declares an RPC that reads data outside any namespace. */
 export const readsShared = (capability: Requirement, rate: 'read' | 'list' = 'read'): Access => ({
   ...reads(capability, rate),
   namespace: 'none',
@@ -70,14 +72,17 @@ export const writes = (capability: Requirement, namespace: Access['namespace'] =
   rate: 'write',
   audit: 'write',
 });
-/** For whoever manages the region. */
+/** Access for a write that requires a management token. */
 export const manages: Access = writes('management', 'none');
-/** What all regions have in common. */
+/** Access for a management write to objects that all regions share. */
 export const managesAll: Access = { ...manages, global: 'always' };
-/** Who manages access control sees all, everybody else what he holds: the handlers ask. */
+/**
+ * Access for ACL reads in which management tokens see everything and others see only what they hold. The handler
+ * enforces this.
+ */
 export const readsHeld: Access = { ...reads('holder', 'list'), namespace: 'object' };
 
-/** What a client agent calls for its own node: `actsFor` of the method says for which one. */
+/** Declares an RPC that a client agent calls for its own node. The method's `actsFor` identifies that node. */
 export const clientOnly = (rate: Access['rate']): Access => ({
   callers: ['client', 'server'],
   capability: 'none',
@@ -85,16 +90,16 @@ export const clientOnly = (rate: Access['rate']): Access => ({
   rate,
   audit: 'none',
 });
-/** What tasks need to find each other. */
+/** Also allows tasks to make the call with their workload identity, for service discovery. */
 export const readsWithTasks = (access: Access): Access => ({ ...access, tasks: true });
-/** It says how something is, not what to change. */
+/** Marks a write as idempotent and safe to retry, because it reports a state rather than a change. */
 export const repeatable = (access: Access): Access => ({ ...access, repeatable: true });
-/** How a node tells that it is there. */
+/** Marks a repeatable call with which a node announces itself, which binds the node to the connection. */
 export const bindsNode = (access: Access): Access => ({
   ...repeatable(access),
   bindsNode: true,
 });
-/** What client agents read as well: objects that their own allocations need. */
+/** Also allows client agents to make the call, for objects that their own allocations need. */
 export const readsWithClients = (access: Access): Access => ({
   ...access,
   callers: ['client', ...access.callers],
@@ -107,23 +112,28 @@ export const open: Access = {
   rate: 'read',
   audit: 'none',
 };
-/** For who has no identity yet. */
+/** Access for a write that callers without an identity may make, such as a login. */
 export const openWrites: Access = { ...open, rate: 'write', audit: 'write' };
 
-/** What servers tell each other in a user's stead. */
+/** Access for a write that only servers may make, on a user's behalf. */
 export const writesFromServers: Access = { ...writes('none', 'none'), callers: ['server'] };
 export const betweenServers: Access = { ...open, callers: ['server'], audit: 'read' };
 export const writesBetweenServers: Access = { ...betweenServers, rate: 'write', audit: 'write' };
 
-/** A way out for operators when the audit log can't be written. */
+/** Marks a recovery call that operators may make even when the audit log can't be written. */
 export const rescues = (access: Access): Access => ({ ...access, audit: 'rescue' });
-/** The server that is asked answers about itself, or about who else is there. */
+/**
+ * Marks a call that the receiving server serves itself, within the call's region, such as one about itself or its
+ * peers.
+ */
 export const here = (access: Access): Access => ({ ...access, place: 'here' });
-/** The same for what is about this very server: others ask it without knowing its region. */
+/** Marks a call that the receiving server serves whatever region it names, for callers that don't know its region. */
 export const itself = (access: Access): Access => ({ ...access, place: 'self' });
-/** It has the fields of a read, and writes. */
+/** Marks a call that the leader must serve because it writes, although it has the fields of a read. */
 export const atLeader = (access: Access): Access => ({ ...access, place: 'leader' });
-/** Goes on to a node; the tables say to which. */
+/** Marks a call that is forwarded to a node, which the server finds in its tables. */
 export const toNode = (access: Access): Access => ({ ...access, place: 'tables' });
-/** What a node answers: the server that asks it has checked who wanted it. */
+/**
+ * Access for a call that a node serves. Only servers may make it, and they have already authorized the original caller.
+ */
 export const onNode: Access = toNode({ ...open, callers: ['server'] });

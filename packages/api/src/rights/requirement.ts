@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// What a call needs, in the words of policies. Each method says it once, in its declaration: the server asks for it, and the
-// reference, the audit log and `acl explain` tell it.
+// The permissions that a call requires, in terms of ACL policies. Each method declares them once. The server enforces
+// them, and the reference, the audit log and `acl explain` report them.
 
 export type NamespaceCapability =
   | 'list-jobs'
@@ -33,14 +33,14 @@ export type VariableCapability = 'list' | 'read' | 'write' | 'destroy';
 export type NodePoolCapability = 'read' | 'write' | 'delete';
 export type HostVolumeCapability = 'mount-readonly' | 'mount-readwrite';
 /**
- * Parts of a policy without a label. `list` is known to plugins only. `keyring` is the gossip keyring: who may write to the
- * agent may use it too, unless a `keyring` block says otherwise. `sentinel`: the policies of that language.
+ * The ACL policy blocks that have no label. Only `plugin` supports `list`. `keyring` is the gossip keyring, to which
+ * agent write access also applies unless a `keyring` block overrides it. `sentinel` covers Sentinel policies.
  */
 export type Coarse = 'agent' | 'node' | 'operator' | 'quota' | 'plugin' | 'keyring' | 'sentinel';
 
 /**
- * One right. `any`: some capability on the namespace, whichever. `none`: nothing. Words of pools and variables name an
- * object that only the handler knows, so the handler asks for them.
+ * One required permission. `any` is any capability on the namespace, and `none` requires nothing. Node pool and
+ * variable permissions refer to an object that only the handler knows, so the handler checks them.
  */
 export type Right =
   | 'none'
@@ -73,7 +73,7 @@ const phrases: Partial<Readonly<Record<Right, string>>> = {
   quota_user: 'any capability on a namespace that has it',
 };
 
-/** For people: `namespace:scale-job or submit-job`. */
+/** Formats a permission requirement for display: `namespace:scale-job or submit-job`. */
 export function requirementText(requirement: Requirement): string {
   if (typeof requirement !== 'string') {
     const [parts, word] = 'anyOf' in requirement ? [requirement.anyOf, 'or'] : [requirement.allOf, 'and'];

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Routes of the ways to log in.
+// Routes for auth methods, binding rules and logins.
 
 import {
   ACLAuthMethod,

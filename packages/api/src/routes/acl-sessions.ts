@@ -18,7 +18,7 @@ import {
   write,
 } from './route.ts';
 
-/** One way in: a token, a one-time token, or a login. */
+/** Body of a web UI sign-in, with one credential: an ACL token, a one-time token, or a JWT or OIDC login. */
 export const UISignInBody = struct('', {
   SecretID: str,
   OneTimeSecretID: str,

@@ -53,7 +53,7 @@ import {
  */
 export const policyBodyBytes = 256 * 1024;
 
-/** Nomad answers without a body; so do we while there is nothing to say. */
+/** The response to a policy write that has warnings. Without any, the response has no body, as in Nomad. */
 export const PolicyWarnings = struct('', { Warnings: list(str) });
 export const ACLBootstrapBody = struct('', { BootstrapSecret: str });
 export const OneTimeExchangeBody = struct('', { OneTimeSecretID: str });

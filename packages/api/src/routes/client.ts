@@ -44,7 +44,7 @@ const anyMethod: readonly HttpMethod[] = ['GET', 'PUT', 'POST'];
 /** The api client's choice comes first. */
 const anyWrite: readonly HttpMethod[] = ['PUT', 'POST', 'GET'];
 
-/** A null takes a key away. */
+/** Body of a dynamic node metadata update. A null value removes the key. */
 export const NodeMetaBody = struct('', { NodeID: str, Meta: map(ptr(str)) });
 export const AllocRestartBody = struct('', { TaskName: str, AllTasks: bool });
 export const AllocSignalBody = struct('', { Task: str, Signal: str });

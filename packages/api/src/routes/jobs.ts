@@ -90,7 +90,7 @@ export const JobRevertBody = struct('', {
 });
 export const JobStableBody = struct('', { JobID: str, JobVersion: uint, Stable: bool });
 
-/** Payload in base64. */
+/** Body of a job dispatch request. Payload is in base64. */
 export const JobDispatchBody = struct('', {
   JobID: str,
   Payload: bytes,

@@ -43,10 +43,13 @@ import {
   write,
 } from './route.ts';
 
-/** As stored, without its secret, and with `Drain` as older tools read it. */
+/** A node as the HTTP API returns it: without its secret, and with the `Drain` field that older tools read. */
 export const NodeAnswer = struct('Node', { ...Node.fields, Drain: bool });
 
-/** Deadline in nanoseconds: 0 none, negative force. A null DrainSpec ends the drain. */
+/**
+ * Body of a node drain request. Deadline is in nanoseconds: 0 means none, and a negative value forces the drain. A null
+ * DrainSpec ends the drain.
+ */
 export const NodeDrainBody = struct('', {
   NodeID: str,
   DrainSpec: ptr(struct('DrainSpec', { Deadline: duration, IgnoreSystemJobs: bool })),

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Routes that answer one question of a person with one answer.
+// Overview routes, each of which summarizes one aspect of the region in a single response.
 
 import { Attention } from '../objects/attention.ts';
 import { Change, RecentCalls } from '../objects/changes.ts';

@@ -55,7 +55,10 @@ const changing = {
   security: manages,
 } as const;
 
-/** Fields as in Pki.Rotate. All empty: a new root of the cluster's own. */
+/**
+ * Body of a CA rotation request, with the fields of Pki.Rotate. If all are empty, the cluster generates a new root
+ * itself.
+ */
 export const PkiRotateBody = struct('', {
   Finish: bool,
   Force: bool,
@@ -63,7 +66,7 @@ export const PkiRotateBody = struct('', {
   CertificatePEM: str,
   KeyPEM: str,
 });
-/** One of Serial, NodeID, Holder (`<role>/<name>`). */
+/** Body of a certificate revocation request. Set one of Serial, NodeID and Holder (`<role>/<name>`). */
 export const PkiRevokeBody = struct('', { Serial: str, NodeID: str, Holder: str, Reason: str });
 export const PkiCliBody = struct('', { RequestPEM: str, Label: str, TTL: duration });
 export const JoinTokenBody = struct('', {

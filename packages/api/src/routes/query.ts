@@ -2,8 +2,8 @@
 // Query parameters of a route, declared by type.
 
 /**
- * `uint` and `int` refuse what is no whole number, and what a number can't hold exactly. `time` is Unix nanoseconds, to
- * the microsecond. `strings` may be given several times.
+ * The type of a query parameter. `uint` and `int` reject non-integers and values that a number can't hold exactly.
+ * `time` is Unix nanoseconds with microsecond precision. `strings` may be repeated.
  */
 export type QueryKind = 'string' | 'bool' | 'int' | 'uint' | 'time' | 'strings';
 
@@ -31,12 +31,12 @@ type DefaultedKeys<Q> = {
   [K in keyof Q]: Q[K] extends { readonly fallback: string | boolean | number } ? K : never;
 }[keyof Q];
 
-/** What a handler receives. */
+/** The parsed query parameters that a route's handler receives. */
 export type QueryOf<Q> = { readonly [K in DefaultedKeys<Q>]: ValueOf<Q[K]> } & {
   readonly [K in Exclude<keyof Q, DefaultedKeys<Q>>]?: ValueOf<Q[K]> | undefined;
 };
 
-/** What a caller gives. */
+/** The query parameters that a caller passes to a route, all optional. */
 export type QueryInput<Q> = { readonly [K in keyof Q]?: ValueOf<Q[K]> | undefined };
 
 export const text: QueryParam<'string'> = { kind: 'string' };

@@ -9,13 +9,16 @@ import type { QuerySpec } from './query.ts';
 
 export type HttpMethod = 'GET' | 'PUT' | 'POST' | 'DELETE';
 
-/** Nomad takes PUT and POST alike for nearly all writes. The first one is what the api client sends. */
+/**
+ * The HTTP methods of a write route. Nomad accepts both PUT and POST for nearly all writes. The API client sends the
+ * first.
+ */
 export const write: readonly HttpMethod[] = ['PUT', 'POST'];
 export const read: readonly HttpMethod[] = ['GET'];
 export const remove: readonly HttpMethod[] = ['DELETE'];
 export const putOnly: readonly HttpMethod[] = ['PUT'];
 
-/** Rights that an agent asks for itself, since it answers without passing the call on to a server. */
+/** The permissions that an agent checks itself, for routes that it serves without forwarding to a server. */
 export const agentRights = {
   'agent:read': 'agent:read',
   'agent:write': 'agent:write',
@@ -115,7 +118,10 @@ export interface Route<P extends string = string, Q extends QuerySpec = QuerySpe
   readonly cors?: boolean;
 }
 
-/** What the caller needs: of the method that answers, else of the agent. */
+/**
+ * Returns the permissions that a route requires: its own, else those of its RPC method, else those that the agent
+ * checks.
+ */
 export function needsOf({ by, needs, security }: Pick<Route, 'by' | 'needs' | 'security'>): Requirement {
   return needs ?? by?.access.capability ?? (security.here ? agentRights[security.here] : 'none');
 }
@@ -126,7 +132,7 @@ export function route<const P extends string, const Q extends QuerySpec, B = und
   return declaration;
 }
 
-/** `{ id: string }` for `/v1/job/:id/plan`. */
+/** The path parameters of a route, such as `{ id: string }` for `/v1/job/:id/plan`. */
 export type ParamsOf<P extends string> = P extends `${string}/:${infer Name}/${infer Rest}`
   ? { readonly [K in Name | keyof ParamsOf<`/${Rest}`>]: string }
   : P extends `${string}/:${infer Name}`
@@ -139,12 +145,12 @@ export type BodyOf<R> = R extends Route<string, QuerySpec, infer B, unknown> ? B
 export type ResponseOf<R> = R extends Route<string, QuerySpec, infer _B, infer T> ? T : never;
 
 export const noBody: RequestSpec<undefined> = { kind: 'none' };
-/** The body is sent and read piece by piece. */
+/** Declares a route's request body as a stream of bytes. */
 export const streamBody: RequestSpec<AsyncIterable<Uint8Array>> = { kind: 'stream' };
 export const emptyResponse: ResponseSpec<undefined> = { kind: 'empty' };
 export const textResponse: ResponseSpec<string> = { kind: 'text' };
 export const byteResponse: ResponseSpec<Uint8Array> = { kind: 'bytes' };
-/** The connection becomes a WebSocket. */
+/** Declares that a route upgrades the connection to a WebSocket. */
 export const webSocketResponse: ResponseSpec<undefined> = { kind: 'websocket' };
 export const streamResponse: ResponseSpec<undefined> = { kind: 'stream' };
 

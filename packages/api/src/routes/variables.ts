@@ -147,7 +147,7 @@ const openToAll: Security = {
   audit: 'none',
 };
 
-/** What a relying party asks for, as OpenID Connect Discovery says it. */
+/** The `/.well-known` routes with which relying parties verify workload identities, per OpenID Connect Discovery. */
 export const wellKnownRoutes = {
   keys: route({
     name: 'well-known.keys',

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Volumes of nodes. Those of plugins: csi-volumes.ts.
+// Routes for dynamic host volumes. CSI volumes are in csi-volumes.ts.
 
 import { HostVolume, TaskGroupHostVolumeClaim } from '../objects/volume.ts';
 import {

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: MPL-2.0
-// What an agent asks the servers about whoever calls it, and why somebody was refused. Not Nomad's.
+// RPCs with which an agent has the servers authorize its callers, and RPCs that explain ACL decisions. Not in Nomad.
 
 import { open, readsShared } from '../rights/access.ts';
 import { any, bool, int, list, ptr, type Static, str, struct, time } from '../schema.ts';
 import { method, queryMeta, queryOptions } from './method.ts';
 
 /**
- * Whether the caller may have something of an agent that answers by itself. `Right`: see `AgentRight`, '' to learn who it is.
- * `Operation`: what a refusal is recorded as. A refusal is an error, "Permission denied".
+ * Authorizes a request that an agent serves itself. `Right` is an `AgentRight`, or '' to only identify the caller.
+ * `Operation` is the name under which a denial is recorded. A denial is the error "Permission denied".
  */
 export const ACL_Authorize = method('ACL.Authorize', open, {
   request: struct('ACLAuthorizeRequest', { Right: str, Operation: str, ...queryOptions }),
@@ -46,15 +46,15 @@ export const ACLExplanation = struct('ACLExplanation', {
 export interface ACLExplanation extends Static<typeof ACLExplanation> {}
 
 /**
- * `Action`: in the words of a policy, `submit-job on namespace prod`. `AccessorID`: whose rights, '' for the caller's own.
- * Those of others need a management token.
+ * Explains whether a token may perform an action, such as `submit-job on namespace prod`. An `AccessorID` of '' means
+ * the caller's token. Other tokens require a management token.
  */
 export const ACL_Explain = method('ACL.Explain', readsShared('none'), {
   request: struct('ACLExplainRequest', { Action: str, AccessorID: str, ...queryOptions }),
   reply: struct('ACLExplainResponse', { Explanation: ptr(ACLExplanation), ...queryMeta }),
 });
 
-/** One refusal, as an operator reads it. */
+/** The record of one denied request, for operators. */
 export const ACLRefusal = struct('ACLRefusal', {
   /** X-Request-Id of the refused request */
   ID: str,
@@ -75,7 +75,7 @@ export const ACLRefusal = struct('ACLRefusal', {
 });
 export interface ACLRefusal extends Static<typeof ACLRefusal> {}
 
-/** Needs a management token. */
+/** Returns the record of a denied request by its request ID. Requires a management token. */
 export const ACL_GetRefusal = method('ACL.GetRefusal', readsShared('management'), {
   request: struct('ACLGetRefusalRequest', { RequestID: str, ...queryOptions }),
   reply: struct('ACLGetRefusalResponse', { Refusal: ptr(ACLRefusal), ...queryMeta }),

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// ACL.*: the ways to log in, and logging in.
+// ACL.* RPCs for auth methods, binding rules and logins.
 
 import {
   ACLAuthMethod,
@@ -62,7 +62,7 @@ export const ACL_DeleteBindingRules = method('ACL.DeleteBindingRules', managesAl
 });
 
 const loginReply = struct('ACLLoginResponse', { ACLToken: ptr(ACLToken), ...writeMeta });
-/** With a JWT that somebody else signed. */
+/** Exchanges a JWT from an identity provider for an ACL token. */
 export const ACL_Login = method(
   'ACL.Login',
   { ...openWrites, global: 'by-auth-method' },
@@ -71,7 +71,7 @@ export const ACL_Login = method(
     reply: loginReply,
   },
 );
-/** Where the browser of the one who logs in has to go. */
+/** Starts an OIDC login and returns the provider URL to open in the browser. */
 export const ACL_OIDCAuthURL = method(
   'ACL.OIDCAuthURL',
   { ...openWrites, global: 'by-auth-method' },
@@ -85,7 +85,7 @@ export const ACL_OIDCAuthURL = method(
     reply: struct('ACLOIDCAuthURLResponse', { AuthURL: str }),
   },
 );
-/** With what the browser brought back to RedirectURI. */
+/** Completes an OIDC login with the parameters that the provider sent to RedirectURI. */
 export const ACL_OIDCCompleteAuth = method(
   'ACL.OIDCCompleteAuth',
   { ...openWrites, global: 'by-auth-method' },

@@ -1,12 +1,15 @@
 // SPDX-License-Identifier: MPL-2.0
-// ACL.May, ACL.Who: what somebody may do, for all buttons of a page at once, and who may do something.
+// ACL.May and ACL.Who: check many actions at once, such as all buttons of a page, and list who may perform an action.
 
 import { open, readsShared } from '../rights/access.ts';
 import { bool, int, list, ptr, type Static, str, struct, time } from '../schema.ts';
 import { ACLExplanation } from './access.ts';
 import { method, queryMeta, queryOptions } from './method.ts';
 
-/** Actions in the words of `ACL.Explain`. An answer for each, in their order; who shows no token learns no rules. */
+/**
+ * Checks several actions, written as for `ACL.Explain`, and returns one result for each in order. Anonymous callers are
+ * not shown rules.
+ */
 export const ACL_May = method('ACL.May', open, {
   request: struct('ACLMayRequest', { Actions: list(str), ...queryOptions }),
   reply: struct('ACLMayResponse', {
@@ -53,7 +56,7 @@ export const ACLPolicyCheck = struct('ACLPolicyCheck', {
 });
 export interface ACLPolicyCheck extends Static<typeof ACLPolicyCheck> {}
 
-/** Reads a policy and stores nothing. */
+/** Parses and checks an ACL policy without storing it. */
 export const ACL_CheckPolicy = method('ACL.CheckPolicy', readsShared('none'), {
   request: struct('ACLPolicyCheckRequest', { Rules: str, Actions: list(str), ...queryOptions }),
   reply: struct('ACLPolicyCheckResponse', { Check: ptr(ACLPolicyCheck), ...queryMeta }),

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// What agents of Nomad ask about rights: clients, who somebody is and what policies say; servers of other regions, for all
-// that they take over from the authoritative one.
+// The ACL RPCs that Nomad agents call: clients to resolve tokens and policies, and servers of other regions to
+// replicate from the authoritative region.
 
 import { ACLAuthMethod, ACLBindingRule, ACLPolicy, ACLToken } from '../objects/acl.ts';
 import { Namespace } from '../objects/node.ts';
@@ -20,18 +20,18 @@ export const ACL_WhoAmI = method('ACL.WhoAmI', open, {
   request: GenericRequest,
   reply: struct('ACLWhoAmIResponse', { Identity: ptr(AuthenticatedIdentity), ...queryMeta }),
 });
-/** Policies that are attached to the task whose identity is shown. */
+/** Returns the policies attached to the caller's workload identity. */
 export const ACL_GetClaimPolicies = method('ACL.GetClaimPolicies', open, {
   request: GenericRequest,
   reply: struct('ACLPolicySetResponse', { Policies: map(ACLPolicy), ...queryMeta }),
 });
 
-/** With their secrets: those that can be read (`acl.token_secrets_readable`). */
+/** Returns ACL tokens by accessor ID, with their secrets if those are readable (`acl.token_secrets_readable`). */
 export const ACL_GetTokens = method('ACL.GetTokens', readsShared('management'), {
   request: struct('ACLTokenSetRequest', { AccessorIDS: list(str), ...queryOptions }),
   reply: struct('ACLTokenSetResponse', { Tokens: map(ACLToken), ...queryMeta }),
 });
-/** With the secrets that their providers gave. */
+/** Returns auth methods by name, including their provider secrets. */
 export const ACL_GetAuthMethods = method('ACL.GetAuthMethods', readsShared('management'), {
   request: struct('ACLAuthMethodsGetRequest', { Names: list(str), ...queryOptions }),
   reply: struct('ACLAuthMethodsGetResponse', { AuthMethods: map(ACLAuthMethod), ...queryMeta }),

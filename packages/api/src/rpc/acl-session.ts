@@ -6,17 +6,20 @@ import { readsShared, writes } from '../rights/access.ts';
 import { list, ptr, str, struct } from '../schema.ts';
 import { GenericRequest, GenericResponse, method, queryMeta, writeMeta, writeRequest } from './method.ts';
 
-/** With the token that it stands for. Secret: the only time it is told, to the agent that puts it into a cookie. */
+/**
+ * Creates a web UI session for the caller's token. Secret is returned only this once, to the agent that sets the
+ * cookie.
+ */
 export const ACL_CreateSession = method('ACL.CreateSession', writes('none', 'none'), {
   request: struct('ACLSessionCreateRequest', { Address: str, Browser: str, ...writeRequest }),
   reply: struct('ACLSessionCreateResponse', { Secret: str, Session: ptr(UISession), ...writeMeta }),
 });
-/** Those of the caller's own token; who manages access control sees all. */
+/** Lists the web UI sessions of the caller's token, or all of them for a management token. */
 export const ACL_ListSessions = method('ACL.ListSessions', readsShared('none', 'list'), {
   request: GenericRequest,
   reply: struct('ACLSessionListResponse', { Sessions: list(UISession), ...queryMeta }),
 });
-/** ID '' : the session that asks. */
+/** Ends a web UI session. An ID of '' means the caller's own. */
 export const ACL_EndSession = method('ACL.EndSession', writes('none', 'none'), {
   request: struct('ACLSessionEndRequest', { ID: str, ...writeRequest }),
   reply: GenericResponse,

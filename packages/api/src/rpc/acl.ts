@@ -24,7 +24,10 @@ import {
 
 const Tokens = struct('ACLTokenUpsertResponse', { Tokens: list(ACLToken), ...writeMeta });
 
-/** BootstrapSecret: a UUID that the operator chose; '': one is made. ResetIndex is for the leader alone. */
+/**
+ * Creates the first management token. BootstrapSecret is a UUID that the operator chose, or '' to generate one. Only
+ * the leader sets ResetIndex.
+ */
 export const ACL_Bootstrap = method(
   'ACL.Bootstrap',
   { ...openWrites, global: 'always' },
@@ -42,12 +45,14 @@ export const ACL_GetPolicy = method('ACL.GetPolicy', readsHeld, {
   request: struct('ACLPolicySpecificRequest', { Name: str, ...queryOptions }),
   reply: struct('SingleACLPolicyResponse', { Policy: ptr(ACLPolicy), ...queryMeta }),
 });
-/** Several at once; what is not there is left out. */
+/** Returns several ACL policies by name, omitting those that don't exist. */
 export const ACL_GetPolicies = method('ACL.GetPolicies', readsHeld, {
   request: struct('ACLPolicySetRequest', { Names: list(str), ...queryOptions }),
   reply: struct('ACLPolicySetResponse', { Policies: map(ACLPolicy), ...queryMeta }),
 });
-/** Warnings: what was taken in another way than it is written. */
+/**
+ * Creates or updates ACL policies. Warnings report rules that were interpreted differently from how they are written.
+ */
 export const ACL_UpsertPolicies = method('ACL.UpsertPolicies', managesAll, {
   request: struct('ACLPolicyUpsertRequest', { Policies: list(ACLPolicy), ...writeRequest }),
   reply: struct('GenericResponse', { Warnings: list(str), ...writeMeta }),
@@ -65,7 +70,7 @@ export const ACL_GetToken = method('ACL.GetToken', readsHeld, {
   request: struct('ACLTokenSpecificRequest', { AccessorID: str, ...queryOptions }),
   reply: struct('SingleACLTokenResponse', { Token: ptr(ACLToken), ...queryMeta }),
 });
-/** For whoever knows its secret. */
+/** Returns the ACL token that has a given secret ID. Knowing the secret is the only requirement. */
 export const ACL_ResolveToken = method('ACL.ResolveToken', open, {
   request: struct('ResolveACLTokenRequest', { SecretID: str, ...queryOptions }),
   reply: struct('ResolveACLTokenResponse', { Token: ptr(ACLToken), ...queryMeta }),
@@ -86,7 +91,7 @@ export const ACL_DeleteTokens = method(
     reply: GenericResponse,
   },
 );
-/** For the caller's own token. */
+/** Creates a one-time token for the caller's own token. */
 export const ACL_UpsertOneTimeToken = method('ACL.UpsertOneTimeToken', writes('none', 'none'), {
   request: WriteRequest,
   reply: struct('OneTimeTokenUpsertResponse', { OneTimeToken: ptr(OneTimeToken), ...writeMeta }),
@@ -109,7 +114,7 @@ export const ACL_GetRoleByName = method('ACL.GetRoleByName', readsHeld, {
   request: struct('ACLRoleByNameRequest', { RoleName: str, ...queryOptions }),
   reply: oneRole,
 });
-/** Several at once; what is not there is left out. */
+/** Returns several ACL roles by ID, omitting those that don't exist. */
 export const ACL_GetRolesByID = method('ACL.GetRolesByID', readsHeld, {
   request: struct('ACLRolesByIDRequest', { ACLRoleIDs: list(str), ...queryOptions }),
   reply: struct('ACLRolesByIDResponse', { ACLRoles: map(ACLRole), ...queryMeta }),

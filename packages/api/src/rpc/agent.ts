@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Agent.*: looking into an agent.
+// Agent.*: an agent's logs, profiles and host data.
 
 import { here, readsShared, writes } from '../rights/access.ts';
 import { bool, bytes, int, list, map, ptr, type Static, str, struct } from '../schema.ts';

@@ -30,7 +30,7 @@ export const AllocListResponse = struct('AllocListResponse', {
 });
 export interface AllocListResponse extends Static<typeof AllocListResponse> {}
 
-/** Fields null: task states yes, resources no. */
+/** Lists allocations. If Fields is null, task states are included and resources are not. */
 export const Alloc_List = method('Alloc.List', lists('read-job'), {
   request: struct('AllocListRequest', {
     Fields: ptr(struct('AllocStubFields', { Resources: bool, TaskStates: bool })),
@@ -46,7 +46,10 @@ export const Alloc_GetAlloc = method('Alloc.GetAlloc', readsWithClients(readsObj
   request: AllocSpecificRequest,
   reply: struct('SingleAllocResponse', { Alloc: ptr(Allocation), ...queryMeta }),
 });
-/** Waits until at least one of them is newer than MinQueryIndex; Allocs is null until then. */
+/**
+ * Returns allocations by ID to a client. It blocks until at least one is newer than MinQueryIndex, and Allocs is null
+ * until then.
+ */
 export const Alloc_GetAllocs = method('Alloc.GetAllocs', clientOnly('list'), {
   request: struct('AllocsGetRequest', { AllocIDs: list(str), ...queryOptions }),
   reply: struct('AllocsGetResponse', { Allocs: list(Allocation), ...queryMeta }),

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// CatalogACL.*: Consul's tokens and what they are made of. Who may call is decided by these tokens themselves: the handlers ask.
+// CatalogACL.*: Consul-compatible tokens, policies, roles and auth methods. The handlers authorize each call with these
+// same tokens.
 
 import {
   CatalogAuthMethod,
@@ -21,25 +22,34 @@ const one = {
   BindingRule: ptr(CatalogBindingRule),
 } as const;
 
-/** The first token. BootstrapSecret: a UUID of the operator's own; '' : one is made. */
+/**
+ * Creates the catalog's first management token. BootstrapSecret is a UUID that the operator chose, or '' to generate
+ * one.
+ */
 export const CatalogACL_Bootstrap = method('CatalogACL.Bootstrap', openWrites, {
   request: struct('CatalogACLBootstrapRequest', { BootstrapSecret: str, ...writeRequest }),
   reply: struct('CatalogACLTokenResponse', { Token: ptr(CatalogToken), ...writeMeta }),
 });
 /**
- * Op: set, delete, clone. The one object that is there is meant, for delete by its ID alone. ExpirationTTL: of a new token, a duration.
- * Warnings: rules that match something else than their author will have meant.
+ * Writes the one catalog ACL object in the request. Op is set, delete (which needs only the ID) or clone. ExpirationTTL
+ * is a duration for a new token. Warnings report rules that probably match something unintended.
  */
 export const CatalogACL_Apply = method('CatalogACL.Apply', openWrites, {
   request: struct('CatalogACLApplyRequest', { Op: str, ...one, ExpirationTTL: str, ...writeRequest }),
   reply: struct('CatalogACLApplyResponse', { ...one, Warnings: list(str), ...writeMeta }),
 });
-/** Kind: token, policy, role, auth-method, binding-rule. By ID or by name; the token `self` is the caller's. null: there is none. */
+/**
+ * Reads a catalog ACL object by ID or name, or returns null. Kind is token, policy, role, auth-method or binding-rule.
+ * The token `self` is the caller's.
+ */
 export const CatalogACL_Read = method('CatalogACL.Read', open, {
   request: struct('CatalogACLReadRequest', { Kind: str, ID: str, Name: str, ...queryOptions }),
   reply: struct('CatalogACLReadResponse', { ...one, ...queryMeta }),
 });
-/** Tokens may be those of a policy, a role or an auth method, and binding rules those of an auth method. */
+/**
+ * Lists catalog ACL objects of one kind. Tokens can be filtered by policy, role or auth method, and binding rules by
+ * auth method.
+ */
 export const CatalogACL_List = method(
   'CatalogACL.List',
   { ...open, rate: 'list' },
@@ -61,17 +71,20 @@ export const CatalogACL_List = method(
     }),
   },
 );
-/** With what an auth method takes for a proof. */
+/** Exchanges a bearer token that an auth method accepts for a catalog token. */
 export const CatalogACL_Login = method('CatalogACL.Login', openWrites, {
   request: struct('CatalogACLLoginRequest', { AuthMethod: str, BearerToken: str, ...writeRequest }),
   reply: struct('CatalogACLLoginResponse', { Token: ptr(CatalogToken), ...writeMeta }),
 });
-/** Ends the token of the request, which a login has made. */
+/** Deletes the request's catalog token, which must have come from a login. */
 export const CatalogACL_Logout = method('CatalogACL.Logout', openWrites, {
   request: struct('CatalogACLLogoutRequest', { ...writeRequest }),
   reply: struct('CatalogACLLogoutResponse', { ...writeMeta }),
 });
-/** What the token of the request may do, for agents that answer by themselves. Rights: policies as their rules were read. */
+/**
+ * Returns the permissions of the request's catalog token, for agents that authorize locally. Rights holds the parsed
+ * policy rules.
+ */
 export const CatalogACL_Rights = method('CatalogACL.Rights', open, {
   request: struct('CatalogACLRightsRequest', { ...queryOptions }),
   reply: struct('CatalogACLRightsResponse', {
@@ -89,7 +102,7 @@ export const CatalogACL_Rights = method('CatalogACL.Rights', open, {
     ...queryMeta,
   }),
 });
-/** Why somebody may do something or not. AccessorID: whose token; '' : the caller's. */
+/** Explains whether a catalog token has access to a resource. An AccessorID of '' means the caller's token. */
 export const CatalogACL_Explain = method('CatalogACL.Explain', open, {
   request: struct('CatalogACLExplainRequest', {
     Resource: str,

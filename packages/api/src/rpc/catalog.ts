@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Consul's catalog, keys, sessions, prepared queries, coordinates and events. Who may have what is decided by Consul's own
-// tokens and policies: each handler asks with the token of the request.
+// RPCs for Consul's catalog, KV store, sessions, prepared queries, coordinates and events. Each handler authorizes the
+// request's token against the catalog's own ACLs.
 
 import {
   CatalogCheck,
@@ -31,7 +31,7 @@ export const Catalog_Register = method('Catalog.Register', openWrites, {
   }),
   reply: written,
 });
-/** ServiceID and CheckID '' : the whole node. */
+/** Removes a service or check from the catalog, or the whole node if ServiceID and CheckID are ''. */
 export const Catalog_Deregister = method('Catalog.Deregister', openWrites, {
   request: struct('CatalogDeregisterRequest', { Node: str, ServiceID: str, CheckID: str, ...writeRequest }),
   reply: written,
@@ -40,7 +40,7 @@ export const Catalog_ListNodes = method('Catalog.ListNodes', open, {
   request: GenericRequest,
   reply: struct('CatalogNodesResponse', { Nodes: list(CatalogNode), ...queryMeta }),
 });
-/** Node: null when there is none. */
+/** Returns a catalog node and its services. Node is null if it does not exist. */
 export const Catalog_NodeServices = method('Catalog.NodeServices', open, {
   request: struct('CatalogNodeServicesRequest', { Node: str, ...queryOptions }),
   reply: struct('CatalogNodeServicesResponse', {
@@ -49,12 +49,12 @@ export const Catalog_NodeServices = method('Catalog.NodeServices', open, {
     ...queryMeta,
   }),
 });
-/** NodeMeta: only instances on nodes that have it. */
+/** Lists catalog services with their tags. NodeMeta restricts it to instances on nodes with that metadata. */
 export const Catalog_ListServices = method('Catalog.ListServices', open, {
   request: struct('CatalogServicesRequest', { NodeMeta: map(str), ...queryOptions }),
   reply: struct('CatalogServicesResponse', { Services: map(list(str)), ...queryMeta }),
 });
-/** Connect: those that can be reached through the mesh. */
+/** Lists a service's instances. Connect selects those reachable through the service mesh. */
 export const Catalog_ServiceInstances = method('Catalog.ServiceInstances', open, {
   request: struct('CatalogInstancesRequest', {
     ServiceName: str,
@@ -65,62 +65,65 @@ export const Catalog_ServiceInstances = method('Catalog.ServiceInstances', open,
   }),
   reply: struct('CatalogInstancesResponse', { Instances: list(CatalogInstance), ...queryMeta }),
 });
-/** By one of the three. State `any`: all. */
+/** Lists health checks by one of Node, ServiceName or State. The state `any` selects all. */
 export const Catalog_ListChecks = method('Catalog.ListChecks', open, {
   request: struct('CatalogChecksRequest', { Node: str, ServiceName: str, State: str, ...queryOptions }),
   reply: struct('CatalogChecksResponse', { Checks: list(CatalogCheck), ...queryMeta }),
 });
 
-/** Op: set, cas, lock, unlock, delete, delete-cas, delete-tree. Pair.ModifyIndex: what `cas` compares. */
+/**
+ * Writes to the KV store. Op is set, cas, lock, unlock, delete, delete-cas or delete-tree. `cas` compares
+ * Pair.ModifyIndex.
+ */
 export const KVS_Apply = method('KVS.Apply', openWrites, {
   request: struct('KVSApplyRequest', { Op: str, Pair: KvPair, ...writeRequest }),
   reply: struct('KVSApplyResponse', { Done: bool, ...writeMeta }),
 });
-/** One key, or all that begin with it. */
+/** Reads one KV key or, with Recurse, all keys with that prefix. */
 export const KVS_Read = method('KVS.Read', open, {
   request: struct('KVSReadRequest', { Key: str, Recurse: bool, ...queryOptions }),
   reply: struct('KVSReadResponse', { Pairs: list(KvPair), ...queryMeta }),
 });
-/** Names that begin with Prefix; where Separator is not '', what lies below it once. */
+/** Lists KV key names that start with Prefix. With a Separator, deeper keys are collapsed into one entry. */
 export const KVS_ListKeys = method('KVS.ListKeys', open, {
   request: struct('KVSListKeysRequest', { Separator: str, ...queryOptions }),
   reply: struct('KVSListKeysResponse', { Keys: list(str), ...queryMeta }),
 });
-/** Errors: nothing of it was done. */
+/** Applies a transaction atomically. If Errors is not empty, nothing was applied. */
 export const Txn_Apply = method('Txn.Apply', openWrites, {
   request: struct('TxnRequest', { Ops: list(TxnOp), ...writeRequest }),
   reply: struct('TxnResponse', { Results: list(TxnResult), Errors: list(TxnError), ...writeMeta }),
 });
 
-/** Op: create, destroy. */
+/** Creates or destroys a catalog session. Op is create or destroy. */
 export const Session_Apply = method('Session.Apply', openWrites, {
   request: struct('SessionApplyRequest', { Op: str, Session: CatalogSession, ...writeRequest }),
   reply: struct('SessionApplyResponse', { ID: str, ...writeMeta }),
 });
-/** All, one, or those of a node. */
+/** Lists catalog sessions: all of them, one by ID, or those of a node. */
 export const Session_List = method('Session.List', open, {
   request: struct('SessionListRequest', { SessionID: str, Node: str, ...queryOptions }),
   reply: struct('SessionListResponse', { Sessions: list(CatalogSession), ...queryMeta }),
 });
-/** Its time begins anew. Session: null when there is none. */
+/** Resets a catalog session's TTL. Session is null if it does not exist. */
 export const Session_Renew = method('Session.Renew', openWrites, {
   request: struct('SessionRenewRequest', { SessionID: str, ...writeRequest }),
   reply: struct('SessionRenewResponse', { Session: ptr(CatalogSession), ...writeMeta }),
 });
 
-/** Op: create, update, delete. */
+/** Writes a prepared query. Op is create, update or delete. */
 export const PreparedQuery_Apply = method('PreparedQuery.Apply', openWrites, {
   request: struct('PreparedQueryRequest', { Op: str, Query: PreparedQuery, ...writeRequest }),
   reply: struct('PreparedQueryResponse', { ID: str, ...writeMeta }),
 });
-/** All, or one by its ID. */
+/** Lists all prepared queries, or one by ID. */
 export const PreparedQuery_List = method('PreparedQuery.List', open, {
   request: struct('PreparedQueryListRequest', { QueryID: str, ...queryOptions }),
   reply: struct('PreparedQueryListResponse', { Queries: list(PreparedQuery), ...queryMeta }),
 });
 /**
- * Explain: how the query looks for this name, instead of its result. Agent, Address: of whoever is asked, for queries that
- * are near `_agent` or `_ip`. Near: sorts by the distance from this node whatever the query says.
+ * Executes a prepared query or, with Explain, returns the query that the name resolves to. Agent and Address are used
+ * by queries that are near `_agent` or `_ip`. Near sorts by distance from that node, overriding the query.
  */
 export const PreparedQuery_Execute = method('PreparedQuery.Execute', open, {
   request: struct('PreparedQueryExecuteRequest', {
@@ -144,7 +147,7 @@ export const Coordinate_Update = method('Coordinate.Update', openWrites, {
   request: struct('CoordinateUpdateRequest', { Coordinate: NodeCoordinate, ...writeRequest }),
   reply: written,
 });
-/** Of one node, or of all. */
+/** Lists the network coordinates of one node or of all nodes. */
 export const Coordinate_List = method('Coordinate.List', open, {
   request: struct('CoordinateListRequest', { Node: str, ...queryOptions }),
   reply: struct('CoordinateListResponse', { Coordinates: list(NodeCoordinate), ...queryMeta }),

@@ -73,7 +73,10 @@ export const Allocations_Checks = method('Allocations.Checks', onNode, checks);
 export const Allocations_GarbageCollect = method('Allocations.GarbageCollect', onNode, collect);
 export const Allocations_GarbageCollectAll = method('Allocations.GarbageCollectAll', onNode, collectAll);
 
-/** Output payloads are JSON: {"stdout":{"data":base64}}, {"exited":true,"result":{"exit_code":n}}. */
+/**
+ * Runs a command in a task and streams its I/O. Output payloads are JSON: {"stdout":{"data":base64}},
+ * {"exited":true,"result":{"exit_code":n}}.
+ */
 export const Allocations_Exec = streamMethod(
   'Allocations.Exec',
   { ...toNode(writes('alloc-exec', 'object')), rate: 'stream', session: true },

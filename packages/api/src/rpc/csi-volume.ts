@@ -11,7 +11,7 @@ import { GenericRequest, GenericResponse, method, queryMeta, queryOptions, write
 const toList = anyOf('csi-list-volume', 'csi-read-volume', 'csi-mount-volume', 'list-jobs');
 const toWrite = 'csi-write-volume';
 
-/** Each in its own namespace. The storage has them already. */
+/** Registers CSI volumes that already exist in the storage provider, each in its own namespace. */
 export const CSIVolume_Register = method(
   'CSIVolume.Register',
   writes(allOf(toWrite, 'plugin:read'), 'object'),
@@ -20,17 +20,17 @@ export const CSIVolume_Register = method(
     reply: GenericResponse,
   },
 );
-/** A controller plugin makes them. */
+/** Creates CSI volumes through their controller plugin. */
 export const CSIVolume_Create = method('CSIVolume.Create', writes(toWrite, 'object'), {
   request: struct('CSIVolumeCreateRequest', { Volumes: list(CSIVolume), ...writeRequest }),
   reply: struct('CSIVolumeCreateResponse', { Volumes: list(CSIVolume), ...queryMeta }),
 });
-/** Force: also while it is claimed. */
+/** Deregisters CSI volumes. Force does so even if they are claimed. */
 export const CSIVolume_Deregister = method('CSIVolume.Deregister', writes(toWrite), {
   request: struct('CSIVolumeDeregisterRequest', { VolumeIDs: list(str), Force: bool, ...writeRequest }),
   reply: GenericResponse,
 });
-/** With what is on it. */
+/** Deletes CSI volumes from the storage provider, including their data. */
 export const CSIVolume_Delete = method('CSIVolume.Delete', writes(toWrite), {
   request: struct('CSIVolumeDeleteRequest', { VolumeIDs: list(str), Secrets: map(str), ...writeRequest }),
   reply: GenericResponse,
@@ -64,7 +64,10 @@ export const CSIVolume_ListSnapshots = method('CSIVolume.ListSnapshots', toNode(
   reply: struct('CSISnapshotListResponse', { Snapshots: list(CSISnapshot), ...queryMeta }),
 });
 
-/** Mode: 0 reads, 1 writes, 2 is over. State: 0 taken, 1 unmounted on its node, 2 detached, 3 free. */
+/**
+ * A claim on a CSI volume. Mode is 0 (read), 1 (write) or 2 (released). State is 0 (taken), 1 (unmounted on its node),
+ * 2 (detached) or 3 (free).
+ */
 export const CSIVolumeClaim = struct('CSIVolumeClaim', {
   AllocationID: str,
   NodeID: str,
@@ -75,8 +78,8 @@ export const CSIVolumeClaim = struct('CSIVolumeClaim', {
   State: int,
 });
 /**
- * A node gets a volume for one of its allocations: with its secrets, and attached. NodeExpandBytes: its file system may still
- * have to be made as large; 0: it need not.
+ * Claims and attaches a CSI volume for a node's allocation, and returns it with its secrets. NodeExpandBytes is the
+ * size to which the node may still need to grow its file system, or 0.
  */
 export const CSIVolume_Claim = method('CSIVolume.Claim', clientOnly('write'), {
   request: struct('CSIVolumeClaimRequest', {
@@ -99,8 +102,8 @@ export const CSIVolume_Claim = method('CSIVolume.Claim', clientOnly('write'), {
   actsFor: ({ NodeID }) => [NodeID],
 });
 /**
- * The end of a claim. A node names its allocation; a user who names none ends all claims of that node's allocations that
- * are over.
+ * Releases a claim on a CSI volume. A node names its allocation. A user who names none releases the claims of all of
+ * that node's terminal allocations.
  */
 export const CSIVolume_Unpublish = method(
   'CSIVolume.Unpublish',

@@ -55,7 +55,7 @@ export const Deployment_Pause = method('Deployment.Pause', writes('submit-job', 
   request: struct('DeploymentPauseRequest', { DeploymentID: str, Pause: bool, ...writeRequest }),
   reply: DeploymentUpdateResponse,
 });
-/** For a deployment that waits for those of other regions. */
+/** Unblocks a multi-region deployment that is waiting for other regions. */
 export const Deployment_Unblock = method('Deployment.Unblock', writes('submit-job', 'object'), {
   request: struct('DeploymentUnblockRequest', { DeploymentID: str, ...writeRequest }),
   reply: DeploymentUpdateResponse,

@@ -43,7 +43,7 @@ export const Eval_Allocations = method('Eval.Allocations', readsObject('read-job
   request: EvalSpecificRequest,
   reply: struct('EvalAllocationsResponse', { Allocations: list(AllocListStub), ...queryMeta }),
 });
-/** Either ids or a filter. */
+/** Deletes evaluations, selected either by ID or by a filter. */
 export const Eval_Delete = method('Eval.Delete', manages, {
   request: struct('EvalDeleteRequest', { EvalIDs: list(str), Filter: str, ...writeRequest }),
   reply: struct('EvalDeleteResponse', { Count: int, ...writeMeta }),

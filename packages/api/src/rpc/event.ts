@@ -7,14 +7,17 @@ import { int, list, map, ptr, type Static, str, struct } from '../schema.ts';
 import { queryOptions, rawBytes, streamMethod } from './method.ts';
 import { RpcErrorFrame } from './stream-frames.ts';
 
-/** Data: one JSON object: `{"Index": …, "Events": […]}`, or `{}` as a sign of life. */
+/** A frame of the event stream. Data is one JSON object: `{"Index": …, "Events": […]}`, or `{}` as a heartbeat. */
 export const EventStreamFrame = struct('EventStreamWrapper', {
   Error: ptr(RpcErrorFrame),
   Event: ptr(struct('EventJson', { Data: rawBytes })),
 });
 export interface EventStreamFrame extends Static<typeof EventStreamFrame> {}
 
-/** Topics: keys per topic, `*` for any of either. Index: the first one wanted; 0: everything that is still known. */
+/**
+ * Streams state change events. Topics maps topics to keys, and either may be `*`. Index is the first one wanted, or 0
+ * for everything still buffered.
+ */
 export const Event_Stream = streamMethod(
   'Event.Stream',
   {

@@ -18,7 +18,7 @@ export const FileSystem_Stat = method('FileSystem.Stat', toNode(readsObject('rea
   request: FsPathRequest,
   reply: struct('FsStatResponse', { Info: ptr(AllocFileInfo), ...queryMeta }),
 });
-/** LogType: stdout or stderr. Origin: start or end. Offset in bytes. */
+/** Streams a task's logs. LogType is stdout or stderr, Origin is start or end, and Offset is in bytes. */
 export const FileSystem_Logs = streamMethod(
   'FileSystem.Logs',
   { ...toNode(readsObject(anyOf('read-logs', 'read-fs'))), rate: 'stream' },
@@ -37,7 +37,10 @@ export const FileSystem_Logs = streamMethod(
     failure: 'wrapper',
   },
 );
-/** Serai's own: the ephemeral disk as a tar archive. `Ended`: only once its tasks have. */
+/**
+ * Streams an allocation's ephemeral disk as a tar archive. With `Ended`, it does so only once the tasks have exited.
+ * Not in Nomad.
+ */
 export const FileSystem_Snapshot = streamMethod(
   'FileSystem.Snapshot',
   { ...toNode(readsWithClients(readsObject('read-fs'))), rate: 'stream' },
@@ -47,7 +50,7 @@ export const FileSystem_Snapshot = streamMethod(
     failure: 'wrapper',
   },
 );
-/** Limit in bytes, 0 for none. PlainText without Follow reads like `cat`. */
+/** Streams a file of an allocation. Limit is in bytes, or 0 for none. PlainText without Follow reads like `cat`. */
 export const FileSystem_Stream = streamMethod(
   'FileSystem.Stream',
   { ...toNode(readsObject('read-fs')), rate: 'stream' },

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// HostVolume.*: volumes of nodes that are made on request. ClientHostVolume.*: what the node does for it.
+// HostVolume.*: dynamic host volumes. ClientHostVolume.*: the operations that the node performs for them.
 
 import { HostVolume, HostVolumeStub, TaskGroupHostVolumeClaim } from '../objects/volume.ts';
 import { lists, reads, toNode, writes, writesBetweenServers } from '../rights/access.ts';
@@ -17,7 +17,7 @@ const VolumeRequest = struct('HostVolumeRequest', {
 });
 const VolumeResponse = struct('HostVolumeResponse', { Volume: ptr(HostVolume), Warnings: str, ...queryMeta });
 
-/** The namespace is that of the volume. */
+/** Creates a dynamic host volume. It is authorized against the volume's namespace. */
 export const HostVolume_Create = method(
   'HostVolume.Create',
   writes(anyOf('host-volume-create', 'host-volume-register', 'host-volume-write'), 'object'),
@@ -28,7 +28,7 @@ export const HostVolume_Register = method(
   writes(anyOf('host-volume-register', 'host-volume-write'), 'object'),
   { request: VolumeRequest, reply: VolumeResponse },
 );
-/** Force: also when its node can't be asked. */
+/** Deletes a dynamic host volume. Force does so even if its node is unreachable. */
 export const HostVolume_Delete = method('HostVolume.Delete', writes(toDelete, 'object'), {
   request: struct('HostVolumeDeleteRequest', { VolumeID: str, Force: bool, ...writeRequest }),
   reply: GenericResponse,
@@ -63,7 +63,10 @@ export const TaskGroupHostVolumeClaim_Delete = method(
   },
 );
 
-/** HostPath: given where it is registered, '' where a plugin makes it. */
+/**
+ * A server's request to a node about a dynamic host volume. HostPath is set for a registered volume, and '' if a plugin
+ * creates it.
+ */
 export const NodeVolumeOrder = struct('NodeVolumeOrder', {
   NodeID: str,
   ID: str,

@@ -21,7 +21,7 @@ import {
   writeRequest,
 } from './method.ts';
 
-/** EvalID is "" for a periodic or parameterized job. */
+/** The reply to a job registration. EvalID is "" for a periodic or parameterized job. */
 export const JobRegisterResponse = struct('JobRegisterResponse', {
   EvalID: str,
   EvalCreateIndex: uint,
@@ -31,11 +31,14 @@ export const JobRegisterResponse = struct('JobRegisterResponse', {
 });
 export interface JobRegisterResponse extends Static<typeof JobRegisterResponse> {}
 
-/** All: also what belongs to an earlier job of the same name. */
+/** A read request about one job. All includes objects of an earlier job with the same ID. */
 export const JobSpecificRequest = struct('JobSpecificRequest', { JobID: str, All: bool, ...queryOptions });
 export interface JobSpecificRequest extends Static<typeof JobSpecificRequest> {}
 
-/** EnforceIndex: only when the stored job has JobModifyIndex (0: only when there is none). */
+/**
+ * Registers a job or a new version of it. With EnforceIndex, the stored job must have JobModifyIndex, where 0 means
+ * that it must not exist.
+ */
 export const Job_Register = method('Job.Register', writes('submit-job'), {
   request: struct('JobRegisterRequest', {
     Submission: ptr(JobSubmission),
@@ -107,7 +110,10 @@ export const Job_Deregister = method('Job.Deregister', writes('submit-job'), {
     ...queryMeta,
   }),
 });
-/** Between servers of a region only, so the list of jobs need not be Nomad's map with structs for keys. */
+/**
+ * Deregisters several jobs at once. Only a region's own servers call it, so the jobs are a list rather than Nomad's map
+ * with struct keys.
+ */
 export const Job_BatchDeregister = method('Job.BatchDeregister', writesFromServers, {
   request: struct('JobBatchDeregisterRequest', {
     Jobs: list(struct('JobDeregisterOptions', { Namespace: str, ID: str, Purge: bool })),
@@ -120,7 +126,10 @@ export const Job_GetJob = method('Job.GetJob', reads('read-job'), {
   request: JobSpecificRequest,
   reply: struct('SingleJobResponse', { Job: ptr(Job), ...queryMeta }),
 });
-/** With Diffs each version is compared to the one before it, or to the version that is named by number or tag. */
+/**
+ * Lists a job's versions. With Diffs, each is compared with the previous one, or with the version given by number or
+ * tag.
+ */
 export const Job_GetJobVersions = method('Job.GetJobVersions', reads('read-job'), {
   request: struct('JobVersionsRequest', {
     JobID: str,
@@ -170,7 +179,9 @@ export const Job_Plan = method(
     reply: struct('JobPlanResponse', { ...JobPlanResult.fields, ...writeMeta }),
   },
 );
-/** EvalID is "" when the caller's idempotency token was used before, and for a job that is periodic as well. */
+/**
+ * The reply to a job dispatch. EvalID is "" if the idempotency token was used before, or if the job is also periodic.
+ */
 export const JobDispatchResponse = struct('JobDispatchResponse', {
   DispatchedJobID: str,
   EvalID: str,
@@ -192,7 +203,7 @@ export const Job_Dispatch = method('Job.Dispatch', writes('dispatch-job'), {
   reply: JobDispatchResponse,
 });
 
-/** Tag null: take the name away from the version that has it. */
+/** Tags a job version. A null Tag removes the named tag instead. */
 export const Job_TagVersion = method('Job.TagVersion', writes('submit-job'), {
   request: struct('JobApplyTagRequest', {
     JobID: str,
@@ -223,7 +234,7 @@ const JobStatusesLatestDeployment = struct('JobStatusesLatestDeployment', {
   AllAutoPromote: bool,
   RequiresPromotion: bool,
 });
-/** What a card of a job shows. ChildStatuses: of a periodic or parameterized job, else null. */
+/** A job's entry in the job statuses listing. ChildStatuses is null unless the job is periodic or parameterized. */
 export const JobStatusesJob = struct('JobStatusesJob', {
   ID: str,
   Namespace: str,
@@ -244,7 +255,10 @@ export const JobStatusesJob = struct('JobStatusesJob', {
 });
 export interface JobStatusesJob extends Static<typeof JobStatusesJob> {}
 export const JobNamespacedID = struct('NamespacedID', { ID: str, Namespace: str });
-/** Jobs: only these; none named: all, without children unless IncludeChildren. Newest change first. */
+/**
+ * Lists job statuses, most recently changed first. Jobs selects specific jobs. Otherwise all are listed, without
+ * children unless IncludeChildren is set.
+ */
 export const Job_Statuses = method('Job.Statuses', lists(allOf('list-jobs', 'read-job')), {
   request: struct('JobStatusesRequest', {
     Jobs: list(JobNamespacedID),

@@ -35,11 +35,14 @@ export const writeRequest = {
   PassedOn: opt(bool),
 } as const;
 
-/** LastContact in nanoseconds since the answering server heard from the leader. */
+/**
+ * The metadata fields of a read's reply. LastContact is the time in nanoseconds since the responding server heard from
+ * the leader.
+ */
 export const queryMeta = { Index: uint, LastContact: duration, KnownLeader: bool, NextToken: str } as const;
 export const writeMeta = { Index: uint } as const;
 
-/** A list in the order that its reader chose: Sort names it, Total counts the rows of all pages. */
+/** The request field that selects a list's sort order by name. The reply's Total then counts the rows of all pages. */
 export const sortedRequest = { Sort: str } as const;
 export const sortedMeta = { Total: opt(int) } as const;
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Namespace.* and NodePool.*: what divides a region.
+// Namespace.* and NodePool.*: RPCs for namespaces and node pools.
 
 import { Namespace, NodePool } from '../objects/node.ts';
 import { lists, managesAll, reads, readsShared, readsWithClients, writes } from '../rights/access.ts';
@@ -31,7 +31,7 @@ export const Namespace_UpsertNamespaces = method('Namespace.UpsertNamespaces', m
   request: struct('NamespaceUpsertRequest', { Namespaces: list(Namespace), ...writeRequest }),
   reply: GenericResponse,
 });
-/** Namespaces: their names. */
+/** Deletes namespaces by name. */
 export const Namespace_DeleteNamespaces = method('Namespace.DeleteNamespaces', managesAll, {
   request: struct('NamespaceDeleteRequest', { Namespaces: list(str), ...writeRequest }),
   reply: GenericResponse,
@@ -64,7 +64,7 @@ export const NodePool_DeleteNodePools = method(
     reply: GenericResponse,
   },
 );
-/** Namespace `*`: of all namespaces. */
+/** Lists the jobs in a node pool. The namespace `*` selects all namespaces. */
 export const NodePool_ListJobs = method('NodePool.ListJobs', lists(allOf('list-jobs', 'node_pool:read')), {
   request: struct('NodePoolJobsRequest', { Name: str, Fields: ptr(JobStubFields), ...queryOptions }),
   reply: JobListResponse,

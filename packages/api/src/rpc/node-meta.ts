@@ -6,14 +6,17 @@ import { map, ptr, str, struct } from '../schema.ts';
 import { method, queryOptions } from './method.ts';
 import { NodeSpecificRequest } from './node.ts';
 
-/** Meta: as registered. Dynamic: what was set, null where a key of the configuration is taken away. Static: the configuration. */
+/**
+ * A node's metadata. Meta is the effective set, Static comes from the configuration, and Dynamic was set at run time,
+ * with null for a removed static key.
+ */
 export const NodeMetaResponse = struct('NodeMetaResponse', {
   Meta: map(str),
   Dynamic: map(ptr(str)),
   Static: map(str),
 });
 
-/** Meta: null takes a key away. */
+/** Updates a node's dynamic metadata. A null value removes the key. */
 export const NodeMeta_Apply = method('NodeMeta.Apply', toNode(writes('node:write', 'none')), {
   request: struct('NodeMetaApplyRequest', { NodeID: str, Meta: map(ptr(str)), ...queryOptions }),
   reply: NodeMetaResponse,

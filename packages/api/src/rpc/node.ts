@@ -29,14 +29,17 @@ import {
 import { NodeServerInfo } from './status.ts';
 
 /**
- * Attribute of a node: made anew by each start of an agent, and never stored by it. What is stored can be copied to
- * another machine; two agents with one node's id and secret differ in this.
+ * Name of the node attribute that is regenerated at each agent start and never persisted. It distinguishes two agents
+ * that share a node's ID and secret because a data directory was copied.
  */
 export const instanceAttribute = 'unique.serai.instance';
-/** What a server says to the one that comes second. */
+/** The error that a server returns to the second agent that uses a node's identity. */
 export const heldByOther = 'another agent runs with the identity of this node';
 
-/** HeartbeatTTL in nanoseconds; Servers replaces the client's list when the set of addresses differs. */
+/**
+ * The reply to a node's registration or heartbeat. HeartbeatTTL is in nanoseconds. Servers replaces the client's list
+ * if the set of addresses differs.
+ */
 export const NodeUpdateResponse = struct('NodeUpdateResponse', {
   HeartbeatTTL: duration,
   EvalIDs: list(str),
@@ -58,7 +61,7 @@ export const NodeSpecificRequest = struct('NodeSpecificRequest', {
 });
 export interface NodeSpecificRequest extends Static<typeof NodeSpecificRequest> {}
 
-/** CreateNodePool is set by the server, never by a client. */
+/** Registers a node or updates its registration. Only the server sets CreateNodePool. */
 export const Node_Register = method('Node.Register', bindsNode(clientOnly('write')), {
   request: struct('NodeRegisterRequest', {
     Node: ptr(Node),
@@ -96,7 +99,10 @@ export const Node_UpdateStatus = method('Node.UpdateStatus', bindsNode(clientOnl
   reply: NodeUpdateResponse,
   actsFor: ({ NodeID }) => [NodeID],
 });
-/** Alloc holds stripped allocations: ids and what the client knows better. Evals must be empty. */
+/**
+ * Reports a client's allocation statuses. Alloc holds partial allocations with only IDs and client-owned fields. Evals
+ * must be empty.
+ */
 export const Node_UpdateAlloc = method('Node.UpdateAlloc', repeatable(clientOnly('write')), {
   request: struct('AllocUpdateRequest', {
     Alloc: list(Allocation),
@@ -110,15 +116,15 @@ export const Node_UpdateAlloc = method('Node.UpdateAlloc', repeatable(clientOnly
   sparse: true,
   actsFor: ({ Alloc }) => (Alloc ?? []).map(({ NodeID }) => NodeID),
 });
-/** Allocs: allocation id to AllocModifyIndex. */
+/** Blocking query for a node's allocations. Allocs maps each allocation ID to its AllocModifyIndex. */
 export const Node_GetClientAllocs = method('Node.GetClientAllocs', clientOnly('list'), {
   request: NodeSpecificRequest,
   reply: struct('NodeClientAllocsResponse', { Allocs: map(uint), MigrateTokens: map(str), ...queryMeta }),
   actsFor: ({ NodeID }) => [NodeID],
 });
 /**
- * Tasks: task name to a wrapping token, which opens the task's Vault token once. What went wrong stands in Error, not in the
- * error of the call.
+ * Derives Vault tokens for an allocation's tasks. The reply's Tasks maps each task name to a single-use wrapping token.
+ * Failures are returned in Error, not as an RPC error.
  */
 export const Node_DeriveVaultToken = method('Node.DeriveVaultToken', atLeader(clientOnly('write')), {
   request: struct('DeriveVaultTokenRequest', {

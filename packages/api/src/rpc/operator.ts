@@ -28,7 +28,7 @@ export const Operator_SchedulerGetConfiguration = method(
     }),
   },
 );
-/** CAS: only when the stored configuration has Config.ModifyIndex. */
+/** Sets the scheduler configuration. With CAS, the stored one must have Config.ModifyIndex. */
 export const Operator_SchedulerSetConfiguration = method(
   'Operator.SchedulerSetConfiguration',
   writes('operator:write', 'none'),
@@ -67,7 +67,7 @@ export const Operator_RaftRemovePeerByAddress = method('Operator.RaftRemovePeerB
   request: RaftPeerRequest,
   reply: struct('Empty', {}),
 });
-/** To a server by ID or address. Noop: that server leads already. */
+/** Transfers leadership to a server given by ID or address. Noop is set if it already leads. */
 export const Operator_TransferLeadershipToPeer = method(
   'Operator.TransferLeadershipToPeer',
   rescues(writes('operator:write', 'none')),
@@ -90,7 +90,10 @@ export const Operator_AutopilotGetConfiguration = method(
     reply: AutopilotConfig,
   },
 );
-/** CAS: only when the stored configuration has Config.ModifyIndex; the answer says whether it had. */
+/**
+ * Sets the autopilot configuration. With CAS, the stored one must have Config.ModifyIndex, and the reply says whether
+ * it did.
+ */
 export const Operator_AutopilotSetConfiguration = method(
   'Operator.AutopilotSetConfiguration',
   writes('operator:write', 'none'),
@@ -113,7 +116,7 @@ export const Operator_ServerHealth = method(
   },
 );
 
-/** One SnapshotSaveResponse, then the archive as raw bytes. */
+/** Streams a snapshot of the state: one SnapshotSaveResponse, then the archive as raw bytes. */
 export const Operator_SnapshotSave = streamMethod(
   'Operator.SnapshotSave',
   { ...reads('management'), namespace: 'none', rate: 'stream' },
@@ -124,7 +127,9 @@ export const Operator_SnapshotSave = streamMethod(
     failure: 'message',
   },
 );
-/** The archive in Payload pieces, ended by a frame with Error.Message "EOF"; the answer is one frame. */
+/**
+ * Restores a snapshot, sent as Payload chunks and ended by a frame with Error.Message "EOF". The reply is one frame.
+ */
 export const Operator_SnapshotRestore = streamMethod(
   'Operator.SnapshotRestore',
   { ...manages, rate: 'stream' },
@@ -136,8 +141,8 @@ export const Operator_SnapshotRestore = streamMethod(
   },
 );
 /**
- * Takes over a cluster of Nomad: lines of `importKinds` in Payload pieces, ended as the archive above; the answer is one
- * frame. Trial: everything but the write.
+ * Migrates a Nomad cluster. Lines of `importKinds` are sent as Payload chunks and ended by a frame with Error.Message
+ * "EOF". The reply is one frame. Trial is a dry run.
  */
 export const Operator_Import = streamMethod(
   'Operator.Import',

@@ -11,21 +11,26 @@ import { betweenServers, here, lists, reads, readsShared } from '../rights/acces
 import { int, list, ptr, str, struct, uint } from '../schema.ts';
 import { GenericRequest, method, queryMeta, queryOptions } from './method.ts';
 
-/** What fails, waits or ends, as far as the caller may see it. `*` stands for all namespaces. */
+/**
+ * Returns the issues that need attention, limited to what the caller may see. The namespace `*` selects all namespaces.
+ */
 export const Overview_Attention = method('Overview.Attention', readsShared('by_kind', 'list'), {
   request: struct('AttentionRequest', { ...queryOptions }),
   reply: struct('AttentionResponse', { Attention: ptr(Attention), ...queryMeta }),
 });
 
-/** Group '' : all of the job. More: count further allocations up to this many. */
+/**
+ * Explains the placement of one group, or of all groups if Group is ''. More is the maximum number of additional
+ * allocations to test for fit.
+ */
 export const Job_Placement = method('Job.Placement', reads('read-job', 'list'), {
   request: struct('JobPlacementRequest', { JobID: str, Group: str, More: int, ...queryOptions }),
   reply: struct('JobPlacementResponse', { Groups: list(GroupPlacement), ...queryMeta }),
 });
 
 /**
- * Jobs with their health. Sort: name, namespace, type, state, changed, priority, allocations. Search: a part of a name. States: only
- * these. Parent: its launches; '' : jobs that nothing launched.
+ * Lists jobs with their health. Sort is name, namespace, type, state, changed, priority or allocations. Search matches
+ * part of a name, and States filters by state. Parent selects a job's children, or top-level jobs if it is ''.
  */
 export const Job_Overview = method('Job.Overview', lists('list-jobs'), {
   request: struct('JobOverviewRequest', {
@@ -38,31 +43,34 @@ export const Job_Overview = method('Job.Overview', lists('list-jobs'), {
   reply: struct('JobOverviewResponse', { Page: ptr(JobOverviewPage), ...queryMeta }),
 });
 
-/** From and Until: Unix seconds. JobID '' : of all periodic jobs. */
+/** Returns the launch times of a periodic job, or of all if JobID is ''. From and Until are in Unix seconds. */
 export const Job_LaunchTimes = method('Job.LaunchTimes', lists('list-jobs'), {
   request: struct('JobLaunchTimesRequest', { JobID: str, From: int, Until: int, ...queryOptions }),
   reply: struct('JobLaunchTimesResponse', { Jobs: list(JobLaunchTimes), ...queryMeta }),
 });
 
-/** Since: an index; then only what changed after it, if that is known. */
+/** Returns the node map. With the index Since, it returns only later changes, if they are known. */
 export const Overview_NodeMap = method('Overview.NodeMap', readsShared('node:read', 'list'), {
   request: struct('NodeMapRequest', { Since: uint, ...queryOptions }),
   reply: struct('NodeMapResponse', { Map: ptr(NodeMap), ...queryMeta }),
 });
 
-/** Action: drain, stop, restart. One of NodeID, JobID and AllocID. */
+/** Previews the impact of an action: drain, stop or restart. Set one of NodeID, JobID and AllocID. */
 export const Overview_Impact = method('Overview.Impact', readsShared('by_kind', 'list'), {
   request: struct('ImpactRequest', { Action: str, NodeID: str, JobID: str, AllocID: str, ...queryOptions }),
   reply: struct('ImpactResponse', { Impact: ptr(Impact), ...queryMeta }),
 });
 
-/** Since in Unix nanoseconds. JobID '' : of everything. */
+/** Lists recent changes to one job, or to everything if JobID is ''. Since is in Unix nanoseconds. */
 export const Overview_Changes = method('Overview.Changes', readsShared('by_kind', 'list'), {
   request: struct('ChangesRequest', { Since: int, JobID: str, ...queryOptions }),
   reply: struct('ChangesResponse', { Changes: list(Change), ...queryMeta }),
 });
 
-/** Operation: `job.*`. Outcome: ok, denied, failed. Accessor: an id or its beginning. Since in Unix nanoseconds. */
+/**
+ * Lists recent audited calls. Operation is a pattern such as `job.*`, Outcome is ok, denied or failed, Accessor is an
+ * ID or its prefix, and Since is in Unix nanoseconds.
+ */
 export const Overview_RecentCalls = method('Overview.RecentCalls', readsShared('management', 'list'), {
   request: struct('RecentCallsRequest', {
     Operation: str,
@@ -74,7 +82,7 @@ export const Overview_RecentCalls = method('Overview.RecentCalls', readsShared('
   reply: struct('RecentCallsResponse', { Recent: ptr(RecentCalls), ...queryMeta }),
 });
 
-/** What the server that is asked remembers: for the others. */
+/** Returns the recent calls that this server recorded, for another server to merge. */
 export const Overview_ServerCalls = method('Overview.ServerCalls', here(betweenServers), {
   request: GenericRequest,
   reply: struct('ServerCallsResponse', { Calls: list(RecentCall), ...queryMeta }),

@@ -15,7 +15,7 @@ import {
   writeRequest,
 } from './method.ts';
 
-/** A signed leaf with what belongs to it. */
+/** An issued leaf certificate with its serial and the trust bundle. */
 export const IssuedCertificate = struct('IssuedCertificate', {
   /** leaf, then the signing CA */
   CertificatePEM: str,
@@ -29,7 +29,7 @@ const names = {
   IPAddresses: list(str),
 } as const;
 
-/** Over the certificate in use: names and identity are those of the caller's own certificate. */
+/** Renews the caller's certificate. The names and identity come from the certificate that authenticates the call. */
 export const Pki_Renew = method(
   'Pki.Renew',
   { ...clientOnly('write'), audit: 'write', envelope: 'ServerJoin.Renew' },
@@ -39,12 +39,12 @@ export const Pki_Renew = method(
     actsFor: () => [],
   },
 );
-/** For a user: a certificate of the role cli. */
+/** Issues a certificate with the role `cli` to a user. */
 export const Pki_IssueCli = method('Pki.IssueCli', manages, {
   request: struct('PkiIssueCliRequest', { RequestPEM: str, Label: str, TTL: duration, ...writeRequest }),
   reply: struct('PkiIssueCliResponse', { Issued: ptr(IssuedCertificate), ...writeMeta }),
 });
-/** Blocking: answers when trust changes. */
+/** Blocking query for the trust bundle. */
 export const Pki_Bundle = method('Pki.Bundle', readsWithClients(readsShared('operator:read')), {
   request: GenericRequest,
   reply: struct('PkiBundleResponse', { Bundle: ptr(TrustBundle), ...queryMeta }),
@@ -67,7 +67,10 @@ export const Pki_ListCertificates = method('Pki.ListCertificates', readsShared('
   request: struct('PkiListRequest', { ...queryOptions }),
   reply: struct('PkiListResponse', { Certificates: list(PkiCertificate), ...queryMeta }),
 });
-/** Starts a rotation, or ends one: `Finish` drops the old root when nobody needs it, `Force` also when somebody does. */
+/**
+ * Starts or finishes a root CA rotation. `Finish` drops the old root if no certificate depends on it, and `Force` drops
+ * it regardless.
+ */
 export const Pki_Rotate = method('Pki.Rotate', manages, {
   request: struct('PkiRotateRequest', {
     Finish: bool,
@@ -81,7 +84,7 @@ export const Pki_Rotate = method('Pki.Rotate', manages, {
   }),
   reply: struct('PkiRotateResponse', { ActiveRootID: str, RequestPEM: str, ...writeMeta }),
 });
-/** One of Serial, NodeID, Holder (`<role>/<holder>`). */
+/** Revokes certificates, selected by one of Serial, NodeID and Holder (`<role>/<holder>`). */
 export const Pki_Revoke = method('Pki.Revoke', manages, {
   request: struct('PkiRevokeRequest', {
     Serial: str,
@@ -114,7 +117,7 @@ export const Pki_DeleteJoinToken = method('Pki.DeleteJoinToken', manages, {
   reply: GenericResponse,
 });
 
-/** Join channel: shows a token, gets a certificate. */
+/** Exchanges a join token for a certificate, on the join channel. */
 export const Join_Claim = method(
   'Join.Claim',
   { ...openWrites, envelope: 'ServerJoin.Claim' },
@@ -139,7 +142,10 @@ export const Join_Claim = method(
     }),
   },
 );
-/** Join channel: a holder whose certificate expired proves that it has the key that was certified. */
+/**
+ * Issues a new certificate, on the join channel, to a machine whose certificate expired and that proves it still has
+ * the key.
+ */
 export const Join_Rejoin = method(
   'Join.Rejoin',
   { ...openWrites, envelope: 'ServerJoin.Rejoin' },

@@ -9,7 +9,10 @@ import { any, bool, int, list, map, ptr, str, struct } from '../schema.ts';
 import { JobRegisterResponse } from './job.ts';
 import { method, queryMeta, queryOptions, writeRequest } from './method.ts';
 
-/** Target: `Group`, and optionally `Job` and `Namespace`. Without a Count only an event is recorded. */
+/**
+ * Scales a task group. Target has `Group`, and optionally `Job` and `Namespace`. Without a Count, only an event is
+ * recorded.
+ */
 export const Job_Scale = method('Job.Scale', writes(anyOf('scale-job', 'submit-job')), {
   request: struct('JobScaleRequest', {
     JobID: str,

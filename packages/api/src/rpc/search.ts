@@ -5,13 +5,16 @@ import { readsShared } from '../rights/access.ts';
 import { bool, list, map, opt, type Static, str, struct } from '../schema.ts';
 import { method, queryMeta, queryOptions } from './method.ts';
 
-/** Context: one of those in `Matches`, or `all`. The prefix is the one of every read. */
+/**
+ * Searches for objects by ID prefix, given in the standard Prefix option. Context is one of the keys of `Matches`, or
+ * `all`.
+ */
 export const Search_PrefixSearch = method('Search.PrefixSearch', readsShared('by_kind', 'list'), {
   request: struct('SearchRequest', { Context: str, ...queryOptions }),
   reply: struct('SearchResponse', { Matches: map(list(str)), Truncations: map(bool), ...queryMeta }),
 });
 
-/** ID: the name that matched. Scope: where it is, from the namespace down. */
+/** One result of a fuzzy search. ID is the name that matched, and Scope lists its ancestors from the namespace down. */
 export const FuzzyMatch = struct('FuzzyMatch', { ID: str, Scope: opt(list(str)) });
 export interface FuzzyMatch extends Static<typeof FuzzyMatch> {}
 

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: MPL-2.0
-// ServerJoin.*: between the servers of a region, for server certificates only. Ours.
+// ServerJoin.*: RPCs between a region's servers, which require a server certificate. Not in Nomad.
 
 import { betweenServers, here, writesBetweenServers } from '../rights/access.ts';
 import { list, ptr, str, struct } from '../schema.ts';
 import { GenericRequest, method, writeMeta, writeRequest } from './method.ts';
 import { Join_Claim, Join_Rejoin, Pki_Renew } from './pki.ts';
 
-/** The sealing keys, with which everything sealed in the state can be opened; '': a vault has them. */
+/** Returns the sealing keys, which unlock everything encrypted in the state. Keys is '' if Vault holds them. */
 export const ServerJoin_SealingKeys = method('ServerJoin.SealingKeys', here(betweenServers), {
   request: GenericRequest,
   reply: struct('SealingKeysResponse', { Keys: str }),
@@ -15,15 +15,15 @@ export const ServerJoin_SealingKeys = method('ServerJoin.SealingKeys', here(betw
 /** Holds a part of the state. PeerURL: `https://host:port`. */
 const StateMember = struct('StateMember', { Name: str, PeerURL: str });
 /**
- * For a server that comes by a token, or comes back: the gossip keys, the one in use first, where others gossip (`host:port`), and
- * who holds the state now; null: this server does not know.
+ * Returns what a joining or returning server needs: the gossip keys (primary first), the gossip addresses
+ * (`host:port`), and the current etcd members, or null if this server does not know them.
  */
 export const ServerJoin_Welcome = method('ServerJoin.Welcome', here(betweenServers), {
   request: GenericRequest,
   reply: struct('WelcomeResponse', { GossipKeys: list(str), Gossip: list(str), State: list(StateMember) }),
 });
 
-/** Lets a server into the group that holds the state; the answer says with whom it starts. */
+/** Adds a server to the etcd cluster, and returns the members that it starts with. */
 export const ServerJoin_State = method('ServerJoin.State', writesBetweenServers, {
   request: struct('JoinStateRequest', { Member: StateMember, ...writeRequest }),
   reply: struct('JoinStateResponse', { Members: list(StateMember), ...writeMeta }),
@@ -44,7 +44,7 @@ const callerFields = {
   ...writeRequest,
 } as const;
 
-/** Calls that depend on who is at the other end, passed on to the leader. */
+/** Forwards a certificate renewal to the leader, along with the original caller's identity. */
 export const ServerJoin_Renew = method('ServerJoin.Renew', writesBetweenServers, {
   request: struct('PassedRenew', { Request: ptr(Pki_Renew.request), ...callerFields }),
   reply: Pki_Renew.reply,

@@ -35,7 +35,7 @@ export const ServiceRegistration_DeleteByID = method(
     reply: written,
   },
 );
-/** Of a node that is gone. Servers only. */
+/** Deletes the service registrations of a node that is gone. Only servers may call it. */
 export const ServiceRegistration_DeleteByNodeID = method(
   'ServiceRegistration.DeleteByNodeID',
   writesFromServers,
@@ -55,7 +55,7 @@ export const ServiceRegistration_List = method(
     }),
   },
 );
-/** Choose: `<n>|<key>`, that many instances, the same for the same key as long as they exist. */
+/** Lists a service's instances. Choose (`<n>|<key>`) selects n of them, consistently for the same key. */
 export const ServiceRegistration_GetService = method(
   'ServiceRegistration.GetService',
   readsWithTasks(readsWithClients(reads('read-job'))),

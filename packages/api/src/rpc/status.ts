@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Status.* and Region.*: who is there.
+// Status.* and Region.*: the leader, peers and known regions.
 
 import { AgentMember } from '../objects/stats.ts';
 import { here, itself, open, readsShared, rescues } from '../rights/access.ts';
@@ -27,14 +27,14 @@ export const Status_HasNodeConn = method('Status.HasNodeConn', itself({ ...open,
   request: struct('NodeSpecificRequest', { NodeID: str, SecretID: str, ...queryOptions }),
   reply: struct('NodeConnQueryResponse', { Connected: bool, Established: time, ...queryMeta }),
 });
-/** What keeps a server from its work now (`Stops`), or soon will. Nomad's servers don't know of it. */
+/** A health condition that impairs a server now (`Stops`) or soon will. Nomad's servers don't report it. */
 export interface Trouble extends Static<typeof Trouble> {}
 export const Trouble = struct('Trouble', { Stops: bool, Text: str });
 export const Status_RaftStats = method('Status.RaftStats', itself({ ...open, callers: ['server'] }), {
   request: GenericRequest,
   reply: struct('RaftStats', { LastContact: str, LastTerm: uint, LastIndex: uint, Troubles: list(Trouble) }),
 });
-/** Only the 1.1 line has it. */
+/** Returns the server's build and protocol versions. Only the 1.1 line has this method. */
 export const Status_Version = method('Status.Version', here(open), {
   request: GenericRequest,
   reply: struct('VersionResponse', { Build: str, Versions: map(int), ...queryMeta }),

@@ -4,11 +4,14 @@
 import { bool, int, opt, ptr, type Static, str, struct } from '../schema.ts';
 import { queryMeta, rawBytes } from './method.ts';
 
-/** Code: HTTP status, null when the callee named none. */
+/** The error in a stream frame. Code is an HTTP status, or null if the callee gave none. */
 export const RpcErrorFrame = struct('RpcError', { Message: str, Code: ptr(int) });
 export interface RpcErrorFrame extends Static<typeof RpcErrorFrame> {}
 
-/** An Error ends the stream. Payload: plain bytes, or one JSON object (StreamFrame), by the request's PlainText. */
+/**
+ * A generic stream frame. An Error ends the stream. Payload is raw bytes or one JSON object (StreamFrame), depending on
+ * the request's PlainText.
+ */
 export const StreamErrWrapper = struct('StreamErrWrapper', { Error: ptr(RpcErrorFrame), Payload: rawBytes });
 export interface StreamErrWrapper extends Static<typeof StreamErrWrapper> {}
 

@@ -18,12 +18,15 @@ export const Variables_List = method('Variables.List', lists('variables:list'), 
   request: GenericRequest,
   reply: struct('VariablesListResponse', { Data: list(VariableMetadata), ...queryMeta }),
 });
-/** Data: null when there is no such variable. */
+/** Reads a variable by path. Data is null if it does not exist. */
 export const Variables_Read = method('Variables.Read', reads('variables:read'), {
   request: struct('VariablesReadRequest', { Path: str, ...queryOptions }),
   reply: struct('VariablesReadResponse', { Data: ptr(Variable), ...queryMeta }),
 });
-/** Op: set, cas, delete, delete-cas, lock-acquire, lock-release. Result: ok, conflict, conflict-redacted, error. */
+/**
+ * Writes a variable. Op is set, cas, delete, delete-cas, lock-acquire or lock-release. Result is ok, conflict,
+ * conflict-redacted or error.
+ */
 export const Variables_Apply = method('Variables.Apply', writes('variables:write'), {
   request: struct('VariablesApplyRequest', { Op: str, Var: ptr(Variable), ...writeRequest }),
   reply: struct('VariablesApplyResponse', {
@@ -42,7 +45,7 @@ export const Variables_RenewLock = method('Variables.RenewLock', writes('variabl
   reply: struct('VariablesRenewLockResponse', { VarMeta: ptr(VariableMetadata), ...writeMeta }),
 });
 
-/** PublishTime: Unix nanoseconds from when the new key is used; 0: now. */
+/** Rotates the root key. PublishTime is when the new key becomes active, in Unix nanoseconds, or 0 for now. */
 export const Keyring_Rotate = method('Keyring.Rotate', manages, {
   request: struct('KeyringRotateRootKeyRequest', {
     Algorithm: str,
@@ -69,7 +72,7 @@ export const Keyring_ListPublic = method('Keyring.ListPublic', open, {
     ...queryMeta,
   }),
 });
-/** Issuer of the workload identities; '' : discovery is off. */
+/** Returns the issuer of workload identities, or '' if OIDC discovery is disabled. */
 export const Keyring_GetConfig = method('Keyring.GetConfig', open, {
   request: GenericRequest,
   reply: struct('KeyringGetConfigResponse', { Issuer: str, ...queryMeta }),

@@ -63,17 +63,17 @@ export function isUnspecified(address: string): boolean {
   return address === '0.0.0.0' || address === '::' || address === '';
 }
 
-/** Neither private nor special. */
+/** Whether an IP address is public: not private, link-local, loopback or unspecified. */
 export function isPublic(address: string): boolean {
   return !isPrivate(address) && !isLinkLocal(address) && !isLoopback(address) && !isUnspecified(address);
 }
 
-/** Written as address/prefix. */
+/** Whether a string is a network in CIDR notation of the given IP family. */
 export function isNetwork(text: string, family: Family): boolean {
   return familyOf(text.split('/')[0] ?? '') === family && addNetwork(new BlockList(), text);
 }
 
-/** Undefined when the network is not written as address/prefix. */
+/** Whether an IP address is in a network. Returns undefined if the network is not in CIDR notation. */
 export function inNetwork(address: string, network: string): boolean | undefined {
   const list = new BlockList();
   return addNetwork(list, network) ? contains(list, address) : undefined;

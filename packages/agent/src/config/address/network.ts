@@ -21,7 +21,7 @@ export interface NetworkInfo {
   readonly defaultInterface: string;
 }
 
-/** Read from the operating system. */
+/** Reads this machine's network interfaces and addresses from the operating system. */
 export function systemNetwork(): NetworkInfo {
   const addresses: InterfaceAddress[] = [];
   for (const [name, list] of Object.entries(networkInterfaces())) {

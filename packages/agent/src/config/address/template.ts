@@ -6,7 +6,7 @@ import { createRequire } from 'node:module';
 import { inNetwork, isLinkLocal, isLoopback, isPrivate, isPublic } from './ip.ts';
 import type { InterfaceAddress, NetworkInfo } from './network.ts';
 
-/** The message names what is wrong with the template. */
+/** Error for an invalid address template. */
 export class TemplateError extends Error {
   override readonly name = 'TemplateError';
 }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Where the agent listens and what it tells others: templates expanded, defaults chosen.
+// Resolves the agent's bind and advertise addresses, expanding templates and applying defaults.
 
 import { isLoopback, isUnspecified, joinHostPort, splitHostPort } from '../address/ip.ts';
 import type { NetworkInfo } from '../address/network.ts';
@@ -14,7 +14,7 @@ export interface BindAddresses {
   readonly serf: string;
 }
 
-/** `host:port` each. */
+/** The addresses that the agent advertises for HTTP, RPC and gossip, each as `host:port`. */
 export interface AdvertiseAddresses {
   readonly http: string;
   readonly rpc: string;
@@ -55,7 +55,7 @@ export function advertiseAddresses(bind: BindAddresses, context: Context): Adver
   };
 }
 
-/** Text with templates; '' after a mistake. */
+/** Expands the address templates in a configuration value. On an error, reports it and returns ''. */
 export function expand(path: string, text: string, context: Pick<Context, 'network' | 'problems'>): string {
   try {
     const result = expandAddressTemplate(text, context.network);

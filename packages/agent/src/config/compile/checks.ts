@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What can't be said about one key alone. Each check reports by the key's path.
+// Configuration checks that involve more than one key. Each reports problems by the key's path.
 
 import { isAbsolute } from 'node:path';
 import { splitHostPort } from '../address/ip.ts';

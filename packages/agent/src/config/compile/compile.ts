@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// From what was read to what the agent runs with.
+// Compiles the loaded configuration into the one that the agent runs with.
 
 import { AppError, type Secret } from '#base';
 import { type Diagnostic, Diagnostics, formatDiagnostics } from '#hcl';
@@ -21,7 +21,10 @@ import { Problems } from './problems.ts';
 import { compileShape } from './settings.ts';
 import { effectiveTls } from './tls-check.ts';
 
-/** All keys of the file with defaults (camel case, units in the names), and what follows from several of them. */
+/**
+ * The agent's effective configuration: all keys with defaults (in camel case, with units in the names), plus derived
+ * values.
+ */
 export interface CompiledConfig extends AgentSettings {
   readonly dev: boolean;
   readonly devConnect: boolean;
@@ -61,7 +64,7 @@ export interface CompileResult {
   readonly warnings: readonly Diagnostic[];
 }
 
-/** Reports everything that is wrong, from reading on; never throws for it. */
+/** Compiles a configuration and returns all errors and warnings, including those from loading, instead of throwing. */
 export function checkConfig(raw: RawConfig, dependencies: CompileDependencies): CompileResult {
   const diagnostics = new Diagnostics();
   diagnostics.addAll(raw.diagnostics.list);
@@ -86,7 +89,7 @@ function inFileOrder(diagnostics: readonly Diagnostic[]): Diagnostic[] {
   );
 }
 
-/** The configuration, or an AppError that shows every mistake. */
+/** Compiles a configuration and returns it with its warnings. @throws AppError `invalid` that lists all errors */
 export function compileConfig(
   raw: RawConfig,
   dependencies: CompileDependencies,

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Lists of ports: "22,80,8500-8600".
 
-/** The ports, sorted, or what is wrong with the text. */
+/** Parses a port list such as "22,80,8500-8600" into sorted ports, or returns an error message. */
 export function parsePorts(text: string): readonly number[] | string {
   const ports = new Set<number>();
   for (const part of text.split(',').map((each) => each.trim())) {

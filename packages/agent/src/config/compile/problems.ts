@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What the checks report to: they name a key, this finds where it was written.
+// Collects configuration problems by key, and finds where each key was written.
 
 import type { Diagnostics, Range } from '#hcl';
 import type { ConfigNode } from '../load/node.ts';

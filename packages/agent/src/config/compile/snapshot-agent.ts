@@ -12,7 +12,10 @@ import { compileShape } from './settings.ts';
 
 export type SnapshotAgentConfig = Compiled<typeof snapshotAgentShape>;
 
-/** Later files win. @throws AppError `invalid` that shows every mistake. */
+/**
+ * Parses the snapshot agent's configuration files, of which later ones win. @throws AppError `invalid` that lists all
+ * errors
+ */
 export function readSnapshotAgentConfig(
   files: readonly { readonly name: string; readonly text: string }[],
 ): SnapshotAgentConfig {

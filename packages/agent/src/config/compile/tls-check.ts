@@ -34,8 +34,8 @@ export interface TlsCheckOptions {
 }
 
 /**
- * The tls block with what the auto_encrypt blocks say: both are other words for tls.auto. Files that are given win, so
- * with them nothing is automatic.
+ * Returns the `tls` block with the `auto_encrypt` blocks applied, which are aliases of `tls.auto`. Configured
+ * certificate files take precedence and disable automatic TLS.
  */
 export function effectiveTls(settings: AgentSettings, problems: Problems): AgentSettings['tls'] {
   const { tls, server, client } = settings;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Whether the vaults of a configuration can be used.
+// Validates the configuration's `vault` blocks.
 
 import type { AgentSettings } from '../schema/agent.ts';
 import type { Problems } from './problems.ts';

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: MPL-2.0
-// Keys that somebody counts on and this version does nothing with: better a word at the start than a surprise in production.
-// A test compares them with what the reference says; whoever makes one work takes it out here.
+// Warns at startup about keys that operators may rely on but that have no effect in this release. A test compares the
+// list with the reference, so remove a key here when you implement it.
 
 import type { AgentSettings } from '../schema/agent.ts';
 import type { Problems } from './problems.ts';
 
-/** By key: what to do instead. */
+/** Configuration keys that have no effect, each with advice on what to use instead. */
 export const withoutEffect: Readonly<Record<string, string>> = {
   enable_syslog: 'write the log to a file (log_file), or let systemd keep it',
   'telemetry.statsd_address':

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Keys that Consul knows, and that are taken without an effect. The reason follows "has no effect: "; '' : nobody misses it.
+// Consul configuration keys that are accepted but ignored. Each reason completes "has no effect: ", and '' marks a key
+// that nobody would miss.
 
 const mesh = 'there is no mesh';
 const paid = 'it is of Consul Enterprise';

@@ -28,7 +28,10 @@ export interface ConsulLoadOptions {
   readonly agentFlags?: LoadOptions['flags'];
 }
 
-/** @throws AppError `invalid` that shows every mistake */
+/**
+ * Loads Consul's configuration files and flags and translates them to Serai's. @throws AppError `invalid` that lists
+ * all errors
+ */
 export function loadConsulConfig({
   paths,
   flags,

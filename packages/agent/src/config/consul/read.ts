@@ -31,7 +31,9 @@ const lists = new Set([
   'bootstrap',
 ]);
 
-/** @throws AppError `invalid` that shows what is wrong and where */
+/**
+ * Reads and merges Consul configuration files and directories. @throws AppError `invalid` with each error's position
+ */
 export function readConsulFiles(paths: readonly string[], files: ConfigFiles = diskFiles): ConsulFiles {
   const warnings: string[] = [];
   const read: string[] = [];
@@ -79,7 +81,7 @@ function plain(value: Value, key: string): Plain {
   return isBlock ? (items as PlainObject[]).reduce(merge) : items;
 }
 
-/** The later one wins; lists are joined. */
+/** Merges two Consul configurations. Values in `after` win, and lists are concatenated. */
 export function merge(before: PlainObject, after: PlainObject): PlainObject {
   const merged: Record<string, Plain> = { ...before };
   for (const [key, value] of Object.entries(after)) {

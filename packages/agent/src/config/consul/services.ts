@@ -13,7 +13,7 @@ export interface ConsulService {
   readonly [key: string]: Plain | undefined;
 }
 
-/** @throws AppError `invalid` when the file has none */
+/** Parses the service definitions in a Consul configuration file. @throws AppError `invalid` if there are none */
 export function readConsulServices(file: { readonly name: string; readonly text: string }): ConsulService[] {
   const found = servicesOf(parseConsul(file).config);
   if (found.length === 0)
@@ -21,7 +21,7 @@ export function readConsulServices(file: { readonly name: string; readonly text:
   return found;
 }
 
-/** `service`, one or several, and `services`. */
+/** Returns the services under a Consul configuration's `service` and `services` keys. */
 export function servicesOf(config: PlainObject): ConsulService[] {
   const listed = [config['service'], config['services']].flatMap((each) =>
     Array.isArray(each) ? each : [each],
@@ -44,7 +44,7 @@ export function servicesOf(config: PlainObject): ConsulService[] {
 const ofService = ({ ID, ...check }: PlainObject): PlainObject =>
   ID === undefined ? check : { CheckID: ID, ...check };
 
-/** Checks that belong to no service, or to one by its ID. */
+/** Returns the checks under a Consul configuration's top-level `check` and `checks` keys. */
 export function checksOf(config: PlainObject): PlainObject[] {
   const listed = [config['check'], config['checks']].flatMap((each) => (Array.isArray(each) ? each : [each]));
   return listed.filter(isPlainObject).map(apiObject);

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Configuration as people paste it together: JSON with comments and a comma too many, HCL with a colon. Everything keeps its line.
+// Tolerates common mistakes in pasted configuration: comments and trailing commas in JSON, and colons in HCL. Line
+// numbers are preserved.
 
 const blank = (text: string): string => text.replace(/[^\n]/g, ' ');
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Consul's configuration → that of an agent of ours that carries the catalog alone. Pure.
+// Translates Consul's configuration into that of a Serai agent that runs only the catalog. Pure.
 
 import { didYouMean } from '#base';
 import { isLoopback, isUnspecified, joinHostPort, splitHostPort } from '../address/ip.ts';
@@ -15,7 +15,10 @@ export interface Translated {
   readonly errors: readonly string[];
 }
 
-/** The agent's own API, for `serai` commands on its machine: beside Consul's ports, and not in the way of a Nomad there. */
+/**
+ * Port of Serai's own API when it runs as a Consul agent, for local `serai` commands. It is near Consul's ports and
+ * does not clash with Nomad's.
+ */
 export const ownApiPort = 8508;
 
 const ports = {

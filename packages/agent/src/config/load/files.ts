@@ -45,7 +45,7 @@ export interface FoundFiles {
   readonly passedOver: readonly string[];
 }
 
-/** The file itself, or the .hcl and .json files of a directory in lexical order; case is no matter. */
+/** Resolves a `-config` path: the file itself, or a directory's .hcl and .json files (in any case) in lexical order. */
 export function configFilesOf(path: string, files: ConfigFiles): FoundFiles {
   const kind = guarded(path, () => files.kind(path));
   if (kind === 'none') {

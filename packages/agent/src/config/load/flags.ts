@@ -8,7 +8,10 @@ import type { Shape } from '../schema/field.ts';
 import { ConfigNode } from './node.ts';
 import { setText } from './text-layer.ts';
 
-/** By name without the dash, as they were given: `{ dev: true, 'data-dir': '/x', 'retry-join': ['a', 'b'] }`. */
+/**
+ * The agent's command-line flags by name, without the dash: `{ dev: true, 'data-dir': '/x', 'retry-join': ['a', 'b']
+ * }`.
+ */
 export type AgentFlags = Readonly<Record<string, string | boolean | readonly string[]>>;
 
 /** Flags that are no configuration keys. */
@@ -108,7 +111,7 @@ function prefixed(block: string, keys: readonly string[]): Record<string, string
   return Object.fromEntries(keys.map((key) => [`${block}-${key}`, `${block}.${key.replaceAll('-', '_')}`]));
 }
 
-/** A tree of what the flags say. */
+/** Converts the agent's flags into a configuration layer. */
 export function flagLayer(flags: AgentFlags, scope: Scope): ConfigNode {
   const root = new ConfigNode();
   const context = { shape: agentShape, scope };

@@ -20,7 +20,7 @@ export interface LoadOptions {
   readonly environment?: Environment;
 }
 
-/** What was read, not yet compiled. */
+/** The loaded and merged configuration, before defaults and validation. */
 export interface RawConfig {
   readonly root: ConfigNode;
   /** -dev or -dev-connect was given. */
@@ -34,7 +34,9 @@ export interface RawConfig {
   readonly diagnostics: Diagnostics;
 }
 
-/** Mistakes in files are in the diagnostics; paths that can't be read throw. */
+/**
+ * Loads and merges all configuration layers. Errors in files go to the diagnostics, while an unreadable path throws.
+ */
 export function loadConfig(options: LoadOptions, files: ConfigFiles = diskFiles): RawConfig {
   const diagnostics = new Diagnostics();
   const scope = Scope.root({ diagnostics, unknown: 'text' });
@@ -67,7 +69,7 @@ export function loadConfig(options: LoadOptions, files: ConfigFiles = diskFiles)
   return { root, dev, devConnect, namesConsul, files: read, diagnostics };
 }
 
-/** One file, native or JSON whatever its name is. */
+/** Parses one configuration file as HCL or JSON, detected by content rather than by name. */
 export function parseConfig(
   input: { name: string; text: string | Uint8Array },
   diagnostics: Diagnostics,

@@ -5,7 +5,7 @@ import type { Diagnostics } from '#hcl';
 import type { AnyValueField, Shape } from '../schema/field.ts';
 import { ConfigNode, type Entry } from './node.ts';
 
-/** A new tree; the arguments stay as they are. */
+/** Merges two configuration layers into a new tree, in which `after` wins. The arguments are not modified. */
 export function mergeNodes(
   before: ConfigNode,
   after: ConfigNode,

@@ -9,7 +9,7 @@ export interface Entry {
   readonly range: Range;
 }
 
-/** One block. The fields of its shape say what the values are. */
+/** One block of a loaded configuration. Its shape defines the types of its values. */
 export class ConfigNode {
   readonly values = new Map<string, Entry>();
   readonly blocks = new Map<string, ConfigNode>();

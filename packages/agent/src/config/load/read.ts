@@ -19,7 +19,7 @@ import type { AnyField, AnyValueField, BlockField, NamedField, Shape } from '../
 import { auditSink } from '../schema/security.ts';
 import type { ConfigNode } from './node.ts';
 
-/** Reads into `node`, so that a repeated block adds to what is there. */
+/** Reads a body into `target.node` according to a shape. A repeated block adds to the existing content. */
 export function readShape(
   body: RawBody,
   target: { shape: Shape; node: ConfigNode; path: string },

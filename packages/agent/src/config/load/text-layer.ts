@@ -5,7 +5,7 @@ import { Attribute, type Expression, type Range, type Scope, Source } from '#hcl
 import type { Shape } from '../schema/field.ts';
 import type { ConfigNode } from './node.ts';
 
-/** Where the text came from, as messages name it: "the option -bind". */
+/** A configuration value from a flag or the environment. `origin` names its source in messages: "the option -bind". */
 export interface TextValue {
   readonly origin: string;
   readonly path: string;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// catalog { dns_config { … } }: keys and defaults are Consul's, but for the last two.
+// The `catalog { dns_config { … } }` block. Keys and defaults are Consul's, except for the last two.
 
 import { between, block, choice, flag, integer, type Shape, span, textMap, texts } from './field.ts';
 

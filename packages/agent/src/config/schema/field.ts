@@ -7,7 +7,8 @@ import type { Attribute, HclObject } from '#hcl';
 import { readDurationMs } from './span.ts';
 
 /**
- * `T` is the value in the compiled configuration. `Suffix` is what its name gets there: the unit, e.g. `Ms`.
+ * Describes a configuration key that holds a value. `T` is its compiled type, and `Suffix` is the unit appended to its
+ * compiled name, such as `Ms`.
  */
 export interface ValueField<T, Suffix extends string = ''> {
   readonly kind: 'value';
@@ -36,7 +37,7 @@ export interface BlockField<S extends Shape> {
   readonly notice?: string;
 }
 
-/** Blocks with a name as label; blocks of one name merge. */
+/** Describes configuration blocks that have a name as their label. Blocks with the same name are merged. */
 export interface NamedField<S extends Shape> {
   readonly kind: 'named';
   readonly shape: S;
@@ -44,7 +45,7 @@ export interface NamedField<S extends Shape> {
   readonly hidden: boolean;
 }
 
-/** Content that belongs to somebody else: the `config` of a plugin. */
+/** Describes configuration content that another component interprets, such as a plugin's `config`. */
 export interface OpaqueField {
   readonly kind: 'opaque';
 }
@@ -128,7 +129,7 @@ export function text(initial = '', extra: Extra<string> = {}): ValueField<string
   );
 }
 
-/** One of a few words. */
+/** Declares a configuration key whose value must be one of `words`. */
 export function choice(words: readonly string[], initial: string): ValueField<string> {
   const check = (each: string): string | undefined =>
     words.includes(each) ? undefined : `must be one of ${words.join(', ')}`;
@@ -162,12 +163,12 @@ export function float(initial: number, extra: Extra<number> = {}): ValueField<nu
   return value('', initial, how, extra);
 }
 
-/** Milliseconds; text like "30s" in the file. */
+/** Declares a duration key, written like "30s" and compiled to milliseconds. */
 export function span(initialMs: number, extra: Extra<number> = {}): ValueField<number, 'Ms'> {
   return value('Ms', initialMs, { read: readDurationMs, isZero: (each: number) => each === 0 }, extra);
 }
 
-/** Bytes; text like "100GB" or "1M", or a plain number. */
+/** Declares a size key, written like "100GB", "1M" or a plain number, and compiled to bytes. */
 export function size(initialBytes: number, extra: Extra<number> = {}): ValueField<number, 'Bytes'> {
   const read = (attribute: Attribute): number | undefined => {
     const written = attribute.string();
@@ -202,7 +203,7 @@ export function texts(
   return value('', initial, { read, merge, isZero: (each: readonly string[]) => each.length === 0 }, options);
 }
 
-/** Merged key by key. */
+/** Declares a key that holds a map of strings. Layers are merged entry by entry. */
 export function textMap(
   initial: Readonly<Record<string, string>> = {},
   extra: Extra<Readonly<Record<string, string>>> = {},
@@ -241,7 +242,7 @@ export function opaque(): OpaqueField {
   return { kind: 'opaque' };
 }
 
-/** For `check`: a number within bounds. */
+/** Returns a `check` function that requires a number from `low` to `high`, inclusive. */
 export function between(low: number, high = Number.POSITIVE_INFINITY): (value: number) => string | undefined {
   return (each) => {
     if (each >= low && each <= high) return undefined;
@@ -251,7 +252,7 @@ export function between(low: number, high = Number.POSITIVE_INFINITY): (value: n
   };
 }
 
-/** For `check`: more than zero. */
+/** A `check` function that requires a number greater than zero. */
 export function positive(each: number): string | undefined {
   return each > 0 ? undefined : 'must be greater than zero';
 }

@@ -6,7 +6,9 @@ import type { Attribute } from '#hcl';
 
 const nanosecondsPerMs = 1_000_000;
 
-/** Milliseconds. Days and weeks, which Go doesn't know, are taken as what they plainly mean, with a warning. */
+/**
+ * Reads a duration attribute in milliseconds. Days and weeks, which Go does not support, are accepted with a warning.
+ */
 export function readDurationMs(attribute: Attribute): number | null | undefined {
   const written = attribute.string();
   if (typeof written !== 'string') return written;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The `server.state` block: where the state of the region lies. Not Nomad's.
+// The `server.state` block, which configures the region's storage. Not in Nomad.
 
 import { between, choice, integer, type Shape, size, text, texts } from './field.ts';
 

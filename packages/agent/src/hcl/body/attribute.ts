@@ -14,8 +14,8 @@ import type { Value } from '../value/value.ts';
 import type { RawAttribute } from './raw-body.ts';
 
 /**
- * The getters report what is wrong to the scope's diagnostics and then return undefined; for an attribute that is set to
- * null they return null.
+ * An HCL attribute bound to its scope. The getters return null for a null value. For an invalid one, they report a
+ * diagnostic and return undefined.
  */
 export class Attribute {
   readonly name: string;

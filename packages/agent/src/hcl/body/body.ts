@@ -18,7 +18,7 @@ export interface Block {
   readonly body: Body;
 }
 
-/** What a schema picked out of a body. */
+/** The attributes and blocks of a body that match a schema. */
 export class Content {
   readonly attributes: ReadonlyMap<string, Attribute>;
   /** In the order of the file; dynamic blocks are already expanded. */

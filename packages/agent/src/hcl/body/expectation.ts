@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What a body says to items that its schema doesn't name. One wording for both syntaxes.
+// Error messages for attributes and blocks that a schema does not allow, shared by both syntaxes.
 
 import { didYouMean } from '#base';
 import type { Diagnostics } from '../diagnostic.ts';

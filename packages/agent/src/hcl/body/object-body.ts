@@ -6,7 +6,10 @@ import type { AttributeNode, Expression, ObjectItem } from '../syntax/ast.ts';
 import { NativeBody } from './native-body.ts';
 import type { RawBody } from './raw-body.ts';
 
-/** Undefined when the expression is no object. Throws HclError when a key is not plain text. */
+/**
+ * Treats an object expression as a body. Returns undefined for other expressions. @throws HclError if a key is not a
+ * literal string
+ */
 export function objectBody(expression: Expression): RawBody | undefined {
   if (expression.kind !== 'object') return undefined;
   const { range } = expression;

@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: MPL-2.0
-// A body that somebody else understands, e.g. the configuration of a task driver, as one value.
+// Converts a body that another component interprets, such as a task driver's configuration, into one value.
 
 import { emptyObject, type HclObject, type Value } from '../value/value.ts';
 import type { Block, Body } from './body.ts';
 
 /**
- * Attributes become members. Blocks of one type become a list of objects; each label is an object around them:
- * `logging { type = "x" }` gives { logging: [{ type: "x" }] }, `a "b" {}` gives { a: [{ b: [{}] }] }.
+ * Converts a body into an object. Attributes become members, and blocks of one type become a list of objects, wrapped
+ * in one object per label: `logging { type = "x" }` gives { logging: [{ type: "x" }] }, and `a "b" {}` gives { a: [{ b:
+ * [{}] }] }.
  */
 export function opaqueValue(body: Body): HclObject {
   const content = body.everything();

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// A body before names have values: the same for both syntaxes, so that readers don't know which one a file is in.
+// An unevaluated body, with the same interface for native and JSON syntax.
 
 import type { Diagnostics } from '../diagnostic.ts';
 import type { Range } from '../source.ts';

@@ -31,7 +31,7 @@ export function* entriesOf(collection: Value): Generator<[Value, Value]> {
   for (const key of sortedKeys(collection)) yield [key, collection[key] ?? null];
 }
 
-/** Throws unless the value can be iterated. */
+/** Throws an HclError unless the value is a collection that a `for` expression can iterate over. */
 export function requireCollection(collection: Value, range: Range): void {
   if (collection === null) {
     throw new HclError(
@@ -90,7 +90,7 @@ function passes(value: Value, node: Expression, scope: Scope): boolean {
   return conditionOf(value, node, scope, { wrong: "Invalid 'for' condition", null: 'Condition is null' });
 }
 
-/** The key of an object item. */
+/** Converts a value to an object key. @throws HclError for null and collections */
 export function keyText(value: Value, node: Expression, summary?: string): string {
   if (value === null) {
     throw new HclError(summary ?? 'Null value as key', "Can't use a null value as a key.", node.range);
@@ -105,7 +105,7 @@ export function keyText(value: Value, node: Expression, summary?: string): strin
   return toText(value);
 }
 
-/** null gives no elements, a value that is no list is a list of one. */
+/** Evaluates a splat expression. A null source gives no elements, and a non-list is treated as a list of one. */
 export function evaluateSplat(node: Splat, scope: Scope, evaluate: Evaluate): Value {
   const source = evaluate(node.source, scope);
   if (source === null) return [];

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The size of a value as a tree. Values share parts, so one that took few steps to build may be huge to whoever walks it.
+// Measures a value's size as a tree. Values share parts, so one that was cheap to build may be huge to traverse.
 
 import type { Budget } from '../budget.ts';
 import { LimitError } from '../diagnostic.ts';

@@ -100,7 +100,7 @@ export function runtimeHint(value: Value): string {
 
 const conditionSummaries = { wrong: 'Incorrect condition type', null: 'Null condition' };
 
-/** A condition of a conditional, a for or a template directive. */
+/** Converts the condition of a conditional, a `for` or a template directive to a boolean, or throws an HclError. */
 export function conditionOf(
   value: Value,
   node: Expression,
@@ -122,8 +122,8 @@ export function conditionOf(
 }
 
 /**
- * Both results must have a common type, so the one that isn't chosen is looked at, too; when it can't be evaluated, that
- * doesn't matter.
+ * Evaluates a conditional expression. The branch not taken is also evaluated to find a common type, but its errors are
+ * ignored.
  */
 export function chooseResult(
   node: Extract<Expression, { kind: 'conditional' }>,

@@ -20,7 +20,7 @@ export interface ScopeOptions {
   readonly limits?: HclLimits;
 }
 
-/** Shared by a root scope and all scopes within it. */
+/** The evaluation settings and state that a root scope shares with its child scopes. */
 export interface Environment {
   readonly functions: FunctionTable;
   readonly unknown: 'text' | 'error';

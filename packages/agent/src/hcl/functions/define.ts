@@ -15,7 +15,7 @@ import {
 import type { HclObject, Value } from '../value/value.ts';
 import type { CallContext, FunctionSpec, Parameter } from './spec.ts';
 
-/** Arguments by position, already of the declared type. */
+/** An HCL function's positional arguments, already converted to their declared types. */
 export class Arguments {
   readonly values: readonly Value[];
 
@@ -68,7 +68,7 @@ export function define(name: string, parameters: readonly Parameter[], body: Bod
   return { name, parameters, call: (args, context) => body(new Arguments(args), context) };
 }
 
-/** The last parameter takes all further arguments; there may be none. */
+/** Declares an HCL function whose last parameter takes zero or more arguments. */
 export function defineVariadic(name: string, parameters: readonly Parameter[], body: Body): FunctionSpec {
   const rest = parameters.at(-1);
   const call = (args: readonly Value[], context: CallContext): Value => body(new Arguments(args), context);
@@ -89,7 +89,7 @@ export const list = parameterOf(listOf(anyType));
 export const set = parameterOf(setOf(anyType));
 export const map = parameterOf(mapOf(anyType));
 
-/** Takes null, too. */
+/** Returns a copy of a function parameter that also accepts null. */
 export function nullable(parameter: Parameter): Parameter {
   return { ...parameter, nullable: true };
 }

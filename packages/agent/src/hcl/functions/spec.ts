@@ -53,7 +53,7 @@ export interface FunctionOptions {
   readonly random: Random;
 }
 
-/** The value of one argument can't be used. */
+/** Error for an invalid argument of an HCL function, identified by its index. */
 export class ArgumentError extends Error {
   override readonly name = 'ArgumentError';
   readonly index: number;
@@ -63,7 +63,7 @@ export class ArgumentError extends Error {
   }
 }
 
-/** The call as a whole failed. */
+/** Error for an HCL function call that failed as a whole, not because of one argument. */
 export class FunctionError extends Error {
   override readonly name = 'FunctionError';
 }

@@ -10,7 +10,7 @@ import type { JsonNode, JsonString } from './node.ts';
 
 const cache = new WeakMap<JsonNode, Expression>();
 
-/** A string that can't be read as a template becomes plain text, and the mistake is reported. */
+/** Converts a JSON node to an expression. A string that is not a valid template is reported and kept as a literal. */
 export function jsonExpression(
   node: JsonNode,
   context: { diagnostics: Diagnostics; dialect: Dialect },

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// A JSON document with the place of every value.
+// The syntax tree of a JSON document, with each value's source position.
 
 import type { Range } from '../source.ts';
 import type { HclNumber } from '../value/number.ts';

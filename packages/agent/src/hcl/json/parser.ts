@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// JSON with places, so that a mistake in a JSON file is shown like one in a native file.
+// A JSON parser that tracks positions, so that errors are reported like those in native syntax.
 
 import { HclError, LimitError } from '../diagnostic.ts';
 import type { HclLimits } from '../limits.ts';
@@ -12,7 +12,7 @@ const numberText = /-?(?:0|[1-9][0-9]*)(?:\.[0-9]+)?(?:[eE][+-]?[0-9]+)?/y;
 const plainString = /[^"\\\u0000-\u001f]*/y;
 const word = /[A-Za-z_]+/y;
 
-/** Throws HclError at the first mistake. */
+/** Parses a JSON source into a tree with positions. @throws HclError at the first error */
 export function parseJson(source: Source, limits: Pick<HclLimits, 'depth' | 'nodes'>): JsonNode {
   const parser = new JsonParser(source, limits);
   return parser.document();

@@ -16,7 +16,7 @@ export interface Literal extends Node {
   readonly written?: string;
 }
 
-/** Text with holes. A plain string has one literal part or none. */
+/** A string template of literal and interpolated parts. A plain string has at most one literal part. */
 export interface Template extends Node {
   readonly kind: 'template';
   readonly parts: readonly TemplatePart[];

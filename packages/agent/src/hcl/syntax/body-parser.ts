@@ -14,7 +14,7 @@ interface BodyParts {
   readonly seen: Map<string, AttributeNode>;
 }
 
-/** A whole file. */
+/** Parses a whole file as a body. */
 export function parseFileBody(cursor: Cursor): BodyNode {
   const parts = parseItems(cursor, 'end');
   const end = cursor.source.text.length;

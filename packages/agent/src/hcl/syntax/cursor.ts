@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Where the parser stands: the current token, whether line ends count, how deep it is, what it has found wrong.
+// The parser's state: the current token, whether newlines are significant, the nesting depth and the errors so far.
 
 import { type Diagnostics, HclError, LimitError } from '../diagnostic.ts';
 import type { HclLimits } from '../limits.ts';
@@ -7,7 +7,7 @@ import type { Range, Source } from '../source.ts';
 import type { Expression } from './ast.ts';
 import { Scanner, type TokenKind } from './scanner.ts';
 
-/** What the parts of the parser need of each other. */
+/** The entry points through which the mutually recursive parts of the parser call each other. */
 export interface Grammar {
   expression(cursor: Cursor): Expression;
   /** A template that begins at the current `"` or `<<` token. */

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Characters that look like others: they come with text from web pages, chats and word processors, and nobody sees them.
+// Detects invisible and lookalike Unicode characters, which come from text pasted from web pages, chats and word
+// processors.
 
 import type { Diagnostic } from '../diagnostic.ts';
 
@@ -28,7 +29,10 @@ const names: Readonly<Record<string, readonly [name: string, instead: string]>> 
 const blanksAndQuotes = /[\u00a0\u202f\u3000\u2000-\u200d\u2060\ufeff\u00ad“”„«»‘’–—−]/u;
 const closingQuotes = /[“”]/u;
 
-/** The diagnostic itself, unless such a character is the reason: then it says so, and points at it. */
+/**
+ * Returns a diagnostic that points out a lookalike character if one caused the error, otherwise the original
+ * diagnostic.
+ */
 export function withLookalike(diagnostic: Diagnostic): Diagnostic {
   const { subject } = diagnostic;
   if (!subject || diagnostic.severity !== 'error') return diagnostic;

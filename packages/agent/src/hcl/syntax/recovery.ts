@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: MPL-2.0
-// Where to go on after a mistake: behind the item it is in.
+// Error recovery: finds where to resume parsing after the item that has an error.
 
 const heredocStart = /<<-?([\p{ID_Start}_][\p{ID_Continue}-]*)[ \t]*\r?\n/uy;
 
 /**
- * From the start of an item to the line end that closes it, or to the brace that closes the body around it. Brackets,
- * strings, heredocs and comments are stepped over.
+ * Returns the offset where the item at `start` ends: its newline, or the closing brace of its body. Skips brackets,
+ * strings, heredocs and comments.
  */
 export function skipItem(text: string, start: number): number {
   /** Closing brackets that are still to come. */

@@ -3,7 +3,10 @@
 
 import type { Expression, TemplatePart, Traversal } from './ast.ts';
 
-/** All traversals, also those of names that a for binds inside: a name too many does no harm to whoever asks. */
+/**
+ * Returns all variable references in an expression. It includes names that an inner `for` binds, since extra names are
+ * harmless to callers.
+ */
 export function referencesOf(expression: Expression): Traversal[] {
   return [...nodesOf(expression)].filter((node) => node.kind === 'traversal');
 }

@@ -62,7 +62,7 @@ const single: Readonly<Record<string, TokenKind>> = {
   '%': '%',
 };
 
-/** A token is in `kind`, `start` and `end` after `scan`; nothing is allocated for it. */
+/** The HCL tokenizer. After `scan`, the token is in `kind`, `start` and `end`, so nothing is allocated. */
 export class Scanner {
   readonly text: string;
   kind: TokenKind = 'end';

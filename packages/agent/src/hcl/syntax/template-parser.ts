@@ -9,7 +9,7 @@ import type { Cursor } from './cursor.ts';
 import { readEscape, unterminated } from './string-literal.ts';
 import { buildTemplate, type Piece, type TextPiece } from './template-tree.ts';
 
-/** At `"` or `<<`; leaves the cursor behind the template. */
+/** Parses a quoted string or heredoc, with the cursor at `"` or `<<`, and moves the cursor past it. */
 export function parseTemplate(cursor: Cursor): Expression {
   return cursor.at('"') ? parseQuoted(cursor) : parseHeredoc(cursor);
 }

@@ -15,14 +15,14 @@ import {
   type Value,
 } from './value.ts';
 
-/** The message says what is required, without a period: "a number is required". */
+/** Error for a failed type conversion. Its message has no final period: "a number is required". */
 export class ConversionError extends Error {
   override readonly name = 'ConversionError';
 }
 
 type Charge = (steps: number) => void;
 
-/** null fits every type. */
+/** Converts a value to a type. null converts to every type. @throws ConversionError */
 export function convert(value: Value, type: HclType, charge: Charge): Value {
   charge(1);
   if (value === null) return null;

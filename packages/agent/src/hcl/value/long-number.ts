@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Numbers whose decimal digits a double does not hold, such as ids of 18 digits. The original calculates with 512 bits,
-// which are 154 decimal digits; so does this.
+// Arbitrary-precision numbers for values that a double can't hold, such as 18-digit IDs. Like Nomad, it calculates with
+// 512 bits, or 154 decimal digits.
 
 /** Digits that a number keeps. */
 const keptDigits = 154;
@@ -30,20 +30,20 @@ export class LongNumber {
 
 const decimal = /^([+-]?)(\d*)(?:\.(\d*))?(?:[eE]([+-]?\d+))?$/;
 
-/** What the digits of a double mean: 0.1 is a tenth. */
+/** Converts a number to a LongNumber by its decimal digits, so 0.1 is exactly one tenth. */
 export function exact(value: number | LongNumber): LongNumber {
   if (typeof value !== 'number') return value;
   return Number.isSafeInteger(value) ? new LongNumber(BigInt(value), 0) : readDecimal(String(value));
 }
 
-/** The text must be a decimal number. */
+/** Parses a string, which must be a valid decimal number, into a LongNumber. */
 export function readDecimal(text: string): LongNumber {
   const [, sign = '', whole = '', fraction = '', power = '0'] = decimal.exec(text) ?? [];
   const digits = BigInt(`${whole}${fraction}` || '0');
   return new LongNumber(sign === '-' ? -digits : digits, Number(power) - fraction.length);
 }
 
-/** A double when its digits say the same. Undefined: too large. */
+/** Narrows a LongNumber to a double if no digits are lost. Returns undefined if it is too large. */
 export function settle(value: LongNumber): number | LongNumber | undefined {
   const kept = rounded(value, keptDigits);
   const double = Number(`${kept.digits}e${kept.exponent}`);
@@ -84,7 +84,7 @@ export function calculateExact(
   );
 }
 
-/** The next whole number in a direction, or the number itself. */
+/** Rounds a number up or down to an integer. */
 export function wholeTowards(direction: 'up' | 'down', value: LongNumber): bigint {
   if (value.exponent >= 0) return value.digits * 10n ** BigInt(value.exponent);
   const unit = 10n ** BigInt(-value.exponent);
@@ -94,14 +94,14 @@ export function wholeTowards(direction: 'up' | 'down', value: LongNumber): bigin
   return value.digits < 0n ? cut - 1n : cut;
 }
 
-/** Exactly so many digits behind the point; what lies in the middle goes to the even one. */
+/** Formats a number with exactly `places` decimal places, rounding half to even. */
 export function fixedText(value: LongNumber, places: number): string {
   const drop = -value.exponent - places;
   const digits = drop > 0 ? roundedOff(value.digits, drop) : value.digits * 10n ** BigInt(-drop);
   return placePoint(digits, -places);
 }
 
-/** Without an exponent. */
+/** Formats a number in decimal notation, without an exponent. */
 export function decimalText(value: LongNumber): string {
   const { digits, exponent } = rounded(value, keptDigits);
   return placePoint(digits, exponent);

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Numbers of the language: doubles as long as their digits say all, else LongNumber. Text never has an exponent, as in
-// the original's decimal numbers.
+// HCL numbers: doubles where they are exact enough, otherwise LongNumber. As in Nomad, they are formatted without an
+// exponent.
 
 import {
   calculateExact,
@@ -38,12 +38,14 @@ export function formatNumber(value: HclNumber): string {
   return text.includes('e') ? decimalText(readDecimal(text)) : text;
 }
 
-/** The nearest double. */
+/** Converts an HCL number to the nearest double. */
 export function toDouble(value: HclNumber): number {
   return typeof value === 'number' ? value : Number(`${value.digits}e${value.exponent}`);
 }
 
-/** What a calculation with doubles gave, with all digits of a large whole number. Undefined: infinite or none. */
+/**
+ * Converts a double to an HCL number, keeping all digits of a large integer. Returns undefined for infinity and NaN.
+ */
 export function fromDouble(value: number): HclNumber | undefined {
   if (!Number.isFinite(value)) return undefined;
   return Number.isInteger(value) && !Number.isSafeInteger(value) ? fromWhole(BigInt(value)) : value + 0;
@@ -53,7 +55,7 @@ export function fromWhole(value: bigint): HclNumber | undefined {
   return settle(new LongNumber(value, 0));
 }
 
-/** Undefined for fractions. */
+/** Converts an HCL number to a bigint. Returns undefined if it has a fractional part. */
 export function toWhole(value: HclNumber): bigint | undefined {
   if (Number.isSafeInteger(value)) return BigInt(value as number);
   const [down, up] = [wholeTowards('down', exact(value)), wholeTowards('up', exact(value))];
@@ -64,12 +66,12 @@ export function roundWhole(direction: 'up' | 'down', value: HclNumber): HclNumbe
   return fromWhole(wholeTowards(direction, exact(value))) ?? value;
 }
 
-/** Below 0: a is smaller. */
+/** Compares two HCL numbers. The result is negative if `a` is smaller. */
 export function compareNumbers(a: HclNumber, b: HclNumber): number {
   return typeof a === 'number' && typeof b === 'number' ? a - b : compareExact(exact(a), exact(b));
 }
 
-/** Undefined when the result is too large. `b` must not be 0 for a division. */
+/** Applies an arithmetic operator to two HCL numbers. Returns undefined on overflow. A divisor must not be 0. */
 export function calculate(
   operator: '+' | '-' | '*' | '/' | '%',
   a: HclNumber,

@@ -52,7 +52,7 @@ export function describeType(type: HclType): string {
   }
 }
 
-/** "a string", "a list of string", "an object". */
+/** Describes a type with its article for messages: "a string", "a list of string", "an object". */
 export function describeTypeWithArticle(type: HclType): string {
   const text = describeType(type);
   return /^[aeio]/.test(text) ? (type.kind === 'any' ? text : `an ${text}`) : `a ${text}`;

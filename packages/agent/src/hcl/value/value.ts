@@ -11,7 +11,7 @@ export interface HclObject {
   readonly [key: string]: Value;
 }
 
-/** An array to everybody else; sorted, without duplicates. Made by `makeSet` only. */
+/** An HCL set: a sorted array without duplicates. Create one only with `makeSet`. */
 export class HclSet extends Array<Value> {
   static override get [Symbol.species](): ArrayConstructor {
     return Array;
@@ -22,7 +22,7 @@ export function isObject(value: Value): value is HclObject {
   return isStructure(value) && !Array.isArray(value);
 }
 
-/** A list, set, map or object. */
+/** Whether a value is a list, set, map or object. */
 export function isStructure(value: Value): value is readonly Value[] | HclObject {
   return typeof value === 'object' && value !== null && !(value instanceof LongNumber);
 }
@@ -50,7 +50,7 @@ export function sortedKeys(object: HclObject): string[] {
   return Object.keys(object).sort(compareText);
 }
 
-/** Order of the UTF-8 bytes, which is the order of code points. */
+/** Compares two strings by code point, which is the order of their UTF-8 bytes. */
 export function compareText(a: string, b: string): number {
   if (a === b) return 0;
   const length = Math.min(a.length, b.length);
@@ -68,8 +68,8 @@ export function compareText(a: string, b: string): number {
 }
 
 /**
- * Strings are in Unicode's composed form (NFC), so that texts that look alike are alike. Half a surrogate pair, which
- * JSON's escapes can write and UTF-8 can't, becomes U+FFFD.
+ * Normalizes a string to Unicode NFC, so that identical-looking strings are equal. A lone surrogate, which JSON escapes
+ * can express but UTF-8 can't, becomes U+FFFD.
  */
 export function composed(text: string): string {
   // Below U+0300 nothing combines.
@@ -120,7 +120,10 @@ export function canonicalText(value: Value, charge: (steps: number) => void): st
   return `{${pairs.join(',')}}`;
 }
 
-/** Sorted and without duplicates: numbers by size, text by code point, anything else by its canonical text. */
+/**
+ * Creates a sorted set without duplicates. Numbers sort by value, strings by code point, and anything else by its
+ * canonical string.
+ */
 export function makeSet(items: Iterable<Value>, charge: (steps: number) => void): HclSet {
   const unique = new Map<string, Value>();
   for (const item of items) unique.set(canonicalText(item, charge), item);

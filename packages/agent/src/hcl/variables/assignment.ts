@@ -31,7 +31,7 @@ export interface Assignment {
 
 export const variablePrefix = 'NOMAD_VAR_';
 
-/** The winning value of each declared variable, not yet of its type. */
+/** Returns the highest-precedence assignment of each declared variable, before type conversion. */
 export function collectAssignments(
   declared: ReadonlyMap<string, VariableDeclaration>,
   sources: VariableSources,

@@ -26,7 +26,7 @@ export function inputScope(blocks: readonly Block[], sources: VariableSources, s
   return scope.child({ var: values, local: locals });
 }
 
-/** The value of every variable: of its type and valid. */
+/** Resolves every input variable to its value, converted to its type and validated. */
 export function resolveVariables(
   declared: ReadonlyMap<string, VariableDeclaration>,
   sources: VariableSources,

@@ -1,11 +1,14 @@
 // SPDX-License-Identifier: MPL-2.0
-// The other side of run-in-worker.
+// The worker thread's side of run-in-worker.ts.
 
 import { parentPort, workerData } from 'node:worker_threads';
 import { AppError } from '#base';
 import type { WorkerReply } from './run-in-worker.ts';
 
-/** To be called once by the entry module of a worker thread. Does nothing outside of one. */
+/**
+ * Runs `handle` on a worker thread's input and posts the result or error to the parent. Call it once from the entry
+ * module. Does nothing outside a worker.
+ */
 export function answerParent(handle: (input: unknown) => unknown): void {
   const port = parentPort;
   if (!port) return;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// connect blocks of services.
+// Job file schema of a service's `connect` block.
 
 import {
   ConsulConnect,

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// artifact, template and dispatch_payload.
+// Job file schemas of the `artifact`, `template` and `dispatch_payload` blocks.
 
 import { ChangeScript, DispatchPayloadConfig, second, TaskArtifact, Template, WaitConfig } from '@serai/api';
 import { type BlockSpec, blockSpec, one } from '../decode/block-spec.ts';

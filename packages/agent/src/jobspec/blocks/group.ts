@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// group.
+// Job file schema of the `group` block.
 
 import { TaskGroup } from '@serai/api';
 import { type BlockSpec, blockSpec, type Fields, keyed, many, one } from '../decode/block-spec.ts';
@@ -56,7 +56,7 @@ export const groupSpec: BlockSpec = blockSpec(TaskGroup, {
   },
 });
 
-/** The vault block of a group or job is for the tasks that have none of their own. */
+/** Applies a group's or job's `vault` block to the tasks that have none of their own. */
 export function inheritVault(tasks: unknown, vault: Fields): Fields[] {
   return ((tasks ?? []) as readonly Fields[]).map((task) => ({ ...task, Vault: task['Vault'] ?? vault }));
 }

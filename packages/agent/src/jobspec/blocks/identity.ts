@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What a task may prove about itself or fetch: identity, vault, consul, secret.
+// Job file schemas of the `identity`, `vault`, `consul` and `secret` blocks.
 
 import { Consul, TaskSecret, Vault, WorkloadIdentity } from '@serai/api';
 import { type BlockSpec, blockSpec } from '../decode/block-spec.ts';

@@ -1,10 +1,14 @@
 // SPDX-License-Identifier: MPL-2.0
-// Guides show containers whose ports no network block names, which Nomad starts and lets fail: such a group gets free ones.
+// Adds dynamic ports to a group whose containers use port labels but that has no `network` block. Tutorials show such
+// jobs, which Nomad starts and lets fail.
 
 import type { Block } from '#hcl';
 import type { Fields } from '../decode/block-spec.ts';
 
-/** A group, or a task alone, that has a network block stays as it is: there a missing port is a slip. */
+/**
+ * Adds a dynamic port for each port label that a group's containers use. A group or task with a `network` block is
+ * unchanged, since a missing port there is a mistake.
+ */
 export function withImpliedPorts(group: Fields, block: Block | undefined): Fields {
   const tasks = (group['Tasks'] ?? []) as readonly Fields[];
   const hasNetwork = [group, ...tasks.map(({ Resources }) => Resources as Fields | undefined)].some(

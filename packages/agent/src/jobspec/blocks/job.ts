@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// job, with multiregion and ui.
+// Job file schemas of the `job`, `multiregion` and `ui` blocks.
 
 import {
   JobSpec,

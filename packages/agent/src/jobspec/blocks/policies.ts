@@ -68,7 +68,7 @@ export const disconnectSpec: BlockSpec = blockSpec(DisconnectStrategy, {
 
 const scalingAttributes = { min: 'Min', max: 'Max', enabled: 'Enabled', type: 'Type' } as const;
 
-/** Scaling of a group: how many allocations. */
+/** Schema of a group's `scaling` block, which scales the number of allocations. */
 export const groupScalingSpec: BlockSpec = blockSpec(ScalingPolicy, {
   attributes: scalingAttributes,
   free: { policy: 'Policy' },
@@ -86,7 +86,7 @@ export const groupScalingSpec: BlockSpec = blockSpec(ScalingPolicy, {
 
 const verticalTypes: Readonly<Record<string, string>> = { cpu: 'vertical_cpu', mem: 'vertical_mem' };
 
-/** Scaling of a task: how much of one resource. The label names it. */
+/** Schema of a task's `scaling` block, which scales the resource that its label names. */
 export const taskScalingSpec: BlockSpec = blockSpec(ScalingPolicy, {
   labels: ['resource'],
   attributes: { min: 'Min', max: 'Max', enabled: 'Enabled' },

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// resources with devices and numa, and logs.
+// Job file schemas of the `resources`, `device`, `numa` and `logs` blocks.
 
 import { LogConfig, NUMA, RequestedDevice, Resources } from '@serai/api';
 import { type BlockSpec, blockSpec, many, one } from '../decode/block-spec.ts';

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// service and check.
+// Job file schemas of the `service` and `check` blocks.
 
 import { CheckRestart, Service, ServiceCheck, ServiceWeights } from '@serai/api';
 import { type BlockSpec, blockSpec, type Fields, many, one } from '../decode/block-spec.ts';

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// task, with action, schedule and lifecycle.
+// Job file schemas of the `task`, `action`, `schedule` and `lifecycle` blocks.
 
 import { Task, TaskAction, TaskLifecycleConfig, TaskSchedule, TaskScheduleCron } from '@serai/api';
 import { type BlockSpec, blockSpec, many, one } from '../decode/block-spec.ts';

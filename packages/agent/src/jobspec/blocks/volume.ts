@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// volume, volume_mount, csi_plugin and ephemeral_disk.
+// Job file schemas of the `volume`, `volume_mount`, `csi_plugin` and `ephemeral_disk` blocks.
 
 import { CSIMountOptions, EphemeralDisk, TaskCSIPluginConfig, VolumeMount, VolumeRequest } from '@serai/api';
 import { type BlockSpec, blockSpec, one } from '../decode/block-spec.ts';

@@ -5,7 +5,10 @@ import { parseDuration, type Schema } from '@serai/api';
 import { type Attribute, type LongNumber, listOf, numberType } from '#hcl';
 import { plain } from './free-form.ts';
 
-/** Undefined: not given (null), or wrong and reported. */
+/**
+ * Evaluates an attribute as the type of an API field. Returns undefined if it is null, or if it is invalid, which is
+ * reported.
+ */
 export function attributeValue(attribute: Attribute, schema: Schema): unknown {
   switch (schema.kind) {
     case 'pointer':
@@ -64,7 +67,9 @@ function copyMap(
 /** Nanoseconds below which nobody asks for a duration. */
 const shortestMeant = 1_000_000;
 
-/** Text such as "1h30m", or a number of nanoseconds. */
+/**
+ * Evaluates an attribute as a duration in nanoseconds. It may be a string such as "1h30m" or a number of nanoseconds.
+ */
 export function durationValue(attribute: Attribute): number | undefined {
   const raw = attribute.evaluate();
   if (raw === undefined || raw === null) return undefined;

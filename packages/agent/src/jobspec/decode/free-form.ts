@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
-// Blocks whose content somebody else understands (driver configuration, scaling policies): every attribute as it is,
-// every nested block as an element of a list, its labels as keys around it. A map that is written as an attribute is a
-// list of one map, as if it were a block: drivers take both forms for the same thing.
+// Decodes free-form blocks that another component interprets (driver configuration, scaling policies). Attributes are
+// kept as they are, and each nested block becomes a list element, wrapped in its labels as keys. A map attribute
+// becomes a list of one map, like a block, since drivers treat both forms alike.
 
 import { type Block, type Body, LongNumber } from '#hcl';
 import type { Fields } from './block-spec.ts';
@@ -36,8 +36,8 @@ function asBlock(value: unknown): unknown {
 }
 
 /**
- * Values of the language have no prototype and sets are a class: plain objects and lists leave here. A number of more
- * digits than JSON's readers keep leaves as text, which drivers take for a number as well.
+ * Converts an HCL value to plain objects and arrays. A number too long for JSON parsers becomes a string, which drivers
+ * also accept as a number.
  */
 export function plain(value: unknown): unknown {
   if (Array.isArray(value)) return Array.from(value, plain);
@@ -48,7 +48,7 @@ export function plain(value: unknown): unknown {
   return out;
 }
 
-/** `__proto__` as a key must become an own property. */
+/** Sets an own property on `target`, even if the key is `__proto__`. */
 export function setOwn(target: Fields, key: string, value: unknown): void {
   if (key === '__proto__')
     Object.defineProperty(target, key, { value, enumerable: true, configurable: true, writable: true });

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// The one layout of a file: two blanks per level, `=` of neighbouring lines in one column, comments after code as well.
-// Only blanks change: lines, line ends and comments stay as they are; nothing is joined or broken into lines.
+// The canonical HCL layout: two spaces per level, with the `=` signs and trailing comments of adjacent lines aligned.
+// Only spaces change. Lines, line endings and comments are preserved, and lines are never joined or split.
 
 import { Diagnostics, parseHcl } from '#hcl';
 import { bracketChange, joinTokens } from './spacing.ts';
@@ -18,7 +18,7 @@ interface Line {
   readonly end: string;
 }
 
-/** Throws an AppError with file, line and column when the text does not parse. */
+/** Formats HCL source in the canonical layout. @throws AppError with file, line and column if it does not parse */
 export function jobFormat(source: string, filename = 'input'): string {
   const diagnostics = new Diagnostics();
   parseHcl({ name: filename, text: source }, { diagnostics, syntax: 'native' });

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: MPL-2.0
-// Where a blank stands between two tokens of a line.
+// Decides where the formatter puts a space between two tokens.
 
 import type { Token } from './tokens.ts';
 
 /** What a sign, not a subtraction, follows. Anything else ends a value. */
 const beforeSign: ReadonlySet<string> = new Set('( { [ = : , ? + * / % - == != > >= < <= && || !'.split(' '));
 
-/** How many more brackets are open after the token. */
+/** Returns the change in bracket depth that a token causes: 1, -1 or 0. */
 export function bracketChange(token: Token): number {
   if (token.kind === 'sequence') return 1;
   if (token.kind === 'sequence-end') return -1;
@@ -19,7 +19,9 @@ function isOperator(token: Token | undefined, text: string): boolean {
   return token?.kind === 'operator' && token.text === text;
 }
 
-/** `before` is the token before `left`: it tells a sign from a subtraction. */
+/**
+ * Whether a space belongs between two tokens. `before` precedes `left`, and distinguishes a sign from a subtraction.
+ */
 export function needsBlank(left: Token, right: Token, before: Token | undefined): boolean {
   return besidePunctuation(left, right) ?? afterOperator(left, right, before) ?? betweenBrackets(left, right);
 }

@@ -39,7 +39,7 @@ export const encodingFunctions: readonly FunctionSpec[] = [
   }),
 ];
 
-/** Standard alphabet with padding. */
+/** Decodes standard, padded base64. @throws ArgumentError if it is invalid */
 export function decodeBase64(value: string): Buffer {
   if (value.length % 4 === 0 && /^[A-Za-z0-9+/]*={0,2}$/.test(value)) return Buffer.from(value, 'base64');
   throw new ArgumentError(0, 'failed to decode base64 data');

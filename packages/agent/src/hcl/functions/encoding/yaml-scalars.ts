@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What a plain word of a YAML document means. The original reads yes, no, on and off as bools and makes texts of dates.
+// Resolves plain YAML scalars as Nomad does: yes, no, on and off are booleans, and dates become strings.
 
 import type { ScalarTag, Tags } from 'yaml';
 import { LongNumber } from '../../value/long-number.ts';
@@ -65,7 +65,10 @@ function tagged(name: string, accepts: (value: Plain) => boolean): ScalarTag {
 
 const isNumeric = (value: Plain): boolean => typeof value === 'number' || value instanceof LongNumber;
 
-/** Goes with the schema `failsafe`, in which every plain word is a text. */
+/**
+ * YAML tags that resolve plain scalars. Use them with the `failsafe` schema, in which every scalar is otherwise a
+ * string.
+ */
 export const scalarTags: Tags = [
   {
     tag: 'tag:yaml.org,2002:plain',

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What a reader takes for one character.
+// Splits strings into grapheme clusters (user-perceived characters).
 
 const ascii = /^[\x00-\x7f]*$/;
 let segmenter: Intl.Segmenter | undefined;

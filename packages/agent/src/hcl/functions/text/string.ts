@@ -60,7 +60,7 @@ function charged(value: string, budget: Budget): string {
   return value;
 }
 
-/** The last graphemes first. Also what `reverse` does with a string. */
+/** Reverses a string by grapheme cluster, for `strrev` and for `reverse` on strings. */
 export function reverseText(value: string, budget: Budget): string {
   budget.charge(value.length >> 2);
   return splitGraphemes(value).reverse().join('');

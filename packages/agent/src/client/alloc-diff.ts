@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What the servers' work list means for what runs here. Pure.
+// Compares the servers' list of this node's allocations with those that run here. Pure.
 
 /** Allocations by id with the index of the last change that matters to a client (AllocModifyIndex). */
 export type AllocIndexes = ReadonlyMap<string, number>;
@@ -14,12 +14,18 @@ export interface AllocDiff {
   readonly unchanged: readonly string[];
 }
 
-/** Something on the list is older than what is here: the list is, or the servers went back to an earlier state. */
+/**
+ * Whether the servers list an allocation at an older index than the client has, because the list is stale or the state
+ * was restored.
+ */
 export function hasOlder(here: AllocIndexes, listed: AllocIndexes): boolean {
   return [...listed].some(([id, index]) => index < (here.get(id) ?? 0));
 }
 
-/** `backwards`: the servers went back to an earlier state, so what is older counts as well. */
+/**
+ * Compares the client's allocations with the servers' list. With `backwards` (after a restore), older indexes also
+ * count as updates.
+ */
 export function diffAllocs(here: AllocIndexes, listed: AllocIndexes, backwards = false): AllocDiff {
   const added: string[] = [];
   const updated: string[] = [];

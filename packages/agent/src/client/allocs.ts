@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// All allocations of this node. Carries out what the alloc watcher found, and what users and the collector ask for.
+// Manages all allocations on this node: applies the allocation watcher's changes and requests from users and the
+// garbage collector.
 
 import type { Allocation } from '@serai/api';
 import { AppError, type Logger } from '#base';

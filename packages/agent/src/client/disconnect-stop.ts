@@ -1,12 +1,15 @@
 // SPDX-License-Identifier: MPL-2.0
-// Groups with stop_after_client_disconnect end when this node has not heard from the servers for so long.
+// Stops groups with `stop_after_client_disconnect` when the node has been disconnected from the servers for that long.
 
 import type { Allocation } from '@serai/api';
 import { findTaskGroup } from '#model';
 
 const nsPerMs = 1_000_000;
 
-/** Milliseconds of silence after which the allocation must end; undefined: never. */
+/**
+ * Returns how long in milliseconds the client may be disconnected before it stops an allocation, or undefined for no
+ * limit.
+ */
 export function silenceLimitMs(alloc: Allocation): number | undefined {
   const group = findTaskGroup(alloc.Job, alloc.TaskGroup);
   const limit = group?.Disconnect?.StopOnClientAfter ?? group?.StopAfterClientDisconnect ?? null;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// "Something changed": wakes everybody who waits, and keeps nothing.
+// A change notification that wakes all current waiters and keeps no state.
 
 export class Notifier {
   #waiters = new Set<() => void>();

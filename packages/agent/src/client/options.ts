@@ -28,7 +28,7 @@ export interface HostNetworkOptions {
   readonly reservedPorts: string;
 }
 
-/** What is kept back for the host itself. */
+/** The resources that are reserved for the host and not offered to tasks. */
 export interface ReservedOptions {
   readonly cpuMhz: number;
   readonly cores: readonly number[];
@@ -182,7 +182,7 @@ export interface ClientDependencies {
   readonly askNode?: AskNode;
 }
 
-/** Nomad's defaults for everything that has one; what is left is what only the agent knows. */
+/** Default client options, the same as Nomad's. The agent must supply the rest. */
 export const clientDefaults = {
   region: 'global',
   datacenter: 'dc1',

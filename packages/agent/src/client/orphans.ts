@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Processes of tasks that nothing here leads to any more: the client was killed between a start and the note of it, or
-// the note was destroyed. Each task's private directory tells of the process that was started from it.
+// Finds orphaned task processes, left when the client was killed between starting a task and recording it, or when the
+// record was lost. Each task's private directory identifies the process that was started from it.
 
 import { readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';

@@ -33,7 +33,7 @@ export interface DriverFingerprint {
   readonly attributes: Readonly<Record<string, string>>;
 }
 
-/** Where a task's files are. All absolute. */
+/** The absolute paths of a task's directories. */
 export interface TaskPaths {
   /** shared between the tasks of the allocation: `<alloc>/alloc` */
   readonly sharedDir: string;
@@ -53,8 +53,8 @@ export interface TaskPaths {
 }
 
 /**
- * What a task is started with, and each program beside it as well. Worked out once for a start and kept with the task's
- * handle: JSON values only.
+ * The environment, user, mounts, devices and network of a task and of commands run in it. It is computed once per start
+ * and stored with the task's handle, so it may hold only JSON values.
  */
 export interface TaskSetup {
   /** complete environment, nothing is inherited from the agent */
@@ -123,7 +123,7 @@ export interface NamespaceMaker {
   destroy(allocId: string, namespace: NetworkNamespace | null): Promise<void>;
 }
 
-/** What every task starts with, before anybody adds to it. */
+/** The empty task setup, to which hooks add. */
 export const bareSetup: TaskSetup = { env: {}, user: null, mounts: [], devices: [], network: null };
 
 export interface TaskStart extends TaskSetup {
@@ -157,7 +157,7 @@ export interface TaskOwner {
   readonly nodeName: string;
 }
 
-/** Who waits for a start that may take minutes, because something has to be fetched first. */
+/** Cancellation and progress reporting for a task start, which may take minutes if something must be downloaded. */
 export interface StartContext {
   /** aborted when nobody wants the task any more; what can't be undone at once may go on */
   readonly signal: AbortSignal;
@@ -185,7 +185,7 @@ export interface TerminalSize {
   readonly columns: number;
 }
 
-/** A program to be run beside a task, in its surroundings. */
+/** A command to run in a task's environment. */
 export interface TaskExec extends TaskSetup {
   /** program and arguments; the program is looked for as the task's own command is */
   readonly command: readonly string[];
@@ -194,7 +194,7 @@ export interface TaskExec extends TaskSetup {
   readonly paths: Pick<TaskPaths, 'taskDir' | 'localDir'>;
 }
 
-/** What runs beside a task; whoever opened it must `kill` it or see its end. */
+/** A running command in a task. The caller must `kill` it or wait for it to exit. */
 export interface ExecSession {
   /** Errors are swallowed: a program may close its input. Ending it is the end of input, in a terminal as well. */
   readonly stdin: Writable;

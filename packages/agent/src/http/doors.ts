@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What the HTTP module needs from the rest of the agent.
+// The interfaces that the HTTP module needs from the rest of the agent.
 
 import type {
   AgentMember,
@@ -20,7 +20,7 @@ import type { PeerIdentity, TlsStore } from '#pki';
 import type { AgentInsight, RpcCaller } from '#rpc';
 import type { RateOptions } from './request/rates.ts';
 
-/** Who calls, as far as the HTTP layer cares. What they may do is decided by the RPC endpoint. */
+/** The caller of an HTTP request. The RPC endpoint, not the HTTP layer, decides what it may do. */
 export interface Identity {
   /** '' for the anonymous identity */
   readonly accessorId: string;
@@ -46,14 +46,14 @@ export interface Credentials {
 }
 
 /**
- * Throws an AppError (`unauthenticated` or `denied`) when the caller may not come in at all, or not have what this agent
- * answers without a server (`security.here` of the route).
+ * Identifies the caller of a request. It throws an AppError (`unauthenticated` or `denied`) if the caller is not
+ * admitted at all, or lacks the permission for a route that the agent serves itself (`security.here`).
  */
 export interface Authenticator {
   authenticate(credentials: Credentials, route: Route): Identity | Promise<Identity>;
 }
 
-/** Everybody is the anonymous identity: for a region without ACLs. */
+/** An authenticator that treats every caller as anonymous, for a region without ACLs. */
 export const openAuthenticator: Authenticator = { authenticate: () => anonymous };
 
 const anonymous: Identity = { accessorId: '' };
@@ -63,7 +63,7 @@ export interface ModeHealth {
   readonly message?: string;
 }
 
-/** Workers of a server, and their settings. */
+/** Access to a server's scheduler workers and their settings. */
 export interface AgentWorkers {
   list(): SchedulerWorkers;
   readonly config: SchedulerWorkersConfig;
@@ -71,14 +71,14 @@ export interface AgentWorkers {
   configure(wanted: SchedulerWorkersConfig): SchedulerWorkersConfig;
 }
 
-/** Wins over the configuration files until the next reload. */
+/** Settings passed with a reload request. They override the configuration files until the next reload. */
 export interface ReloadOverrides {
   /** only true says anything */
   readonly rpcUpgradeMode?: boolean;
   readonly heartbeatGraceMs?: number;
 }
 
-/** The pool of servers that this agent's server belongs to. */
+/** Operations on the gossip pool of this agent's server. */
 export interface AgentPool {
   /** `error` says which addresses did not answer, and why */
   join(addresses: readonly string[]): Promise<{ readonly joined: number; readonly error: string }>;
@@ -137,10 +137,10 @@ export interface ParseJobRequest {
   readonly canonicalize: boolean;
 }
 
-/** HCL to job, without access to files. Throws an AppError whose message shows the place. */
+/** Parses a job file without file access. It throws an AppError whose message shows the error's position. */
 export type ParseJob = (request: ParseJobRequest) => Promise<Input<JobSpec>> | Input<JobSpec>;
 
-/** What handlers work with. */
+/** The dependencies that route handlers use. */
 export interface Services {
   readonly rpc: RpcCaller;
   readonly agent: AgentInfo;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Every bound of the HTTP listener, with its unit and what happens beyond it. Body limits stand with the routes.
+// The HTTP listener's limits. Request body limits are declared with the routes.
 
 /**
  * Default maximum number of HTTP connections per IP address (`limits.http_max_conns_per_client`, 0 for no limit).

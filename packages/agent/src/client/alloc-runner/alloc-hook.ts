@@ -18,7 +18,7 @@ export interface HookedTask {
   readonly state: TaskState;
 }
 
-/** What an allocation may know of the others on this node. */
+/** What an allocation's hooks may learn about other allocations, such as its predecessor. */
 export interface NeighbourAllocs {
   /** Resolves when the allocation's tasks have ended; at once when it is not on this node. */
   untilTerminal(allocId: string, signal: AbortSignal): Promise<void>;

@@ -26,7 +26,7 @@ export function allocSteps({ tasks, stopping }: AllocView): AllocStep[] {
     .map((task) => ({ kind: 'start', task: task.name }));
 }
 
-/** All tasks are dead: nothing will happen any more. */
+/** Whether all of an allocation's tasks are dead. */
 export function isOver(tasks: readonly TaskView[]): boolean {
   return tasks.every((task) => task.state === 'dead');
 }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What an allocation's runner is made of.
+// The options and dependencies of an allocation runner.
 
 import type { Allocation } from '@serai/api';
 import type { ServiceBook } from '../services/alloc-services.ts';

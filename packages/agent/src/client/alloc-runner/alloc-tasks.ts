@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The tasks of an allocation, as one.
+// Manages an allocation's task runners as a group.
 
 import type { TaskState } from '@serai/api';
 import { AppError } from '#base';

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What an allocation's tasks add up to. Pure.
+// Derives an allocation's client status from its tasks. Pure.
 
 import type { TaskState } from '@serai/api';
 import type { TaskPhase } from '../task/task-view.ts';
@@ -16,7 +16,10 @@ const said = {
   complete: { status: 'complete', description: 'All tasks have completed' },
 } as const;
 
-/** One failed task fails the allocation, also while others are still being stopped. */
+/**
+ * Derives an allocation's client status from its task states. One failed task fails it, even while others are still
+ * stopping.
+ */
 export function clientStatusOf(
   tasks: Iterable<{ readonly phase: TaskPhase; readonly state: Pick<TaskState, 'State' | 'Failed'> }>,
 ): ClientStatus {

@@ -1,9 +1,12 @@
 // SPDX-License-Identifier: MPL-2.0
-// What an allocation tells its deployment. Pure.
+// The deployment status that a client reports for an allocation. Pure.
 
 import type { Allocation, AllocDeploymentStatus } from '@serai/api';
 
-/** A new deployment begins anew; what the servers say of a canary counts. */
+/**
+ * Returns an allocation's deployment status after an update from the servers. A new deployment resets it, and the
+ * servers decide the canary flag.
+ */
 export function afterUpdate(
   known: AllocDeploymentStatus | null,
   { before, now }: { readonly before: Allocation; readonly now: Allocation },

@@ -14,7 +14,7 @@ export interface HealthPolicy {
   readonly useChecks: boolean;
 }
 
-/** undefined: nobody asks for the health of this allocation. */
+/** Returns the rules for judging an allocation's health, or undefined if its health is not needed. */
 export function healthPolicyOf(alloc: Allocation, job: Job, group: TaskGroup): HealthPolicy | undefined {
   const known = alloc.DeploymentStatus?.Healthy;
   if (job.Type !== 'service' || (known !== null && known !== undefined)) return undefined;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Carries an allocation through its hooks.
+// Runs an allocation's hooks.
 
 import { AppError, throughShortage } from '#base';
 import type { AllocSetup } from '../store/alloc-record.ts';
@@ -8,7 +8,10 @@ import type { AllocHook, AllocHookContext } from './alloc-hook.ts';
 /** How long the set-up is tried again while the machine is short of something: then another node may do better. */
 const setupPatience = { attempts: 12, pauseMs: 5_000 };
 
-/** In order; returns what was set up, on top of what there was. @throws AppError of the first that fails */
+/**
+ * Runs the prerun hooks in order, and returns `before` extended with what they set up. @throws AppError of the first
+ * hook that fails
+ */
 export async function prerun(
   hooks: readonly AllocHook[],
   context: AllocHookContext,
@@ -23,7 +26,7 @@ export async function prerun(
   return setup;
 }
 
-/** One after another; a hook that fails does not keep the others from running. */
+/** Runs the prekill or postrun hooks in sequence. A failing hook does not stop the others. */
 export async function runHooks(
   step: 'prekill' | 'postrun',
   hooks: readonly AllocHook[],

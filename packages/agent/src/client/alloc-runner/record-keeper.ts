@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Writes down how an allocation stands, again and again while no disk takes it.
+// Persists an allocation's state, and retries for as long as the write fails.
 
 import type { Clock, Logger, TaskSet } from '#base';
 import type { AllocRecord } from '../store/alloc-record.ts';

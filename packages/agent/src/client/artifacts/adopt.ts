@@ -22,8 +22,8 @@ export interface Adoption {
 const setuidOrSetgid = 0o6000;
 
 /**
- * Returns the first path that was put into the secrets directory, if any, relative to the allocation directory.
- * @throws AppError `invalid` that names the unsafe entry.
+ * Checks a finished download and moves it into the task's directories. Returns the first path placed in the secrets
+ * directory, if any, relative to the allocation directory. @throws AppError `invalid` that names an unsafe entry
  */
 export async function adopt(dir: SafeDir, adoption: Adoption): Promise<string | undefined> {
   await inspect(dir, adoption);

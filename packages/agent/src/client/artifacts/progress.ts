@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Of a long download a task tells now and then how far it is, and that nothing comes. A task keeps ten events, so there are few
-// of them.
+// Reports the progress or stall of a long artifact download as task events. They are infrequent, because a task keeps
+// only ten.
 
 import type { Clock } from '#base';
 
@@ -14,7 +14,7 @@ export interface Progress {
   readonly totalBytes: number | null;
 }
 
-/** Until `stop` is called. */
+/** Periodically reports a download's progress through `tell` until `stop` is called. */
 export function followProgress(
   name: string,
   { clock, tell }: { readonly clock: Clock; readonly tell: (text: string) => void },

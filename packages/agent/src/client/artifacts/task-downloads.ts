@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What a client gets artifacts with.
+// Builds the artifact downloader that a client uses.
 
 import type { Downloader } from '#artifact';
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The Consul of this machine, as a client uses it.
+// Builds the client's integration with the local Consul agent.
 
 import type { Clock, Logger, Startable } from '#base';
 import { consulFingerprinter } from '../fingerprint/detectors/consul.ts';

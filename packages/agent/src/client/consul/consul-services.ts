@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Keeps what this node offers the same in the Consul of this machine: registered while its tasks run, removed when they end, also those
-// that an earlier agent has left there.
+// Syncs this node's services to the local Consul agent. They are registered while their tasks run and removed
+// afterwards, including those that an earlier agent process left behind.
 
 import { AppError, type Clock, type Logger, TaskSet } from '#base';
 import type { CheckOutcome } from '../checks/check-state.ts';

@@ -5,7 +5,7 @@ import { formatDuration, type ServiceCheck } from '@serai/api';
 import type { PlannedCheck } from '../checks/planned-check.ts';
 import type { PlannedService } from '../services/service-plan.ts';
 
-/** IDs of services that come from allocations begin so: only these are ever removed. */
+/** Prefix of the Consul service IDs that come from allocations. Only services with it are ever removed. */
 export const ownPrefix = '_nomad-task-';
 /** Longer than an interval by this much, in nanoseconds: a script may take its time. */
 const ttlSlackNs = 31e9;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The machine's devices as its node offers them: those of one kind together.
+// Fingerprints the machine's devices, grouped by kind.
 
 import { make, NodeDevice, NodeDeviceResource } from '@serai/api';
 import type { Device, DeviceSource } from '#drivers';

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Agent.*: log, profiles and machine of the agent that runs this client.
+// Agent.*: the logs, profiles and host data of the agent that runs this client.
 
 import { Agent_Host, Agent_Monitor, Agent_Profile } from '@serai/api';
 import type { Clock } from '#base';

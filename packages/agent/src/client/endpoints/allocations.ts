@@ -77,7 +77,7 @@ export function registerAllocations(router: Router, deps: AllocationsDependencie
     );
 }
 
-/** A call for another node must not be answered by this one. */
+/** Rejects an RPC that is addressed to another node. @throws AppError `not-found` */
 export function checkNode(asked: string, own: string): void {
   if (asked !== '' && asked !== own) throw new AppError('not-found', `this is node "${own}", not "${asked}"`);
 }

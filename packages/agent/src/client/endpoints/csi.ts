@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// CSI.*: servers ask the plugins of this node.
+// CSI.*: RPCs with which servers call this node's CSI plugins.
 
 import { type CSISnapshot, CSISnapshot as CSISnapshotSchema, csiCalls, make } from '@serai/api';
 import { AppError } from '#base';

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// One program beside a task as a streaming call sees it: frames in, frames out, and the end of either side ends both.
+// Connects an exec session to a streaming RPC. When either side ends, both do.
 
 import type { Readable, Writable } from 'node:stream';
 import type { ExecInput } from '@serai/api';
@@ -9,7 +9,10 @@ import type { RpcStream } from '#rpc';
 /** Maximum number of output bytes in one exec frame, before base64 encoding. Larger output is split. */
 export const maxExecFrameBytes = 64 * 1024;
 
-/** Returns when the program has ended and the caller knows, or when the caller is gone; then nothing of it runs. */
+/**
+ * Serves an exec session over a stream. Returns once the exit code was sent, or once the caller has disconnected and
+ * the process was killed.
+ */
 export async function serveExec(
   session: ExecSession,
   stream: RpcStream,

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Allocations.Exec: a program beside a task, for somebody who looks at it. A job's actions are such programs.
+// Allocations.Exec: runs an interactive command or a job action in a task.
 
 import { type Allocation, Allocations_Exec, type RequestOf } from '@serai/api';
 import { AppError, type Logger } from '#base';

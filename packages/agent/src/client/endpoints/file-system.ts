@@ -19,7 +19,7 @@ import { FrameWriter } from '../files/frame-writer.ts';
 import { readLog } from '../files/log-reader.ts';
 import type { Timed } from './timed.ts';
 
-/** A quiet stream says so this often. */
+/** Interval in milliseconds between heartbeats on an idle file stream. */
 export const heartbeatMs = 1_000;
 /**
  * Maximum number of concurrent file streams on a client, each holding a file and up to 64 KiB. Further ones are

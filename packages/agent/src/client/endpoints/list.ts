@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Everything that a node answers, in one list.
+// The list of all RPC endpoints that a client serves.
 
 import type { HostStats } from '@serai/api';
 import type { Clock, Logger, Metrics } from '#base';

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// An allocation's files as users may see them: everything but what is in the tasks' secrets, of which names and sizes are told.
+// An allocation's files as the API exposes them. For files in the tasks' secrets directories, only names and sizes are
+// shown.
 
 import { type FileHandle, readlink } from 'node:fs/promises';
 import type { AllocFileInfo } from '@serai/api';

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: MPL-2.0
 
-/** Bytes looked at. */
+/** Number of bytes at the start of a file that are used to detect its content type. */
 export const sniffBytes = 512;
 
-/** Text or not: a task's files are never given a type that a browser would run. */
+/** Classifies a file as plain text or binary. A task's files never get a type that a browser would execute. */
 export function sniffContentType(head: Uint8Array): string {
   const text = new TextDecoder('utf-8', { fatal: true });
   if (head.includes(0)) return 'application/octet-stream';

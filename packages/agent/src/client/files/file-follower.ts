@@ -11,7 +11,7 @@ import { Notifier } from '../notifier.ts';
  * later chunks.
  */
 export const maxPieceBytes = 64 * 1024;
-/** How often a quiet file is looked at, for file systems that don't tell of changes. */
+/** Interval in milliseconds at which a followed file is polled, for file systems without change notifications. */
 export const pollMs = 200;
 
 export type FilePiece =

@@ -26,8 +26,8 @@ export interface LogPosition {
 }
 
 /**
- * Where to begin: `offset` bytes from the start of the oldest file, or back from the end of the newest. Back by nothing
- * is the start of the newest file, as in Nomad, whose clients follow logs so.
+ * Finds where to start reading a rotated log: `offset` bytes from the start of the oldest file, or back from the end of
+ * the newest. An offset of 0 from the end is the start of the newest file, as in Nomad, whose clients rely on that.
  */
 export function findPosition(
   files: readonly LogFile[],

@@ -26,7 +26,10 @@ export interface LogPiece {
 
 const logDir = 'alloc/logs';
 
-/** Yields undefined when there is nothing new for now, at most every poll: time for a heartbeat. */
+/**
+ * Reads and follows a task's log across its rotated files. It yields undefined when there is nothing new, at most once
+ * per poll, so that the caller can send a heartbeat.
+ */
 export async function* readLog(
   options: LogReaderOptions,
   clock: Clock,

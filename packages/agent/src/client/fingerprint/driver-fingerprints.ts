@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Asks the drivers how they are, again and again.
+// Periodically fingerprints the task drivers and their health.
 
 import { type DriverInfo, isolationAttribute } from '@serai/api';
 import { AppError, type Clock, type Logger } from '#base';

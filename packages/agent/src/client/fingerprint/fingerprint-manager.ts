@@ -8,7 +8,7 @@ import type { DriverChange, DriverFingerprints, DriverState } from './driver-fin
 import { type Fingerprint, type Fingerprinter, mergeFingerprints } from './fingerprinter.ts';
 import { nameFilter } from './name-filter.ts';
 
-/** How often drivers are asked for their health. */
+/** Interval in milliseconds between driver fingerprints. */
 export const driverPeriodMs = 30_000;
 
 export interface FingerprintDependencies {

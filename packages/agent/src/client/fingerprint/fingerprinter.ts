@@ -5,7 +5,10 @@ import type { NetworkResource, NodeDeviceResource, NodeNetworkResource } from '@
 import type { HostReader } from '../host/host-reader.ts';
 import type { ClientOptions } from '../options.ts';
 
-/** What was detected; what is missing says nothing. */
+/**
+ * The facts that one fingerprinter detected about the machine. An absent field leaves other fingerprinters' results
+ * unchanged.
+ */
 export interface Fingerprint {
   /** node attributes, e.g. `kernel.name: "linux"` */
   readonly attributes?: Readonly<Record<string, string>>;
@@ -35,7 +38,7 @@ export interface Fingerprinter {
   detect(context: FingerprintContext): Promise<Fingerprint>;
 }
 
-/** All that was detected, as one. Networks are added to each other; a later number replaces an earlier one. */
+/** Merges fingerprints into one. Attributes and networks are combined, and later values replace earlier ones. */
 export function mergeFingerprints(parts: Iterable<Fingerprint>): Fingerprint {
   let merged: Fingerprint = {};
   for (const part of parts) {

@@ -1,7 +1,10 @@
 // SPDX-License-Identifier: MPL-2.0
 // The allow and deny lists of the `options` map, under their present and their old names.
 
-/** Which names of a kind ("driver", "fingerprint") may be used. No allow list: all that are not denied. */
+/**
+ * Returns a predicate for the allowed names of a kind ("driver", "fingerprint"). Without an allowlist, all that are not
+ * on the denylist are allowed.
+ */
 export function nameFilter(
   options: Readonly<Record<string, string>>,
   kind: string,

@@ -26,7 +26,10 @@ export interface CollectionPlan {
   readonly reason: string;
 }
 
-/** Too many allocations: down to the limit. Disk too full: one at a time, and then look again. */
+/**
+ * Chooses the finished allocations to garbage collect. If there are too many, enough to reach the limit. If the disk is
+ * too full, one at a time.
+ */
 export function planCollection(
   allocs: readonly CollectableAlloc[],
   disk: DiskState,

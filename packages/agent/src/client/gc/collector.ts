@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Removes what ended allocations left behind, when room gets scarce or somebody asks.
+// The client's garbage collector: removes what finished allocations left behind, when space runs low or on request.
 
 import { type Clock, type Logger, TaskSet } from '#base';
 import type { Allocs } from '../allocs.ts';

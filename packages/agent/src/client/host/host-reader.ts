@@ -13,7 +13,7 @@ export interface HostAddress {
   readonly internal: boolean;
 }
 
-/** Sizes in bytes. */
+/** A file system's capacity and usage. Sizes are in bytes. */
 export interface FileSystemUsage {
   readonly size: number;
   readonly free: number;

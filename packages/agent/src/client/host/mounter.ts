@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Mounts by the machine's own programs, which know its kernel and its rules.
+// Mounts file systems with the host's own commands, which know its kernel and its rules.
 
 import { readFileSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
@@ -9,7 +9,7 @@ import type { Supervisor } from '#supervisor';
 /** CAP_SYS_ADMIN, as a bit of what /proc tells. */
 const mountRight = 1n << 21n;
 
-/** @param status /proc/self/status */
+/** Whether this process has the capability to mount file systems. @param status the contents of /proc/self/status */
 export function mayMount(status: string): boolean {
   const [, effective = '0'] = /^CapEff:\s*([0-9a-f]+)/m.exec(status) ?? [];
   return (BigInt(`0x${effective}`) & mountRight) !== 0n;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The real machine.
+// The HostReader implementation for the real machine.
 
 import { open, readdir, stat, statfs } from 'node:fs/promises';
 import { hostname, machine, networkInterfaces, release, type } from 'node:os';

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Replaces the identities of a running task before they expire, and tells the task as its job says.
+// Renews a running task's workload identities before they expire, and notifies the task according to their
+// `change_mode`.
 
 import type { WorkloadIdentity } from '@serai/api';
 import { AppError, type Clock, type Logger, type Random } from '#base';
@@ -22,14 +23,16 @@ const renewSpread = 0.1;
 const leastPauseMs = 1_000;
 const nsPerMs = 1e6;
 
-/** undefined: none of them expires */
+/**
+ * Returns the delay in milliseconds until a task's workload identities must be renewed, or undefined if none expires.
+ */
 export function renewAfterMs(identities: readonly WorkloadIdentity[], random: number): number | undefined {
   const lives = identities.flatMap(({ TTL }) => (TTL ? [TTL / nsPerMs] : []));
   if (lives.length === 0) return undefined;
   return Math.max(leastPauseMs, Math.min(...lives) * (renewAt + random * renewSpread));
 }
 
-/** Until the process has ended. */
+/** Keeps renewing a task's workload identities until its process exits. */
 export async function renewIdentities(
   context: TaskContext,
   run: TaskRun,

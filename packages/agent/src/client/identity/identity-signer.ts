@@ -59,7 +59,10 @@ export class IdentitySigner {
   }
 }
 
-/** Servers of Nomad send the identities of its tasks with an allocation; ours sign them when a task asks. */
+/**
+ * Whether an allocation came from a Nomad server, which includes signed identities with it. Serai's servers sign them
+ * on request.
+ */
 export const isFromNomad = ({ SignedIdentities }: Pick<Allocation, 'SignedIdentities'>): boolean =>
   Object.keys(SignedIdentities ?? {}).length > 0;
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// The task API: a socket in the secrets directory of each task that leads to this agent's HTTP API. Who can open it still
-// has to show a token.
+// The Task API: a Unix socket in each task's secrets directory that leads to the agent's HTTP API. Callers still need a
+// token.
 
 import { constants } from 'node:fs';
 import { type FileHandle, lchown, open, unlink } from 'node:fs/promises';

@@ -9,15 +9,15 @@ import { taskEnv } from '../task/env-builder.ts';
 import type { TaskContext } from '../task-runner/task-hook.ts';
 import type { IdentitySigner } from './identity-signer.ts';
 
-/** Those that it gets in a file or in a variable. */
+/** Returns the workload identities that a task receives in a file or an environment variable. */
 export function askedIdentities({ Identity, Identities }: Task): readonly WorkloadIdentity[] {
   const all = [...(Identity ? [Identity] : []), ...(Identities ?? [])];
   return all.filter(({ Env, File }) => Env || File);
 }
 
 /**
- * Writes new ones where the task looks for them, and returns its variables.
- * @throws AppError when one can't be had: the task must not start without it.
+ * Has a task's workload identities signed, writes their files and returns their environment variables. @throws AppError
+ * if one is unavailable, since the task must not start without it
  */
 export async function issueIdentities(
   context: TaskContext,

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What a client makes networks with, and how it tells which ones it can make.
+// Builds the client's allocation networking and its fingerprinters.
 
 import type { Logger } from '#base';
 import { AllocNetworks, NetworkScout } from '#network';

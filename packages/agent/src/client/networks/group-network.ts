@@ -15,8 +15,8 @@ export interface GroupNetworkInput extends Omit<TaskEnvInput, 'task' | 'paths'> 
 }
 
 /**
- * undefined: its tasks are on the network of the host, with its names.
- * @throws AppError that names the task whose driver can't join it, or what is wrong with the network.
+ * Returns the network that a group requests, or undefined if its tasks use the host's network and DNS. @throws AppError
+ * if the network is invalid or a task's driver can't join it
  */
 export function networkRequest(input: GroupNetworkInput): NetworkRequest | undefined {
   const { alloc, group } = input;

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// A node that runs no jobs, and so is there for the catalog alone, is gone with its agent. One that can run jobs is waited for.
+// Removes a catalog-only node when its agent leaves. A node that can run jobs stays registered, since it is expected
+// back.
 
 import { make, type Node, Node_Deregister } from '@serai/api';
 import { AppError, type Logger } from '#base';

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Metadata that is set while the node runs. It lies over that of the configuration and outlives the agent.
+// Dynamic node metadata, which is set at run time. It overrides the configured metadata and persists across agent
+// restarts.
 
 import { readFile } from 'node:fs/promises';
 import { AppError, writeFileAtomic } from '#base';
@@ -10,7 +11,7 @@ export const maxDynamicKeys = 256;
 export const maxDynamicLength = 1_024;
 
 export type Meta = Readonly<Record<string, string>>;
-/** null: the key of the configuration is taken away */
+/** Changes to a node's metadata. A null value removes a key that the configuration sets. */
 export type MetaChanges = Readonly<Record<string, string | null>>;
 
 /** As for keys of the configuration: what a constraint can name. */

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The token by which servers let this node in as long as they do not know it.
+// The introduction token, with which servers admit a node that they don't know yet.
 
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -7,10 +7,13 @@ import type { Node } from '@serai/api';
 import { AppError } from '#base';
 import type { ClientDependencies, ClientOptions } from '../options.ts';
 
-/** With Nomad's name; for tools that bring it when they make the machine. */
+/** Name of the file in which provisioning tools put a client's introduction token, the same as in Nomad. */
 export const introductionFile = 'intro_token.jwt';
 
-/** '' : there is none. The file is read anew each time: it may come while the servers still refuse. */
+/**
+ * Returns the node's introduction token, or '' if there is none. The file is reread each time, since it may appear
+ * while the servers still reject the node.
+ */
 export async function introductionOf(
   { Name: name, NodePool: pool }: Pick<Node, 'Name' | 'NodePool'>,
   { introToken, stateDir }: Pick<ClientOptions, 'introToken' | 'stateDir'>,

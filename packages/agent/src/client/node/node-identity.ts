@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Who this node is: an id that servers and users see, and a secret that proves it. Both live in the state directory and
-// stay the same over restarts.
+// The node's identity: a public ID and a secret that proves it. Both are stored in the state directory and survive
+// restarts.
 
 import { chmod, readFile, stat } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -13,7 +13,9 @@ export interface NodeIdentity {
 
 const uuid = /^[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}$/;
 
-/** Reads the identity, or makes a new one. @throws AppError when a file holds something else than an id. */
+/**
+ * Loads the node's ID and secret, creating them if necessary. @throws AppError if a file does not contain a valid ID
+ */
 export async function loadNodeIdentity(stateDir: string, random: Random): Promise<NodeIdentity> {
   await makeDurableDirectory(stateDir, 0o700);
   // a directory that existed before may be open to others
@@ -24,7 +26,7 @@ export async function loadNodeIdentity(stateDir: string, random: Random): Promis
   };
 }
 
-/** For what needs it before the client runs. */
+/** Loads or creates the node's ID, for code that needs it before the client starts. */
 export async function nodeIdOf(stateDir: string, random: Random): Promise<string> {
   return (await loadNodeIdentity(stateDir, random)).nodeId;
 }

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: MPL-2.0
-// How long to wait before asking the servers again. Pure; `base` to `2 × base` everywhere, so that a cluster of clients
-// does not return at the same moment.
+// Backoff for a client's calls to the servers. Delays are jittered between `base` and `2 × base`, so that clients don't
+// all retry at once. Pure.
 
 import type { Random } from '#base';
 
-/** Milliseconds of the shortest wait of each kind; the longest is twice as long. */
+/** The client's base retry delays in milliseconds, by kind of call. Jitter makes them up to twice as long. */
 export const retryMs = {
   /** no server known or reachable at the start */
   noServer: 1_000,
@@ -21,19 +21,22 @@ export const retryMs = {
   reregister: 5_000,
 } as const;
 
-/** A server that has not taken a report after this, in milliseconds, is left for another one. */
+/** Time in milliseconds that a server has to accept a client's report before another server is tried. */
 export const serverPatienceMs = 5_000;
 
 export function spread(baseMs: number, random: Pick<Random, 'float'>): number {
   return baseMs * (1 + random.float());
 }
 
-/** After so many failures in a row: soon at first, since another server may take over at once. */
+/**
+ * Returns the exponential backoff in milliseconds after consecutive failures. It starts short, since another server may
+ * take over immediately.
+ */
 export function backoffMs(longestMs: number, failures: number): number {
   return Math.min(longestMs, retryMs.first * 2 ** (failures - 1));
 }
 
-/** A dev agent talks to itself: a second is enough for everything. */
+/** Retry delay in milliseconds for a dev agent, which talks only to itself. */
 export const devRetryMs = 250;
 
 /** Just missed: the server's grace period is still running. */
@@ -46,7 +49,10 @@ export interface HeartbeatRetryInput {
   readonly random: Pick<Random, 'float'>;
 }
 
-/** After a heartbeat that failed: soon while the TTL can still be kept, else spread out. */
+/**
+ * Returns the delay in milliseconds before retrying a failed heartbeat: short while the TTL can still be met, otherwise
+ * spread out.
+ */
 export function heartbeatRetryMs({ expiresMs, nowMs, random }: HeartbeatRetryInput): number {
   if (expiresMs === undefined) return spread(retryMs.heartbeatFar, random);
   const leftMs = expiresMs - nowMs;
@@ -56,7 +62,10 @@ export function heartbeatRetryMs({ expiresMs, nowMs, random }: HeartbeatRetryInp
   return Math.min(high, Math.max(low, Math.abs(leftMs) * random.float()));
 }
 
-/** First heartbeat: servers see 50 new clients per second at most, the last one after 10 s. */
+/**
+ * Returns a random delay in milliseconds for a client's first heartbeat. It spreads clients at about 50 per second,
+ * over at most 10 s.
+ */
 export function firstHeartbeatMs(nodes: number, random: Pick<Random, 'float'>): number {
   return Math.min(10_000, nodes * 20) * random.float();
 }

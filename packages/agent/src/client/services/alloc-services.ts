@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// The services of one allocation: offered while their tasks are ready, checked meanwhile, taken back before the tasks
-// end. Told of every change of the allocation and of its tasks; decides anew each time.
+// The services of one allocation: registered and health-checked while their tasks are ready, and deregistered before
+// the tasks stop. They are re-evaluated on every change to the allocation or its tasks.
 
 import type { Allocation, CheckQueryResult, Node, ServiceCheckState } from '@serai/api';
 import type { Semaphore } from '#base';
@@ -24,7 +24,7 @@ import { isReady } from './service-readiness.ts';
  */
 export const maxWithdrawMs = 1_000;
 
-/** What all allocations of a node share. */
+/** The service registration dependencies that all allocations on a node share. */
 export interface ServiceBook {
   readonly sync: Pick<RegistrationSync, 'set' | 'untilRemoved'>;
   readonly slots: Semaphore;
@@ -34,7 +34,7 @@ export interface ServiceBook {
   readonly consul?: ConsulBook | undefined;
 }
 
-/** A Consul that knows what this node offers. */
+/** Registers this node's services and checks with an external Consul agent. */
 export interface ConsulBook {
   /** All that the allocation offers from now on. */
   set(allocId: string, services: readonly PlannedService[]): void;
@@ -46,7 +46,7 @@ export interface ConsulBook {
   report(check: PlannedCheck, outcome: CheckOutcome): Promise<void>;
 }
 
-/** The allocation that these are the services of. */
+/** The view of an allocation that its services need. */
 export interface ServedAlloc {
   readonly region: string;
   readonly node: () => Node;

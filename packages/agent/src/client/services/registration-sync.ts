@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Keeps the servers' list of this node's services the same as ours. What could not be said is said again; everything is
-// after the servers lost sight of this node, and now and then all the same: they may have been restored from a snapshot.
+// Syncs this node's service registrations to the servers, retrying failures. Everything is resent after the servers
+// lose contact with the node, and periodically in case they were restored from a snapshot.
 
 import {
   make,
@@ -19,7 +19,10 @@ export const maxRegistrationsPerCall = 100;
  * Maximum total length in JSON characters of the service registrations in one RPC. A larger registration is sent alone.
  */
 export const maxCallLength = 256 * 1024;
-/** Everything is said again after this, or up to twice as long. What the servers know costs them no write. */
+/**
+ * Minimum interval in milliseconds between full resyncs of service registrations, jittered up to twice that. Unchanged
+ * registrations cause no write.
+ */
 export const repeatAfterMs = 10 * 60_000;
 /** Timeout in milliseconds for an RPC that syncs service registrations. After it, the call is retried. */
 const callTimeoutMs = 30_000;

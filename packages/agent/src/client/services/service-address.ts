@@ -26,7 +26,10 @@ export interface AddressInput {
   readonly nodeAddress: string;
 }
 
-/** @throws AppError that says which label or mode can't be used. */
+/**
+ * Resolves the host and port of a service or check from its address mode. @throws AppError that names the invalid label
+ * or mode
+ */
 export function serviceAddress(input: AddressInput): ServiceAddress {
   switch (input.mode) {
     case 'alloc':

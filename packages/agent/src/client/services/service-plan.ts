@@ -52,7 +52,10 @@ const nowhere: DriverNetwork = { address: '', advertised: false, ports: {} };
 /** Name after interpolation. */
 const serviceName = /^[a-zA-Z0-9]([a-zA-Z0-9-]{0,61}[a-zA-Z0-9])?$/;
 
-/** @throws AppError that names the service and what is wrong with it. */
+/**
+ * Returns an allocation's services, interpolated and with their addresses and checks. @throws AppError that names the
+ * invalid service
+ */
 export function planServices(input: ServicePlanInput): PlannedService[] {
   const { group } = input;
   const ofGroup = group.Services ?? [];

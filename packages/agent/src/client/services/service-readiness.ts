@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// May a service be found yet, and still? Pure.
+// Decides whether a service should currently be registered. Pure.
 
 import type { TaskView } from '../task/task-view.ts';
 
@@ -12,9 +12,9 @@ export interface ReadinessInput {
 }
 
 /**
- * A task's service: while the task runs, so not between two starts. A group's: from when all tasks that last have run
- * once until the first of them is told to end for good, and while one of its main tasks runs: between two starts of its
- * only one nobody listens.
+ * Whether a service should be registered. A task's service is while the task runs, but not between restarts. A group's
+ * service is from when all long-running tasks have started once until the first is told to stop for good, and only
+ * while a main task runs.
  */
 export function isReady({ tasks, task, stopping }: ReadinessInput): boolean {
   if (task !== undefined) {

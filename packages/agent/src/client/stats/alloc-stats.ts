@@ -5,7 +5,7 @@ import type { AllocResourceUsage, ResourceUsage, TaskResourceUsage } from '@sera
 import { AppError } from '#base';
 import type { AllocRunner } from '../alloc-runner/alloc-runner.ts';
 
-/** Of one task, or of all that run (name ""). */
+/** Returns the resource usage of one task, or of all running tasks if `taskName` is "". */
 export async function allocUsage(runner: AllocRunner, taskName: string): Promise<AllocResourceUsage> {
   const wanted = taskName === '' ? [...runner.tasks.values()] : [runner.task(taskName)];
   const tasks: Record<string, TaskResourceUsage> = {};

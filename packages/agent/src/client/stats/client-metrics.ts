@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// nomad.client.*: what is promised, what is used, how many allocations there are.
+// The nomad.client.* metrics: allocated resources, used resources and allocation counts.
 
 import type { HostStats, Node, TaskResourceUsage } from '@serai/api';
 import type { Labels, Metrics } from '#base';
@@ -18,7 +18,7 @@ export function nodeLabels(node: Node, status: string, eligibility: string): Lab
   };
 }
 
-/** MHz and MB promised to allocations that have not ended. */
+/** Sums the CPU (MHz), memory and disk (MB) allocated to unfinished allocations. */
 export function allocatedResources(runners: readonly AllocRunner[]): {
   cpu: number;
   memory: number;

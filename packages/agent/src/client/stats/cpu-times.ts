@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // /proc/stat: what each core did since the machine started. Pure.
 
-/** In clock ticks. */
+/** The cumulative times of one CPU core, in clock ticks. */
 export interface CpuTimes {
   readonly user: number;
   readonly system: number;
@@ -9,7 +9,7 @@ export interface CpuTimes {
   readonly total: number;
 }
 
-/** Per core ("cpu0", …), without the sum of all. */
+/** Parses /proc/stat into times per core ("cpu0", …), without the total. */
 export function parseCpuTimes(text: string): Map<string, CpuTimes> {
   const out = new Map<string, CpuTimes>();
   for (const line of text.split('\n')) {
@@ -30,7 +30,7 @@ export function parseCpuTimes(text: string): Map<string, CpuTimes> {
   return out;
 }
 
-/** Shares of the time between two samples, in percent; without an earlier one: since the machine started. */
+/** Returns CPU usage percentages between two samples, or since boot if there is no earlier one. */
 export function cpuPercent(
   before: CpuTimes | undefined,
   now: CpuTimes,

@@ -8,7 +8,9 @@ import type { ClientOptions } from '../options.ts';
 import { nodeLabels, publishAllocated, publishCounts, publishHost, publishTask } from './client-metrics.ts';
 import type { HostStatsCollector } from './host-stats.ts';
 
-/** Counters of an allocation that has ended stay so long, in milliseconds, so that a scraper sees how it ended. */
+/**
+ * Time in milliseconds for which a finished allocation's counters are kept, so that a scraper sees their final values.
+ */
 export const endedCountersMs = 120_000;
 
 export interface PublisherDependencies {

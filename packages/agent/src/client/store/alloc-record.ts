@@ -13,7 +13,7 @@ import { AppError } from '#base';
 import { bareSetup, type TaskSetup } from '#drivers';
 import type { RestartHistory } from '../task/restart-policy.ts';
 
-/** A start of a task by its driver. */
+/** The persisted record of one start of a task by its driver, with the handle for reattaching. */
 export interface DriverTaskRecord {
   readonly id: string;
   readonly driver: string;
@@ -60,12 +60,12 @@ export function encodeRecord(record: AllocRecord, sequence?: number): string {
   return `${magic}${digest(body)}\n${body}\n`;
 }
 
-/** @throws AppError that says what is wrong with the text. */
+/** Parses a stored allocation record. @throws AppError that describes the damage */
 export function decodeRecord(text: string): AllocRecord {
   return decodeStoredRecord(text).record;
 }
 
-/** @throws AppError that says what is wrong with the text. */
+/** Parses a stored allocation record with its sequence number. @throws AppError that describes the damage */
 export function decodeStoredRecord(text: string): StoredRecord {
   const end = text.indexOf('\n');
   const header = text.slice(0, Math.max(0, end));

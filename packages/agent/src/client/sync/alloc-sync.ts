@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Tells the servers how allocations go. Several changes of an allocation become one; what could not be sent is kept.
+// Reports allocation statuses to the servers. Several changes to one allocation are coalesced, and failed reports are
+// retried.
 
 import type { Allocation } from '@serai/api';
 import { make, Node_UpdateAlloc } from '@serai/api';
@@ -8,9 +9,11 @@ import type { RpcCaller } from '#rpc';
 import { backoffMs, retryMs, serverPatienceMs, spread } from '../node/retry.ts';
 import { Notifier } from '../notifier.ts';
 
-/** How long changes that nobody waits for (events) are collected. */
+/** Time in milliseconds for which non-urgent allocation changes, such as events, are batched. */
 export const syncTickMs = 200;
-/** How long urgent changes are collected: those of one moment (two tasks of a group) travel together. */
+/**
+ * Time in milliseconds for which urgent allocation changes are batched, so that simultaneous ones are sent together.
+ */
 export const urgentTickMs = 1;
 /** Maximum number of allocation updates in one RPC. The rest is sent in the next. */
 export const maxUpdatesPerCall = 128;

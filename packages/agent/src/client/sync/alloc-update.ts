@@ -4,7 +4,10 @@ import type { Allocation } from '@serai/api';
 import { Allocation as AllocationSchema, make } from '@serai/api';
 import type { AllocRunner } from '../alloc-runner/alloc-runner.ts';
 
-/** What the client tells of an allocation: status, task states, health. The rest is the servers' own. */
+/**
+ * Builds the partial allocation that a client reports: status, task states and health. The servers own the other
+ * fields.
+ */
 export function allocUpdateOf(runner: AllocRunner): Allocation {
   const { status, description } = runner.status;
   return make(AllocationSchema, {

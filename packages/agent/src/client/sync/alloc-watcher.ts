@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Follows the work list that the servers keep for this node, and hands every change on.
+// Watches the servers' list of this node's allocations and passes on every change.
 
 import type { Allocation } from '@serai/api';
 import { Alloc_GetAllocs, make, Node_GetClientAllocs } from '@serai/api';

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Carries a task through its hooks: before each start, beside its process, and after its end.
+// Runs a task's hooks: before each start, while its process runs, and after it exits.
 
 import { AppError, isShortage } from '#base';
 import { bareSetup, type TaskSetup } from '#drivers';
@@ -67,7 +67,10 @@ export class HookRunner {
   }
 }
 
-/** What can be told from the job alone, for a task whose record does not say what it was started with. */
+/**
+ * Reconstructs a task's setup from its job alone, for a task whose record does not include the setup it was started
+ * with.
+ */
 export async function setupFromJob(context: TaskContext): Promise<TaskSetup> {
   const env = ownEnv(context);
   return { ...bareSetup, env, user: await userOf(context, env) };
@@ -86,7 +89,7 @@ function ownEnv(context: TaskContext): TaskSetup['env'] {
   return buildTaskEnv({ ...context, paths: visiblePaths(paths, driver.capabilities.fsIsolation) }).env;
 }
 
-/** Worth another try by the restart policy: the cause may go away by itself. */
+/** Whether a task's start error may be temporary, so that its restart policy applies. */
 export function isRecoverable(error: AppError): boolean {
   return ['unavailable', 'timeout', 'limit'].includes(error.code) || isShortage(error);
 }

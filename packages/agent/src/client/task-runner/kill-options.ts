@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// How long and with which signal a task may say good-bye. Pure.
+// The kill signal and kill timeout of a task. Pure.
 
 import type { Task } from '@serai/api';
 

@@ -7,7 +7,7 @@ import type { TaskSetup, TaskStart } from '#drivers';
 import { taskEnv } from '../task/env-builder.ts';
 import type { TaskContext } from './task-hook.ts';
 
-/** @throws AppError with what the driver says about the `config` block. */
+/** Builds the request with which a driver starts a task. @throws AppError if the driver rejects the `config` block */
 export function startRequest(context: TaskContext, setup: TaskSetup, random: Random): TaskStart {
   const { task, driver, alloc, job, group, node, paths } = context;
   const env = taskEnv(setup.env, context);

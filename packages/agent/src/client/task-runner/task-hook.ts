@@ -9,7 +9,10 @@ import type { ExecSession, TaskDriver, TaskExec, TaskPaths, TaskSetup } from '#d
 import type { AllocDir } from '../task/alloc-dir.ts';
 import type { TaskHappening } from '../task/task-events.ts';
 
-/** A task, and where it is. What else a hook needs it is built with (hooks/list.ts). */
+/**
+ * The task, allocation and node that a task hook works on. Other dependencies are passed when the hook is built
+ * (hooks/list.ts).
+ */
 export interface TaskContext {
   readonly alloc: Allocation;
   readonly job: Job;

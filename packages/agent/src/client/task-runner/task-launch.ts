@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Gets a task its process: by its hooks and its driver, or back from a former life of the agent. Hooks go on beside it.
+// Starts a task's process through its hooks and driver, or reattaches to it after an agent restart. Hooks keep running
+// alongside it.
 
 import type { Allocation } from '@serai/api';
 import { AppError, type Logger } from '#base';

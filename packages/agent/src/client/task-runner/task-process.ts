@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// A task's process as the runner sees it: at most one, in the hands of one driver.
+// The task runner's handle on a task's process. There is at most one, managed by one driver.
 
 import type { TaskResourceUsage } from '@serai/api';
 import { AppError, type Logger } from '#base';

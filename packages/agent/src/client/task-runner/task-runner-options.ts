@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What a task runner is made of.
+// The options and dependencies of a task runner.
 
 import type { Allocation, Job, Node, Task, TaskGroup } from '@serai/api';
 import { AppError, type Clock, type Logger, type Metrics, type Random } from '#base';
@@ -44,12 +44,12 @@ export interface TaskRunnerOptions {
   readonly record: TaskRecord | undefined;
 }
 
-/** Of the metrics of a task. */
+/** Returns the metric labels of a task. */
 export function labelsOf(alloc: Allocation, task: string): Readonly<Record<string, string>> {
   return { ...jobLabels(alloc), task_group: alloc.TaskGroup, alloc_id: alloc.ID, task };
 }
 
-/** A task and what it is part of, as the job has them now. */
+/** Looks up a task's current definition, with its group and job, in an allocation. */
 export function definitionOf(
   alloc: Allocation,
   name: string,
@@ -59,7 +59,7 @@ export function definitionOf(
   return { job, group, task: group?.Tasks?.find((item) => item.Name === name) };
 }
 
-/** Checked here again, whatever the servers placed: a driver that is denied here runs nothing. */
+/** Returns a task's driver. It throws if this client's options deny the driver, whatever the servers placed. */
 export function findDriver(
   { driverAllowed, drivers }: Pick<TaskRunnerDependencies, 'driverAllowed' | 'drivers'>,
   name: string,

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// One task, as its allocation and users see and steer it. Its loop (task-loop.ts) owns it: whatever is asked for here only
-// leaves a wish and wakes the loop, or stops the process.
+// The interface through which an allocation and users observe and control one task. Its loop (task-loop.ts) owns the
+// task: a call here only records a request and wakes the loop, or stops the process.
 
 import type { Allocation, TaskResourceUsage, TaskState } from '@serai/api';
 import type { DriverNetwork, ExecSession } from '#drivers';

@@ -8,9 +8,8 @@ import type { Redactor } from '../task/redactor.ts';
 import { appendEvent, type TaskHappening } from '../task/task-events.ts';
 
 /**
- * pending: not started yet, or between two starts
- * running: a process exists
- * dead: will not run again
+ * A task's state. `pending`: not started yet, or between restarts. `running`: it has a process. `dead`: it will not run
+ * again.
  */
 export type TaskStateKind = 'pending' | 'running' | 'dead';
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The end of a task's process: services are withdrawn, time passes for who still calls them, then the driver stops it.
+// Stops a task's process: deregisters its services, waits for in-flight callers, then has the driver stop it.
 
 import type { Allocation } from '@serai/api';
 import { AppError, type Clock, type Logger } from '#base';

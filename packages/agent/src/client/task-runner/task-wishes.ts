@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What is wanted of a task. Its runner leaves wishes here, and wakes the loop; the loop looks at them before each step.
+// Pending requests for a task. The runner records them here and wakes the loop, which checks them before each step.
 
 import { once } from 'node:events';
 import type { TaskHappening } from '../task/task-events.ts';

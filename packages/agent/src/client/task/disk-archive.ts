@@ -21,12 +21,14 @@ export const maxDiskEntries = 1_000_000;
 /** Largest piece of a file read at once, in bytes. */
 const pieceBytes = 64 * 1024;
 
-/** Below an allocation's directory: the shared data and each task's own files. */
+/**
+ * Returns the paths of an ephemeral disk relative to the allocation directory: the shared data and each task's `local`.
+ */
 export function diskPaths(taskNames: readonly string[]): readonly string[] {
   return ['alloc/data', ...taskNames.map((name) => `${name}/local`)];
 }
 
-/** Devices, sockets and pipes are left out. */
+/** Streams an allocation's ephemeral disk as a tar archive. Devices, sockets and pipes are skipped. */
 export async function* packDisk(dir: SafeDir, taskNames: readonly string[]): AsyncGenerator<Buffer> {
   const count = { entries: 0 };
   for (const path of diskPaths(taskNames)) {
@@ -81,8 +83,9 @@ export interface DiskTarget {
 }
 
 /**
- * Takes nothing but what `packDisk` makes: names of these directories, links that stay in them, no permission beyond the
- * usual ones. The other node may be in wrong hands. Returns the bytes of all files.
+ * Extracts an ephemeral disk archive and returns the total size of its files in bytes. The sending node may be
+ * compromised, so only what `packDisk` produces is accepted: the disk's directories, links that stay inside them, and
+ * ordinary permissions.
  */
 export async function unpackDisk(source: AsyncIterable<Uint8Array>, target: DiskTarget): Promise<number> {
   const { dir, taskNames, keepOwners } = target;

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: MPL-2.0
-// The ephemeral disk of an allocation on another node: over the servers, since clients do not call each other. Clients of
-// Nomad do: for them there is a token, and the disk comes from the node's HTTP API.
+// Reads an allocation's ephemeral disk from another node through the servers, since Serai's clients don't call each
+// other. From a Nomad client it is fetched over that node's HTTP API, with a migration token.
 
 import { Alloc_GetAlloc, FileSystem_Snapshot, make, Node_GetNode } from '@serai/api';
 import { AppError, type Clock } from '#base';
 import { isClientTerminal } from '#model';
 import { payloads, type RpcCaller } from '#rpc';
 
-/** Asks the HTTP API of another agent of the region. @throws AppError when the answer is no success */
+/** Sends a request to another agent's HTTP API and streams the response. @throws AppError for a failure status */
 export type AskNode = (
   request: {
     /** `host:port` */

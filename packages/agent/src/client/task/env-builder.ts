@@ -65,7 +65,7 @@ export function buildTaskEnv(input: TaskEnvInput): TaskEnv {
   return taskEnv(env, input);
 }
 
-/** What `${...}` means with an environment that is complete. */
+/** Returns the interpolation context (`${...}`) for a task whose environment is complete. */
 export function taskEnv(
   env: Readonly<Record<string, string>>,
   of: Pick<TaskEnvInput, 'node' | 'region'>,

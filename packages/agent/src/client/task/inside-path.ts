@@ -15,8 +15,8 @@ export interface InsidePathInput {
 }
 
 /**
- * `local/x`, `../alloc/data/x`, or with a directory's variable in front: `${NOMAD_ALLOC_DIR}/x`. undefined: it leads out
- * of the task's and the shared directory.
+ * Resolves a job's path (`local/x`, `../alloc/data/x`, `${NOMAD_ALLOC_DIR}/x`) within the allocation directory. Returns
+ * undefined if it leaves the task's and the shared directory.
  */
 export function insidePath({ path, taskName, allocPath, visible }: InsidePathInput): string | undefined {
   const clean = posix.normalize(path);

@@ -43,15 +43,15 @@ function replaced(text: string, pattern: RegExp, lookup: Lookup): string {
   );
 }
 
-/** All strings of a JSON value; keys stay. */
+/** Interpolates every string in a JSON value. Keys are unchanged. */
 export function interpolateValue<T>(value: T, lookup: Lookup): T {
   const limited = limitedLookup(lookup);
   return deep(value, (text) => replaced(text, reference, limited)) as T;
 }
 
 /**
- * The same for the configuration of a driver. Its texts are templates of their own, in which `$${` is written for
- * `${`: so a shell gets to see a `${X}` of its own.
+ * Interpolates every string in a driver's configuration. `$${` is an escape for `${`, so that a shell can receive its
+ * own `${X}`.
  */
 export function interpolateConfig<T>(value: T, lookup: Lookup): T {
   const limited = limitedLookup(lookup);

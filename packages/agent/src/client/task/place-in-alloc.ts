@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: MPL-2.0
-// Where a job wants a file, from how the task sees its directories to how they lie on the disk. Pure.
+// Maps a path as a task sees it to its location in the allocation directory. Pure.
 
 import { posix } from 'node:path';
 import { AppError } from '#base';
 import type { VisiblePaths } from './env-builder.ts';
 
 /**
- * `path`, with its variables filled in, relative to the allocation's directory. Relative paths begin at the task's root;
- * `/alloc`, `/local` and `/secrets` are what the task finds there.
- * @throws AppError `invalid` for what is neither the task's nor shared between the tasks.
+ * Converts an interpolated path to one relative to the allocation directory. Relative paths start at the task's root,
+ * and `/alloc`, `/local` and `/secrets` are those that the task sees. @throws AppError `invalid` if it is outside the
+ * task's and the shared directory
  */
 export function placeInAlloc(
   path: string,

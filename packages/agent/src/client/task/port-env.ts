@@ -3,7 +3,7 @@
 
 import type { AllocatedPortMapping, Allocation, NetworkResource } from '@serai/api';
 
-/** Only letters, digits and `_` may stand in the name of a variable. */
+/** Makes a string a valid environment variable name by replacing everything but letters, digits and `_` with `_`. */
 export function envName(text: string): string {
   return text.replace(/[^A-Za-z0-9_]/g, '_');
 }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Secrets of tasks where nothing can be mounted: folders in the memory that the machine has at /dev/shm. Everybody may write
-// there, so ours is used only as long as it is the agent's, and closed to others' writes.
+// Secrets directories under /dev/shm, for hosts where the agent can't mount. /dev/shm is world-writable, so the
+// directory is used only while the agent owns it and others can't write to it.
 
 import { createHash } from 'node:crypto';
 import { existsSync, lstatSync } from 'node:fs';

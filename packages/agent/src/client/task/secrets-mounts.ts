@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
-// Secrets of tasks are kept in memory: each task has a small file system of its own, which ends with its allocation, with the
-// machine, and never reaches a disk. Where nothing can be mounted they are in folders for the task's user alone: in the memory
-// that the machine shares, or on the disk.
+// Keeps task secrets in memory. Each task has a small file system of its own, which never reaches a disk and ends with
+// the allocation or a reboot. Where mounting is impossible, secrets go in directories private to the task's user, in
+// shared memory or on disk.
 
 import { constants } from 'node:fs';
 import { lstat, open } from 'node:fs/promises';
@@ -10,7 +10,7 @@ import { AppError, type Logger } from '#base';
 import type { Mounter } from '../host/mounter.ts';
 import { SecretsFolders } from './secrets-folders.ts';
 
-/** For a task that does not say how much it needs. MiB. */
+/** Default size in MiB of a task's secrets directory. */
 export const defaultSecretsMb = 1;
 
 const options = 'mode=0700,nosuid,nodev,noexec';

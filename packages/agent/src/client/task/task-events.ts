@@ -9,7 +9,7 @@ export const maxTaskEvents = 10;
 
 type Fields = Partial<Omit<TaskEvent, 'Type' | 'Time'>>;
 
-/** An event before it gets its time. */
+/** A task event before it is timestamped. */
 export interface TaskHappening {
   readonly type: string;
   readonly fields: Fields;
@@ -162,7 +162,7 @@ export const taskEvents = {
   deploymentUnhealthy: (reason: string) => happening('Alloc Unhealthy', reason, { Message: reason }),
 } as const;
 
-/** Reasons in "Restarting" and "Not Restarting". */
+/** The reasons shown in "Restarting" and "Not Restarting" task events. */
 export const restartReasons = {
   withinPolicy: 'Restart within policy',
   delay: 'Exceeded allowed attempts, applying a delay',
@@ -173,7 +173,7 @@ export const restartReasons = {
     `Exceeded allowed attempts ${attempts} in interval ${formatDuration(intervalNs)} and mode is "fail"`,
 } as const;
 
-/** The state with one event more. */
+/** Returns a task state with an event appended, dropping the oldest beyond `maxTaskEvents`. */
 export function appendEvent(state: TaskState, event: TaskHappening, nowNs: number): TaskState {
   const made = make(TaskEventSchema, { ...event.fields, Type: event.type, Time: nowNs });
   return { ...state, Events: [...(state.Events ?? []), made].slice(-maxTaskEvents) };

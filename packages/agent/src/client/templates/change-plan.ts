@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What a task is told when files have changed. Pure.
+// Decides how a task is notified when its rendered templates change. Pure.
 
 import type { Template } from '@serai/api';
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// `change_mode = "script"`: a program that runs in the task, and tells it in its own way.
+// Implements `change_mode = "script"`, which runs a command in the task when a template changes.
 
 import { AppError, type Clock } from '#base';
 import { scriptResult } from '../checks/script-session.ts';
@@ -9,7 +9,7 @@ import type { ChangeScript } from './change-plan.ts';
 
 const nsPerMs = 1_000_000;
 
-/** One after the other. What they print is not kept: it may hold secrets. */
+/** Runs a task's change scripts in sequence. Their output is discarded, since it may contain secrets. */
 export async function runChangeScripts(
   scripts: readonly ChangeScript[],
   context: TaskContext,

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Keeps up to date what the templates of one task ask for: one watch for each dependency, begun again when it fails. What
-// was known stays known meanwhile: a source that is away takes nothing from anybody.
+// Watches the dependencies of one task's templates, with one watch each that restarts on failure. The last known values
+// are kept while a source is unavailable.
 
 import { serialize } from 'node:v8';
 import { AppError, type Clock, type Logger, type Random } from '#base';
@@ -45,7 +45,7 @@ interface Watched {
   failures: number;
 }
 
-/** What will not be answered any more. */
+/** A dependency watch that has failed permanently. */
 export interface WatchFailure {
   readonly error: AppError;
   /** it was tried as often as the agent's settings allow */

@@ -9,7 +9,7 @@ import { catalogSource } from './catalog/catalog-source.ts';
 import { NomadSource } from './nomad-source.ts';
 import type { SourceFactory, TaskSources } from './task-sources.ts';
 
-/** What the region itself answers: variables, services, and the catalog. */
+/** Creates the template data sources that the region itself serves: variables, services and the catalog. */
 export function clusterSources(
   options: ClientOptions,
   dependencies: ClientDependencies,

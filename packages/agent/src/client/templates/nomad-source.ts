@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Variables and services of the cluster, asked for with the identity of the task: it gets what its policies allow.
+// The template data source for variables and services. It authenticates with the task's workload identity, so the
+// task's policies apply.
 
 import {
   make,

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// When a template whose data has changed is rendered: after a time without another change, and at the latest after a
-// longer one. Pure, but for what it remembers.
+// Debounces template rendering: a template renders after a quiet period without changes, or at the latest after a
+// maximum wait. No I/O.
 
 import type { WaitSettings } from './settings.ts';
 

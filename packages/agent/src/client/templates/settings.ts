@@ -42,7 +42,7 @@ export const defaultTemplateSettings: TemplateSettings = {
 
 const nsPerMs = 1_000_000;
 
-/** After a change: how long nothing more has to change before a file is rendered, and how long that may put it off. */
+/** Returns a template's effective `wait`: the quiet period before rendering, and the maximum delay. */
 export function waitOf(
   asked: { readonly Min: number | null; readonly Max: number | null } | null,
   { wait, waitBounds }: Pick<TemplateSettings, 'wait' | 'waitBounds'>,

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Who answers the templates of a task. Each task has its own sources, since they ask with its rights: the hook makes them
-// before the first template is rendered, when identity, token and user are in `setup`.
+// The data sources of a task's templates. Each task has its own, since they use its credentials. The hook creates them
+// before the first rendering, once identity, token and user are in `setup`.
 
 import type { TaskSetup } from '#drivers';
 import type { SourceName, TemplateSource } from '#template';
@@ -8,5 +8,8 @@ import type { TaskContext } from '../task-runner/task-hook.ts';
 
 export type SourceFactory = (context: TaskContext, setup: TaskSetup) => TemplateSource;
 
-/** What is left out can't be had on this client: a template that asks for it fails with a message that says so. */
+/**
+ * The template data sources that a client offers, by name. A template that uses a missing one fails with an explanatory
+ * error.
+ */
 export type TaskSources = Partial<Readonly<Record<SourceName, SourceFactory>>>;

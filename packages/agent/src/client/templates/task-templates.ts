@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// The templates of one task, from before its first start to its end: files and variables for each start, and word to the
-// running process when they change.
+// Manages one task's templates over its lifetime: renders files and environment variables for each start, and notifies
+// the running process of changes.
 
 import { posix } from 'node:path';
 import type { Template } from '@serai/api';

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// What a task's process has been told of, kept out of its sight: after a restart of the agent it hears of what has changed
-// meanwhile, and of nothing else. Digests are keyed, so that no short secret can be guessed from one.
+// Persists digests of the rendered output that a task has been notified of, out of its reach. After an agent restart,
+// the task is notified only of real changes. The digests are keyed, so that short secrets can't be guessed from them.
 
 import { createHmac } from 'node:crypto';
 import { readFile } from 'node:fs/promises';

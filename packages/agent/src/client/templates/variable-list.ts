@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Tells when variables below a prefix change, by one open question for all of them. It runs while somebody waits.
+// Watches all variables under a prefix with one blocking query, which runs only while there are waiters.
 
 import type { VariableMetadata } from '@serai/api';
 import type { Reading } from '#template';

@@ -61,7 +61,7 @@ export function buildVaults(
   return { vaults, source };
 }
 
-/** Those of every client, and those of its devices, its vaults and its Consul. */
+/** Returns all of a client's fingerprinters: the standard ones, plus those for devices, Vault and Consul. */
 export function detectorsOf(vaults: KnownVaults, dependencies: Dependencies): readonly Fingerprinter[] {
   const connect = connector(dependencies, []);
   const consul = dependencies.consul ? [dependencies.consul.fingerprinter] : [];

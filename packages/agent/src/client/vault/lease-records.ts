@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Leased secrets and certificates of one task, kept over a restart of the agent: asked for anew they would be others, and the
-// task would have to hear of it. They lie beside the task's directories, where the task can't look.
+// Persists a task's leased secrets and certificates across agent restarts, since new ones would differ and trigger its
+// change mode. They are stored next to the task's directories, out of its reach.
 
 import { createHash } from 'node:crypto';
 import { readFile, rm } from 'node:fs/promises';

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// How long an answer of a vault is good, and when a template asks again. Pure.
+// Decides how long a Vault response stays valid and when a template reads it again. Pure.
 
 import type { VaultAnswer } from '#secrets';
 

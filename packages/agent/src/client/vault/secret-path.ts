@@ -39,7 +39,9 @@ export async function mountOf(
   }
 }
 
-/** @param part what stands in between: `data` for a value, `metadata` for a list */
+/**
+ * Returns the API path of a Vault secret, inserting `part` for KV version 2: `data` for a value, `metadata` for a list.
+ */
 export function fullPath(path: string, mount: Mount, part: 'data' | 'metadata'): string {
   const asked = path.replace(/^\/+/, '');
   if (mount.version === 1 || !asked.startsWith(mount.path)) return asked;
@@ -48,7 +50,8 @@ export function fullPath(path: string, mount: Mount, part: 'data' | 'metadata'):
 }
 
 /**
- * Where `vault kv put secret/data/x` puts it: the command adds `data/` by itself. undefined: that can't have happened.
+ * Returns the path with `data/` doubled, where `vault kv put secret/data/x` stores a secret, or undefined if that
+ * mistake can't apply.
  */
 export function doubledPath(path: string, mount: Mount): string | undefined {
   const start = `${mount.path}data/`;

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// The Vault token of one task, from before its first start to its end: got, renewed, and replaced when the vault does not
-// know it any more. A vault that is away changes nothing for a task that runs.
+// Manages one task's Vault token over its lifetime: obtains it, renews it, and replaces it when Vault no longer knows
+// it. A Vault outage does not affect a running task.
 
 import type { Vault } from '@serai/api';
 import { AppError, type Clock, type Logger, type Metrics, type Random, type Secret, type Timer } from '#base';

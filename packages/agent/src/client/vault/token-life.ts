@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// When a task's Vault token is renewed or replaced. Tasks that got theirs in the same minute part ways here: all that they
-// have in common is the lease, so each takes a random moment in the middle third of it. Pure.
+// Decides when a task's Vault token is renewed or replaced. Each task picks a random time in the middle third of the
+// lease, which spreads out tasks that started together. Pure.
 
 export interface TokenLife {
   /** of the last answer about it; 0: it does not run out */
@@ -29,7 +29,7 @@ const overdueSpreadMs = 10_000;
 const firstRetryMs = 5_000;
 const longestRetryMs = 300_000;
 
-/** @param random 0 ≤ x < 1 */
+/** Decides whether and when to renew or replace a Vault token. @param random jitter, 0 ≤ x < 1 */
 export function nextStep(life: TokenLife, nowMs: number, random: number): NextStep {
   const { leaseMs, firstLeaseMs, renewable, sinceMs } = life;
   if (leaseMs === 0) return { kind: 'none' };
@@ -40,13 +40,16 @@ export function nextStep(life: TokenLife, nowMs: number, random: number): NextSt
   return { kind: renews ? 'renew' : 'replace', afterMs };
 }
 
-/** Grows with each failure, so that a vault that comes back is not met by everybody at once. */
+/**
+ * Returns the jittered exponential backoff in milliseconds after failed Vault calls, so that a recovering Vault is not
+ * flooded.
+ */
 export function retryAfterMs(failures: number, random: number): number {
   const grown = firstRetryMs * 2 ** Math.min(failures - 1, 20);
   return Math.min(longestRetryMs, grown) * (0.5 + random);
 }
 
-/** Good for a start without another word to the vault. */
+/** Whether a Vault token is recent enough to start a task without contacting Vault. */
 export function isFresh({ leaseMs, sinceMs }: TokenLife, nowMs: number): boolean {
   return leaseMs === 0 || nowMs < sinceMs + leaseMs * renewTo;
 }

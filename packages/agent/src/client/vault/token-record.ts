@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// A task's Vault token as it outlives the agent: beside the task's directories, where the task can't look.
+// Persists a task's Vault token across agent restarts, next to the task's directories and out of its reach.
 
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';

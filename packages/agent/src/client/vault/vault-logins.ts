@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// How a task comes to a Vault token: it logs in by its identity, or the servers have one made. The job says which.
+// Obtains a task's Vault token, either by logging in with its workload identity or by having the servers derive one, as
+// the job specifies.
 
 import { make, Node_DeriveVaultToken, type Vault } from '@serai/api';
 import { AppError, Secret } from '#base';

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// The folders and files of this machine that jobs may mount: those of the configuration, and those that were made on request.
-// One that is not there (a share that is down, a socket whose daemon is stopped) is not offered until it is.
+// This node's host volumes, both static and dynamic. One whose path is missing (a share that is down, a stopped
+// daemon's socket) is not offered until it returns.
 
 import type { ClientHostVolumeConfig, Static } from '@serai/api';
 import { AppError, type Clock, type Logger, TaskSet } from '#base';
@@ -9,7 +9,7 @@ import type { HostVolumeOptions } from '../options.ts';
 import type { MadeVolumes } from './made-volumes.ts';
 import type { MadeVolume, VolumeOrder, VolumePlugins } from './volume-plugins.ts';
 
-/** How often each path is looked at, and the directory of plugins. */
+/** Interval in milliseconds at which host volume paths and the plugin directory are checked. */
 export const volumePeriodMs = 30_000;
 
 export type OfferedVolumes = Readonly<Record<string, Static<typeof ClientHostVolumeConfig>>>;

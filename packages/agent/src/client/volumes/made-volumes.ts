@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Volumes that were made or registered on request, and the file by which the next agent knows them.
+// Persists this node's dynamic host volumes in a file, so that they survive agent restarts.
 
 import { readFile } from 'node:fs/promises';
 import { AppError, type Clock, type Logger, writeFileAtomic } from '#base';

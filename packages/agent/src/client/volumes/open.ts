@@ -8,7 +8,7 @@ import { HostVolumes, type HostVolumesDependencies } from './host-volumes.ts';
 import { MadeVolumes } from './made-volumes.ts';
 import { VolumePlugins } from './volume-plugins.ts';
 
-/** Both kinds. */
+/** Builds a client's host volume and CSI volume managers. */
 export function openVolumes(
   options: Parameters<typeof openHostVolumes>[0],
   deps: Parameters<typeof openHostVolumes>[1] & Parameters<typeof openCsiVolumes>[1],

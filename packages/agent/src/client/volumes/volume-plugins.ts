@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// What makes volumes on this node: `mkdir`, which is built in, and programs in a directory of the operator's. A program is called
-// with `fingerprint`, `create` or `delete` and told the rest by variables that begin with DHV_.
+// Dynamic host volume plugins: the built-in `mkdir`, and executables in the operator's plugin directory. A plugin is
+// called with `fingerprint`, `create` or `delete`, and gets its parameters in DHV_* environment variables.
 
 import { constants } from 'node:fs';
 import { access, chmod, chown, mkdir, readdir, rm } from 'node:fs/promises';

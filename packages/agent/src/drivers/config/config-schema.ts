@@ -79,7 +79,9 @@ export function intField(options: { min: number; max: number; fallback: number }
   };
 }
 
-/** In milliseconds. Text like "1m30s", or a number of nanoseconds as the API has it. */
+/**
+ * Declares a duration field, read in milliseconds. It accepts a string such as "1m30s", or nanoseconds as in the API.
+ */
 export function durationField(fallbackMs = 0): Field<number> {
   return {
     expects: 'a duration like "1m30s"',
@@ -98,12 +100,12 @@ export function stringListField(fallback: readonly string[] = []): Field<readonl
   return { expects: 'a list of strings', required: false, read: readStringList, fallback };
 }
 
-/** As a block or a map; JSON jobs write blocks as a list with a map for each. */
+/** Declares a map of strings, written as a block or a map. JSON jobs write blocks as a list of maps. */
 export function stringMapField(): Field<Readonly<Record<string, string>>> {
   return { expects: 'a map of strings', required: false, read: readStringMap, fallback: {} };
 }
 
-/** A block in the block, with the fallbacks of its keys when it is missing. `what` names it in messages. */
+/** Declares a nested block. If it is missing, its keys get their defaults. `what` names it in errors. */
 export function blockField<S extends Fields>(what: string, fields: S): Field<ConfigOf<S>> {
   return {
     expects: 'a block',
@@ -117,7 +119,7 @@ export function blockField<S extends Fields>(what: string, fields: S): Field<Con
   };
 }
 
-/** Blocks that may be there several times, or a list of maps. */
+/** Declares a repeatable nested block, which may also be written as a list of maps. */
 export function blockListField<S extends Fields>(what: string, fields: S): Field<readonly ConfigOf<S>[]> {
   return {
     expects: 'a block, or a list of maps',

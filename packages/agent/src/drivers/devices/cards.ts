@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Graphics cards and accelerators: by the kernel's own lists in /sys/class, and those of NVIDIA by what their driver tells.
+// Detects GPUs and accelerators from /sys/class, and NVIDIA GPUs through their driver.
 
 import type { Device, DeviceMachine } from './device.ts';
 
@@ -13,7 +13,10 @@ const vendors: Readonly<Record<string, string>> = {
 /** Names of models, where a package has brought them. */
 const nameLists = ['/usr/share/misc/pci.ids', '/usr/share/hwdata/pci.ids'];
 
-/** Cards that programs can compute with: what only shows a picture has no node for that. */
+/**
+ * Returns the compute-capable GPUs and accelerators that the kernel lists. Display-only cards have no render node and
+ * are skipped.
+ */
 export async function kernelCards(machine: DeviceMachine): Promise<Device[]> {
   const [graphics, accelerators] = await Promise.all([
     cardsOf(machine, { folder: '/sys/class/drm', prefix: 'renderD', type: 'gpu', nodes: '/dev/dri' }),

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The devices that this node offers: cards that it finds by itself, and what its operator names below /dev.
+// Detects this node's devices: GPUs and accelerators automatically, and those under /dev that the operator configures.
 
 import { execFile } from 'node:child_process';
 import { readdir, readFile } from 'node:fs/promises';

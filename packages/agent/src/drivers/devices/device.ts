@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // A device of this machine that tasks can be given, and by whom it is found.
 
-/** As nodes tell it: one value, and a unit where it has one. */
+/** A device attribute as nodes report it: an integer with a unit, or a string. */
 export type DeviceAttribute = { readonly Int: number; readonly Unit: string } | { readonly String: string };
 
 export interface Device {
@@ -28,7 +28,7 @@ export interface DeviceSource {
   get(of: Pick<Device, 'vendor' | 'type' | 'name' | 'id'>): Promise<Device | undefined>;
 }
 
-/** What finding devices takes of a machine. */
+/** The host access that device detection needs. */
 export interface DeviceMachine {
   /** undefined: it can't be read */
   readText(path: string): Promise<string | undefined>;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// How Consul's API looks on the wire.
+// The wire conventions of Consul's HTTP API.
 
 import type { IncomingHttpHeaders } from 'node:http';
 import { DecodeError } from '@serai/api';

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: MPL-2.0
-// What differs between the APIs that an agent answers, whatever their routes do.
+// An API dialect: the wire conventions in which Nomad's and Consul's APIs differ, independent of any route.
 
 import type { IncomingHttpHeaders } from 'node:http';
 import type { Entry } from '../request/call.ts';
 import type { Failure } from '../response/failure.ts';
 import type { Meta } from '../response/outcome.ts';
 
-/** An answer without a handler. */
+/** A plain-text response that is sent without calling a route handler. */
 export interface PlainAnswer {
   readonly status: number;
   readonly text: string;
@@ -31,7 +31,7 @@ export interface Dialect {
   readonly wrongMethod?: (method: string, methods: readonly string[]) => PlainAnswer;
 }
 
-/** What a port speaks. */
+/** The API that one port serves: its routes and its dialect. */
 export interface HttpApi {
   readonly routes: readonly Entry[];
   readonly dialect: Dialect;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// How Nomad's API looks on the wire.
+// The wire conventions of Nomad's HTTP API.
 
 import type { IncomingHttpHeaders } from 'node:http';
 import { isSessionSecret } from '@serai/api';
@@ -20,7 +20,7 @@ export const nomadDialect: Dialect = {
   },
 };
 
-/** X-Nomad-Token wins over `Authorization: Bearer`, of which only the first word counts. */
+/** Reads a request's ACL token from X-Nomad-Token, or else from the first word after `Authorization: Bearer`. */
 export function readToken(headers: IncomingHttpHeaders): string {
   const own = headers['x-nomad-token'];
   if (typeof own === 'string' && own.trim() !== '') return tokenOnly(own.trim());
@@ -31,7 +31,10 @@ export function readToken(headers: IncomingHttpHeaders): string {
 /** What was in a browser's cookie counts there only. */
 const tokenOnly = (text: string): string => (isSessionSecret(text) ? '' : text);
 
-/** LastContact is told in milliseconds. Writes tell the index only. */
+/**
+ * Converts query metadata to X-Nomad-* response headers. LastContact is sent in milliseconds, and writes send only the
+ * index.
+ */
 export function metaHeaders(meta: Meta | undefined): string[] {
   if (!meta) return [];
   const headers = ['X-Nomad-Index', String(meta.Index)];

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Puts answers on the connection.
+// Writes HTTP responses to the connection.
 
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { AppError, type Clock, inTurns } from '#base';

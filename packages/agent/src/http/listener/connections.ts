@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Open connections: so many per address, and which of them have an answer under way.
+// Tracks open connections: limits them per IP address, and knows which have a response in progress.
 
 import type { Socket } from 'node:net';
 import type { Metrics } from '#base';

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// What stands before node:http: a connection is counted, encrypted where TLS is on, and handed over.
+// The layer in front of node:http: counts each connection, terminates TLS if it is enabled, and hands the connection
+// over.
 
 import type { Socket } from 'node:net';
 import { AppError, type Clock, type Logger } from '#base';

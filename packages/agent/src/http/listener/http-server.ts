@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The listeners: sockets in, requests to the pipeline, graceful end.
+// The HTTP listeners: accept sockets, pass requests to the pipeline and shut down gracefully.
 
 import { createServer, type IncomingMessage, type Server, ServerResponse } from 'node:http';
 import type { AddressInfo, Socket } from 'node:net';

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What happens to a request, always in this order: limit, authenticate, audit, decode, handler. Then the answer.
+// The request pipeline, always in this order: limit, authenticate, audit, decode, handle, respond.
 
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { formatDuration, type HttpMethod } from '@serai/api';

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// The built UI below /ui/. A path that names no file gets index.html, since the app has its own routes. A proxy may have
-// taken a part off the path, so that the page names its files from where it lies itself.
+// Serves the built web UI under /ui/. A path that names no file gets index.html, since the app has its own routes. A
+// reverse proxy may have stripped a path prefix, so the page refers to its files by relative paths.
 
 import { open, realpath } from 'node:fs/promises';
 import { extname, join, sep } from 'node:path';

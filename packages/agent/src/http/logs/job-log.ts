@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: MPL-2.0
-// The output of many tasks as one: what is there already by the time that its lines name, then each line as it comes.
+// Merges the logs of many tasks: existing lines in the order of their timestamps, then new lines as they arrive.
 
 import type { JobLogLine } from '@serai/api';
 import type { Clock } from '#base';
 import { Lines, timeIn } from './lines.ts';
 
-/** Where lines come from. */
+/** One task's log stream that is merged into a job's logs. */
 export interface LogSource {
   readonly of: Pick<JobLogLine, 'Alloc' | 'Group' | 'Task' | 'Node' | 'Stream'>;
   readonly open: () => Promise<AsyncIterable<Uint8Array>>;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Pieces of a task's output as lines, each with its time where the line says it.
+// Splits chunks of a task's output into lines, and extracts their timestamps where they have any.
 
 /**
  * Maximum length in characters of a line in a job's merged logs. Longer lines are split, since a task may never write a
@@ -34,7 +34,10 @@ const atStart = /^\W{0,3}(\d{4}-\d\d-\d\d[T ]\d\d:\d\d:\d\d(?:[.,]\d{1,9})?)(Z|[
 /** `"time":"…"`, `"ts":1700000000.12`, `time=…`: as loggers write JSON and logfmt */
 const named = /(?:"(?:time|timestamp|@timestamp|ts)"\s*:\s*|\b(?:time|ts)=)"?(\d[\d.:TZ+-]{9,35})/;
 
-/** Unix milliseconds that a line begins with, or names; undefined: it says none. */
+/**
+ * Extracts the timestamp at the start of a log line or in a named field, in Unix milliseconds. Returns undefined if
+ * there is none.
+ */
 export function timeIn(line: string): number | undefined {
   const start = atStart.exec(line);
   if (start)

@@ -9,7 +9,10 @@ import { tableWriter } from './table-bytes.ts';
 const intervalSeconds = 10;
 const comma = 0x2c;
 
-/** `labels` (host) are added to every series. Sorted by name, then labels. */
+/**
+ * Converts a metrics snapshot to Nomad's JSON summary, sorted by name and then labels. `labels` (the host) are added to
+ * every series.
+ */
 export function metricsSummary(snapshot: MetricsSnapshot, labels: Labels): Static<typeof MetricsSummary> {
   return {
     Timestamp: timestamp(snapshot.timestampMs),
@@ -30,7 +33,10 @@ const tableBytes = tableWriter({
   row: (own, added) => ({ before: '', after: `,"Labels":${JSON.stringify({ ...own, ...added })}},` }),
 });
 
-/** The JSON of `metricsSummary`, without an object for each of the seven gauges of ten thousand jobs. */
+/**
+ * Encodes the same JSON as `metricsSummary`, without allocating an object for each of the seven gauges of ten thousand
+ * jobs.
+ */
 export function metricsSummaryBytes(snapshot: MetricsSnapshot, labels: Labels): Buffer {
   const { table, ...others } = snapshot;
   const { Timestamp, Gauges, ...rest } = metricsSummary(others, labels);

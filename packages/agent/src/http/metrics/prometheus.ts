@@ -13,7 +13,10 @@ const tableBytes = tableWriter({
   row: (own, added) => ({ before: `${labelText(own, added)} `, after: '\n' }),
 });
 
-/** Families in the order of their names; those of the table come last. */
+/**
+ * Encodes a metrics snapshot in Prometheus' text format, with families sorted by name and those of the gauge table
+ * last.
+ */
 export function prometheusBytes(snapshot: MetricsSnapshot, labels: Labels): Buffer {
   const ofTable = snapshot.table ? tableBytes(snapshot.table, labels) : [];
   return Buffer.concat([Buffer.from(seriesText(snapshot, labels)), ...ofTable]);

@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: MPL-2.0
-// The text of a table of gauges, made once for all who ask before the table changes. It is made in blocks of rows, and those that
-// the next table has as well are not made again.
+// Caches the encoded form of a gauge table until the table changes. It is encoded in blocks of rows, and unchanged
+// blocks are reused.
 
 import { type GaugeTable, hash32, type Labels, ownBytes } from '#base';
 
-/** A series is: the start of its name, what its row has before the value, the value, what its row has after it. */
+/**
+ * How a gauge table is encoded. Each series is the name's `start`, the row's `before`, the value and the row's `after`.
+ */
 export interface TableFormat {
   /** `heading` stands once before all series of the name */
   readonly name: (name: string) => { readonly heading: string; readonly start: string };
@@ -40,7 +42,10 @@ interface Known {
   readonly blocks: WeakMap<RowText, Block>;
 }
 
-/** Name by name, the rows of each in the order of their text. */
+/**
+ * Returns a caching encoder for gauge tables. The output is grouped by metric name, with rows sorted by their encoded
+ * form.
+ */
 export function tableWriter(format: TableFormat): (table: GaugeTable, added: Labels) => readonly Buffer[] {
   let known: Known | undefined;
   return (table, added) => {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// A request as the audit log has it. Neither its query, nor its body, nor its headers but one.
+// Describes an HTTP request for the audit log. Its query, its body and all headers but one are left out.
 
 import type { IncomingMessage } from 'node:http';
 import { needsOf, type Route, requirementText } from '@serai/api';
@@ -46,7 +46,7 @@ export function auditedCall(parts: AuditedParts): AuditedCall {
 /** Fields of a body that name what it is about; everything else in it is nobody's business here. */
 const names = ['ID', 'Name', 'AccessorID', 'Path'] as const;
 
-/** Of a job or another object that is sent as a whole; undefined when the body names nothing. */
+/** Returns the audit subject of a job or other object in a request body, or undefined if the body names none. */
 export function subjectOf(body: unknown, namespace: string): AuditedSubject | undefined {
   const whole = fieldsOf(body);
   const inner = Object.keys(fieldsOf(whole['Job'])).length > 0 ? fieldsOf(whole['Job']) : whole;
@@ -60,7 +60,7 @@ function fieldsOf(value: unknown): Readonly<Record<string, unknown>> {
   return typeof value === 'object' && value !== null ? (value as Record<string, unknown>) : {};
 }
 
-/** Public half of a token that the answer tells of: only now it has one. */
+/** Returns the accessor ID of a token in a response, for the audit log. A new token has none before that. */
 export function createdToken(outcome: Outcome): string | undefined {
   const accessor = outcome.kind === 'json' ? fieldsOf(outcome.value)['AccessorID'] : undefined;
   return typeof accessor === 'string' && accessor !== '' ? accessor : undefined;

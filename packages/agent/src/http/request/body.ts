@@ -7,10 +7,10 @@ import { AppError, type Clock, inTurns } from '#base';
 import { decodeJobBody, jobKeyProblemsInSlices } from '#model';
 import { bodyIdleTimeoutMs, bodyTimeoutMs, maxJsonContainers } from '../limits.ts';
 
-/** The sender is told and the connection is closed after the answer. */
+/** Error for a rejected request body. The sender gets a response, and then the connection is closed. */
 export class BodyRefused extends AppError {}
 
-/** Before a byte is read: what the head says about the size. */
+/** Rejects a request whose Content-Length exceeds the limit, before any of the body is read. */
 export function checkDeclaredLength(request: IncomingMessage, limitBytes: number): void {
   const declared = Number(request.headers['content-length'] ?? 0);
   if (declared > limitBytes) throw tooLarge(limitBytes);
@@ -22,7 +22,7 @@ function tooLarge(limitBytes: number): BodyRefused {
   });
 }
 
-/** The whole body, or a BodyRefused as soon as it is known to be too large or too slow. */
+/** Reads a whole request body. Rejects with BodyRefused as soon as it is known to be too large or too slow. */
 export function readBody(request: IncomingMessage, limitBytes: number, clock: Clock): Promise<Buffer> {
   return new Promise((resolve, reject) => {
     const chunks: Buffer[] = [];
@@ -56,7 +56,7 @@ export function readBody(request: IncomingMessage, limitBytes: number, clock: Cl
   });
 }
 
-/** The body as it arrives, for archives: refused when it grows beyond the limit or stops coming. */
+/** Streams a request body, such as a snapshot. Fails if it exceeds the limit or stalls. */
 export async function* streamBody(
   request: IncomingMessage,
   limitBytes: number,
@@ -108,7 +108,7 @@ export async function decodeBody(spec: RequestSpec, bytes: Buffer): Promise<unkn
 /** Texts of bodies that hold a job, as long as the request lasts. */
 const leftOut = new WeakMap<object, string>();
 
-/** Keys of a job in this body that nobody reads. */
+/** Returns messages about the keys of a job in this request body that decoding ignored. */
 export async function keyProblemsOf(body: object): Promise<readonly string[]> {
   const text = leftOut.get(body);
   return text === undefined ? [] : await inTurns(jobKeyProblemsInSlices(text));

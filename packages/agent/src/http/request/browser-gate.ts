@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
-// The port for browsers asks nobody for a certificate. So a token stands in for it: whoever has none gets the pages of
-// the UI, the ways to a token and the public keys of identities, and not even what the anonymous policy allows.
+// Access rules of the browser port, which requires no client certificate and so requires a token instead. A caller
+// without one gets only the UI's files, the login routes and the public keys of workload identities, not even what the
+// anonymous policy allows.
 
 import { AppError } from '#base';
 
@@ -29,7 +30,10 @@ export function denyBootstrap(route: { readonly name: string }): void {
   );
 }
 
-/** @throws AppError `denied` */
+/**
+ * Denies a request without a token on the browser port, except for login and public key routes. @throws AppError
+ * `denied`
+ */
 export function needsToken(token: string, route: { readonly name: string }): void {
   if (token !== '' || waysIn.has(route.name) || publicKeys.has(route.name)) return;
   throw new AppError(

@@ -16,7 +16,7 @@ import type { Services } from '../doors.ts';
 import type { Outcome } from '../response/outcome.ts';
 import { readOptions, requestedNamespace, writeOptions } from './options.ts';
 
-/** What an API reads beside what its routes declare. */
+/** The parts of a request that a handler may read in addition to what its route declares. */
 export interface RequestHead {
   readonly method: string;
   readonly headers: IncomingHttpHeaders;
@@ -109,7 +109,7 @@ export type HandlersOf<Routes> = {
   readonly [K in keyof Routes]: Routes[K] extends Route ? Handler<Routes[K]> : never;
 };
 
-/** A route with what answers it. */
+/** A route with its handler. */
 export interface Entry {
   readonly route: Route;
   readonly handle: (call: Call) => Promise<Outcome> | Outcome;

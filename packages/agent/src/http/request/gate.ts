@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// How many calls are at work, by rate class.
+// Limits the number of concurrent requests per rate class.
 
 import type { Security } from '@serai/api';
 import { AppError } from '#base';

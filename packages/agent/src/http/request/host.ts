@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: MPL-2.0
-// A page of elsewhere whose name suddenly leads to this machine (DNS rebinding) has, for the browser, the same origin as
-// the agent. What gives it away is the name it asks for.
+// Protection against DNS rebinding, in which a foreign page's name resolves to this machine and so shares the agent's
+// origin. The Host header gives it away.
 
 import type { IncomingHttpHeaders } from 'node:http';
 import { isIP } from 'node:net';
 import { AppError } from '#base';
 
 /**
- * Requests of browsers must be for an address, for localhost, or for a name that the agent has: its own, or the one that it
- * advertises. Programs are not asked: no page speaks through them. Over TLS the certificate does the same.
+ * Rejects a browser request unless its Host is an IP address, localhost, or the agent's own or advertised name. Other
+ * clients are not checked, since no web page acts through them. Over TLS, the certificate gives the same protection.
  */
 export function checkHost(headers: IncomingHttpHeaders, names: readonly string[]): void {
   if (!isBrowser(headers)) return;

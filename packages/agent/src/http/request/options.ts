@@ -13,7 +13,7 @@ export interface RequestDefaults {
 const defaultNamespace = 'default';
 const int32Max = 2_147_483_647;
 
-/** '' when the request names none. */
+/** Returns a request's `namespace` query parameter, or '' if it has none. */
 export function requestedNamespace(search: URLSearchParams): string {
   return search.get('namespace') ?? '';
 }

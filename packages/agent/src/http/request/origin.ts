@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: MPL-2.0
-// A page of another origin must not change anything through the browser of somebody who can reach the agent: without
-// ACLs there is no token that it would lack.
+// CSRF protection: a page from another origin must not make changes through a user's browser. Without ACLs, no missing
+// token would stop it.
 
 import type { IncomingHttpHeaders } from 'node:http';
 import type { Route } from '@serai/api';
 import { AppError } from '#base';
 
 /**
- * Browsers send `Origin` with every request that a page of elsewhere makes with another method than GET, and cannot be
- * told to leave it out. Programs send none. A proxy may have changed Host, but then names the original one.
+ * Rejects a cross-origin browser request that would change something. Browsers always send `Origin` with cross-origin
+ * requests other than GET, and other clients send none. A proxy that changes Host must forward the original.
  */
 export function checkOrigin(method: string, headers: IncomingHttpHeaders, route: Route): void {
   const { origin } = headers;
@@ -17,7 +17,7 @@ export function checkOrigin(method: string, headers: IncomingHttpHeaders, route:
   if (origin !== undefined && origin !== '' && !isOwnOrigin(headers)) throw refused();
 }
 
-/** The page that asks, as `Origin` names it, came from the agent. */
+/** Whether a request's `Origin` header names the agent itself, by Host or X-Forwarded-Host. */
 export function isOwnOrigin({ origin = '', host, ...headers }: IncomingHttpHeaders): boolean {
   const named = hostOf(origin);
   return named !== undefined && (named === host || named === headers['x-forwarded-host']);

@@ -5,7 +5,10 @@ import type { QueryParam, QuerySpec } from '@serai/api';
 import { AppError } from '#base';
 import { quoted } from './target.ts';
 
-/** The first of several equal names counts, as in Go. An empty value is as good as none. */
+/**
+ * Decodes query parameters by a route's declaration. As in Go, the first of several with the same name wins. An empty
+ * value counts as absent.
+ */
 export function decodeParameters(
   spec: QuerySpec,
   search: URLSearchParams,

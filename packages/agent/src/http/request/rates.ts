@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// How much one token and one address may ask for.
+// Rate limits for HTTP requests, per token and per IP address.
 
 import { isIPv6 } from 'node:net';
 import type { Security } from '@serai/api';
@@ -17,7 +17,9 @@ export interface RateOptions {
   readonly exemptManagement: boolean;
 }
 
-/** Where the configuration says nothing, as in a server for tests; an agent's always does. */
+/**
+ * Options that disable rate limiting, for servers without a configuration, as in tests. An agent always has its own.
+ */
 export const noRates: RateOptions = { perToken: 0, perAddress: 0, exemptManagement: false };
 
 /** Units that a wrong token costs its address, so that nobody can try many. */

@@ -1,14 +1,17 @@
 // SPDX-License-Identifier: MPL-2.0
-// A stream that this agent answers by itself ends soon after its caller lost the right to it.
+// Re-authorizes streams that the agent serves itself, so that they end soon after the caller loses the permission.
 
 import type { Route } from '@serai/api';
 import { AppError, type Clock } from '#base';
 import type { Authenticator, Credentials } from '../doors.ts';
 
-/** Milliseconds between two questions whether the caller still may. */
+/** Interval in milliseconds at which the caller of an open stream is re-authorized. */
 export const recheckMs = 500;
 
-/** Calls back once with why, if that happens. Returns the function that ends it. */
+/**
+ * Periodically re-authorizes a caller, and calls `refused` once if access is lost. Returns a function that stops the
+ * checks.
+ */
 export function whileAllowed(
   asked: { readonly credentials: Credentials; readonly route: Route },
   dependencies: { readonly authenticator: Authenticator; readonly clock: Clock },

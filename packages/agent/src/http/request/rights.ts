@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Which rights a request needed, for the audit log: servers in this process say so while they answer.
+// Records the permissions that a request needed, for the audit log. A server in this process reports them while it
+// handles the call.
 
 import type { RpcCaller } from '#rpc';
 import type { Services } from '../doors.ts';
@@ -10,7 +11,7 @@ import type { Services } from '../doors.ts';
  */
 export const maxRightsNoted = 16;
 
-/** The same services; what their calls need is added to the set. */
+/** Wraps the services so that the permissions that their RPCs need are added to `rights`. */
 export function notingRights(services: Services, rights: Set<string>): Services {
   const onRight = (right: string): void => {
     if (rights.size < maxRightsNoted) rights.add(right);

@@ -5,7 +5,7 @@
 
 import type { HttpMethod, Route } from '@serai/api';
 
-/** Routes that differ by method only. */
+/** The routes of one path, by HTTP method. */
 export type Methods<T> = ReadonlyMap<HttpMethod, T>;
 
 export interface Match<T> {

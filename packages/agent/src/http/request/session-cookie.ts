@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// The cookie of a browser that is signed in to the web UI. It counts only in requests of the UI's own pages: a browser sends it
-// with whatever any page makes it ask for.
+// The session cookie of the web UI. It is honored only in requests from the UI's own pages, because a browser sends it
+// with requests that any page triggers.
 
 import type { IncomingHttpHeaders, IncomingMessage } from 'node:http';
 import { isSessionSecret, uiHeader } from '@serai/api';
@@ -20,7 +20,7 @@ function isSecure(request: IncomingMessage): boolean {
   return 'encrypted' in request.socket || request.headers['x-forwarded-proto'] === 'https';
 }
 
-/** Secret of the session that the request belongs to; '' : none. */
+/** Returns the session secret from a request's cookie, or '' if there is none. */
 export function readSession(headers: IncomingHttpHeaders): string {
   const { cookie = '' } = headers;
   if (cookie === '') return '';
@@ -43,7 +43,7 @@ function isOwnPage(headers: IncomingHttpHeaders): boolean {
   return site === 'same-origin' || headers[uiHeader] !== undefined;
 }
 
-/** `Set-Cookie` */
+/** Builds the `Set-Cookie` header value that starts or ends a web UI session. */
 export function sessionCookie(request: IncomingMessage, change: SessionChange): string {
   const secure = isSecure(request);
   return [

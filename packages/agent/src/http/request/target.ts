@@ -28,7 +28,7 @@ function decodePath(raw: string): string {
   }
 }
 
-/** A short piece of what the user sent, safe to print. */
+/** Quotes and truncates user input, so that it is safe to include in a message. */
 export function quoted(text: string): string {
   const longest = 100;
   return JSON.stringify(text.length > longest ? `${text.slice(0, longest)}…` : text);
@@ -48,7 +48,7 @@ class NoParameters extends URLSearchParams {
 }
 const noParameters = new NoParameters();
 
-/** Lenient as Go's: a pair that can't be decoded keeps its text. */
+/** Parses a query string as leniently as Go does: a pair that can't be decoded is kept as it is. */
 export function parseSearch(search: string): URLSearchParams {
   if (search === '') return noParameters;
   const parameters = new URLSearchParams(search);

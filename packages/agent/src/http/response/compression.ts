@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Compressed bodies for those who ask. The compressed form of a kept body is kept with it.
+// Response compression. A cached body's compressed form is cached with it.
 
 import { promisify } from 'node:util';
 import { deflate, gzip } from 'node:zlib';
@@ -11,7 +11,10 @@ const compressors = { gzip: promisify(gzip), deflate: promisify(deflate) };
 /** Fast rather than small: an answer is read once, over a local network. */
 const level = 2;
 
-/** What the reader takes and the body is worth. `q=0` is a refusal. */
+/**
+ * Chooses a response encoding from Accept-Encoding, or undefined if none is accepted or the body is too small. `q=0`
+ * excludes an encoding.
+ */
 export function chooseEncoding(acceptEncoding: string | undefined, length: number): Encoding | undefined {
   if (acceptEncoding === undefined || length < minCompressBytes) return undefined;
   let accepted: Encoding | undefined;
@@ -24,7 +27,7 @@ export function chooseEncoding(acceptEncoding: string | undefined, length: numbe
   return accepted;
 }
 
-/** For what was compressed beforehand. */
+/** Whether an Accept-Encoding header selects gzip, for precompressed content. */
 export const takesGzip = (acceptEncoding: string | undefined): boolean =>
   chooseEncoding(acceptEncoding, minCompressBytes) === 'gzip';
 

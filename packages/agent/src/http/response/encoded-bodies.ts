@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// JSON bodies, encoded once. An object that came from state never changes, so its text is kept for the next reader: all
-// blocking queries that wake up at one index share one buffer.
+// Cache of encoded JSON bodies. Objects from the state are immutable, so all blocking queries that wake at one index
+// share one buffer.
 
 import { type Clock, ownBytes, type Slices, type Timer } from '#base';
 import { encodedCacheBytes, keptUnreadMs, maxCachedAnswerBytes } from '../limits.ts';

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// An error → status and text. Nomad answers plain text; some texts fix the status wherever they come from.
+// Maps an error to an HTTP status and a plain-text message, as Nomad does. Some messages determine the status
+// regardless of their source.
 
 import { DecodeError } from '@serai/api';
 import { AppError } from '#base';

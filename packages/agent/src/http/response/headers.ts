@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: MPL-2.0
 // Header lists as node:http takes them fastest: name, value, name, value.
 
-/** Answers are never to be guessed at by a browser, and never worth keeping. */
+/** The Content-Type of plain-text responses. */
 export const textType = 'text/plain; charset=utf-8';
 export const jsonType = 'application/json';
 
-/** For content that a task has written: a browser must neither run it nor guess its type. */
+/** Response headers for content that a task wrote, which keep a browser from executing it or sniffing its type. */
 export const untrustedHeaders: Readonly<Record<string, string>> = {
   'Content-Security-Policy': "default-src 'none'; style-src 'unsafe-inline'; sandbox",
   'X-Content-Type-Options': 'nosniff',

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// JSON of answers as Nomad writes it; long lists in slices of some milliseconds.
+// Encodes JSON responses as Nomad does. Long lists are encoded in slices of a few milliseconds.
 
 import { zeroTime } from '@serai/api';
 import type { Slices } from '#base';
@@ -14,10 +14,10 @@ const charactersPerSlice = 500_000;
 const levels = 3;
 const step = '    ';
 
-/** A small one as text: it leaves in one piece with its headers. */
+/** An encoded response body. A small one is a string, so that it is sent in one write with the headers. */
 export type Body = Buffer | string;
 
-/** Pretty: four spaces and a newline at the end. */
+/** Encodes a value as JSON in slices. The pretty form is indented by four spaces and ends with a newline. */
 export function* encodeInSlices(value: unknown, form: Form): Slices<Body> {
   const end = form === 'pretty' ? '\n' : '';
   if (!isLarge(value, levels)) return withoutZeroTimes(textOf(value, { form, indent: '' })) + end;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Fields of an allocation that tools read and that state has in another form, or not at all.
+// Adds legacy allocation fields that tools read but that the state stores differently or not at all.
 
 import {
   type AllocatedResources,
@@ -14,8 +14,8 @@ import {
 const completed = new WeakMap<Allocation, Allocation>();
 
 /**
- * With Resources, SharedResources and TaskResources, which the scheduler does not write any more, and with a network
- * status once the client has spoken, as Nomad's clients send one for every allocation.
+ * Returns an allocation with the legacy fields Resources, SharedResources and TaskResources. It also adds a network
+ * status once the client has reported, since Nomad's clients always send one.
  */
 export function withOlderFields(alloc: Allocation): Allocation {
   const { AllocatedResources: allocated } = alloc;
@@ -30,7 +30,9 @@ export function withOlderFields(alloc: Allocation): Allocation {
 
 const completedLists = new WeakMap<readonly Allocation[], readonly Allocation[]>();
 
-/** The same for a list, which also stays the same object. */
+/**
+ * Adds the legacy fields to each allocation in a list. The result is cached, so the same list gives the same object.
+ */
 export function allWithOlderFields(allocs: readonly Allocation[]): readonly Allocation[] {
   const known = completedLists.get(allocs);
   if (known) return known;

@@ -1,17 +1,17 @@
 // SPDX-License-Identifier: MPL-2.0
-// What a handler returns: the answer, before it is encoded.
+// What a route handler returns: the response before it is encoded.
 
 import type { QueryMeta } from '@serai/api';
 import type { WebSocketSession } from '../websocket/web-socket-session.ts';
 
-/** A write knows its index only. */
+/** A response's query metadata. A write has only the index. */
 export type Meta = Pick<QueryMeta, 'Index'> &
   Partial<QueryMeta> & {
     /** rows of all pages, where a list was sorted */
     readonly Total?: number | undefined;
   };
 
-/** What an answer does to the browser's session. */
+/** A change that a response makes to the browser's session cookie. */
 export interface SessionChange {
   /** '' : it is signed out */
   readonly secret: string;
@@ -88,7 +88,7 @@ export function json(value: unknown, meta?: Meta): Outcome {
   return { kind: 'json', value, meta };
 }
 
-/** Success without an object: 200 and an empty body. */
+/** Creates a 200 response with an empty body. */
 export function empty(meta?: Meta): Extract<Outcome, { kind: 'empty' }> {
   return { kind: 'empty', meta };
 }

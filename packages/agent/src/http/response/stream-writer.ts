@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Writes an endless body: waits for a slow reader, stops the source when the reader is gone.
+// Writes a streaming response body with backpressure, and stops the source when the client disconnects.
 
 import type { ServerResponse } from 'node:http';
 import { AppError, type Clock } from '#base';
@@ -11,8 +11,8 @@ export interface StreamHead {
 }
 
 /**
- * The head goes out with the first piece, so that a failure before it still becomes a status. A failure later cuts the
- * connection: a complete-looking answer would be a lie.
+ * Streams a response body. Headers are sent with the first chunk, so an earlier failure still becomes an error status.
+ * A later failure drops the connection, so that the response does not look complete.
  */
 export async function writeStream(
   response: ServerResponse,

@@ -14,7 +14,10 @@ export interface WantedAction {
   readonly task: string;
 }
 
-/** @throws AppError that says what is missing: there is no such action, several tasks have it, nothing runs. */
+/**
+ * Finds the allocation, task and command for a job action. @throws AppError if the action is unknown, several tasks
+ * define it, or nothing is running
+ */
 export async function findAction(
   call: ExecCall,
   wanted: WantedAction,

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Volumes of plugins, their snapshots, and the plugins.
+// Handlers of the routes for CSI volumes, snapshots and plugins.
 
 import {
   CSIPlugin_Get,

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// A program beside a task over a WebSocket: Nomad's JSON messages to frames of the streaming call and back.
+// Exec over a WebSocket: translates between Nomad's JSON messages and the frames of the streaming RPC.
 
 import { Allocations_Exec, type ExecInput, type QueryOptions } from '@serai/api';
 import { AppError } from '#base';
@@ -9,7 +9,7 @@ import { describeFailure } from '../response/failure.ts';
 import type { Outcome, SessionAudit, SessionSubject } from '../response/outcome.ts';
 import { closeCodes, type WebSocketSession } from '../websocket/web-socket-session.ts';
 
-/** What is run, besides the fields of every read. */
+/** The task and command of an exec request. */
 export interface ExecTarget {
   readonly AllocID: string;
   readonly Task: string;
@@ -19,7 +19,7 @@ export interface ExecTarget {
   readonly Action: string;
 }
 
-/** What to run, when that has to be asked for first, with the token of the handshake. */
+/** An exec target that must be looked up first, using the token from the WebSocket handshake. */
 export interface LateTarget extends Pick<ExecTarget, 'JobID' | 'Action'> {
   readonly tty: boolean;
   readonly find: (token: string) => Promise<Omit<ExecTarget, 'Tty'>>;
@@ -38,7 +38,10 @@ interface Progress {
   ran: boolean;
 }
 
-/** `handshake`: the first message brings the token, since a browser can't send it as a header. */
+/**
+ * Creates the WebSocket response for an exec session. With `handshake`, the first message carries the token, since a
+ * browser can't send it as a header.
+ */
 export function execOutcome(call: ExecCall, target: ExecTarget | LateTarget, handshake: boolean): Outcome {
   const options = call.read();
   return {
@@ -65,7 +68,7 @@ export function execOutcome(call: ExecCall, target: ExecTarget | LateTarget, han
   };
 }
 
-/** The program of an `exec` request's `command` parameter: a JSON list of texts. */
+/** Parses an exec request's `command` parameter, a JSON array of strings. */
 export function parseCommand(text: string): readonly string[] {
   let command: unknown;
   try {
@@ -150,7 +153,7 @@ async function takeInput(messages: AsyncIterable<string>, stream: RpcStream): Pr
   stream.close();
 }
 
-/** A message of the user; `{}` is a heartbeat. @throws AppError that says what is wrong with it. */
+/** Parses a client's exec message into an input frame. `{}` is a heartbeat. @throws AppError if it is invalid */
 export function inputOf(text: string): ExecInput {
   const message = parseObject(text);
   const { stdin, tty_size: size } = message;

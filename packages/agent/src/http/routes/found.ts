@@ -5,18 +5,21 @@ import type { QueryMeta } from '@serai/api';
 import { AppError } from '#base';
 import { type Outcome, sharedJson } from '../response/outcome.ts';
 
-/** 404 with Nomad's text, and the index from which to wait for the object. */
+/** Creates a 404 error that carries the index from which a blocking query can wait for the object. */
 export function notFound({ Index, KnownLeader, LastContact }: QueryMeta, text: string): AppError {
   return new AppError('not-found', text, { context: { meta: { Index, KnownLeader, LastContact } } });
 }
 
-/** @throws AppError `not-found` when there is no such object */
+/**
+ * Returns a JSON response for an object. @throws AppError `not-found` with the message `missing` if it is null or
+ * undefined
+ */
 export function found(value: unknown, meta: QueryMeta, missing: string): Outcome {
   if (value === null || value === undefined) throw notFound(meta, missing);
   return sharedJson(value, meta);
 }
 
-/** A list that Go would have made non-nil: an empty answer reads `[]`. */
+/** Returns a JSON response for a list, with `[]` instead of null, as Nomad does. */
 export function listed(items: readonly unknown[] | null, meta: QueryMeta): Outcome {
   return sharedJson(items ?? nothing, meta);
 }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Volumes of nodes, and the list of all.
+// Handlers of the routes for dynamic host volumes, and of the listing of all volumes.
 
 import {
   CSIVolume_List,

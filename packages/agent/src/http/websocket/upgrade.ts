@@ -19,7 +19,7 @@ export function wantsWebSocket(request: IncomingMessage): boolean {
   return request.headers.upgrade?.toLowerCase() === 'websocket';
 }
 
-/** @throws AppError that says what is wrong with a request that can't become one. */
+/** Validates a WebSocket upgrade request and returns its socket. @throws AppError that says what is wrong */
 export function checkUpgrade(request: IncomingMessage, upgrade: Upgrade | undefined): Upgrade {
   const { headers } = request;
   if (!upgrade || !wantsWebSocket(request))
@@ -45,7 +45,7 @@ const handshakes = new WebSocketServer({
   maxPayload: maxSocketMessageBytes,
 });
 
-/** The request must have passed `checkUpgrade`. */
+/** Completes a WebSocket handshake. The request must have passed `checkUpgrade`. */
 export function acceptWebSocket(
   pair: { readonly request: IncomingMessage; readonly response: ServerResponse },
   upgrade: Upgrade,

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// An open WebSocket as a handler uses it: texts in, one after another, with backpressure both ways, and an end.
+// An open WebSocket for route handlers: ordered text messages, backpressure in both directions, and closing.
 
 import type { WebSocket } from 'ws';
 import { AppError, type Clock } from '#base';

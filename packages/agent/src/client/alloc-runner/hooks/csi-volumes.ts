@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Volumes of plugins that a group asks for: mounted before its first task starts, given back after the last one.
+// Allocation hook that mounts a group's CSI volumes before its first task starts and releases them after the last one
+// exits.
 
 import { csiRequests } from '#model';
 import { taskEvents } from '../../task/task-events.ts';

@@ -9,7 +9,7 @@ import { type NetworkHookNeeds, networkHook } from './network.ts';
 import { previousAllocHook } from './previous-alloc.ts';
 import { shutdownDelayHook } from './shutdown-delay.ts';
 
-/** What the hooks of a client's allocations are built with; each takes its part. */
+/** The dependencies of all allocation hooks. Each hook uses a subset. */
 export interface AllocHookNeeds extends NetworkHookNeeds, CsiHookNeeds {}
 
 export const allocHooks = (needs: AllocHookNeeds): readonly AllocHook[] => [

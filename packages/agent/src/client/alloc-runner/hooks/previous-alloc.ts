@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Waits for those whose place this allocation takes, and moves the disk of its predecessor over.
+// Allocation hook that waits for the allocations that this one replaces, and migrates its predecessor's ephemeral disk.
 
 import type { EphemeralDisk } from '@serai/api';
 import { AppError } from '#base';

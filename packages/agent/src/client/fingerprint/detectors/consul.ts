@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// The Consul agent of this machine. One that is away for a while is not forgotten: services are registered when it is back.
+// Fingerprints the local Consul agent. It is not dropped during a temporary outage, and services are registered when it
+// returns.
 
 import type { Fingerprinter } from '../fingerprinter.ts';
 

@@ -4,7 +4,7 @@
 /** Highest CPU core number in a core list. A list with a higher one, such as "0-4000000000", is treated as empty. */
 const maxCore = 65_535;
 
-/** Numbers in order; empty when the text is no list. */
+/** Parses a kernel CPU list such as "0-3,8" into core numbers. Returns an empty list if it is invalid. */
 export function parseCoreList(text: string): number[] {
   const out: number[] = [];
   for (const part of text.trim().split(',')) {

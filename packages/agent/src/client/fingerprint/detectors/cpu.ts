@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Cores, clock and what both together make: "compute" in MHz, the unit of the `cpu` of a task.
+// Fingerprints CPU cores, clock speed and their product: total compute in MHz, the unit of a task's `cpu`.
 
 import type { HostReader } from '../../host/host-reader.ts';
 import type { Fingerprinter } from '../fingerprinter.ts';
@@ -41,12 +41,15 @@ export const cpuFingerprinter: Fingerprinter = {
   },
 };
 
-/** The clock where the kernel does not manage it, as in virtual machines. Never 0: limits and use are counted in it. */
+/**
+ * Returns a core's clock speed in MHz, with a fallback if it is unknown, as in virtual machines. It is never 0, because
+ * limits and usage are counted in it.
+ */
 export function coreMhzOf({ mhz }: { readonly mhz: number }): number {
   return mhz > 0 ? mhz : fallbackMhz;
 }
 
-/** Cores that tasks may have for themselves: those configured (else all), without the host's own. */
+/** Returns the cores that tasks may reserve: the configured ones (or all), minus those reserved for the host. */
 export function reservableCores(
   online: readonly number[],
   configured: readonly number[] | null,

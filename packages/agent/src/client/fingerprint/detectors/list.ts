@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// All fingerprinters in the order in which their results are laid over each other.
+// The list of all fingerprinters, in the order in which their results are merged.
 
 import type { Fingerprinter } from '../fingerprinter.ts';
 import { cgroupFingerprinter } from './cgroup.ts';

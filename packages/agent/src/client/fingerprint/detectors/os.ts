@@ -25,7 +25,7 @@ export const osFingerprinter: Fingerprinter = {
   },
 };
 
-/** `KEY=value` lines, quotes removed. */
+/** Parses the `KEY=value` lines of an os-release file, removing quotes. */
 export function parseOsRelease(text: string): Map<string, string> {
   const out = new Map<string, string>();
   for (const line of text.split('\n')) {

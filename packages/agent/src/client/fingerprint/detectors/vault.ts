@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Which vaults this machine reaches. One that is away for a while is not forgotten: its tasks go on.
+// Fingerprints the Vault clusters that this machine can reach. One is not dropped during a temporary outage, so its
+// tasks keep running.
 
 import type { Clock, Random } from '#base';
 import { type VaultCaller, vaultStatus } from '#secrets';

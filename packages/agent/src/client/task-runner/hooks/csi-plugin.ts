@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// A task that is a volume plugin gets the socket it has to listen at and the folder in which it mounts volumes; once it
-// answers, this node can use it.
+// Task hook for CSI plugins: provides the socket to listen on and the directory for mounts. The node uses the plugin
+// once it responds.
 
 import { mkdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';

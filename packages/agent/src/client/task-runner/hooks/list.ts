@@ -26,7 +26,7 @@ import { validateHook } from './validate.ts';
 import { vaultHook } from './vault.ts';
 import { volumeMountsHook } from './volume-mounts.ts';
 
-/** What the hooks of a client are built with; each takes its part. */
+/** The dependencies of all task hooks. Each hook uses a subset. */
 export interface HookNeeds extends ArtifactNeeds, TemplateNeeds {
   readonly random: Random;
   /** the client's `options` map */

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: MPL-2.0
-// Blocks that are stored and scheduled, but that this client can't act on yet. A task that needs them would start
-// without its files or secrets; failing it says so where the user looks.
+// Task hook that fails tasks with blocks that this client does not support yet. They would otherwise start without
+// their files or secrets, and a failure is visible to the user.
 
 import type { Task, TaskGroup } from '@serai/api';
 import { AppError } from '#base';
 import type { TaskHook } from '../task-hook.ts';
 
-/** What the task asks for in vain, as its block is called in the job file. */
+/** Returns the names of the unsupported job file blocks that a task uses. */
 export function missingParts(task: Task, group: TaskGroup): string[] {
   const asked: readonly (readonly [string, boolean])[] = [
     ['secret', (task.Secrets?.length ?? 0) > 0],

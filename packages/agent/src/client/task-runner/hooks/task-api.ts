@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The socket secrets/api.sock, and where it is.
+// Task hook that provides the Task API socket, secrets/api.sock, and its location.
 
 import { join } from 'node:path';
 import type { TaskApi } from '../../identity/task-api.ts';

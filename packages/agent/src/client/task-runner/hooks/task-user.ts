@@ -1,13 +1,16 @@
 // SPDX-License-Identifier: MPL-2.0
-// Finds out whom the task runs as, and gives them its secrets directory; nobody else can look inside. The users of an
-// image are not this machine's: its driver gets the name as it is written.
+// Task hook that resolves the task's user and gives only that user access to the secrets directory. An image has its
+// own users, so its driver gets the name unresolved.
 
 import type { TaskSetup } from '#drivers';
 import { lookUpIdentity } from '#supervisor';
 import { taskEnv } from '../../task/env-builder.ts';
 import type { TaskContext, TaskHook } from '../task-hook.ts';
 
-/** null: as the agent does. @throws AppError when this machine does not know them. */
+/**
+ * Resolves the host user that a task runs as. Returns null to use the agent's. @throws AppError if the user does not
+ * exist on this machine
+ */
 export async function userOf(context: TaskContext, env: TaskSetup['env']): Promise<TaskSetup['user']> {
   if (context.driver.capabilities.fsIsolation === 'image') return null;
   const name = taskEnv(env, context).replace(context.task.User) || (context.driver.defaultUser ?? '');

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What this client refuses to run, whatever the servers placed here: the user's and operator's last line.
+// Task hook that rejects tasks that this client must not run, as a last line of defense whatever the servers placed.
 
 import { AppError } from '#base';
 import { optionDenyingUser, userPolicy } from '#model';

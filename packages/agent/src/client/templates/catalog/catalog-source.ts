@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// `service`, `key` and the other functions of Consul: answered by the region's own catalog, with the rights of the agent's token
-// there, as Nomad's agents ask Consul with theirs.
+// The template data source for `service`, `key` and Consul's other functions. It queries the region's catalog with the
+// agent's catalog token, as Nomad's agents query Consul with theirs.
 
 import {
   Catalog_ListNodes,
@@ -49,7 +49,9 @@ export interface CatalogSourceDependencies {
   readonly token: () => string;
 }
 
-/** Who keeps a Consul of his own has his services there, not here. */
+/**
+ * Creates the catalog data source for templates. If an external Consul is configured, the services are there instead.
+ */
 export function catalogSource(
   { region, datacenter, templates }: Pick<ClientOptions, 'region' | 'datacenter' | 'templates'>,
   { clock, rpc, consul, catalogToken }: Pick<ClientDependencies, 'clock' | 'rpc' | 'consul' | 'catalogToken'>,

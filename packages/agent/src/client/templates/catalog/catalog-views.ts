@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What is asked of the catalog in a template, and its answers with the fields that consul-template documents.
+// Parses a template's catalog queries, and shapes the results with the fields that consul-template documents.
 
 import type { CatalogInstance, CatalogNode, CatalogService, KvPair } from '@serai/api';
 import { AppError } from '#base';
@@ -35,7 +35,7 @@ export function readServiceQuery(text: string): ServiceQuery {
   return { name, tag, datacenter, states: new Set(wanted) };
 }
 
-/** `path@datacenter` */
+/** Splits `path@datacenter` into its parts. The datacenter is '' if there is none. */
 export function withDatacenter(text: string): { readonly path: string; readonly datacenter: string } {
   const [, path = text, datacenter = ''] = /^(.*)@([\w.-]+)$/.exec(text) ?? [];
   return { path: path.replace(/^\/+/, ''), datacenter };
@@ -117,7 +117,7 @@ export function nodeServicesView(node: CatalogNode, services: readonly CatalogSe
 const textOf = ({ Value }: Pick<KvPair, 'Value'>): string =>
   Buffer.from(Value ?? '', 'base64').toString('utf8');
 
-/** null: there is none */
+/** Returns a KV key's value for a template, or null if the key does not exist. */
 export function keyView([pair]: readonly KvPair[]): string | null {
   return pair ? textOf(pair) : null;
 }

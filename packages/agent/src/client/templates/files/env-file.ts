@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
-// Variables from the text of a template with `env = true`: lines of KEY=value, read as by the original. Double quotes hold
-// a text with the escapes of JSON, so a value that went through toJSON arrives as it was stored; # begins a comment.
-// Messages name the line, never its text: it may be a secret.
+// Parses the output of a template with `env = true`: KEY=value lines, as Nomad reads them. Double-quoted values use
+// JSON escapes, so toJSON round-trips, and # starts a comment. Errors name the line but never quote it, since it may be
+// a secret.
 
 import { AppError } from '#base';
 

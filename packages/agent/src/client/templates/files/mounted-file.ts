@@ -3,7 +3,10 @@
 
 import { posix } from 'node:path';
 
-/** `config`: of a driver, with `volumes = ["local/x.conf:/etc/x.conf"]` or mounts with a source. `path`: below the task's directory. */
+/**
+ * Whether a driver's `config` mounts this single file, as in `volumes = ["local/x.conf:/etc/x.conf"]` or a mount's
+ * source. `path` is relative to the task directory.
+ */
 export function isMountedAlone(config: Readonly<Record<string, unknown>> | null, path: string): boolean {
   const volumes = listOf(config?.['volumes']).map((volume) => String(volume).split(':', 1)[0] ?? '');
   const mounts = [...listOf(config?.['mount']), ...listOf(config?.['mounts'])];

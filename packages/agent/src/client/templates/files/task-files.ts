@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// The files that templates read and write: in the task's and the shared directory, links that lead out of them refused,
-// unless the agent's `disable_file_sandbox` opens the whole machine to them.
+// File access for templates. It is confined to the task's and the shared directory, and rejects links that leave them,
+// unless the agent sets `disable_file_sandbox`.
 
 import { realpath, stat } from 'node:fs/promises';
 import { posix } from 'node:path';

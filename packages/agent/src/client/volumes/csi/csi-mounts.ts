@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Gets volumes of plugins to the allocations of this node: claimed at the servers, staged, published; and back in reverse.
+// Mounts CSI volumes for this node's allocations: claim at the servers, stage, publish, and the reverse to release
+// them.
 
 import { mkdir, rm, rmdir } from 'node:fs/promises';
 import { dirname, join } from 'node:path';

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Volume plugins that run as tasks of this node: which of them answer, and what they can do.
+// Tracks the CSI plugins that run as tasks on this node, with their health and capabilities.
 
 import { createHash } from 'node:crypto';
 import { join } from 'node:path';
@@ -24,7 +24,7 @@ export interface PluginTask {
   readonly mountBase: string;
 }
 
-/** One that runs. */
+/** A CSI plugin that is running on this node. */
 export interface RunningPlugin extends PluginTask {
   readonly caller: PluginCaller;
   facts: PluginFacts;
@@ -206,7 +206,7 @@ function infoOf(plugin: RunningPlugin, part: 'controller' | 'node'): CSIInfo {
   });
 }
 
-/** For paths: ids of plugins may hold anything. */
+/** Returns a short hash of an ID for use in paths, since the ID may contain any characters. */
 export function shortName(id: string): string {
   return createHash('sha256').update(id).digest('hex').slice(0, 16);
 }

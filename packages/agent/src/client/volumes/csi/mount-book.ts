@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// What may be mounted on this node, written down before it is: an agent that was killed at any moment finds out what it has
-// to undo. No secrets: nothing that ends a mount needs them.
+// A write-ahead record of this node's CSI mounts, so that an agent killed at any point knows what to undo. It holds no
+// secrets, since unmounting needs none.
 
 import { readFile } from 'node:fs/promises';
 import { AppError, writeFileAtomic } from '#base';

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Volumes of plugins, as a client has them.
+// Builds a client's CSI volume support.
 
 import { join } from 'node:path';
 import { readBootId, type Supervisor } from '#supervisor';

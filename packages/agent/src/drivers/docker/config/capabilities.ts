@@ -3,7 +3,10 @@
 
 import { AppError } from '#base';
 
-/** Those of Docker without NET_RAW, which lets a container forge packets: the original's default, too. */
+/**
+ * A container's default Linux capabilities: Docker's without NET_RAW, which allows forging packets. Nomad has the same
+ * default.
+ */
 export const defaultCapabilities: readonly string[] = [
   'AUDIT_WRITE',
   'CHOWN',
@@ -55,7 +58,7 @@ export const allCapabilities: readonly string[] = [
   'WAKE_ALARM',
 ];
 
-/** `NET_ADMIN` for `net_admin`, `cap_net_admin`, … */
+/** Normalizes a Linux capability name: `net_admin` and `cap_net_admin` become `NET_ADMIN`. */
 export function capabilityName(text: string): string {
   return text.trim().toUpperCase().replace(/^CAP_/, '');
 }
@@ -68,7 +71,8 @@ export interface CapabilityWish {
 }
 
 /**
- * The whole set. @throws AppError `denied` when the client does not allow one, `invalid` when there is none of that name.
+ * Returns a container's effective Linux capabilities after `cap_add` and `cap_drop`. @throws AppError `denied` if the
+ * client does not allow one, or `invalid` for an unknown name
  */
 export function capabilitiesOf({ allowed, add, drop }: CapabilityWish): readonly string[] {
   const allowsAll = allowed.includes('ALL');

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Objects of access control as the HTTP API writes them: durations are text.
+// Converts ACL objects to their HTTP API form, in which durations are strings.
 
 import {
   type ACLAuthMethod,

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// A browser signs in by a token, a one-time token or a login, and gets a cookie. The token itself goes back to nobody.
+// Web UI sign-in: a browser exchanges a token, a one-time token or a login for a session cookie. The token itself is
+// never returned.
 
 import {
   ACL_CreateSession,

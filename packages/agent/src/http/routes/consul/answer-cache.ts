@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Answers that this agent keeps for requests with `?cached`.
+// The agent's response cache for requests with `?cached`.
 
 import { AppError, type Clock } from '#base';
 
@@ -14,7 +14,7 @@ export interface CacheWish {
   readonly staleIfErrorMs: number;
 }
 
-/** @throws AppError `invalid` */
+/** Parses a request's Cache-Control header into its `max-age` and `stale-if-error` times. @throws AppError `invalid` */
 export function cacheWishOf(header: string | undefined): CacheWish {
   const wish = { maxAgeMs: usualAgeMs, staleIfErrorMs: 0 };
   for (const part of (header ?? '').split(',')) {

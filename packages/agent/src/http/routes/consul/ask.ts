@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// From the parameters of a request to a call of the servers, and from their reply to headers.
+// Converts a Consul API request's parameters into an RPC, and the reply's metadata into headers.
 
 import {
   parseDuration,
@@ -26,7 +26,10 @@ export function tokenOf(call: Call): string {
   return call.token || agentOf(call).defaultToken();
 }
 
-/** A datacenter is a region here; the own one goes by the name of both. */
+/**
+ * Returns the region that a Consul API request targets. Consul datacenters map to regions, and the local region also
+ * goes by the agent's datacenter name.
+ */
 export function regionOf(call: Call, inBody = ''): string {
   const { region, datacenter } = agentOf(call).local.options;
   const wanted = inBody || call.search.get('datacenter') || call.search.get('dc') || '';
@@ -95,7 +98,10 @@ export interface Read<R> {
 type Own<M extends RpcMethod> = Omit<NonNullable<M['request']['_type']>, keyof QueryOptions> &
   Partial<QueryOptions>;
 
-/** Asks the servers as the request wants it; `cacheable`: an answer of this agent is good enough for who says so. */
+/**
+ * Makes a read RPC with the request's consistency and blocking options. With `cacheable`, a `?cached` request may be
+ * served from the agent's cache.
+ */
 export async function read<M extends ReadMethod>(
   call: Call,
   method: M,
@@ -142,7 +148,10 @@ async function fromCache<M extends ReadMethod>(
   };
 }
 
-/** `shared`: the value is the servers' own, and the next reader may get the same object. */
+/**
+ * Builds a JSON response from a value and a read's metadata. `shared` means that the value is immutable and later
+ * readers may get the same object.
+ */
 export function answer(value: unknown, of: Read<unknown>, shared = false): Outcome {
   const { Index, KnownLeader, LastContact } = of.reply as QueryMeta;
   return { kind: 'json', value, meta: { Index, KnownLeader, LastContact }, headers: of.headers, shared };

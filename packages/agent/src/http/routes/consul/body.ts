@@ -10,7 +10,7 @@ import { maxValueBytes } from './entry.ts';
 /** Which setting of Consul a limit is known as. */
 type Limit = 'kv_max_value_size' | 'txn_max_req_len';
 
-/** @throws AppError 413 */
+/** Reads a Consul API request's raw body. @throws AppError with status 413 if it is too large */
 export async function rawBody(call: Call, limit: Limit = 'kv_max_value_size'): Promise<Buffer> {
   const tooLarge = (bytes: number): AppError =>
     new AppError(
@@ -34,7 +34,10 @@ export async function jsonBody<S extends Schema>(call: Call, schema: S, what?: s
   return decodeStrict(schema, await rawBody(call, 'txn_max_req_len'), what);
 }
 
-/** undefined: there is none. Fields that nobody knows are skipped, as the original does it here. */
+/**
+ * Decodes a request's JSON body, or returns undefined if it is empty. Unknown fields are ignored, as Consul does on
+ * these routes.
+ */
 export async function optionalBody<S extends Schema>(call: Call, schema: S): Promise<Static<S> | undefined> {
   const bytes = await rawBody(call);
   if (bytes.length === 0) return undefined;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// /v1/catalog/…
+// Handlers of Consul's /v1/catalog routes.
 
 import {
   any,

@@ -75,12 +75,12 @@ function checkPath(call: Call): void {
     throw new AppError('invalid', '');
 }
 
-/** '' : the path ends before it. */
+/** Returns a path parameter of a request, or '' if the path ends before it. */
 export function nameIn(call: Call, name = 'name'): string {
   return (call.params as Readonly<Record<string, string>>)[name] ?? '';
 }
 
-/** @throws AppError `invalid` with this text when there is none */
+/** Returns a required path parameter. @throws AppError `invalid` with the message `missing` if it is empty */
 export function mustName(call: Call, missing: string, name = 'name'): string {
   const value = nameIn(call, name);
   if (value === '') throw new AppError('invalid', missing);

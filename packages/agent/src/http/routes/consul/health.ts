@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// /v1/health/…
+// Handlers of Consul's /v1/health routes.
 
 import { Catalog_ListChecks, Catalog_ServiceInstances, CatalogCheck, CatalogInstance } from '@serai/api';
 import { AppError } from '#base';

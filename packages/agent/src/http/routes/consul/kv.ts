@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// /v1/kv/… and /v1/txn
+// Handlers of Consul's /v1/kv and /v1/txn routes.
 
 import {
   any,

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// The service mesh: there is none. What clients ask in passing gets the answer of a mesh that is empty, everything else a
-// clear refusal.
+// Consul's service mesh routes. There is no mesh: routine reads get the responses of an empty one, and everything else
+// gets a clear error.
 
 import { Catalog_ListNodes } from '@serai/api';
 import { AppError } from '#base';

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// /v1/operator/… and /v1/snapshot. These change the servers themselves: they need a token of this region that may.
+// Handlers of Consul's /v1/operator and /v1/snapshot routes. They affect the servers themselves, so they need one of
+// the region's own ACL tokens with the permission.
 
 import {
   AutopilotConfig,

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// /v1/query…
+// Handlers of Consul's /v1/query routes (prepared queries).
 
 import {
   any,

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// /v1/event/…, /v1/coordinate/…, /v1/status/…
+// Handlers of Consul's /v1/event, /v1/coordinate and /v1/status routes.
 
 import {
   Catalog_ServiceInstances,

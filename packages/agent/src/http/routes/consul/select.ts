@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What a request leaves out of a list, and its order: filter, node-meta, near.
+// Filters and sorts lists by a request's `filter`, `node-meta` and `near` parameters.
 
 import { type CatalogNode, Coordinate_List, make, type Schema } from '@serai/api';
 import { AppError } from '#base';
@@ -8,13 +8,16 @@ import { compileFilter } from '#model';
 import type { Call } from '../../request/call.ts';
 import { agentOf, readArgs } from './ask.ts';
 
-/** The same array when all of them fit. */
+/** Applies a request's `filter` expression to a list. Without a filter, returns the same array. */
 export function filtered<T extends object>(call: Call, items: readonly T[], schema: Schema): readonly T[] {
   const matches = filterOf(call, schema);
   return matches ? items.filter(matches) : items;
 }
 
-/** Checked before anything is read: a wrong filter is no matter of what there is. */
+/**
+ * Compiles a request's `filter` expression, or returns undefined if it has none. Call it before reading, so that an
+ * invalid filter fails regardless of the data.
+ */
 export function filterOf(call: Call, schema: Schema): ((item: object) => boolean) | undefined {
   const text = call.search.get('filter') ?? '';
   if (text === '') return undefined;
@@ -41,7 +44,7 @@ export function filterOf(call: Call, schema: Schema): ((item: object) => boolean
   }
 }
 
-/** `node-meta=key:value`, several of them together. */
+/** Parses a request's `node-meta=key:value` parameters into a map. */
 export function nodeMetaOf(call: Call): Readonly<Record<string, string>> {
   const pairs = call.search.getAll('node-meta').map((text) => {
     const at = text.indexOf(':');
@@ -57,7 +60,7 @@ export function hasMeta(
   return Object.entries(wanted).every(([key, value]) => Meta?.[key] === value);
 }
 
-/** The nearest first, where the request asks for it. */
+/** Sorts items by network distance from the request's `near` node, if it names one. */
 export async function sorted<T>(
   call: Call,
   items: readonly T[],

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// /v1/session/…
+// Handlers of Consul's /v1/session routes.
 
 import {
   CatalogSession,

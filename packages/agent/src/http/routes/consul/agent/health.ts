@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// /v1/agent/health/…: how services of this agent are, told by the status as well, for load balancers.
+// /v1/agent/health/…: the health of this agent's services, also reflected in the status code for load balancers.
 
 import type { CatalogService } from '@serai/api';
 import { allows, demand, type LocalCatalog, worstOf } from '#catalog';

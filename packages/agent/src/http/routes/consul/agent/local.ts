@@ -18,7 +18,10 @@ const usualWaitMs = 300_000;
 
 export const rightsOf = (call: Call): Promise<Authorizer> => agentOf(call).rights(tokenOf(call));
 
-/** A service as agents show it: nothing of the catalog, and of a mesh only where it is in one. */
+/**
+ * Converts a service to the form of Consul's agent API: without catalog indexes, and with mesh fields only if it uses
+ * them.
+ */
 export function shown(service: CatalogService, datacenter: string): object {
   const { CreateIndex: _c, ModifyIndex: _m, Proxy: proxy, Connect: connect, ...rest } = service;
   const isProxy = (service.Kind ?? '') !== '';
@@ -107,7 +110,7 @@ async function deregister(call: Call): Promise<Outcome> {
   return done;
 }
 
-/** @throws AppError `invalid` */
+/** Parses a request's required `enable` query parameter as a Go boolean. @throws AppError `invalid` */
 export function enableOf(call: Call): boolean {
   const text = call.search.get('enable') ?? '';
   if (text === '') throw new AppError('invalid', 'Missing value for enable');

@@ -20,7 +20,7 @@ import { agentOf, done, json, readArgs } from '../ask.ts';
 import { get, mustName, put } from '../entry.ts';
 import { enableOf, rightsOf } from './local.ts';
 
-/** Of the API that is answered here: clients look at it before they use what is newer. */
+/** The Consul version that the agent reports. Clients check it before they use newer features. */
 export const consulVersion = '1.16.0';
 
 async function mayRead(call: Call, needed: 'read' | 'write' = 'read'): Promise<void> {

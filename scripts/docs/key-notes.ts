@@ -198,7 +198,7 @@ export const keyNotes: Readonly<Record<string, string>> = {
   'client.chroot_env':
     'What tasks of `exec` and `java` see of the machine, read-only: its folder = theirs. Empty: `/bin`, `/etc`, `/lib`, `/sbin`, `/usr` and the like.',
   'client.options':
-    'Allow and deny lists: `driver.allowlist`, `driver.denylist`, `fingerprint.allowlist`, `fingerprint.denylist`, `user.allowlist`, `user.denylist`, `user.checked_drivers`, `fingerprint.network.disallow_link_local`.',
+    'Allow and deny lists: `driver.allowlist`, `driver.denylist`, `fingerprint.allowlist`, `fingerprint.denylist`, `user.allowlist`, `user.denylist`, `user.checked_drivers`, `fingerprint.network.disallow_link_local`. `"disk_pressure.evict" = "false"` turns off eviction under disk pressure.',
   'client.network_interface': 'Interface whose addresses tasks get. Default: that of the default route.',
   'client.network_speed': 'Mbit/s. 0: as the interface says, else 1000.',
   'client.cpu_total_compute': 'MHz of all cores together. 0: as found.',

@@ -23,7 +23,7 @@ export interface AllocsDependencies
   readonly isHeldElsewhere: () => boolean;
   readonly sync: {
     update(alloc: Allocation, urgent: boolean): void;
-    forget(allocId: string): void;
+    forget(allocId: string, options?: { readonly afterSending: boolean }): void;
   };
 }
 
@@ -138,7 +138,8 @@ export class Allocs implements NeighbourAllocs {
       .destroy()
       .then(() => {
         this.#runners.delete(allocId);
-        this.#deps.sync.forget(allocId);
+        // A full disk both triggers collection and keeps a server on that disk from accepting the final state.
+        this.#deps.sync.forget(allocId, { afterSending: this.#collected.has(allocId) });
       })
       .catch((error: unknown) => {
         this.#deps.log.error('allocation could not be removed', { alloc_id: allocId, error });

@@ -11,6 +11,7 @@ import { allocHooks } from './alloc-runner/hooks/list.ts';
 import { Allocs } from './allocs.ts';
 import { maxChecksAtOnce } from './checks/check-runner.ts';
 import { mustStop } from './disconnect-stop.ts';
+import { Evictor } from './disk-pressure/evictor.ts';
 import { registerClient } from './endpoints/list.ts';
 import { DriverFingerprints } from './fingerprint/driver-fingerprints.ts';
 import { FingerprintManager } from './fingerprint/fingerprint-manager.ts';
@@ -127,6 +128,8 @@ export class Client {
     await this.#lifecycle.start('registration', parts.registration);
     await this.#lifecycle.start('alloc watcher', parts.watcher);
     await this.#lifecycle.start('collector', parts.collector);
+    const evictor = new Evictor(this.#options, { ...this.#deps, ...parts, host: this.#host });
+    await this.#lifecycle.start('disk pressure', evictor);
     await this.#lifecycle.start('statistics', parts.publisher);
     this.#lifecycle.onStop('client', () => this.#work.stop());
     this.#work.run('disconnect check', (signal) => this.#watchSilence(parts, signal));

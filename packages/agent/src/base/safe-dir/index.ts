@@ -3,4 +3,5 @@
 
 export * from './path.ts';
 export * from './safe-dir.ts';
+export type { MeasureOptions, TreeUsage } from './usage.ts';
 export type { EntryKind, LinkPolicy } from './walk.ts';

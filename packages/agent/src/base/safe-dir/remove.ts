@@ -147,7 +147,7 @@ function checkMount(directory: FileHandle, removal: Pick<Removal, 'mountId' | 'p
  * Tells two mounts of one file system apart (a bind mount), which the device number does not. The kernel answers from its memory:
  * a thread for it would cost more than the answer.
  */
-function mountIdOf(handle: FileHandle): string {
+export function mountIdOf(handle: FileHandle): string {
   const info = readFileSync(`/proc/self/fdinfo/${handle.fd}`, 'latin1');
   return /^mnt_id:\s*(\d+)/m.exec(info)?.[1] ?? '';
 }

@@ -23,8 +23,9 @@ import {
 } from 'node:fs/promises';
 import { AppError } from '../errors.ts';
 import { type Random, systemRandom } from '../random.ts';
-import { maxSafeDepth, splitSafePath } from './path.ts';
+import { splitSafePath } from './path.ts';
 import { removeTree } from './remove.ts';
+import { type MeasureOptions, measureTree, type TreeUsage } from './usage.ts';
 import {
   childPath,
   type EntryKind,
@@ -302,14 +303,9 @@ export class SafeDir {
     });
   }
 
-  /** Bytes used on disk by everything below, links not followed; stops counting at `maxEntries`. */
-  async diskUsage(
-    path: string,
-    options: { maxEntries?: number } = {},
-  ): Promise<{ bytes: number; complete: boolean }> {
-    const budget = { entries: options.maxEntries ?? maxListEntries, bytes: 0 };
-    await this.#inDirectory(path, (directory) => addUsage(directory, budget, 0));
-    return { bytes: budget.bytes, complete: budget.entries >= 0 };
+  /** Measures everything below a directory, without following links or entering mounts. */
+  async diskUsage(path: string, options: MeasureOptions = { maxEntries: maxListEntries }): Promise<TreeUsage> {
+    return await this.#inDirectory(path, (directory) => measureTree(directory, options));
   }
 
   async #at<T>(path: string, followLast: boolean, use: (place: Place) => Promise<T>): Promise<T> {
@@ -390,31 +386,5 @@ async function create(
     await file.close();
     await unlink(childPath(directory, name)).catch(() => {});
     throw error;
-  }
-}
-
-async function addUsage(
-  directory: FileHandle,
-  budget: { entries: number; bytes: number },
-  depth: number,
-): Promise<void> {
-  for await (const entry of await opendir(`${selfPath(directory)}/`)) {
-    budget.entries -= 1;
-    if (budget.entries < 0 || depth >= maxSafeDepth) {
-      budget.entries = -1;
-      return;
-    }
-    const stats = await lstat(childPath(directory, entry.name)).catch(() => undefined);
-    if (!stats) continue;
-    budget.bytes += stats.blocks * 512;
-    if (!stats.isDirectory()) continue;
-    const child = await openChildDirectory(directory, entry.name).catch(() => undefined);
-    if (!child) continue;
-    try {
-      await addUsage(child, budget, depth + 1);
-    } finally {
-      await child.close();
-    }
-    if (budget.entries < 0) return;
   }
 }

@@ -39,6 +39,8 @@ export class AllocSync {
   readonly #pending = new Map<string, Allocation>();
   /** what the servers acknowledged last, to leave out what they know; one text per allocation */
   readonly #acknowledged = new Map<string, string>();
+  /** allocations to forget once their last update has been sent */
+  readonly #leaving = new Set<string>();
   #urgent = false;
 
   constructor(options: AllocSyncOptions, dependencies: AllocSyncDependencies) {
@@ -58,7 +60,13 @@ export class AllocSync {
     this.#added.notify();
   }
 
-  forget(allocId: string): void {
+  /** With `afterSending`, an update that the servers have not received yet is still delivered. */
+  forget(allocId: string, { afterSending = false }: { readonly afterSending?: boolean } = {}): void {
+    if (afterSending && this.#pending.has(allocId)) {
+      this.#leaving.add(allocId);
+      return;
+    }
+    this.#leaving.delete(allocId);
     this.#pending.delete(allocId);
     this.#acknowledged.delete(allocId);
   }
@@ -129,6 +137,7 @@ export class AllocSync {
     for (const { id, text } of news) this.#acknowledged.set(id, text);
     // what changed while we were sending stays
     for (const [id, alloc] of batch) if (this.#pending.get(id) === alloc) this.#pending.delete(id);
+    for (const id of this.#leaving) this.forget(id, { afterSending: true });
     if (this.#pending.size > 0 && batch.length === maxUpdatesPerCall) this.#urgent = true;
   }
 }

@@ -117,6 +117,14 @@ export class TaskRunner {
     if (this.#process.attached) this.#stopProcess();
   }
 
+  /** Kills the task without its shutdown delay and kill timeout. A task that is stopping or dead only records the event. */
+  evict(event: TaskHappening): void {
+    if (this.#wishes.kill || this.#machine.kind === 'dead')
+      this.addEvent({ ...event, fields: { ...event.fields, FailsTask: false, Details: {} } });
+    this.kill(event, { skipShutdownDelay: true });
+    this.#stop.force();
+  }
+
   /** Ends the process and starts it again; counted as a failure or not. */
   restart(reason: string, { failure = false }: { readonly failure?: boolean } = {}): void {
     this.#process.assertRunning();

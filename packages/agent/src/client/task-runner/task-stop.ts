@@ -48,6 +48,14 @@ export class TaskStop {
     this.#hurry.abort();
   }
 
+  /** Sends SIGKILL now, also while a graceful stop is in progress. */
+  force(): void {
+    const { process, log } = this.#parts;
+    process.stop({ signal: 'SIGKILL', timeoutMs: 0 }).catch((error: unknown) => {
+      log.warn('could not kill the task', { error });
+    });
+  }
+
   /** The process is gone: resolves when nothing is done about it any more. */
   async settle(): Promise<void> {
     await this.#running;

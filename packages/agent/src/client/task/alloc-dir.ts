@@ -9,7 +9,7 @@
 
 import { chmod, mkdir } from 'node:fs/promises';
 import { dirname, join, posix } from 'node:path';
-import { AppError, SafeDir, type SafeOwner } from '#base';
+import { AppError, type MeasureOptions, SafeDir, type SafeOwner, type TreeUsage } from '#base';
 import type { TaskDriver, TaskPaths } from '#drivers';
 import { diskPaths, packDisk, unpackDisk } from './disk-archive.ts';
 import type { SecretsMounts } from './secrets-mounts.ts';
@@ -311,13 +311,19 @@ export class AllocDir {
     await this.#all.rename(from, to);
   }
 
-  /** Bytes that the allocation's shared data and task directories take. */
-  async usedBytes(): Promise<number> {
-    return (await this.#all.diskUsage(this.#options.allocId)).bytes;
+  /** Measures the shared directory and the task directories. */
+  async usage(options: MeasureOptions): Promise<TreeUsage> {
+    return await this.#all.diskUsage(this.#options.allocId, options);
   }
 
   async destroy(): Promise<void> {
-    const { allocId, stateRoot, secrets } = this.#options;
+    await this.removeFiles();
+    await new SafeDir(this.#options.stateRoot).remove(this.#options.allocId, { recursive: true });
+  }
+
+  /** Removes the allocation's directory, and keeps what the client stores about its tasks. */
+  async removeFiles(): Promise<void> {
+    const { allocId, secrets } = this.#options;
     try {
       await this.#all.remove(allocId, { recursive: true });
     } catch (error) {
@@ -325,7 +331,6 @@ export class AllocDir {
       if (!isMountPoint || !(await secrets?.unmountBelow(this.path))) throw error;
       await this.#all.remove(allocId, { recursive: true });
     }
-    await new SafeDir(stateRoot).remove(allocId, { recursive: true });
   }
 }
 

@@ -141,6 +141,12 @@ export const taskEvents = {
       FailsTask: true,
       Details: { kill_reason: reason, fails_task: 'true' },
     }),
+  diskExceeded: (reason: string) =>
+    happening('Disk Resources Exceeded', reason, {
+      KillReason: reason,
+      FailsTask: true,
+      Details: { kill_reason: reason, fails_task: 'true' },
+    }),
   hookMessage: (message: string) =>
     happening('Task hook message', message, { Message: message, Details: { message } }),
   hookFailed: (hook: string, error: string) =>

@@ -1,0 +1,78 @@
+// SPDX-License-Identifier: MPL-2.0
+// Measures a tree that tasks control. Links are not followed, mounts are not entered, and the work is bounded.
+
+import type { Dir, Dirent } from 'node:fs';
+import { type FileHandle, lstat, opendir } from 'node:fs/promises';
+import { mountIdOf } from './remove.ts';
+import { childPath, openChildDirectory, selfPath } from './walk.ts';
+
+/** Deepest directory level that is measured. Each level keeps two files open. */
+const maxMeasuredDepth = 512;
+/** Directory entries that are examined concurrently. */
+const batchSize = 16;
+
+export interface TreeUsage {
+  /** Allocated bytes. A file with several hard links counts once. */
+  readonly bytes: number;
+  readonly inodes: number;
+  /** False if the tree has too many entries or is too deep; the numbers are then lower bounds. */
+  readonly complete: boolean;
+}
+
+export interface MeasureOptions {
+  readonly maxEntries: number;
+  readonly signal?: AbortSignal | undefined;
+}
+
+export async function measureTree(top: FileHandle, options: MeasureOptions): Promise<TreeUsage> {
+  const mountId = mountIdOf(top);
+  const usage = { bytes: 0, inodes: 0, complete: true };
+  const linked = new Set<bigint>();
+  let entriesLeft = options.maxEntries;
+
+  async function add(directory: FileHandle, names: readonly Buffer[], depth: number): Promise<void> {
+    options.signal?.throwIfAborted();
+    const all = await Promise.all(
+      names.map((name) => lstat(childPath(directory, name), { bigint: true }).catch(() => undefined)),
+    );
+    for (const [index, name] of names.entries()) {
+      const stats = all[index];
+      if (!stats || linked.has(stats.ino)) continue;
+      if (stats.isDirectory()) await enter(directory, name, depth + 1);
+      else if (stats.nlink > 1n) linked.add(stats.ino);
+      usage.bytes += Number(stats.blocks) * 512;
+      usage.inodes += 1;
+    }
+  }
+
+  async function enter(parent: FileHandle, name: Buffer, depth: number): Promise<void> {
+    await using directory = await openChildDirectory(parent, name).catch(() => undefined);
+    if (!directory || mountIdOf(directory) !== mountId) return;
+    if (depth > maxMeasuredDepth) usage.complete = false;
+    else await list(directory, depth);
+  }
+
+  async function list(directory: FileHandle, depth: number): Promise<void> {
+    let names: Buffer[] = [];
+    for await (const entry of await entriesOf(directory)) {
+      if (entriesLeft <= 0) {
+        usage.complete = false;
+        break;
+      }
+      entriesLeft -= 1;
+      names.push(entry.name as unknown as Buffer);
+      if (names.length < batchSize) continue;
+      await add(directory, names, depth);
+      names = [];
+    }
+    await add(directory, names, depth);
+  }
+
+  await list(top, 0);
+  return usage;
+}
+
+/** Names are returned as bytes, since they need not be UTF-8. A directory that is gone or unreadable counts as empty. */
+function entriesOf(directory: FileHandle): Promise<Dir | readonly Dirent[]> {
+  return opendir(`${selfPath(directory)}/`, { encoding: 'buffer' as BufferEncoding }).catch(() => []);
+}

@@ -1,0 +1,91 @@
+// SPDX-License-Identifier: MPL-2.0
+// Decides whether a file system is under pressure, and which allocations to evict. Pure.
+
+import type { FileSystemUsage } from '../host/host-reader.ts';
+
+const mib = 1024 * 1024;
+/** A file system is under pressure with less than 10% of its bytes available, but never with more than this. Bytes. */
+export const maxThresholdBytes = 1024 * mib;
+/** A file system is under pressure with less than 5% of its inodes free, but never with more than this. Inodes. */
+const maxThresholdInodes = 100_000;
+/** `ephemeral_disk` has no inode count, so an allocation may have one inode per block of this size. Bytes. */
+export const bytesPerInode = 4096;
+/** Nothing is evicted unless allocations together exceed their sizes by this fraction of the threshold. */
+const minExcessFraction = 0.25;
+
+export type DiskResource = 'bytes' | 'inodes';
+
+export interface Pressure {
+  readonly resource: DiskResource;
+  readonly free: number;
+  readonly threshold: number;
+}
+
+export interface AllocUsage {
+  readonly id: string;
+  /** The group's `ephemeral_disk` size. */
+  readonly sizeMb: number;
+  readonly bytes: number;
+  readonly inodes: number;
+  /** False if measuring stopped at its bounds. */
+  readonly complete: boolean;
+}
+
+export interface Eviction {
+  readonly alloc: AllocUsage;
+  readonly resource: DiskResource;
+}
+
+/** Returns the resources that are below their threshold. Some file systems report no size or no inodes. */
+export function pressuresOf(disk: FileSystemUsage): Pressure[] {
+  const all: Pressure[] = [
+    { resource: 'bytes', free: disk.available, threshold: Math.min(disk.size * 0.1, maxThresholdBytes) },
+    { resource: 'inodes', free: disk.inodesFree, threshold: Math.min(disk.inodes * 0.05, maxThresholdInodes) },
+  ];
+  return all.filter(({ free, threshold }) => free < threshold);
+}
+
+export function limitOf(sizeMb: number, resource: DiskResource): number {
+  return resource === 'bytes' ? sizeMb * mib : (sizeMb * mib) / bytesPerInode;
+}
+
+/** Returns the allocations to evict, the one furthest above its size first, and no more than it takes to end the pressure. */
+export function planEvictions(disk: FileSystemUsage, allocs: readonly AllocUsage[]): Eviction[] {
+  const plan: Eviction[] = [];
+  for (const { resource, free, threshold } of pressuresOf(disk)) {
+    // A tree that can't be measured could hide anything, so it counts as at least one threshold above its size.
+    const used = (alloc: AllocUsage): number =>
+      Math.max(alloc[resource], alloc.complete ? 0 : limitOf(alloc.sizeMb, resource) + threshold);
+    const excess = (alloc: AllocUsage): number => used(alloc) - limitOf(alloc.sizeMb, resource);
+    const planned = plan.map(({ alloc }) => alloc);
+    const candidates = allocs
+      .filter((alloc) => excess(alloc) > 0 && !planned.includes(alloc))
+      .sort((a, b) => excess(b) - excess(a) || (a.id < b.id ? -1 : 1));
+    let expectedFree = planned.reduce((sum, alloc) => sum + used(alloc), free);
+    let excessLeft = candidates.reduce((sum, alloc) => sum + excess(alloc), 0);
+    for (const alloc of candidates) {
+      if (expectedFree >= threshold || excessLeft < threshold * minExcessFraction) break;
+      plan.push({ alloc, resource });
+      expectedFree += used(alloc);
+      excessLeft -= excess(alloc);
+    }
+  }
+  return plan;
+}
+
+/** Describes an eviction for the job's owner: usage, limit and fix. */
+export function evictionMessage({ alloc, resource }: Eviction): string {
+  const limit = limitOf(alloc.sizeMb, resource);
+  const size = `its ephemeral_disk size of ${alloc.sizeMb} MB`;
+  const atLeast = alloc.complete ? '' : 'at least ';
+  let cause = `had too many or too deeply nested files to be checked against ${size}`;
+  if (alloc[resource] > limit)
+    cause =
+      resource === 'bytes'
+        ? `used ${atLeast}${Math.ceil(alloc.bytes / mib)} MB, more than ${size}`
+        : `had ${atLeast}${alloc.inodes} files, more than the ${limit} allowed by ${size}`;
+  return (
+    `Evicted: the node is low on ${resource === 'bytes' ? 'disk space' : 'inodes'} and the allocation ${cause}. ` +
+    'Its files were deleted. Raise ephemeral_disk { size } in the group, or write to a volume'
+  );
+}

@@ -1,0 +1,123 @@
+// SPDX-License-Identifier: MPL-2.0
+// Watches the file system of the allocation directory. When it is almost full, evicts allocations that exceed their
+// `ephemeral_disk` size. No step depends on a successful write or on the servers, which may share the full disk.
+
+import { type Clock, type Logger, type Metrics, TaskSet } from '#base';
+import type { AllocRunner } from '../alloc-runner/alloc-runner.ts';
+import type { Allocs } from '../allocs.ts';
+import type { HostReader } from '../host/host-reader.ts';
+import type { NodeEvents } from '../node/node-events.ts';
+import type { ClientOptions } from '../options.ts';
+import { taskEvents } from '../task/task-events.ts';
+import { measureAlloc } from './alloc-usage.ts';
+import { type AllocUsage, evictionMessage, planEvictions, pressuresOf } from './eviction-plan.ts';
+
+/** Interval between checks of the free space. Milliseconds. */
+const checkIntervalMs = 1_000;
+/** Shortest pause between measurements while pressure lasts; file systems may release space with a delay. Milliseconds. */
+const measurePauseMs = 5_000;
+/** Longest wait for the tasks of an evicted allocation to exit before its files are deleted. Milliseconds. */
+const evictionTimeoutMs = 10_000;
+
+export interface EvictorDependencies {
+  readonly clock: Clock;
+  readonly log: Logger;
+  readonly metrics: Metrics;
+  readonly host: HostReader;
+  readonly allocs: Pick<Allocs, 'runners'>;
+  readonly events: Pick<NodeEvents, 'add'>;
+}
+
+export class Evictor {
+  readonly #options: Pick<ClientOptions, 'allocDir' | 'options'>;
+  readonly #deps: EvictorDependencies;
+  readonly #log: Logger;
+  readonly #work: TaskSet;
+  /** Allocations whose files could not be deleted. They must not stay first in line. */
+  readonly #undeletable = new WeakSet<AllocRunner>();
+
+  constructor(options: Pick<ClientOptions, 'allocDir' | 'options'>, dependencies: EvictorDependencies) {
+    this.#options = options;
+    this.#deps = dependencies;
+    this.#log = dependencies.log.child('disk_pressure');
+    this.#work = new TaskSet(this.#log);
+  }
+
+  async start(): Promise<void> {
+    if (this.#options.options['disk_pressure.evict'] === 'false') return;
+    this.#work.run('disk pressure', (signal) => this.#watch(signal));
+  }
+
+  async stop(): Promise<void> {
+    await this.#work.stop();
+  }
+
+  async #watch(signal: AbortSignal): Promise<void> {
+    const { clock, host } = this.#deps;
+    const { allocDir } = this.#options;
+    /** Undefined while there is no pressure. */
+    let nextMeasureMs: number | undefined;
+    while (!signal.aborted) {
+      await clock.sleep(checkIntervalMs, signal);
+      const disk = await host.usage(allocDir);
+      const [pressure] = disk ? pressuresOf(disk) : [];
+      if (!pressure) {
+        nextMeasureMs = undefined;
+        continue;
+      }
+      const startedMs = clock.monotonicMs();
+      if (nextMeasureMs === undefined)
+        this.#log.warn('the disk of the allocation directory is almost full', { path: allocDir, ...pressure });
+      else if (startedMs < nextMeasureMs) continue;
+      await this.#relieve(signal);
+      // Lasting pressure must not keep the agent measuring all the time.
+      const nowMs = clock.monotonicMs();
+      nextMeasureMs = nowMs + Math.max(measurePauseMs, nowMs - startedMs);
+    }
+  }
+
+  async #relieve(signal: AbortSignal): Promise<void> {
+    const { allocs, host } = this.#deps;
+    const runners = new Map<AllocUsage, AllocRunner>();
+    for (const runner of allocs.runners()) {
+      if (this.#undeletable.has(runner)) continue;
+      const usage = await measureAlloc(runner, signal).catch((error: unknown) => {
+        signal.throwIfAborted();
+        this.#log.warn('could not measure an allocation', { alloc_id: runner.id, error });
+      });
+      if (usage) runners.set(usage, runner);
+    }
+    // The pressure may have ended during the measurement.
+    const disk = await host.usage(this.#options.allocDir);
+    for (const eviction of disk ? planEvictions(disk, [...runners.keys()]) : []) {
+      const runner = runners.get(eviction.alloc);
+      if (runner) await this.#evict(runner, evictionMessage(eviction), signal);
+    }
+  }
+
+  async #evict(runner: AllocRunner, message: string, signal: AbortSignal): Promise<void> {
+    const { clock, events, metrics } = this.#deps;
+    for (const task of runner.tasks.values()) task.evict(taskEvents.diskExceeded(message));
+    runner.stop();
+    const waiting = new AbortController();
+    const until = AbortSignal.any([signal, waiting.signal]);
+    await Promise.race([runner.untilOver(until), clock.sleep(evictionTimeoutMs, until)]).finally(() =>
+      waiting.abort(),
+    );
+    try {
+      await runner.dir.dropSecrets([...runner.tasks.keys()]);
+      await runner.dir.removeFiles();
+    } catch (error) {
+      this.#undeletable.add(runner);
+      this.#log.error('could not delete the files of an evicted allocation', { alloc_id: runner.id, error });
+    }
+    // Reported last, when the disk has space for it.
+    this.#log.warn('evicted an allocation', { alloc_id: runner.id, reason: message });
+    metrics.incr('nomad.client.allocs.evicted', 1);
+    events.add({
+      subsystem: 'Storage',
+      message: 'Disk pressure: evicted an allocation that exceeded its ephemeral_disk size',
+      details: { alloc_id: runner.id },
+    });
+  }
+}

@@ -119,6 +119,15 @@ describe('disk pressure', { skip: noContainers }, () => {
     }
   });
 
+  test('the files that a batch job leaves on a full disk are deleted', async () => {
+    await run('batch', 'dev', `${fill('/alloc/big')}; true`, 'batch');
+    const { ID } = await eventually('the node records the eviction', patienceMs, async () => {
+      const [own] = JSON.parse(await serai(['job', 'allocs', '-json', 'batch'], 'dev')) as AllocListStub[];
+      return own && (await serai(['node', 'status', '-json', own.NodeID])).includes(own.ID) ? own : undefined;
+    });
+    assert.equal(existsSync(allocPath(ID)), false);
+  });
+
   test('a task that fills the disk is evicted', async () => {
     await run('filler', 'dev', `trap '' INT TERM; ${fill('/local/big')}; exec sleep 1000`);
     await assertEvicted('filler');
@@ -127,15 +136,6 @@ describe('disk pressure', { skip: noContainers }, () => {
   test('a task that fills the disk with a deleted file is evicted', async () => {
     await run('hidden', 'dev', `exec 3>/local/big; rm /local/big; ${fill('/dev/fd/3')}; exec sleep 1000`);
     await assertEvicted('hidden');
-  });
-
-  test('the files that a batch job leaves on a full disk are deleted', async () => {
-    await run('batch', 'dev', `${fill('/alloc/big')}; true`, 'batch');
-    const { ID } = await eventually('the eviction is recorded', patienceMs, async () => {
-      const allocs = JSON.parse(await serai(['job', 'allocs', '-json', 'batch'], 'dev')) as AllocListStub[];
-      return allocs.find(({ TaskStates }) => JSON.stringify(TaskStates).includes('Disk Resources Exceeded'));
-    });
-    await eventually('its files are deleted', patienceMs, () => !existsSync(allocPath(ID)) || undefined);
   });
 
   test('the neighbor keeps running with its files, and a new job starts', async () => {

@@ -33,8 +33,6 @@ export class Evictor {
   readonly #deps: EvictorDependencies;
   readonly #log: Logger;
   readonly #work: TaskSet;
-  /** Allocations whose files could not be deleted. They must not stay first in line. */
-  readonly #undeletable = new WeakSet<AllocRunner>();
 
   constructor(options: Pick<ClientOptions, 'allocDir' | 'options'>, dependencies: EvictorDependencies) {
     this.#options = options;
@@ -80,7 +78,6 @@ export class Evictor {
     const { allocs, host } = this.#deps;
     const runners = new Map<AllocUsage, AllocRunner>();
     for (const runner of allocs.runners()) {
-      if (this.#undeletable.has(runner)) continue;
       const usage = await measureAlloc(runner, signal).catch((error: unknown) => {
         signal.throwIfAborted();
         this.#log.warn('could not measure an allocation', { alloc_id: runner.id, error });
@@ -108,8 +105,9 @@ export class Evictor {
       await runner.dir.dropSecrets([...runner.tasks.keys()]);
       await runner.dir.removeFiles();
     } catch (error) {
-      this.#undeletable.add(runner);
+      // It stays first in line for the next round, so that no other allocation is evicted in its place.
       this.#log.error('could not delete the files of an evicted allocation', { alloc_id: runner.id, error });
+      return;
     }
     // Reported last, when the disk has space for it.
     this.#log.warn('evicted an allocation', { alloc_id: runner.id, reason: message });

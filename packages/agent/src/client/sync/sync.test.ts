@@ -124,6 +124,20 @@ test('a call holds a bounded number of allocations', async (t) => {
   assert.deepEqual(server.batches, [maxUpdatesPerCall, 10]);
 });
 
+test('the final state of a collected allocation is delivered once the servers accept writes again', async (t) => {
+  const { clock, server, sync, sent } = await startSync(t);
+  server.failures.set('Node.UpdateAlloc', [new AppError('unavailable', 'the disk is full')]);
+  sync.update(update('a', 'failed'), true);
+  await clock.advance(10);
+  sync.forget('a', { afterSending: true });
+  await clock.advance(11_000);
+  assert.deepEqual(sent(), ['a failed']);
+  // Nothing is remembered of it, so the same state counts as new.
+  sync.update(update('a', 'failed'), true);
+  await clock.advance(10);
+  assert.deepEqual(sent(), ['a failed', 'a failed']);
+});
+
 test('a forgotten allocation is not reported any more', async (t) => {
   const { clock, sync, sent } = await startSync(t);
   sync.update(update('a', 'running'), false);

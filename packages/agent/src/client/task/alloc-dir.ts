@@ -77,6 +77,7 @@ export class AllocDir {
   readonly #all: SafeDir;
   /** tasks whose directories are as we made them */
   readonly #untouched = new Set<string>();
+  #droppingSecrets: Promise<void> | undefined;
 
   constructor(options: AllocDirOptions) {
     if (!/^[0-9a-f-]{36}$/.test(options.allocId))
@@ -172,8 +173,15 @@ export class AllocDir {
     return undefined;
   }
 
-  /** Nothing of them is left then. */
-  async dropSecrets(taskNames: readonly string[]): Promise<void> {
+  /** Removes the secrets of all tasks. Concurrent calls share one run, since a second unmount would fail. */
+  dropSecrets(taskNames: readonly string[]): Promise<void> {
+    this.#droppingSecrets ??= this.#dropSecrets(taskNames).finally(() => {
+      this.#droppingSecrets = undefined;
+    });
+    return this.#droppingSecrets;
+  }
+
+  async #dropSecrets(taskNames: readonly string[]): Promise<void> {
     const { secrets, allocId } = this.#options;
     for (const name of taskNames) await secrets?.unmount(this.taskPaths(name).secretsDir);
     await secrets?.folders?.drop(allocId);

@@ -252,6 +252,8 @@ export interface TaskDriver {
   /** @throws AppError `not-found` when it has ended, `invalid` for an unknown signal. */
   signal(taskId: string, signal: string): Promise<void>;
   stats(taskId: string): Promise<TaskResourceUsage>;
+  /** Bytes that a task has written outside its allocation's directory, on the file system with this device number. */
+  layerBytes?(taskId: string, device: number): Promise<number>;
   /** Where a running task is reached, or why it is in no network of the driver's. Left out: none of its tasks is. */
   network?(taskId: string): Promise<DriverNetwork | string>;
   /**

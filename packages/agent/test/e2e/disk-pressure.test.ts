@@ -37,7 +37,8 @@ describe('disk pressure', { skip: noContainers }, () => {
     return stdout;
   }
 
-  const allocPath = (id: string, path = ''): string => join(`/proc/${holder.pid}/root`, data, 'alloc', id, path);
+  const allocPath = (id: string, path = ''): string =>
+    join(`/proc/${holder.pid}/root`, data, 'alloc', id, path);
 
   async function run(name: string, namespace: string, script: string, type = 'service'): Promise<void> {
     const file = join(directory, 'job.hcl');
@@ -70,7 +71,9 @@ describe('disk pressure', { skip: noContainers }, () => {
         }
       }`,
     );
-    await eventually('the job is accepted', patienceMs, () => serai(['job', 'run', '-detach', file], namespace));
+    await eventually('the job is accepted', patienceMs, () =>
+      serai(['job', 'run', '-detach', file], namespace),
+    );
   }
 
   function alloc(name: string, namespace: string, status: string): Promise<AllocListStub> {
@@ -101,8 +104,14 @@ describe('disk pressure', { skip: noContainers }, () => {
     for (const name of ['dev', 'prod']) {
       const policy = join(directory, 'policy.hcl');
       writeFileSync(policy, `namespace "${name}" { capabilities = ["submit-job", "read-job", "list-jobs"] }`);
-      await Promise.all([serai(['namespace', 'apply', name]), serai(['acl', 'policy', 'apply', name, policy])]);
-      tokens.set(name, JSON.parse(await serai(['acl', 'token', 'create', `-policy=${name}`, '-json'])).SecretID);
+      await Promise.all([
+        serai(['namespace', 'apply', name]),
+        serai(['acl', 'policy', 'apply', name, policy]),
+      ]);
+      tokens.set(
+        name,
+        JSON.parse(await serai(['acl', 'token', 'create', `-policy=${name}`, '-json'])).SecretID,
+      );
     }
     // The neighbor exceeds its size too, but is not the cause of the pressure.
     await run('neighbor', 'prod', 'fallocate -l 16M /local/data; exec sleep 1000');

@@ -304,7 +304,10 @@ export class SafeDir {
   }
 
   /** Measures everything below a directory, without following links or entering mounts. */
-  async diskUsage(path: string, options: MeasureOptions = { maxEntries: maxListEntries }): Promise<TreeUsage> {
+  async diskUsage(
+    path: string,
+    options: MeasureOptions = { maxEntries: maxListEntries },
+  ): Promise<TreeUsage> {
     return await this.#inDirectory(path, (directory) => measureTree(directory, options));
   }
 

@@ -11,7 +11,10 @@ import { type AllocUsage, bytesPerInode, limitOf, maxThresholdBytes } from './ev
 const maxExtraEntries = maxThresholdBytes / bytesPerInode;
 
 /** Returns undefined for an allocation without a directory or a size. */
-export async function measureAlloc(runner: AllocRunner, signal: AbortSignal): Promise<AllocUsage | undefined> {
+export async function measureAlloc(
+  runner: AllocRunner,
+  signal: AbortSignal,
+): Promise<AllocUsage | undefined> {
   const sizeMb = findTaskGroup(runner.alloc.Job, runner.alloc.TaskGroup)?.EphemeralDisk?.SizeMB;
   const device = (await stat(runner.dir.path).catch(() => undefined))?.dev;
   if (sizeMb === undefined || device === undefined) return undefined;

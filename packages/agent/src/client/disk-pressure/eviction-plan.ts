@@ -40,7 +40,11 @@ export interface Eviction {
 export function pressuresOf(disk: FileSystemUsage): Pressure[] {
   const all: Pressure[] = [
     { resource: 'bytes', free: disk.available, threshold: Math.min(disk.size * 0.1, maxThresholdBytes) },
-    { resource: 'inodes', free: disk.inodesFree, threshold: Math.min(disk.inodes * 0.05, maxThresholdInodes) },
+    {
+      resource: 'inodes',
+      free: disk.inodesFree,
+      threshold: Math.min(disk.inodes * 0.05, maxThresholdInodes),
+    },
   ];
   return all.filter(({ free, threshold }) => free < threshold);
 }

@@ -65,7 +65,10 @@ export class Evictor {
       }
       const startedMs = clock.monotonicMs();
       if (nextMeasureMs === undefined)
-        this.#log.warn('the disk of the allocation directory is almost full', { path: allocDir, ...pressure });
+        this.#log.warn('the disk of the allocation directory is almost full', {
+          path: allocDir,
+          resource: pressure.resource, free: pressure.free,
+        });
       else if (startedMs < nextMeasureMs) continue;
       await this.#relieve(signal);
       // Lasting pressure must not keep the agent measuring all the time.

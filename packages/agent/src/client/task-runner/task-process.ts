@@ -134,6 +134,12 @@ export class TaskProcess {
     return await driver.stats(id);
   }
 
+  async layerBytes(device: number): Promise<number> {
+    if (!this.#attached) return 0;
+    const { driver, id } = this.#running();
+    return (await driver.layerBytes?.(id, device)) ?? 0;
+  }
+
   /** Where its driver has put it, or why there is nothing to tell. */
   async network(): Promise<DriverNetwork | string> {
     const { driver, id } = this.#running();

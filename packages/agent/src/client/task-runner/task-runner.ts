@@ -179,6 +179,11 @@ export class TaskRunner {
     return await this.#process.stats();
   }
 
+  /** Returns the size of its container's writable layer, if that is on the file system with this device number. */
+  async layerBytes(device: number): Promise<number> {
+    return await this.#process.layerBytes(device);
+  }
+
   addEvent(event: TaskHappening): void {
     this.#machine.tell(event);
   }

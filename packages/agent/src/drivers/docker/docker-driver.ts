@@ -27,6 +27,7 @@ import { networkOf, reachOf } from './container/driver-network.ts';
 import { openExec } from './container/exec-process.ts';
 import { RunningTask } from './container/running-task.ts';
 import { Sweeper } from './container/sweeper.ts';
+import { writableLayerBytes } from './container/writable-layer.ts';
 import { DockerFingerprint } from './docker-fingerprint.ts';
 import { type Handle, handleOf, readHandle } from './docker-handle.ts';
 import { localEndpoint, parseEndpoint } from './engine/endpoint.ts';
@@ -189,6 +190,10 @@ export class DockerDriver implements TaskDriver {
 
   async stats(taskId: string): Promise<TaskResourceUsage> {
     return await this.#get(taskId).stats();
+  }
+
+  async layerBytes(taskId: string, device: number): Promise<number> {
+    return await writableLayerBytes(this.#engine, this.#get(taskId).containerId, device);
   }
 
   async network(taskId: string): Promise<DriverNetwork | string> {

@@ -15,6 +15,8 @@ export interface ContainerInspect {
   readonly Name: string;
   readonly Image: string;
   readonly State: ContainerState;
+  /** bytes in the writable layer; only with the query parameter `size` */
+  readonly SizeRw?: number;
   readonly Config: {
     readonly Labels: Readonly<Record<string, string>> | null;
     readonly StopSignal?: string;
@@ -52,6 +54,7 @@ export interface ContainerEvent {
 }
 
 export interface SystemInfo {
+  readonly DockerRootDir?: string;
   readonly OSType?: string;
   readonly Runtimes?: Readonly<Record<string, unknown>> | null;
 }

@@ -1,0 +1,23 @@
+// SPDX-License-Identifier: MPL-2.0
+// The size of a container's writable layer, as the daemon reports it.
+
+import { stat } from 'node:fs/promises';
+import type { EngineClient } from '../engine/engine-client.ts';
+import type { ContainerInspect, SystemInfo } from '../engine/objects.ts';
+
+/** Longest wait for the daemon, which walks the layer to measure it. Milliseconds. */
+const layerSizeTimeoutMs = 20_000;
+
+/** Returns 0 if the daemon stores its data on a file system with another device number. */
+export async function writableLayerBytes(
+  engine: Pick<EngineClient, 'call'>,
+  containerId: string,
+  device: number,
+): Promise<number> {
+  const call = { what: 'measuring the container', answerMs: layerSizeTimeoutMs };
+  const { DockerRootDir: root } = await engine.call<SystemInfo>('GET', '/info', call);
+  if (!root || (await stat(root)).dev !== device) return 0;
+  const path = `/containers/${containerId}/json`;
+  const { SizeRw = 0 } = await engine.call<ContainerInspect>('GET', path, { ...call, query: { size: 1 } });
+  return Math.max(0, SizeRw);
+}

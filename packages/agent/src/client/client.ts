@@ -10,7 +10,7 @@ import { isMigrateToken } from '#secrets';
 import { allocHooks } from './alloc-runner/hooks/list.ts';
 import { Allocs } from './allocs.ts';
 import { maxChecksAtOnce } from './checks/check-runner.ts';
-import { mustStop } from './disconnect-stop.ts';
+import { watchSilence } from './disconnect-stop.ts';
 import { Evictor } from './disk-pressure/evictor.ts';
 import { registerClient } from './endpoints/list.ts';
 import { DriverFingerprints } from './fingerprint/driver-fingerprints.ts';
@@ -46,9 +46,6 @@ import { buildVaults, detectorsOf } from './vault/build-vaults.ts';
 import type { CsiVolumes } from './volumes/csi/open.ts';
 import type { HostVolumes } from './volumes/host-volumes.ts';
 import { openVolumes } from './volumes/open.ts';
-
-/** How often groups with a limit on silence are looked at. */
-const silenceCheckMs = 1_000;
 
 /** The parts that exist while the client runs. */
 interface Parts {
@@ -132,7 +129,9 @@ export class Client {
     await this.#lifecycle.start('disk pressure', evictor);
     await this.#lifecycle.start('statistics', parts.publisher);
     this.#lifecycle.onStop('client', () => this.#work.stop());
-    this.#work.run('disconnect check', (signal) => this.#watchSilence(parts, signal));
+    const heardMs = (): number => parts.registration.status.lastHeartbeatMs ?? this.#startedMs;
+    const watched = { clock: this.#deps.clock, allocs: parts.allocs, heardMs };
+    this.#work.run('disconnect check', (signal) => watchSilence(watched, signal));
   }
 
   /** `stop` will end all tasks and remove their directories. What the servers still want starts anew with the next client. */
@@ -426,16 +425,5 @@ export class Client {
   async #stopAllocs(parts: Parts): Promise<void> {
     if (this.#endsTasks) await parts.allocs.destroyAll();
     else await parts.allocs.detach();
-  }
-
-  async #watchSilence(parts: Parts, signal: AbortSignal): Promise<void> {
-    const { clock } = this.#deps;
-    while (!signal.aborted) {
-      await clock.sleep(silenceCheckMs, signal);
-      const silentMs = clock.nowMs() - (parts.registration.status.lastHeartbeatMs ?? this.#startedMs);
-      for (const runner of parts.allocs.runners()) {
-        if (!runner.isOver && mustStop(runner.alloc, silentMs)) runner.stop();
-      }
-    }
   }
 }

@@ -2,9 +2,13 @@
 // Stops groups with `stop_after_client_disconnect` when the node has been disconnected from the servers for that long.
 
 import type { Allocation } from '@serai/api';
+import type { Clock } from '#base';
 import { findTaskGroup } from '#model';
+import type { Allocs } from './allocs.ts';
 
 const nsPerMs = 1_000_000;
+/** Interval between checks of the time since the last heartbeat. Milliseconds. */
+const silenceCheckMs = 1_000;
 
 /**
  * Returns how long in milliseconds the client may be disconnected before it stops an allocation, or undefined for no
@@ -19,4 +23,18 @@ export function silenceLimitMs(alloc: Allocation): number | undefined {
 export function mustStop(alloc: Allocation, silentMs: number): boolean {
   const limitMs = silenceLimitMs(alloc);
   return limitMs !== undefined && silentMs > limitMs;
+}
+
+/** Stops allocations whose limit has passed since `heardMs`, the time of the last heartbeat. */
+export async function watchSilence(
+  { clock, allocs, heardMs }: { clock: Clock; allocs: Pick<Allocs, 'runners'>; heardMs: () => number },
+  signal: AbortSignal,
+): Promise<void> {
+  while (!signal.aborted) {
+    await clock.sleep(silenceCheckMs, signal);
+    const silentMs = clock.nowMs() - heardMs();
+    for (const runner of allocs.runners()) {
+      if (!runner.isOver && mustStop(runner.alloc, silentMs)) runner.stop();
+    }
+  }
 }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The agent's certificates: read at the start, read again on a reload, and watched until they expire.
+// The agent's certificates: loaded at startup and on reload, and monitored for expiry.
 
 import { existsSync } from 'node:fs';
 import { readFile, stat } from 'node:fs/promises';
@@ -44,7 +44,7 @@ export interface TlsOptions {
   readonly names: { readonly dns: readonly string[]; readonly ip: readonly string[] };
 }
 
-/** Everything plain: what a configuration without the block says. */
+/** TLS options with everything disabled, as for a configuration without a `tls` block. */
 export const noTls: TlsOptions = {
   http: false,
   rpc: false,

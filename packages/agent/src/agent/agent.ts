@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// An agent as its program sees it: started, told to read its configuration again, stopped.
+// The agent's top-level interface: start, reload and stop.
 
 import { AppError, type Logger, must } from '#base';
 import type { HttpServer, ReloadOverrides } from '#http';

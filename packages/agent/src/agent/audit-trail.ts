@@ -37,7 +37,10 @@ export interface AuditOptions {
 
 const dayMs = 24 * 3_600_000;
 
-/** null: nothing is recorded. Without a sink there is one file below the data directory. */
+/**
+ * Returns the audit log's options, or null if it is disabled. Without a configured sink, it writes one file under the
+ * data directory.
+ */
 export function auditOptions({ audit }: CompiledConfig, dataDir: string): AuditOptions | null {
   if (!audit.enabled) return null;
   const usual = join(auditDirectory(dataDir), 'audit.log');

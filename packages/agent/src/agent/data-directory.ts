@@ -6,8 +6,8 @@ import { join } from 'node:path';
 import { AppError, makeDurableDirectory, type Random, writeFileAtomic } from '#base';
 
 /**
- * Makes the directory. Others may pass through it (tasks of other users live below it) but not look around; what is
- * secret lies in directories of mode 0700. @throws AppError when that can't be.
+ * Creates the data directory with mode 0711: other users can traverse it to reach their tasks, but not list it. Secrets
+ * are kept in subdirectories of mode 0700. @throws AppError if that fails
  */
 export async function prepareDataDirectory(path: string): Promise<void> {
   try {
@@ -24,7 +24,7 @@ export async function prepareDataDirectory(path: string): Promise<void> {
 /** Written by "serai down -leave" before it ends the agent. */
 const leaveFile = 'leave';
 
-/** Whether this agent was told to give up its place among the servers when it ends. */
+/** Consumes the marker file that tells this server to leave the cluster when it stops. Returns whether it existed. */
 export async function takeLeave(dataDir: string): Promise<boolean> {
   return rm(join(dataDir, leaveFile)).then(
     () => true,
@@ -34,7 +34,7 @@ export async function takeLeave(dataDir: string): Promise<boolean> {
 
 const idPattern = /^[0-9a-f]{8}-([0-9a-f]{4}-){3}[0-9a-f]{12}$/;
 
-/** The ID for an agent that has not run yet. Others know one that has by its own: that is returned. */
+/** Stores a node ID for an agent that has never run. If it already has one, that is kept and returned. */
 export async function giveNodeId(
   { dataDir, isServer }: { readonly dataDir: string; readonly isServer: boolean },
   id: string,

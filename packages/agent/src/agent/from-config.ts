@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The compiled configuration in the terms of the agent's parts.
+// Converts the compiled configuration into options for the agent's components.
 
 import { existsSync } from 'node:fs';
 import { isIP } from 'node:net';
@@ -52,7 +52,7 @@ function privatePaths({ client, tls, files }: CompiledConfig, dataDir: string): 
   return paths.filter((path) => path !== '').map((path) => resolve(path));
 }
 
-/** @throws AppError for a configuration that can't run here. */
+/** Converts the compiled configuration into the agent's options. @throws AppError if it can't run on this machine */
 export function agentOptions(config: CompiledConfig, from: FromConfig): AgentOptions {
   if (!config.server.enabled && !config.client.enabled) {
     throw new AppError('invalid', 'Must specify either server, client or dev mode for the agent.');

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// HCL to job for the HTTP API: the text comes from somebody else, so no files and no long computations.
+// Parses job files for the HTTP API. The source is untrusted, so file access is disabled and computation is limited.
 
 import { type Clock, inTurns, type Random } from '#base';
 import type { ParseJob } from '#http';

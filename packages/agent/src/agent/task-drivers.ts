@@ -49,7 +49,9 @@ export function checkPlugins({ drivers, dataDir }: AgentOptions, clock: Clock): 
   new DeviceScout(drivers.plugins, place);
 }
 
-/** Node says 0 in virtual machines. */
+/**
+ * Returns the host's CPU clock speed in MHz, falling back to /proc/cpuinfo because Node reports 0 in virtual machines.
+ */
 export function machineCoreMhz(toldMhz: number = cpus()[0]?.speed ?? 0): number {
   const file = '/proc/cpuinfo';
   return toldMhz || coreMhzOf(parseCpuInfo(existsSync(file) ? readFileSync(file, 'utf8') : ''));
@@ -70,7 +72,7 @@ function registryOf(
   });
 }
 
-/** Ends the tasks that an agent which runs no more has left there, and returns how many there were. */
+/** Stops the tasks that a stopped agent left in its data directory, and returns their number. */
 export async function endLeftTasks({ dataDir, clock, log }: TaskPlace): Promise<number> {
   const root = join(dataDir, 'client', 'tasks');
   if (!existsSync(root)) return 0;

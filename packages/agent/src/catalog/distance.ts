@@ -3,7 +3,7 @@
 
 import type { Coordinate, NodeCoordinate } from '@serai/api';
 
-/** Round-trip time in seconds; infinite where one of them is not known. */
+/** Estimates the round-trip time between two coordinates in seconds. Returns infinity if one is unknown. */
 export function distance(a: Coordinate | undefined, b: Coordinate | undefined): number {
   if (!a || !b || a.Vec?.length !== b.Vec?.length) return Number.POSITIVE_INFINITY;
   const other = b.Vec ?? [];
@@ -13,7 +13,10 @@ export function distance(a: Coordinate | undefined, b: Coordinate | undefined): 
   return adjusted > 0 ? adjusted : plain;
 }
 
-/** The nearest first; those of unknown distance stay in their order at the end. */
+/**
+ * Sorts items by network distance from a node, nearest first. Those of unknown distance go last, in their original
+ * order.
+ */
 export function byDistance<T>(
   items: readonly T[],
   from: string,

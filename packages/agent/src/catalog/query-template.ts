@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// A prepared query that answers to every name with a certain beginning: parts of the name go into its texts.
+// Prepared query templates, which match every name with a given prefix and interpolate parts of the name into their
+// fields.
 
 import type { PreparedQuery } from '@serai/api';
 import { RE2JS } from 're2js';
@@ -10,7 +11,7 @@ const maxPattern = 1_024;
 
 const refuse = (text: string): AppError => new AppError('invalid', text, { status: 500 });
 
-/** @throws AppError for one that could never answer */
+/** Validates a prepared query's template. @throws AppError if it is invalid */
 export function checkTemplate(query: PreparedQuery): void {
   const { Type: type, Regexp: pattern } = query.Template;
   if (type === '') return;
@@ -20,7 +21,7 @@ export function checkTemplate(query: PreparedQuery): void {
   renderQuery(query, query.Name);
 }
 
-/** The query as it looks for this name. */
+/** Renders a prepared query template for a name. Other queries are returned unchanged. */
 export function renderQuery(query: PreparedQuery, name: string): PreparedQuery {
   if (query.Template.Type === '') return query;
   const values = valuesOf(query, name);

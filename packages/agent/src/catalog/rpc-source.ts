@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The catalog as the servers tell it.
+// The CatalogSource that reads from the servers over RPC.
 
 import {
   Catalog_ListNodes,

@@ -3,7 +3,7 @@
 
 import type { CatalogInstance, CatalogNode, CatalogService, PreparedQueryResult } from '@serai/api';
 
-/** How fresh an answer has to be, and who wants it. */
+/** Options of a catalog read: the caller's token, the datacenter, and the consistency and blocking settings. */
 export interface ReadOptions {
   /** secret; '' : nobody in particular */
   readonly token: string;
@@ -57,8 +57,8 @@ export interface QueryCall {
 }
 
 /**
- * Rejects with an AppError: `denied` for a token that is not known, `unavailable` when no server answers, `not-found` for a
- * prepared query that does not exist. What the token may not see is left out of lists.
+ * Read access to the catalog. Lists omit what the token may not see. Calls reject with an AppError: `denied` for an
+ * unknown token, `unavailable` if no server responds, and `not-found` for an unknown prepared query.
  */
 export interface CatalogSource {
   nodes(options: ReadOptions): Promise<Answer<readonly CatalogNode[]>>;

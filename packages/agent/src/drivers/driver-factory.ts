@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// How a driver comes into being: each has a function of this kind, and the registry calls it.
+// The factory function type that each driver provides and the registry calls.
 
 import type { Clock, Logger } from '#base';
 import type { Supervisor } from '#supervisor';
@@ -26,5 +26,5 @@ export interface DriverDependencies {
   readonly privatePaths?: readonly string[];
 }
 
-/** @throws AppError `invalid` for a configuration that the driver does not understand. */
+/** Creates a task driver from its plugin configuration. @throws AppError `invalid` if the configuration is invalid */
 export type DriverFactory = (config: PluginConfig, dependencies: DriverDependencies) => TaskDriver;

@@ -32,8 +32,8 @@ export interface AgentBase {
 }
 
 /**
- * @param write gets the log lines that go to the terminal
- * @param server as soon as it runs
+ * Builds the services that all parts of an agent share. `write` receives the terminal's log lines, and `server` returns
+ * the server once it runs.
  */
 export function agentBase(
   config: RunningConfig,

@@ -48,8 +48,8 @@ import { type Reload, reloader } from './reload.ts';
 import { startRemoteServers } from './remote-servers.ts';
 
 /**
- * `move`: another server wants to join, and this one keeps its state where no other can share it. `removed`: the other servers have
- * given up this one's place in the state.
+ * Why an agent must start its parts again. `move`: another server wants to join, and this one's storage can't be
+ * shared. `removed`: the other servers removed this one from the etcd cluster.
  */
 export type StartReason = 'move' | 'removed';
 
@@ -82,7 +82,10 @@ interface Late {
   leaves?: true;
 }
 
-/** Resolves when the HTTP API answers. What was started is left to `base.lifecycle` to stop, also after a failure. */
+/**
+ * Builds and starts an agent, and resolves once the HTTP API is serving. `base.lifecycle` stops whatever was started,
+ * even after a failure.
+ */
 export async function buildAgent(
   base: AgentBase,
   hooks: AgentHooks,

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// TLS of an agent, and where its certificate comes from when the agent looks after that itself.
+// Sets up an agent's TLS, including obtaining its certificate when that is automatic.
 
 import { join } from 'node:path';
 import type { Logger } from '#base';
@@ -23,7 +23,9 @@ export interface Certificates {
   readonly certificate: AgentCertificate | undefined;
 }
 
-/** Resolves when there is a certificate. An agent that gets its first one from others waits for it. */
+/**
+ * Starts an agent's TLS and resolves once it has a certificate, waiting for the first one if a server must issue it.
+ */
 export async function startTls(
   base: AgentBase,
   start: StartOptions,

@@ -30,7 +30,7 @@ export type Reload = (overrides?: ReloadOverrides) => Promise<void>;
 
 type Base = Pick<AgentBase, 'hub' | 'metrics' | 'config'>;
 
-/** Reloads run one after the other. */
+/** Returns the function that reloads an agent's configuration. Reloads run one at a time. */
 export function reloader(base: Base, parts: Reloadable): Reload {
   const { hub, metrics, config } = base;
   const log = hub.logger('agent');

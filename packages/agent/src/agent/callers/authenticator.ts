@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Who calls this agent's HTTP API, and whether they may have what it answers by itself. A server knows; a client agent
-// asks the servers and keeps their answer for a while, also when they can't be reached.
+// Identifies callers of this agent's HTTP API and authorizes the routes that it serves itself. A server uses its own
+// state. A client agent queries the servers and caches the result for a while, also during an outage.
 
 import { createHash } from 'node:crypto';
 import { ACL_Authorize, make, type ReplyOf, type Route, routes } from '@serai/api';
@@ -39,7 +39,10 @@ function forgiven(error: unknown, route: Route): Identity {
   throw error;
 }
 
-/** The disk of an allocation that moves: a client of Nomad shows a token that is good for nothing else. */
+/**
+ * Extends an authenticator to accept the migration token with which a Nomad client fetches an allocation's ephemeral
+ * disk. The token grants nothing else.
+ */
 export function withMovedDisks(
   authenticator: Authenticator,
   client: Pick<Client, 'movedDisk'> | undefined,
@@ -54,7 +57,7 @@ export function withMovedDisks(
   };
 }
 
-/** Of an agent that is a server: asks its tables. */
+/** The authenticator of a server agent, which reads its own state. */
 export class ServerAuthenticator implements Authenticator {
   readonly #server: Server;
 
@@ -110,7 +113,7 @@ interface Kept {
   readonly expiresMs: number;
 }
 
-/** Of an agent without a server. */
+/** The authenticator of a client-only agent, which queries the servers and caches their responses. */
 export class ClientAuthenticator implements Authenticator {
   readonly #options: ClientAuthenticatorOptions;
   readonly #deps: { readonly rpc: RpcCaller; readonly clock: Clock };

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Servers of Nomad say who somebody is and what the policies are; what that allows here the agent works out itself.
+// Authorization with Nomad servers: they provide the caller's identity and policies, and the agent evaluates those
+// itself.
 
 import {
   ACL_Authorize,
@@ -28,7 +29,7 @@ const askTimeoutMs = 5_000;
 
 type Answer = ReplyOf<typeof ACL_Authorize>;
 
-/** @throws AppError `denied` */
+/** Authorizes a request using the identity and policies from Nomad servers. @throws AppError `denied` */
 export async function authorizeByNomad(
   { token, right, namespace }: Pick<AgentRequest, 'token' | 'right' | 'namespace'>,
   { region, rpc }: { readonly region: string; readonly rpc: RpcCaller },

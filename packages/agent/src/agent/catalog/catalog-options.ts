@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The catalog block in the terms of its parts.
+// Converts the `catalog` block into options for the catalog's components.
 
 import {
   type ConfiguredTokens,
@@ -36,7 +36,7 @@ export interface CatalogOptions {
   readonly offers?: Offers;
 }
 
-/** undefined: it is off */
+/** Returns the catalog's options from the configuration, or undefined if it is disabled. */
 export function catalogOptions(config: CompiledConfig): CatalogOptions | undefined {
   if (!config.catalog.enabled) return undefined;
   const secure = config.catalog.addresses.https || config.catalog.addresses.http;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The keys of DNS in the terms of its server.
+// Converts the DNS configuration keys into the DNS server's options.
 
 import { parseDuration } from '@serai/api';
 import { AppError } from '#base';

@@ -8,10 +8,10 @@ export interface Address {
   readonly port: number;
 }
 
-/** Only this machine, unless the configuration says more. */
+/** The default bind address of the catalog's ports: loopback only. */
 export const loopback = '127.0.0.1';
 
-/** Port -1: none. */
+/** Expands an address template into listen addresses, defaulting to loopback. A port of -1 gives none. */
 export function listeners(text: string, port: number): Address[] {
   if (port < 0) return [];
   const hosts = expandAddressTemplate(text, systemNetwork())

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The client's `artifact` block in the terms of what downloads.
+// Converts the client's `artifact` block into the downloader's options.
 
 import type { DownloaderOptions } from '#artifact';
 import type { CompiledConfig } from '#config';
@@ -9,7 +9,10 @@ export interface ArtifactOptions extends Omit<DownloaderOptions, 'stateDir'> {
   readonly inspect: boolean;
 }
 
-/** `env`: the agent's own; only variables that the block names are handed on. */
+/**
+ * Returns the artifact downloader's options. Of the agent's environment `env`, only the variables that the block names
+ * are passed on.
+ */
 export function artifactOptions(
   { client: { artifact } }: CompiledConfig,
   env: Readonly<Record<string, string | undefined>>,

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What the client is told of the configuration.
+// Converts the configuration into the client's options.
 
 import { join, resolve } from 'node:path';
 import type { ClientOptions } from '#client';

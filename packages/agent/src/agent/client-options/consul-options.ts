@@ -1,12 +1,15 @@
 // SPDX-License-Identifier: MPL-2.0
-// The `consul` block in the terms of a client.
+// Converts the `consul` block into the client's options.
 
 import { readFileSync } from 'node:fs';
 import { AppError } from '#base';
 import type { ClientConsulOptions } from '#client';
 import type { CompiledConfig } from '#config';
 
-/** undefined: there is no such block, and services of provider consul are in our own catalog */
+/**
+ * Returns the client's options for an external Consul, or undefined without a `consul` block, in which case `consul`
+ * services go to the built-in catalog.
+ */
 export function clientConsul({ consul, usesConsul }: CompiledConfig): ClientConsulOptions | undefined {
   if (!usesConsul) return undefined;
   const address = consul.address.trim();

@@ -29,7 +29,10 @@ export interface AgentGossipDependencies {
   readonly tls: TlsStore;
 }
 
-/** Before the server: it may have to find the others to have a state at all. @returns undefined without settings */
+/**
+ * Starts gossip, or returns undefined if it has no settings. It starts before the server, which may need to find its
+ * peers to get a state.
+ */
 export async function startGossip(
   options: Omit<AgentGossipOptions, 'settings'> & { readonly settings: GossipSettings | null },
   deps: AgentGossipDependencies & { readonly lifecycle: Lifecycle },

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Asks other servers what a server needs to know that was away: the gossip keys, which may have changed, and who holds the
-// state. Over RPC with certificates, since gossip does not work without the keys.
+// Fetches what a returning server needs from the others: the gossip keys, which may have changed, and the etcd members.
+// It uses RPC with certificates, since gossip does not work without the keys.
 
 import { make, type ReplyOf, ServerJoin_Welcome } from '@serai/api';
 import type { Clock, Logger, Metrics } from '#base';
@@ -30,7 +30,7 @@ interface Servers {
 type Welcome = ReplyOf<typeof ServerJoin_Welcome>;
 export type StateHolders = NonNullable<Welcome['State']>;
 
-/** The ring of the first server that gives it; undefined: none does. */
+/** Fetches the gossip keyring from the first server that provides it. Returns undefined if none does. */
 export async function fetchKeyring(
   servers: Servers,
   deps: AskDependencies,
@@ -40,7 +40,7 @@ export async function fetchKeyring(
   return keys && new Keyring(keys.map((key) => GossipKey.fromText(key)));
 }
 
-/** undefined: no server knows now. */
+/** Fetches the current etcd members from the first server that knows them. Returns undefined if none does. */
 export async function fetchHolders(
   servers: Servers,
   deps: AskDependencies,

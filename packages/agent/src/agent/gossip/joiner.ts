@@ -24,7 +24,10 @@ export interface JoinerDependencies {
   readonly afterFailure: (signal: AbortSignal) => Promise<void>;
 }
 
-/** @throws AppError of the last attempt when there were as many as allowed */
+/**
+ * Retries joining the gossip pool, with backoff, until it succeeds. @throws AppError of the last attempt once `max` is
+ * reached
+ */
 export async function keepJoining(
   { addresses, max, intervalMs, isDone = () => false }: JoinAttempts,
   { membership, clock, log, afterFailure }: JoinerDependencies,

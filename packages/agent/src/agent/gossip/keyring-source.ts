@@ -8,9 +8,9 @@ import { GossipKey, Keyring, KeyringFile } from '#gossip';
 import type { GossipSettings } from './settings.ts';
 
 /**
- * A key that the agent made by itself gives way to the first one that is configured. Later ones do not count: keys are
- * changed by commands, and the configuration may be older than the last change.
- * @throws AppError `invalid` when there is no key and others would need the same
+ * Opens a server's gossip keyring. A key that the agent generated is replaced by the first configured one. Later
+ * configured keys are ignored, because commands rotate keys and the configuration may be stale. @throws AppError
+ * `invalid` if there is no key but other servers would need to share one
  */
 export async function openKeyring(
   path: string,

@@ -4,7 +4,7 @@
 import { readFile } from 'node:fs/promises';
 import { AppError, type Logger, writeFileAtomic } from '#base';
 
-/** Its name, in the directory of the server. */
+/** Name of the file, in the server's directory, that stores the known gossip members. */
 export const membersFile = 'members.json';
 /**
  * Maximum number of gossip member addresses remembered for rejoining. Further ones are ignored: one reachable member is

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What the HTTP API may do with gossip.
+// The gossip operations that the HTTP API exposes.
 
 import { type GossipKeyring, make, GossipKeyring as schema } from '@serai/api';
 import { AppError } from '#base';

@@ -11,7 +11,9 @@ export interface OwnPlace {
   readonly clusterId: string;
 }
 
-/** `serai` and `cluster` are ours; the others are what Nomad's servers need of each other. */
+/**
+ * Returns a server's gossip tags. `serai` and `cluster` are Serai's own, and the rest are what Nomad's servers require.
+ */
 export function serverTags(
   options: ServerOptions,
   more: { readonly clusterId: string; readonly expect: number; readonly rpcPort: number },
@@ -33,7 +35,10 @@ export function serverTags(
   };
 }
 
-/** Why a member with these tags may not come in; undefined: it may. What it is allowed to do it proves elsewhere. */
+/**
+ * Returns why a gossip member with these tags is rejected, or undefined if it is admitted. Admission grants no
+ * permissions.
+ */
 export function memberRefusal(tags: Tags, own: OwnPlace): string | undefined {
   const { role, region = '', port = '', build = '', expect, cluster = '', serai = '' } = tags;
   if (role !== 'nomad') return 'is not a server: its tag "role" is not "nomad"';
@@ -51,7 +56,7 @@ export function memberRefusal(tags: Tags, own: OwnPlace): string | undefined {
   return undefined;
 }
 
-/** A new server learns only from the state of its region which cluster it belongs to. */
+/** Whether a member has no cluster ID yet. A new server learns it only from its region's state. */
 export const isOnTrial = ({ cluster = '' }: Tags): boolean => cluster === '';
 
 function isPort(text: string): boolean {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Gossip in terms of the configuration.
+// Converts the configuration into gossip settings.
 
 import type { Secret } from '#base';
 import type { CompiledConfig } from '#config';

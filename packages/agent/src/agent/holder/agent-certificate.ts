@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// The certificate of an agent that is no server: where it comes from, who keeps it alive, and what the agent hears of
-// the region's trust. Without tls.auto the files are the user's, and only revocations are followed.
+// The certificate of a client-only agent: where it comes from, how it is renewed, and how the trust bundle is followed.
+// Without `tls.auto`, the files are the user's and only revocations are followed.
 
 import { dirname } from 'node:path';
 import type { Clock, Lifecycle, Logger, Metrics, Random } from '#base';

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Follows what the region trusts: a blocking query that answers when a CA comes or goes, or somebody is revoked.
+// Follows the region's trust bundle with a blocking query, which returns when a CA is added or removed or a certificate
+// is revoked.
 
 import { make, Pki_Bundle, type TrustBundle } from '@serai/api';
 import { AppError, type Clock, type Logger, type Random, TaskSet } from '#base';

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Keeps an agent's certificate alive: joins once, renews over the certificate in use, rejoins when it slept too long,
-// and moves to a new root. Decides with next-step.ts; what it gets goes to the files, then to whoever serves it.
+// The certificate manager: joins once, renews with the current certificate, rejoins after expiry, and migrates to a new
+// root. next-step.ts makes the decisions. New certificates are written to disk first, then passed to the listeners.
 
 import type { KeyObject } from 'node:crypto';
 import { existsSync } from 'node:fs';

@@ -134,12 +134,12 @@ export class Enrollment {
 
 const passing: readonly string[] = ['unavailable', 'timeout', 'limit', 'internal'];
 
-/** Whether the same question may have another answer later. */
+/** Whether an enrollment error is temporary, so that a retry may succeed. */
 export function canWait(error: unknown): boolean {
   return connectionFailure(error) !== undefined || passing.includes(AppError.from(error).code);
 }
 
-/** @throws AppError `invalid` that names the file and never shows what is in it. */
+/** Reads a join token from a file. @throws AppError `invalid` that names the file but never its contents */
 export async function readTokenFile(path: string): Promise<JoinToken> {
   let text: string;
   try {

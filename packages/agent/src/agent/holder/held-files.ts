@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// What an agent holds of the region's CA, on its disk: its key, its certificate, the CAs it trusts. Each file is
-// replaced as a whole, in an order in which a crash between two of them leaves a set that works: the CAs are written
-// first, because they believe the old certificate as well as the new one.
+// An agent's key, certificate and trusted CAs on disk. Each file is replaced atomically, and a crash between two writes
+// leaves a working set: the CAs are written first, because they trust both the old and the new certificate.
 
 import type { KeyObject, X509Certificate } from 'node:crypto';
 import { chmod, readdir, readFile, rm } from 'node:fs/promises';
@@ -44,7 +43,10 @@ export interface HeldCertificate {
   readonly lifetime: Lifetime;
 }
 
-/** What could be read; what could not is missing, with the reason in `problems`. */
+/**
+ * The key, certificate and CAs that were loaded from disk. Unreadable ones are undefined, with the reason in
+ * `problems`.
+ */
 export interface Held {
   readonly key: KeyObject | undefined;
   readonly caPem: string | undefined;

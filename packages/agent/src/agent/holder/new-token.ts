@@ -1,11 +1,14 @@
 // SPDX-License-Identifier: MPL-2.0
-// A join token that somebody has put there for an agent that was a member already: its region has another CA by now, which this
-// machine can't know of, since it was away.
+// Detects a new join token for an agent that has already joined, whose region changed its CA while the machine was
+// offline.
 
 import { readFileSync, statSync } from 'node:fs';
 import { type HeldChain, isStranger, parseJoinToken } from '#pki';
 
-/** When it was written, in milliseconds; undefined: there is none, or it is older than the certificate, or for the CA that signed it. */
+/**
+ * Returns the modification time in milliseconds of a join token for a different CA. Returns undefined if there is none,
+ * it is older than the certificate, or it pins the same CA.
+ */
 export function newTokenMs(
   tokenFile: string,
   { certificateFile, ...held }: HeldChain & { readonly certificateFile: string },

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What a holder of a certificate does next: a decision over what it has and what time it is, without doing anything.
+// Decides the certificate manager's next step from its current files and the time. Pure.
 
 import { expiryLevel, type Lifetime } from '#pki';
 import type { Held } from './held-files.ts';
@@ -82,14 +82,17 @@ function earlyClock(notBeforeMs: number, nowMs: number): string {
   return `this machine's clock says ${iso(nowMs)}, but its certificate is not valid before ${iso(notBeforeMs)}: set the clock; the agent goes on by itself then`;
 }
 
-/** Whether a failed renewal is worth a warning, or an error. */
+/** Returns the log level for a failed renewal, which rises as the certificate nears expiry. */
 export function renewalUrgency(lifetime: Lifetime, nowMs: number): 'debug' | 'warn' | 'error' {
   const level = expiryLevel(lifetime, nowMs);
   if (level === undefined || level === 50) return level === 50 ? 'warn' : 'debug';
   return level <= 5 ? 'error' : 'warn';
 }
 
-/** Milliseconds over which holders move to a new root: a twentieth of a life, at most ten minutes. */
+/**
+ * Returns the time in milliseconds over which agents spread their renewals to a new root: a twentieth of the
+ * certificate's lifetime, at most ten minutes.
+ */
 export function moveSpreadMs({ issuedMs, notAfterMs }: Lifetime): number {
   return Math.min(600_000, (notAfterMs - issuedMs) / 20);
 }

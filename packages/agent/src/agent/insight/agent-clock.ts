@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The clock of an agent, and what follows when the machine's clock is set.
+// The agent's clock, and its reaction when the system clock jumps.
 
 import { type Clock, type Logger, type Metrics, SettledClock, systemClock } from '#base';
 
@@ -10,7 +10,7 @@ interface Parts {
   readonly server: { standBack(): Promise<void> } | undefined;
 }
 
-/** `parts` are asked for when they are needed. */
+/** Creates the agent's clock, which delays accepting clock jumps. `parts` is called only when a jump occurs. */
 export function agentClock(parts: () => Parts): Clock {
   return new SettledClock({ clock: systemClock, onJump: (stepMs) => jumped(stepMs, parts()) });
 }

@@ -9,7 +9,7 @@ export interface Allocator {
   readonly trim?: () => void;
 }
 
-/** Empty on a processor for which there is no addon. */
+/** Loads the native allocator addon. Returns an empty object if there is none for this architecture. */
 export function loadAllocator(nativeDir: string = programFiles.native): Allocator {
   const addon = { exports: {} };
   try {

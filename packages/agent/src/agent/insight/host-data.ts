@@ -56,7 +56,10 @@ export async function hostData(environment: Readonly<Record<string, string | und
   };
 }
 
-/** A list of what may be shown, not of what may not: nobody knows what others call their secrets. */
+/**
+ * Redacts all environment values except those on an allowlist. A denylist could not know what others name their
+ * secrets.
+ */
 export function redactEnvironment(
   environment: Readonly<Record<string, string | undefined>>,
 ): Record<string, string> {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What this agent lets others see of itself, over HTTP and over RPC.
+// The diagnostics that this agent exposes over HTTP and RPC.
 
 import type { LogHub } from '#base';
 import type { AgentInsight } from '#rpc';

@@ -29,7 +29,7 @@ export interface MemoryAtRestDependencies {
   readonly trim?: (() => void) | undefined;
 }
 
-/** Until the timer that it returns is cancelled. */
+/** Starts returning memory to the system whenever the agent is idle, until the returned timer is canceled. */
 export function giveMemoryBackAtRest({
   clock,
   cpuMs = usedMs,

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Looks into the running program with Node's own inspector: where the time goes, what fills the heap, what is open.
+// Profiles the running agent with Node's inspector: CPU time, heap and open handles.
 
 import { readdirSync, readFileSync } from 'node:fs';
 import type { Session } from 'node:inspector/promises';

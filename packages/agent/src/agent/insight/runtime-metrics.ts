@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What Node's runtime tells of itself, under the names that dashboards for Nomad have where the meaning is the same.
+// Node runtime metrics, under the names that Nomad dashboards use where the meaning is the same.
 
 import { PerformanceObserver } from 'node:perf_hooks';
 import type { Metrics } from '#base';

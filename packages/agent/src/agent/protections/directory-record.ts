@@ -10,7 +10,10 @@ import { activeProtections, requireProtections, tlsProtections } from './protect
 
 const recordFile = 'protections.json';
 
-/** @throws AppError `invalid` when the options drop a protection that the agent's directories require. */
+/**
+ * Checks the agent's options against the protections recorded in its directories. @throws AppError `invalid` if they
+ * drop a required one
+ */
 export function checkDirectories(options: AgentOptions): void {
   for (const directory of directoriesOf(options)) {
     const required = readRecord(directory) ?? inferProtections(directory);
@@ -33,7 +36,10 @@ export async function recordProtections(options: AgentOptions): Promise<void> {
   }
 }
 
-/** False for a new directory and for one that was last used by a release up to 0.2.0. */
+/**
+ * Whether a data directory has a protections record. New directories and those last used by releases up to 0.2.0 have
+ * none.
+ */
 export function hasRecord(dataDir: string): boolean {
   return existsSync(join(dataDir, recordFile));
 }

@@ -36,8 +36,8 @@ export function lostProtections(required: readonly Protection[], options: Protec
 }
 
 /**
- * @param subject names the data, such as `the data directory "/var/lib/serai"`
- * @throws AppError `invalid` that names the lost protections and the key that allows losing them
+ * Checks that the options keep the required protections. `subject` names the data, such as `the data directory
+ * "/var/lib/serai"`. @throws AppError `invalid` that names the lost protections and the key that allows the downgrade
  */
 export function requireProtections(
   subject: string,

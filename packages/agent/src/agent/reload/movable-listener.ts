@@ -9,7 +9,10 @@ interface Address {
   readonly port: number;
 }
 
-/** The server's `stop` must release its ports at once, even if it then waits for open requests. */
+/**
+ * A listener whose addresses can change while the agent runs. The wrapped server's `stop` must release its ports
+ * immediately, even if it then waits for open requests.
+ */
 export class MovableListener<T extends Startable> implements Startable {
   readonly #make: (addresses: readonly Address[]) => T;
   readonly #draining = new Set<Promise<void>>();

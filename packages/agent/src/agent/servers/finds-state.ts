@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Whether a server comes back to its state without anybody's help. Others may have no good certificate any more either: all
-// were off for long, and each would wait for another.
+// Decides whether a server can reach its state without help from the others. After a long outage their certificates may
+// have expired too, and each would wait for another.
 
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// How the etcd of a new server starts: with the others of a new region, all at once, or into a region that has its state.
-// Servers find each other by gossip. Who is asked to let this one in, and who asks, prove by certificate who they are.
+// Bootstraps a new server's etcd: together with the other servers of a new region, or by joining an existing one.
+// Servers find each other by gossip, and both sides of a join authenticate by certificate.
 
 import { createHash } from 'node:crypto';
 import { make, ServerJoin_State } from '@serai/api';
@@ -26,7 +26,10 @@ export interface FirstStartDependencies {
   readonly log: Logger;
 }
 
-/** Tags by which servers without a state agree: where their etcd is to be, and with whom they would start. */
+/**
+ * The gossip tags with which new servers agree on a bootstrap: their etcd peer URL, and the group that they would start
+ * with.
+ */
 export const stateTags = { peer: 'etcd', group: 'etcd_group' } as const;
 /** Between two looks at who is there. Milliseconds. */
 const lookMs = 250;
@@ -40,7 +43,7 @@ const tellMs = 2_000;
  */
 const joinTimeoutMs = 30_000;
 
-/** Resolves once this server knows with whom it starts. */
+/** Waits until this server knows how to bootstrap its etcd and with which members. */
 export async function findFirstStart(
   options: FirstStartOptions,
   dependencies: FirstStartDependencies,
@@ -87,7 +90,10 @@ export async function findFirstStart(
   }
 }
 
-/** Another one on this machine, which has left the port as it is, too. */
+/**
+ * Returns the name of another server that advertises the same etcd peer URL, such as one on this machine with the
+ * default port.
+ */
 export function sameAddress(
   servers: readonly Pick<Member, 'name' | 'tags'>[],
   { serverId, peerUrl }: Pick<FirstStartOptions, 'serverId' | 'peerUrl'>,
@@ -100,7 +106,10 @@ function neighbours(membership: Pick<Membership, 'members'>, region: string): re
   return membership.members().filter(({ status, tags }) => status === 'alive' && tags['region'] === region);
 }
 
-/** Those with the smallest ids, once enough are there that have no state yet. */
+/**
+ * Chooses the servers that bootstrap a new region: the `expect` with the lowest IDs among those without a state.
+ * Returns undefined until there are enough.
+ */
 export function firstGroup(
   servers: readonly Pick<Member, 'tags'>[],
   expect: number,
@@ -122,7 +131,7 @@ const tokenOf = (group: readonly { readonly name: string; readonly peerUrl: stri
     .digest('hex')
     .slice(0, 32);
 
-/** Every one of them has the same group in mind. */
+/** Whether every server in a bootstrap group advertises that same group. */
 export function agreed(
   servers: readonly Pick<Member, 'tags'>[],
   group: readonly { readonly name: string; readonly peerUrl: string }[],

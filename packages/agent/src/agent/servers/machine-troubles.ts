@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What keeps a server from its work on this machine: a full disk, an audit log that can't be written, no memory.
+// Detects host conditions that impair a server: a full disk, an unwritable audit log or low memory.
 
 import { statfs } from 'node:fs/promises';
 import { freemem } from 'node:os';

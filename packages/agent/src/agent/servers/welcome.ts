@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// A server that came by a join token knows one address and has a certificate. With it the others tell it the gossip keys
-// and where they are.
+// Bootstraps gossip for a server that joined with a token. It knows one address and has a certificate, with which it
+// fetches the gossip keys and addresses.
 
 import { make, ServerJoin_Welcome } from '@serai/api';
 import { AppError, type Clock, type Logger } from '#base';
@@ -18,7 +18,10 @@ const askTimeoutMs = 10_000;
 /** Between two rounds of questions. Milliseconds. */
 const retryMs = 1_000;
 
-/** Stores the keys where gossip looks for them. @returns `host:port` of members to join */
+/**
+ * Fetches the gossip keys from another server and stores them in the keyring file. Returns the `host:port` of members
+ * to join.
+ */
 export async function fetchWelcome(
   of: { readonly region: string; readonly servers: readonly string[]; readonly keyringFile: string },
   { callerTo, clock, log }: WelcomeDependencies,

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// A server whose configuration got another region. Its peers would refuse it without a reason that anybody could use. One that holds
-// its state alone takes the new name over.
+// Detects a server whose configured region has changed, which its peers would reject without a useful reason. A server
+// that is the only member adopts the new name.
 
 import { X509Certificate } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Several servers need two things that one server does without. Who comes from Nomad, where both are optional, hears of both at once.
+// Checks the two prerequisites of high availability that a single server does not need. Both are optional in Nomad, so
+// they are reported together.
 
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
@@ -8,7 +9,10 @@ import type { AgentOptions } from '../options.ts';
 const key = `  - the same gossip key on each: server { encrypt = "…" }
       serai operator gossip keyring generate`;
 
-/** undefined: nothing is missing, or this is no new server among several */
+/**
+ * Returns a message about the missing prerequisites for high availability, or undefined if there are none or this is
+ * not a new server in a multi-server region.
+ */
 export function severalServers(options: AgentOptions): string | undefined {
   const { gossip, state, tls, dataDir, region, servers } = options;
   if (!gossip) return undefined;

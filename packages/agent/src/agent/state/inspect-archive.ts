@@ -19,7 +19,10 @@ export interface ArchiveFacts {
   readonly tables: readonly TableSize[];
 }
 
-/** @throws AppError `invalid` that says what is wrong with the file. */
+/**
+ * Verifies a snapshot file, decrypting it if necessary, and describes its contents. @throws AppError `invalid` that
+ * describes the problem
+ */
 export async function inspectArchiveFile(path: string, key?: Secret): Promise<ArchiveFacts> {
   const { size } = await stat(path);
   const found = await inspectArchive({ readRows: readSnapshot }, await openArchiveFile(path, key));
@@ -27,7 +30,7 @@ export async function inspectArchiveFile(path: string, key?: Secret): Promise<Ar
   return { id: found.ID, size, index: found.Index, version: found.Version, encrypted, tables: found.tables };
 }
 
-/** What the servers take for a restore. Errors of decryption surface on the stream. */
+/** Opens a snapshot file as a plaintext stream for a restore. Decryption errors surface on the stream. */
 export async function openArchiveFile(path: string, key?: Secret): Promise<Readable> {
   const file = createReadStream(path);
   if (!(await isSealedFile(path))) return file;

@@ -1,13 +1,16 @@
 // SPDX-License-Identifier: MPL-2.0
-// A server that shared its state with others and has none any more: somebody removed it, so that it gets theirs. Starting as usual,
-// the one that began the region would begin another of the same name.
+// Detects a server that was part of a cluster but whose state was deleted so that it would resync. On a normal start,
+// the server that bootstrapped the region would create a second region with the same name.
 
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { embeddedDirectory, managedDirectory } from '#engine';
 import { type KnownMembers, membersFile } from '../gossip/known-members.ts';
 
-/** `directory`: of the server, in the data directory */
+/**
+ * Whether a server remembers peers but has no stored state. `directory` is the server's directory within the data
+ * directory.
+ */
 export function hasLostState(directory: string): boolean {
   if ([embeddedDirectory, managedDirectory].some((name) => existsSync(join(directory, name)))) return false;
   try {

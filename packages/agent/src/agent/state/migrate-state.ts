@@ -145,7 +145,7 @@ async function membersSoon(
   return undefined;
 }
 
-/** Whatever the order of the rows. */
+/** Returns the index, row count and digest of an engine's state. The digest does not depend on row order. */
 export async function summary(
   engine: Pick<Engine, 'open'>,
 ): Promise<{ index: number; rows: number; digest: string }> {

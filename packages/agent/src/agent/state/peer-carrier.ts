@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Carries what etcds of one region say to each other over connections of their agents, where the certificates that people have
-// made are for roles, and not for addresses. Only a server of the region gets through, at either end.
+// Tunnels a region's etcd peer traffic over connections between the agents, for user-provided certificates that name
+// roles rather than addresses. Both ends accept only the region's servers.
 
 import { closeSync, openSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
@@ -14,7 +14,7 @@ import { hasRole, type PeerIdentity, TlsAcceptor, type TlsStore, tlsConnect } fr
  * After it, the connection is closed.
  */
 const dialTimeoutMs = 5_000;
-/** Members say something each second or two: a connection that is silent for so long is cut. Milliseconds. */
+/** Idle timeout in milliseconds of a tunneled etcd peer connection. Members send something every second or two. */
 export const carriedSilenceMs = 10_000;
 /** Maximum number of concurrent etcd peer connections carried to other servers. Further ones are closed immediately. */
 export const maxCarriedConnections = 256;

@@ -28,7 +28,7 @@ type RecoveryOptions = Omit<MigrationOptions, 'to'>;
 /** Where etcd keeps its keys, below its directory. */
 const databasePath = join('data', 'member', 'snap', 'db');
 
-/** Index of the state that this server has. It need not be able to start. @throws AppError `not-found` */
+/** Reads the index of a stopped server's state, even if its etcd can't start. @throws AppError `not-found` */
 export async function stateIndex({ dataDir, region }: RecoveryOptions): Promise<number> {
   const path = join(dataDir, 'server', managedDirectory, databasePath);
   if (!existsSync(path)) throw new AppError('not-found', `there is no state of etcd below "${dataDir}"`);

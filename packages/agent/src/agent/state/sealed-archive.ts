@@ -33,7 +33,7 @@ export function isSealed(start: Uint8Array): boolean {
   return magic.equals(start.subarray(0, magic.length));
 }
 
-/** The key is 32 bytes in base64, or any other text as a passphrase. */
+/** Encrypts a snapshot stream. `secret` is a 32-byte key in base64, or any other string as a passphrase. */
 export async function* sealArchive(
   source: AsyncIterable<Uint8Array>,
   secret: Secret,
@@ -57,7 +57,7 @@ export async function* sealArchive(
   yield sealChunk(held, { key, head, number, last: true });
 }
 
-/** @throws AppError `invalid` for a wrong key and for any damage. */
+/** Decrypts and authenticates a snapshot stream. @throws AppError `invalid` for a wrong key or any damage */
 export async function* openSealed(source: AsyncIterable<Uint8Array>, secret: Secret): AsyncGenerator<Buffer> {
   const reader = new ByteReader(source);
   const head = await reader.take(headBytes);

@@ -20,8 +20,8 @@ import { hasLostState } from './lost-state.ts';
 const etcdFrom = 2;
 
 /**
- * Where nothing is said the state stays where it is.
- * @throws AppError `invalid` for settings that contradict each other.
+ * Chooses the storage engine from the configuration. If none is configured, the existing one is kept. @throws AppError
+ * `invalid` for contradictory settings
  */
 export function engineOptions(config: CompiledConfig, dataDir: string): EngineOptions {
   const { state, bootstrapExpect } = config.server;
@@ -115,7 +115,7 @@ export interface StateEngineDependencies {
   readonly carryPeers: CarryPeers;
 }
 
-/** An etcd that the agent manages runs when this resolves; the server opens the engine and closes it. */
+/** Creates the storage engine, and starts its managed etcd if it has one. The server opens and closes the engine. */
 export async function startStateEngine(
   options: EngineOptions,
   place: { readonly region: string; readonly serverId: string; readonly directory: string },

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Takes the tasks of a Nomad client over: its notes become those of a client of ours, in the same data directory.
+// Migrates a Nomad client's running tasks by converting its state to Serai's in the same data directory.
 
 import { existsSync } from 'node:fs';
 import { rename } from 'node:fs/promises';
@@ -20,7 +20,7 @@ export interface TakeoverPlace {
   readonly stateDir: string;
 }
 
-/** What becomes of a task. */
+/** A task found in a Nomad client's state, with the reason why it can't be migrated, if any. */
 export interface FoundTask {
   readonly allocId: string;
   readonly job: string;
@@ -33,7 +33,7 @@ export interface FoundTask {
   readonly alloc: NomadAlloc;
 }
 
-/** What a client of Nomad has noted, in its state directory; `.nomad` is added once it was taken over. */
+/** File name of a Nomad client's database in its state directory. `.nomad` is appended after the migration. */
 export const databaseName = 'state.db';
 
 export class NomadClientTakeover {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What a client of Nomad 1.4 to 1.6 has noted of its allocations, to find their tasks again: client/state.db, once its agent has ended.
+// Reads the allocations and task handles of a stopped Nomad 1.4 to 1.6 client from client/state.db.
 
 import { open, readFile, stat } from 'node:fs/promises';
 import {
@@ -50,7 +50,10 @@ export interface NomadAlloc {
   readonly tasks: readonly NomadTask[];
 }
 
-/** @throws AppError when its agent still runs, or the file can't be read */
+/**
+ * Reads the allocations in a Nomad client's database. @throws AppError if its agent is still running or the file is
+ * unreadable
+ */
 export async function readNomadState(path: string): Promise<NomadAlloc[]> {
   await checkUnused(path);
   await using file = await open(path, 'r');

@@ -19,7 +19,10 @@ export function definitionOf({ alloc }: Pick<NomadAlloc, 'alloc'>, name: string)
   return { group, task: group?.Tasks?.find(({ Name }) => Name === name) };
 }
 
-/** @param isHeld its executor runs */
+/**
+ * Returns why a Nomad task can't keep running under Serai, or undefined if it can. `isHeld` says whether its executor
+ * is running.
+ */
 export function obstacleOf(
   alloc: Pick<NomadAlloc, 'alloc'>,
   { name, driver }: Pick<NomadTask, 'name' | 'driver'>,

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The way back of a takeover: Nomad's client finds its notes again, and its processes as it left them.
+// Rolls back a client migration, so that Nomad's client finds its state and its processes as it left them.
 
 import { existsSync } from 'node:fs';
 import { rename, rm } from 'node:fs/promises';
@@ -40,7 +40,7 @@ interface Held {
   readonly clock: Clock;
 }
 
-/** Keeps agents of ours away until it is disposed of. */
+/** The rollback of a client migration. It locks the data directory against Serai agents until it is disposed. */
 export class NomadReturn implements Disposable {
   readonly running: readonly HeldTask[];
   readonly #place: TakeoverPlace;

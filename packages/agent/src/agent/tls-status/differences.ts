@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: MPL-2.0
-// What does not fit together between ports, files and time. Pure.
+// Finds inconsistencies among an agent's served certificates, its files and the time. Pure.
 
 import type { AgentTlsStatus, TlsCertificateFacts } from '@serai/api';
 import { backdateMs, expiryLevel } from '#pki';
 
 type Known = Omit<AgentTlsStatus, 'Problems'>;
 
-/** Sentences for a person, the worst first as far as order can tell. */
+/** Returns readable descriptions of an agent's TLS problems, roughly the most severe first. */
 export function tlsProblems(status: Known, nowMs: number): string[] {
   return [...portProblems(status, nowMs), ...fileProblems(status, nowMs), ...mixedPorts(status)];
 }

@@ -21,7 +21,10 @@ export interface ServedRequest {
  */
 const handshakeTimeoutMs = 3_000;
 
-/** @throws AppError that says why nothing could be seen. */
+/**
+ * Returns the certificate that one of this agent's ports serves, by connecting to it. @throws AppError that says why
+ * that failed
+ */
 export async function servedCertificate(
   request: ServedRequest,
   { clock, signal }: { readonly clock: Clock; readonly signal: AbortSignal },

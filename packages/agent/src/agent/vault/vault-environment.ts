@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The vault that somebody works with on the command line, as Vault's and OpenBao's own programs find it.
+// Finds the Vault address and token in the CLI's environment, as the Vault and OpenBao commands do.
 
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -10,7 +10,7 @@ type Environment = Readonly<Record<string, string | undefined>>;
 
 const usualAddress = 'https://127.0.0.1:8200';
 
-/** @throws AppError without a token. */
+/** Creates a Vault client from the BAO_* and VAULT_* environment variables. @throws AppError if there is no token */
 export function vaultOf(
   env: Environment,
   dependencies: { readonly clock: Clock; readonly random: Random },

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The `vault` blocks in the terms of servers and clients.
+// Converts the `vault` blocks into options for servers and clients.
 
 import { readdirSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';

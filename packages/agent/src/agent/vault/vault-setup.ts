@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// What a vault needs for the tasks of a cluster: auth method, policy and role, or the token role of the servers. Each is looked
-// at first; what is as it should be is left alone.
+// Configures Vault for a cluster's tasks: an auth method, policy and role, or the servers' token role. Each is read
+// first and left unchanged if it is already correct.
 
 import { createPublicKey, type JsonWebKey } from 'node:crypto';
 import { AppError, type Secret } from '#base';
@@ -77,7 +77,10 @@ class Vault {
   }
 }
 
-/** For tasks that log in by their identity. Each step is planned once those before it are done. */
+/**
+ * Yields the steps that configure Vault for workload identity logins. Each step is planned after the previous ones are
+ * done.
+ */
 export async function* identitySetup(
   caller: VaultCaller,
   token: Secret,
@@ -265,7 +268,7 @@ async function policyStep(vault: Vault, setup: VaultSetup, accessor: string): Pr
   };
 }
 
-/** For servers that make the tokens of tasks by one of their own. */
+/** Yields the steps that configure Vault for servers that derive task tokens from their own token. */
 export async function* tokenSetup(
   caller: VaultCaller,
   token: Secret,

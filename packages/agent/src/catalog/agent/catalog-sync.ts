@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Tells the servers what is registered at this agent: each change at once, everything again each minute. What they know
-// already costs them no write.
+// Syncs this agent's services and checks to the servers: each change immediately, and everything once a minute.
+// Unchanged entries cause no write.
 
 import {
   Catalog_Deregister,
@@ -15,7 +15,7 @@ import {
 import { AppError, type Clock, type Logger, TaskSet } from '#base';
 import type { RpcCaller } from '#rpc';
 
-/** Between two times that all is said again, and after a failure. Milliseconds. */
+/** Interval in milliseconds between full catalog syncs. */
 export const repeatAfterMs = 60_000;
 const retryMs = 2_000;
 /**

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Requests that an agent answers to nobody, or only to some addresses: http_config of Consul.
+// Consul's `http_config`: endpoints that are blocked entirely, and networks from which writes are allowed.
 
 import { AppError } from '#base';
 import { Networks } from '../dns/address.ts';
@@ -18,7 +18,10 @@ export interface Asked {
   readonly from: string;
 }
 
-/** Returns what throws an AppError `denied` for a request that is not to be answered. @throws Error for what is no network */
+/**
+ * Returns a function that throws an AppError `denied` for a request that `http_config` forbids. @throws Error for an
+ * invalid CIDR
+ */
 export function httpAccess({ blocked, writers }: HttpAccessOptions): (asked: Asked) => void {
   const networks = new Networks(writers);
   return ({ path, writes, from }) => {

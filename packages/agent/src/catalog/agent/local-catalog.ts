@@ -21,7 +21,7 @@ import { LocalStore } from './local-store.ts';
 
 /** Registrations wait so long for the servers: who looks right afterwards finds the service. Milliseconds. */
 const syncPatienceMs = 1_000;
-/** Between two looks for services that were critical for too long. Milliseconds. */
+/** Interval in milliseconds between checks for services that have been critical for too long. */
 export const reapMs = 30_000;
 /** Shortest `DeregisterCriticalServiceAfter`, in milliseconds. */
 export const minReapAfterMs = 60_000;
@@ -423,7 +423,7 @@ function idOf({ CheckID, ID, Name }: CheckDefinition): string {
   return CheckID || ID || Name;
 }
 
-/** Of several checks. */
+/** Returns the worst of several check statuses: critical, then warning, then passing. */
 export function worstOf(statuses: readonly string[]): Found['status'] {
   if (statuses.includes('critical')) return 'critical';
   return statuses.includes('warning') ? 'warning' : 'passing';

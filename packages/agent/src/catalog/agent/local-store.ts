@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// What was registered at this agent, on its disk: it is offered again after a restart. Tokens stand in it, so nobody else
-// may read it.
+// Persists the services and checks registered with this agent across restarts. They include tokens, so only the agent's
+// user may read them.
 
 import { readFile } from 'node:fs/promises';
 import { AppError, writeFileAtomic } from '#base';

@@ -3,7 +3,7 @@
 
 import { isIPv6 } from 'node:net';
 
-/** 4 or 16 bytes; undefined: a host's name, or nothing. */
+/** Parses an IP address into 4 or 16 bytes. Returns undefined for anything else, such as a host name. */
 export function parseAddress(text: string): Uint8Array | undefined {
   return parseIpv4(text) ?? (isIPv6(text) ? parseIpv6(text) : undefined);
 }
@@ -43,7 +43,7 @@ function parseIpv6(text: string): Uint8Array {
   return bytes;
 }
 
-/** As addresses are compared: IPv6 in full, without leading zeros. */
+/** Formats an IP address canonically for comparison. IPv6 is written with all groups and without leading zeros. */
 export function formatAddress(bytes: Uint8Array): string {
   if (bytes.length === 4) return bytes.join('.');
   const groups: string[] = [];

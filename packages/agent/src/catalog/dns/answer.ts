@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// From a question to its records. What is asked comes in, and so do the catalog, the settings, time and chance.
+// Resolves a DNS query to its records. The catalog, settings, time and randomness are passed in.
 
 import type { CatalogInstance, CatalogNode } from '@serai/api';
 import { AppError, type Random } from '#base';
@@ -48,7 +48,7 @@ const maxAliases = 3;
 /** Maximum number of name servers returned for the catalog's DNS domain. Further servers are omitted. */
 const maxNameServers = 3;
 
-/** 'foreign': the name is of another domain. */
+/** Resolves a DNS query from the catalog. Returns 'foreign' if the name is outside the catalog's domains. */
 export async function answerQuestion(
   question: Question,
   dependencies: AnswerDependencies,

@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: MPL-2.0
-// As much of a reply as its way to the client takes. Answers are dropped from the end, and with a target goes its address.
+// Truncates a DNS response to the size that its transport allows. Answers are dropped from the end, each with its
+// target's address record.
 
 import type { DnsSettings } from './settings.ts';
 import { encodeReply, maxMessageBytes } from './wire/encode.ts';
 import { type DnsRecord, type Message, type Reply, recordType } from './wire/message.ts';
 
-/** What a client takes that says nothing about it (RFC 1035). */
+/** Maximum size in bytes of a UDP DNS response to a client without EDNS (RFC 1035). */
 export const plainUdpBytes = 512;
 /** Consul leaves this much room. */
 const spareBytes = 8;
@@ -101,7 +102,10 @@ function besides(answers: readonly DnsRecord[], additional: readonly DnsRecord[]
   return additional.filter(({ name }) => targets.has(name.join('.')));
 }
 
-/** One record alone is too much: the client is told to ask over TCP. */
+/**
+ * Encodes a truncated DNS response without records, which tells the client to retry over TCP when even one record does
+ * not fit.
+ */
 export function emptyAnswer(
   request: Message,
   reply: Pick<Reply, 'code' | 'authoritative'>,

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// What is asked for again and again is followed: its latest answer lies here, and a change arrives by itself. What was asked for
-// lately also lies here, for the time when no server answers.
+// The DNS server's catalog cache. Frequently requested reads are kept current with blocking queries, and recent results
+// are kept for when no server is reachable.
 
 import type { Clock, Logger } from '#base';
 import { TaskSet } from '#base';

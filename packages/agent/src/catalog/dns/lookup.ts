@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: MPL-2.0
-// What a name asks for: pure.
+// Parses a DNS name into a catalog lookup. Pure.
 
 import { formatAddress } from './address.ts';
 import { type Name, recordType } from './wire/message.ts';
 
-/** `datacenter`: '' for this one. */
+/** The catalog lookup that a DNS name stands for. A `datacenter` of '' means the local one. */
 export type Lookup =
   | { readonly kind: 'node'; readonly node: string; readonly datacenter: string }
   | {

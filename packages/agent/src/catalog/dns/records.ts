@@ -14,7 +14,7 @@ import {
   type ServiceRecord,
 } from './wire/message.ts';
 
-/** Where names are made: `<node>.node.<datacenter>.<domain>`. */
+/** The datacenter and domain that complete DNS names such as `<node>.node.<datacenter>.<domain>`. */
 export interface Zone {
   readonly datacenter: string;
   readonly domain: string;
@@ -32,7 +32,7 @@ export function addressRecord(name: Name, address: Uint8Array, ttl: number): Add
   return { kind: 'address', name, ttl, type, address };
 }
 
-/** undefined: the text is no name that DNS can carry */
+/** Creates a CNAME record, or returns undefined if the target is not a valid DNS name. */
 export function aliasRecord(name: Name, text: string, ttl: number): NameRecord | undefined {
   const target = nameOf(text);
   return target && target.length > 0
@@ -49,7 +49,7 @@ export interface Addresses {
   readonly alias: NameRecord | undefined;
 }
 
-/** Each address once, at most `limit` of them (0: all). */
+/** Returns the address records of service instances, without duplicates and at most `limit` (0 for all). */
 export function addressesOf(
   instances: readonly CatalogInstance[],
   as: { readonly name: Name; readonly ttl: number; readonly type: number; readonly limit: number },
@@ -82,7 +82,7 @@ export interface Located {
   readonly beside: readonly DnsRecord[];
 }
 
-/** SRV: each address and port of a node once. */
+/** Returns the SRV records of service instances, one for each distinct node, address and port. */
 export function locationsOf(
   instances: readonly CatalogInstance[],
   as: { readonly name: Name; readonly ttl: number; readonly zone: Zone; readonly settings: DnsSettings },
@@ -147,7 +147,10 @@ export const nodeName = (node: string, { datacenter, domain }: Zone): Name | und
 export const serviceName = (service: string, { datacenter, domain }: Zone): Name | undefined =>
   nameOf(`${service}.service.${datacenter}.${domain}`);
 
-/** RFC 1464: `key=value`; the value alone for keys that begin with `rfc1035-`. */
+/**
+ * Returns a node's metadata as TXT records: `key=value` (RFC 1464), or only the value for keys that start with
+ * `rfc1035-`.
+ */
 export function textRecords(name: Name, { Meta }: CatalogNode, ttl: number): DnsRecord[] {
   return Object.entries(Meta ?? {}).map(([key, value]) => {
     const text = /^rfc1035-/i.test(key) ? value : `${key.replace(/([`=\s])/g, '`$1')}=${value}`;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Names of other domains are asked of others: in order, or in any order, until one knows.
+// Forwards queries for other domains to recursors, in sequence or at random, until one resolves them.
 
 import { createSocket } from 'node:dgram';
 import { connect, isIP } from 'node:net';

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Finished answers to questions that come many times a second. Several of each, so that the instances go on taking turns.
+// Cache of encoded DNS responses to frequent queries. It keeps several orderings of each, so that instances are still
+// load balanced.
 
 /** Maximum age in milliseconds of a cached DNS response. Older ones are rebuilt. */
 const maxAgeMs = 1_000;

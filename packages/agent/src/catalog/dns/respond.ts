@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// From the bytes of a question to those of its answer. Garbage gets a short "no", or silence.
+// Turns a DNS query packet into a response packet. Malformed input gets a short error or no response.
 
 import { type Clock, type Logger, type Random, RateLimiter, TurnBudget } from '#base';
 import type { CatalogSource } from '../source.ts';

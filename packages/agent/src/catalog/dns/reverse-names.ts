@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Which node, or which service, has an address. The catalog is not sorted by address, so a table is made of it and kept for a while:
-// logs of a busy machine ask for thousands of addresses.
+// Reverse DNS lookups of nodes and services. The catalog has no index by address, so a table is built and cached, since
+// a busy machine's logs can look up thousands of addresses.
 
 import type { Clock } from '#base';
 import type { CatalogSource, ReadOptions } from '../source.ts';

@@ -49,7 +49,7 @@ export const defaultDnsSettings: DnsSettings = {
   authority: { refresh: 3_600, retry: 600, expire: 86_400, minTtl: 0 },
 };
 
-/** The exact name first, then the longest start. */
+/** Returns a service's DNS TTL in seconds, from the exact name or else the longest matching prefix. */
 export function serviceTtl({ serviceTtl: ttls }: DnsSettings, service: string): number {
   if (Object.hasOwn(ttls, service)) return ttls[service] ?? 0;
   let best = -1;

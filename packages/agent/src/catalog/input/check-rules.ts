@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What a service or a check must be like to be registered at an agent. Pure; the texts are Consul's.
+// Validates services and checks that are registered with an agent, with Consul's error messages. Pure.
 
 import { type CatalogCheck, type CatalogService, formatDuration } from '@serai/api';
 import { AppError } from '#base';
@@ -55,7 +55,7 @@ export interface CheckRules {
   readonly scripts: boolean;
 }
 
-/** @throws AppError */
+/** Validates a check definition. @throws AppError with Consul's message */
 export function checkCheck(check: CheckDefinition, rules: CheckRules): void {
   const problem = problemOf(check);
   if (problem !== undefined) throw refuse(`Invalid check: ${problem}`);
@@ -67,7 +67,7 @@ export function checkCheck(check: CheckDefinition, rules: CheckRules): void {
     );
 }
 
-/** @throws AppError */
+/** Validates a service definition. @throws AppError with Consul's message */
 export function checkService(service: ServiceDefinition, rules: CheckRules): void {
   if (service.Name === '') throw refuse('Missing service name');
   if (service.Address === '0.0.0.0' || service.Address === '::' || service.Address === '[::]')
@@ -81,7 +81,7 @@ export function checkService(service: ServiceDefinition, rules: CheckRules): voi
   for (const check of checksOf(service)) checkCheck(check, rules);
 }
 
-/** Both ways to write them. */
+/** Returns all checks of a service definition, from both `Check` and `Checks`. */
 export function checksOf({ Check, Checks }: ServiceDefinition): readonly CheckDefinition[] {
   return [...(Check && !isEmpty(Check) ? [Check] : []), ...(Checks ?? [])];
 }
@@ -93,7 +93,7 @@ function isEmpty(check: CheckDefinition): boolean {
   );
 }
 
-/** With the checks that come with it, named as Consul names them. */
+/** Converts a service definition into its catalog entry. */
 export function serviceOf(definition: ServiceDefinition): CatalogService {
   const { Name, Address, Port, Kind, SocketPath, Weights, Connect } = definition;
   const tagged = { ...(Address === '' ? {} : taggedOf(Address, Port)), ...definition.TaggedAddresses };
@@ -134,7 +134,7 @@ export function namedChecks(definition: ServiceDefinition, id: string): readonly
   }));
 }
 
-/** As the catalog shows it before it ran. */
+/** Converts a check definition into its catalog entry, as it appears before the first run. */
 export function checkRow(
   definition: CheckDefinition,
   of: { readonly node: string; readonly service: CatalogService | undefined },

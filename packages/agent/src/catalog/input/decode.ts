@@ -1,12 +1,15 @@
 // SPDX-License-Identifier: MPL-2.0
-// Bodies and files as Consul reads them: keys without regard to case and underscores, and none that nobody knows.
+// Decodes request bodies and files as Consul does: keys ignore case and underscores, and unknown keys are rejected.
 
 import { DecodeError, decode, parseExactJson, type Schema, type Static } from '@serai/api';
 import { AppError } from '#base';
 
 const utf8 = new TextDecoder('utf-8', { fatal: true });
 
-/** @throws AppError `invalid`, whose text begins with `what` */
+/**
+ * Parses JSON bytes and decodes them by a schema, rejecting unknown keys. @throws AppError `invalid` whose message
+ * starts with `what`
+ */
 export function decodeStrict<S extends Schema>(
   schema: S,
   bytes: Uint8Array,
@@ -31,7 +34,7 @@ function jsonProblem(error: unknown, text: string): string {
   return isCut ? 'unexpected EOF' : message;
 }
 
-/** The same for what is parsed already. */
+/** Decodes already parsed JSON by a schema, rejecting unknown keys. @throws AppError `invalid` */
 export function decodeKnown<S extends Schema>(
   schema: S,
   value: unknown,

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What stands in the files of an agent: services and checks that it offers from its start on.
+// The services and checks defined in an agent's configuration files, which it registers at startup.
 
 import { decodeKnown } from './decode.ts';
 import { CheckDefinition, ServiceDefinition } from './definitions.ts';
@@ -9,7 +9,10 @@ export interface Offers {
   readonly checks: readonly CheckDefinition[];
 }
 
-/** @param written with the names of the API. @throws AppError `invalid` that names the one with a mistake */
+/**
+ * Decodes and validates the services and checks from configuration files, given with the API's field names. @throws
+ * AppError `invalid` that names the invalid one
+ */
 export function offersOf(written: {
   readonly services: readonly { readonly [key: string]: unknown }[];
   readonly checks: readonly { readonly [key: string]: unknown }[];

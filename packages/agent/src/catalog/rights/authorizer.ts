@@ -1,7 +1,10 @@
 // SPDX-License-Identifier: MPL-2.0
-// What a caller may do, in the words of Consul's policies: one question for each resource.
+// The catalog's authorizer interface, in terms of Consul's policies, with one method per resource.
 
-/** Each includes those before it. `list` is known to keys alone: who has it may read all below a start at once. */
+/**
+ * A catalog access level. Each includes those before it. `list` applies only to keys, and allows reading a whole prefix
+ * at once.
+ */
 export type Level = 'deny' | 'read' | 'list' | 'write';
 
 export interface Authorizer {
@@ -25,7 +28,7 @@ export interface Authorizer {
 
 const order: readonly Level[] = ['deny', 'read', 'list', 'write'];
 
-/** Whether a level that was answered is enough. */
+/** Whether a granted access level includes the needed one. */
 export function allows(has: Level, needed: Exclude<Level, 'deny'>): boolean {
   return order.indexOf(has) >= order.indexOf(needed);
 }
@@ -47,7 +50,7 @@ function always(level: Level): Authorizer {
   };
 }
 
-/** Who is not known, where rights are on. */
+/** An authorizer that denies everything, for unknown callers when catalog ACLs are enabled. */
 export const denyAll: Authorizer = always('deny');
-/** Everybody, where rights are off. */
+/** An authorizer that allows everything, for all callers when catalog ACLs are disabled. */
 export const allowAll: Authorizer = always('write');

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: MPL-2.0
-// Rules of all policies of a token → answers. The exact name decides, else the longest start, else the default. Where several policies
-// have the same rule: deny, then write, then list, then read.
+// Compiles a token's policies into an authorizer. An exact name decides, then the longest prefix, then the default. For
+// identical rules in several policies, the precedence is deny, write, list, read.
 
 import { type Authorizer, denyAll, type Level } from './authorizer.ts';
 import type { NamedResource, Resource, Rights, Rule } from './rule.ts';
 
-/** Which rule decided; undefined: none speaks of it, the default did. */
+/** The result of a catalog access check: the level, and the rule that decided, or none if the default applied. */
 export interface Decision {
   readonly level: Level;
   readonly rule?: Rule & { readonly policy: string };
@@ -33,7 +33,10 @@ const stronger = (a: OwnedRule, b: OwnedRule): OwnedRule =>
 
 const weakest = (a: Level, b: Level): Level => (strength.indexOf(a) <= strength.indexOf(b) ? a : b);
 
-/** @param fallback `default_policy`: what is allowed where no rule speaks of it */
+/**
+ * Compiles catalog policies into an authorizer. `fallback` is the `default_policy`, which applies where no rule
+ * matches.
+ */
 export function compileRights(rights: readonly Rights[], fallback: Authorizer = denyAll): CompiledRights {
   const tables = tablesOf(rights);
   const find = (on: Resource, name: string): OwnedRule | undefined => {

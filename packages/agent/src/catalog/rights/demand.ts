@@ -1,22 +1,22 @@
 // SPDX-License-Identifier: MPL-2.0
-// Refusals in Consul's words: they name the token and the right that it lacks, so that a policy can be written from them.
+// Permission checks with Consul's denial messages, which name the token and the missing permission.
 
 import { AppError } from '#base';
 import { type Authorizer, allows, type Level } from './authorizer.ts';
 
-/** `service:write` */
+/** A catalog permission, such as `service:write`. */
 export type Right = `${Exclude<keyof Authorizer, 'accessorId'>}:${Exclude<Level, 'deny'>}`;
 
 /** Who shows no token is this one. */
 const anonymousId = '00000000-0000-0000-0000-000000000002';
 
-/** @param name of what is asked for, where it has one */
+/** Whether an authorizer grants a catalog permission. `name` is the resource's name, if it has one. */
 export function hasRight(rights: Authorizer, right: Right, name = ''): boolean {
   const [on, needed] = right.split(':') as [Exclude<keyof Authorizer, 'accessorId'>, 'read' | 'write'];
   return allows(rights[on](name), needed);
 }
 
-/** @throws AppError `denied` */
+/** Requires a catalog permission. @throws AppError `denied` */
 export function demand(rights: Authorizer, right: Right, name = ''): void {
   if (!hasRight(rights, right, name)) throw new AppError('denied', refusal(rights, right, name));
 }

@@ -19,7 +19,7 @@ const rule = (
 
 const readsAll = (on: NamedResource): Rule => rule(on, '', { level: 'read', isPrefix: true });
 
-/** What an instance of the service needs: to register itself, and to find the others. */
+/** Returns the rules of a service identity, which let an instance register itself and discover others. */
 export function serviceIdentity(service: string): Rights {
   return {
     name: `service identity ${service}`,
@@ -32,7 +32,7 @@ export function serviceIdentity(service: string): Rights {
   };
 }
 
-/** What the agent of a node needs. */
+/** Returns the rules of a node identity, which let an agent register its node and read services. */
 export function nodeIdentity(node: string): Rights {
   return {
     name: `node identity ${node}`,

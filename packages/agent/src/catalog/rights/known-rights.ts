@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// What the servers say a token may do, for what an agent answers by itself. Kept for a moment, so that a change counts at once.
+// Caches tokens' catalog permissions from the servers, for requests that an agent serves itself. Entries are
+// short-lived, so changes take effect quickly.
 
 import { CatalogACL_Rights } from '@serai/api';
 import { AppError, type Clock } from '#base';

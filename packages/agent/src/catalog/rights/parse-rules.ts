@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Text of a Consul policy, HCL or JSON → rules. What Consul takes is taken: a name that it does not know grants nothing there, and here
-// as well. But it is said.
+// Parses a Consul policy in HCL or JSON into rules. As in Consul, an unknown resource name is accepted and grants
+// nothing, but it produces a warning.
 
 import { AppError } from '#base';
 import {
@@ -43,7 +43,7 @@ const others: Readonly<Record<string, string>> = {
   partition_prefix: 'Partitions are there in Consul Enterprise only',
 };
 
-/** @throws AppError `invalid` in Consul's words, with status 500 as there */
+/** Parses a Consul policy's rules. @throws AppError `invalid` with Consul's message and, as in Consul, status 500 */
 export function parseRules(text: string, name: string): ParsedRights {
   const diagnostics = new Diagnostics();
   const file = parseHcl({ name, text }, { diagnostics, limits: policyLimits, dialect: 'hcl1' });

@@ -3,10 +3,10 @@
 
 import type { Level } from './authorizer.ts';
 
-/** Have names: `service "web"`, `service_prefix "we"`. */
+/** The Consul policy resources whose rules take a name: `service "web"`, `service_prefix "we"`. */
 export const namedResources = ['service', 'node', 'agent', 'key', 'session', 'event', 'query'] as const;
 export type NamedResource = (typeof namedResources)[number];
-/** Are there once: `operator = "read"`. */
+/** The Consul policy resources whose rules take no name: `operator = "read"`. */
 export const wholeResources = ['acl', 'operator', 'keyring', 'mesh', 'peering'] as const;
 export type WholeResource = (typeof wholeResources)[number];
 export type Resource = NamedResource | WholeResource;
@@ -26,7 +26,7 @@ export interface Rule {
   readonly line: number;
 }
 
-/** A policy that was read, or the rules that an identity stands for. */
+/** A named set of catalog ACL rules: a parsed policy, or the rules of a service or node identity. */
 export interface Rights {
   /** of the policy */
   readonly name: string;

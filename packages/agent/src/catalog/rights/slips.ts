@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Rules that match something else than their author will have meant. Before Consul 1.4 every name was the start of names, and many
-// guides still write so.
+// Lint warnings for rules that probably match something unintended. Before Consul 1.4 every name was a prefix, and many
+// guides still assume that.
 
 import type { Resource } from './rule.ts';
 
@@ -14,7 +14,10 @@ const plural: Readonly<Record<string, string>> = {
   query: 'queries',
 };
 
-/** What a rule with this exact name matches, and what was meant; undefined: what it says. */
+/**
+ * Returns a lint warning if an exact-name rule was probably meant as something else, such as a prefix. Otherwise
+ * returns undefined.
+ */
 export function slipOf(on: Resource, name: string): string | undefined {
   const written = `${on} ${JSON.stringify(name)}`;
   const many = plural[on] ?? on;

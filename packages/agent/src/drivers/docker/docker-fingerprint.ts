@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// What a node tells of its Docker: version, runtimes, and what its operator allows, so that jobs that need more are told
-// before they are placed.
+// Fingerprints Docker: its version, runtimes and what the operator allows, so that jobs that need more are rejected
+// before placement.
 
 import { AppError } from '#base';
 import type { DriverFingerprint } from '../contract.ts';

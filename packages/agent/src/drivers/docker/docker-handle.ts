@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// By what a task is found again, and what is needed to go on with it. It names a container that the daemon made up: on
-// another machine there is none of that name.
+// The Docker task handle: what the driver needs to reattach to a task. It names a container ID that the daemon
+// generated, which exists on no other machine.
 
 import type { LogConfig } from '@serai/api';
 import { AppError } from '#base';
@@ -24,7 +24,7 @@ export interface Handle {
   readonly adoptedAt?: string;
 }
 
-/** Of a container that a client of Nomad has started for the task. */
+/** Builds the task handle for a container that a Nomad client started. */
 export function adoptedContainer(
   containerId: string,
   of: Pick<TaskStart, 'taskName' | 'logs'> & { readonly atMs: number },
@@ -42,7 +42,7 @@ export function handleOf(
   return { version: 1, containerId, taskName, tty, image, logs, reach, bootId: readBootId() };
 }
 
-/** @throws AppError `not-found` */
+/** Validates a stored Docker task handle. @throws AppError `not-found` */
 export function readHandle(handle: unknown): Handle {
   if (typeof handle === 'object' && handle !== null && 'containerId' in handle && 'version' in handle) {
     const known = handle as Handle;

@@ -11,7 +11,10 @@ net_broadcast net_admin net_raw ipc_lock ipc_owner sys_module sys_rawio sys_chro
 sys_nice sys_resource sys_time sys_tty_config mknod lease audit_write audit_control setfcap mac_override mac_admin syslog
 wake_alarm block_suspend audit_read perfmon bpf checkpoint_restore`.split(/\s+/);
 
-/** As in Nomad: what a plugin block allows that says nothing, and what a task of root's has that says nothing. */
+/**
+ * The default Linux capabilities, as in Nomad: those that a plugin block allows, and those that a root task gets, if
+ * neither specifies any.
+ */
 export const defaultCapabilities: readonly string[] = `audit_write chown dac_override fowner fsetid kill mknod
 net_bind_service setfcap setgid setpcap setuid sys_chroot`.split(/\s+/);
 
@@ -30,8 +33,8 @@ export interface CapabilityWish {
 }
 
 /**
- * What the task gets, in lower case and without `CAP_`.
- * @throws AppError `denied` that names what is not allowed, `invalid` for what is no capability.
+ * Returns a sandboxed task's Linux capabilities, in lowercase and without `CAP_`. @throws AppError `denied` that names
+ * those not allowed, or `invalid` for an unknown name
  */
 export function capabilitiesOf(wish: CapabilityWish, driver: string): string[] {
   const allowed = capabilitySet(wish.allowed, 'allow_caps');
@@ -56,13 +59,19 @@ export function capabilitiesOf(wish: CapabilityWish, driver: string): string[] {
   return known.filter((name) => wanted.has(name) || (base.includes(name) && !drop.has(name)));
 }
 
-/** Those that this agent could pass on, from /proc/self/status. A runtime refuses to start with any other. */
+/**
+ * Parses the agent's capability bounding set from /proc/self/status. A runtime refuses to start with any capability
+ * outside it.
+ */
 export function boundingSet(status: string): ReadonlySet<string> {
   const bits = BigInt(`0x${/^CapBnd:\s*([0-9a-f]+)$/m.exec(status)?.[1] ?? '0'}`);
   return new Set(known.filter((_, number) => (bits >> BigInt(number)) & 1n));
 }
 
-/** @throws AppError `invalid` for a name that is none. */
+/**
+ * Normalizes a list of Linux capability names into a set, expanding `all`. @throws AppError `invalid` for an unknown
+ * name
+ */
 export function capabilitySet(names: readonly string[], key: string): ReadonlySet<string> {
   const found = new Set<string>();
   for (const text of names) {

@@ -21,7 +21,7 @@ const limits = {
   noSwap: false,
 };
 
-/** @throws AppError with what the runtime says. */
+/** Starts a throwaway container to test that the OCI runtime works here. @throws AppError with the runtime's message */
 export async function tryContainer(
   supervisor: Supervisor,
   { runtime, noPivotRoot }: { readonly runtime: string; readonly noPivotRoot: boolean },

@@ -23,7 +23,7 @@ const files = {
 /** Maximum length in characters of a container runtime's error message that is shown to users. The rest is cut off. */
 const maxReasonLength = 500;
 
-/** Path of the runtime. `path`: the agent's PATH. @throws AppError `not-found` that says what to install. */
+/** Finds runc or crun in `path`, the agent's PATH. @throws AppError `not-found` that says what to install */
 export async function findRuntime(path: string | undefined): Promise<string> {
   for (const name of names) {
     const found = await findInPath(name, path);
@@ -35,7 +35,9 @@ export async function findRuntime(path: string | undefined): Promise<string> {
   );
 }
 
-/** Writes what the runtime reads of a new container, in place of a former one's, and gives the call that makes it. */
+/**
+ * Writes a new container's OCI bundle files, replacing earlier ones, and returns the runtime command that starts it.
+ */
 export async function prepareContainer(
   stateDir: string,
   {
@@ -71,7 +73,10 @@ export async function prepareContainer(
   ];
 }
 
-/** The call that starts one more process in a container: with files 0 to 3 of the caller, as the first process began. */
+/**
+ * Returns the runtime command that starts another process in a container, with the caller's file descriptors 0 to 3
+ * like the first process.
+ */
 export function besideContainer(stateDir: string, runtime: string): ContainerRuntime {
   return [
     ...commonArguments(stateDir, runtime),
@@ -85,12 +90,12 @@ export function besideContainer(stateDir: string, runtime: string): ContainerRun
   ];
 }
 
-/** What `prepareContainer` was given: programs beside a task have its limits. */
+/** Reads the seccomp filter that `prepareContainer` stored, so that exec sessions get the task's restrictions. */
 export async function callRulesOf(stateDir: string): Promise<string | undefined> {
   return (await readFile(join(stateDir, files.callRules), 'latin1')) || undefined;
 }
 
-/** Forgets a container of which nothing runs any more. */
+/** Removes the runtime's files of a container in which nothing runs anymore. */
 export async function removeContainer(stateDir: string): Promise<void> {
   const names: readonly string[] = Object.values(files);
   const there = await readdir(stateDir).catch(() => []);
@@ -98,7 +103,7 @@ export async function removeContainer(stateDir: string): Promise<void> {
   await Promise.all(ours.map((name) => rm(join(stateDir, name), { recursive: true, force: true })));
 }
 
-/** What the runtime complained of last, in one line; empty when it said nothing. */
+/** Returns the OCI runtime's last logged error on one line, or '' if there is none. */
 export async function runtimeComplaint(stateDir: string): Promise<string> {
   const text = await readFile(join(stateDir, files.log), 'utf8').catch(() => '');
   const errors = [...text.matchAll(/^.*level=(?:error|fatal)\b.*?msg="((?:[^"\\]|\\.)*)"/gm)];

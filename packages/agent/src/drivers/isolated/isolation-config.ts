@@ -42,7 +42,7 @@ const pluginFields = {
   pids_limit: intField({ min: 0, max: maxPidsLimit, fallback: defaultPidsLimit }),
 };
 
-/** For a driver's `config`, beside its own. */
+/** The isolation keys that sandboxed drivers accept in a task's `config`, in addition to their own. */
 export const taskFields = {
   pid_mode: stringField(),
   ipc_mode: stringField(),
@@ -62,7 +62,10 @@ export function readPlugin(name: string, config: PluginConfig): IsolationPlugin 
   return plugin;
 }
 
-/** @throws AppError `denied` for what the plugin block does not allow, `invalid` for what is no mode or capability. */
+/**
+ * Resolves a task's PID mode, IPC mode and capabilities. @throws AppError `denied` if the plugin block does not allow
+ * them, or `invalid`
+ */
 export function taskIsolation(name: string, config: IsolationConfig, plugin: IsolationPlugin): TaskIsolation {
   const what = `config of driver ${name}`;
   const mode = (key: 'pid_mode' | 'ipc_mode'): boolean => {

@@ -22,7 +22,7 @@ export function isWithin(path: string, directory: string): boolean {
   return path === directory || path.startsWith(directory === '/' ? '/' : `${directory}/`);
 }
 
-/** @throws AppError `denied` for a mount that could end up somewhere other than at its target. */
+/** Verifies a sandbox's mount targets. @throws AppError `denied` if a mount could be redirected elsewhere */
 export async function checkMountPoints(rootDir: string, { host, task }: MountPlan): Promise<void> {
   const inRoot = [...systemDirectories, ...host.map(({ target }) => target)];
   await Promise.all(inRoot.map((target) => checkInRoot(rootDir, target, host)));

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// What a task in a root of its own sees of the machine: folders of the machine, read-only. Mounted, not copied: a start
-// costs the same whatever is in them, and updates of the machine are seen.
+// The host directories that a sandboxed task sees, read-only. They are mounted rather than copied, so startup cost does
+// not depend on their size, and host updates are visible.
 
 import { existsSync, readFileSync, realpathSync } from 'node:fs';
 import { join, relative, resolve } from 'node:path';
@@ -41,7 +41,10 @@ export interface RootFolders {
   readonly masked: readonly string[];
 }
 
-/** `chroot`: the client's `chroot_env`, source to destination; empty: the usual folders. */
+/**
+ * Returns the host directories to mount in a sandbox. `chroot` is the client's `chroot_env` (source to destination),
+ * and the defaults apply if it is empty.
+ */
 export function rootFolders(chroot: Readonly<Record<string, string>>): RootFolders {
   const own = Object.entries(chroot);
   const wanted = own.length > 0 ? own : defaultFolders.map((path) => [path, path] as const);
@@ -80,7 +83,10 @@ export function hostPathOf(path: string, { taskDir, sharedDir }: TaskPaths): str
   return isWithin(inside, '/alloc') ? join(sharedDir, relative('/alloc', inside)) : join(taskDir, inside);
 }
 
-/** A mount shows one file system: others that are mounted below it on the machine need their own. Pure. */
+/**
+ * Returns read-only mounts for the directories and for each file system mounted below them, since a bind mount covers
+ * only one. Pure.
+ */
 export function withMountsBelow(
   folders: readonly (readonly [string, string])[],
   mountPoints: readonly string[],
@@ -98,7 +104,9 @@ function readOnly(source: string, target: string): Mount {
   return { source, target, readOnly: true, propagation: 'private' };
 }
 
-/** The file that /etc/resolv.conf is in the end: a task that sees the link has to see it, too. Pure. */
+/**
+ * Returns a mount for the target of a symlinked /etc/resolv.conf, if the task sees the link but not the target. Pure.
+ */
 export function behindLink(resolver: string, folders: readonly (readonly [string, string])[]): Mount[] {
   const sees = (path: string): boolean =>
     folders.some(([source, target]) => source === target && path.startsWith(`${source}/`));

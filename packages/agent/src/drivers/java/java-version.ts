@@ -7,7 +7,10 @@ export interface JavaVersion {
   readonly vm: string;
 }
 
-/** Makers add lines of their own: each fact is looked for in all of them. Undefined when there is no version. */
+/**
+ * Parses the output of `java -version`, searching all lines because vendors add their own. Returns undefined if there
+ * is no version.
+ */
 export function parseJavaVersion(text: string): JavaVersion | undefined {
   const lines = text.split('\n').map((line) => line.trim());
   const version = /\bversion "([^"]+)"/.exec(text)?.[1];

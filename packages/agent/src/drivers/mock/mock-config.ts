@@ -58,7 +58,7 @@ export function readMockConfig(config: Readonly<Record<string, unknown>>): MockC
   return readConfig('config of driver mock_driver', fields, config);
 }
 
-/** From the plugin's configuration. */
+/** Parses the mock driver's `fs_isolation` plugin setting. */
 export function readIsolation(value: string): DriverCapabilities['fsIsolation'] {
   if (value === '' || value === 'none') return 'none';
   if (value === 'chroot' || value === 'image') return value;

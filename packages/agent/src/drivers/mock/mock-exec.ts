@@ -67,7 +67,7 @@ export class MockExec implements ExecSession {
   }
 }
 
-/** @throws AppError when there is nothing to run. */
+/** Rejects an empty exec command. @throws AppError `invalid` */
 export function checkExecCommand(command: readonly string[]): void {
   if ((command[0] ?? '') === '') throw new AppError('invalid', 'command must not be empty');
 }

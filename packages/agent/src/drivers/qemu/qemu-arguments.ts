@@ -6,7 +6,10 @@ import { AppError } from '#base';
 import type { QemuConfig } from './qemu-config.ts';
 import type { Image } from './qemu-image.ts';
 
-/** Relative to the task's folder, where the machine is started: so no path is too long for a socket. */
+/**
+ * Path of QEMU's monitor socket. It is relative to the task directory, where QEMU starts, so that it never exceeds the
+ * socket path limit.
+ */
 export const monitorSocket = 'secrets/qemu-monitor.sock';
 const agentSocket = 'secrets/qemu-agent.sock';
 

@@ -47,7 +47,9 @@ export function readQemuPlugin(config: PluginConfig): QemuPlugin {
   return readConfig(`config of plugin ${name}`, pluginFields, config);
 }
 
-/** @throws AppError `invalid` for what means nothing, `denied` for what the plugin block does not allow. */
+/**
+ * Parses a qemu task's `config` block. @throws AppError `invalid`, or `denied` for what the plugin block does not allow
+ */
 export function readQemuConfig(config: Readonly<Record<string, unknown>>, plugin: QemuPlugin): QemuConfig {
   const what = `config of driver ${name}`;
   const parsed = readConfig(what, fields, config);

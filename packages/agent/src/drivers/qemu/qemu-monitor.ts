@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Speaks with a virtual machine's monitor.
+// Communicates with a virtual machine's QEMU monitor.
 
 import { closeSync, constants, openSync } from 'node:fs';
 import { connect } from 'node:net';
@@ -12,7 +12,10 @@ const openPath = 0o10000000;
 const maxGreetingLength = 1024;
 const prompt = '(qemu)';
 
-/** Presses the power button. False when there is no monitor, or nobody answers before the signal is aborted. */
+/**
+ * Sends a virtual machine the power button signal. Returns false if it has no monitor, or if the monitor does not
+ * respond before `signal` aborts.
+ */
 export async function powerDown(taskDir: string, signal: AbortSignal): Promise<boolean> {
   let fd: number;
   try {

@@ -21,7 +21,10 @@ const emulators: Readonly<Record<string, string>> = {
   arm64: 'qemu-system-aarch64',
 };
 
-/** Path of the emulator; '' : that of this machine's architecture. @throws AppError that says what to install. */
+/**
+ * Finds a QEMU binary in PATH. A `name` of '' selects the one for the host's architecture. @throws AppError that says
+ * what to install
+ */
 export async function findEmulator(name: string): Promise<string> {
   const wanted = name || (emulators[process.arch] ?? 'qemu-system-x86_64');
   const found = await findInPath(wanted, process.env['PATH']);
@@ -38,8 +41,8 @@ export async function emulatorVersion(path: string): Promise<string> {
 }
 
 /**
- * Whether a machine really runs with KVM: /dev/kvm may be there and let guests hang, as inside some virtual machines.
- * So firmware is started, which needs no disk, and has to come to its end in time.
+ * Tests whether KVM really works, by booting diskless firmware under a timeout. /dev/kvm may exist and still hang
+ * guests, as in some nested virtual machines.
  */
 export async function kvmRuns(emulator: string, clock: Clock): Promise<boolean> {
   const tells = ['-chardev', 'stdio,id=tell', '-device', 'isa-debugcon,iobase=0x402,chardev=tell'];

@@ -15,7 +15,10 @@ const hostPaths =
   `/bin /lib /lib32 /lib64 /sbin /usr /etc/alternatives /etc/hosts /etc/ld.so.cache /etc/localtime
 /etc/nsswitch.conf /etc/qemu /etc/resolv.conf`.split(/\s+/);
 
-/** `prefix`: where QEMU is installed. `imagePaths` stay as writable as their file permissions make them. */
+/**
+ * Returns the host directories to mount in QEMU's sandbox. `prefix` is QEMU's installation prefix. `imagePaths` stay as
+ * writable as their file permissions allow.
+ */
 export function qemuFolders(prefix: string, imagePaths: readonly string[]): RootFolders {
   const own = prefix === '/' || `${prefix}/`.startsWith('/usr/') ? [] : [prefix];
   const paths = [...hostPaths, ...own].filter((path) => existsSync(path));

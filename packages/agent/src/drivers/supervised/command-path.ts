@@ -11,7 +11,7 @@ import type { TaskPaths } from '../contract.ts';
 /** Where programs are looked for when the task's environment has no PATH; that of a root shell on Linux. */
 const defaultPath = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
 
-/** The `work_dir` of a task; empty: the task's directory. */
+/** The configuration field for a task's `work_dir`: an absolute path, or '' for the task directory. */
 export const absolutePathField: Field<string> = {
   ...stringField(),
   expects: 'an absolute path',
@@ -64,7 +64,7 @@ export async function findCommand(
   throw new AppError('invalid', `command ${JSON.stringify(command)} was not found in ${tried}`);
 }
 
-/** Where a command that is no absolute path may be, as `findCommand` says. */
+/** Returns the paths at which a relative command may be, in the order that `findCommand` searches them. */
 export function candidatesOf(
   command: string,
   where: { taskDir: string; localDir: string; env: Readonly<Record<string, string>> },
@@ -75,7 +75,7 @@ export function candidatesOf(
   return directories.map((directory) => join(directory, command));
 }
 
-/** A program of the machine's, in the agent's PATH. */
+/** Finds a host executable in the agent's PATH, or returns undefined. */
 export async function findInPath(name: string, path: string | undefined): Promise<string | undefined> {
   for (const directory of pathOf({ PATH: path ?? '' })
     .split(':')

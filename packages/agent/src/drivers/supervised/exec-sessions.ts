@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The programs that run beside a task. A cgroup ends them with it; where there is none, this does.
+// Tracks a task's exec sessions, and kills them when the task exits if no cgroup does so.
 
 import type { Session, SupervisedTask } from '#supervisor';
 import type { ExecSession } from '../contract.ts';

@@ -17,7 +17,7 @@ export interface CpuTime {
   readonly systemMs: number;
 }
 
-/** CPU time as it was at the last look: usage is told for the time since then. */
+/** A task's CPU time at the previous sample. Usage is reported for the time since then. */
 export interface CpuSample extends CpuTime {
   /** monotonic */
   readonly atMs: number;

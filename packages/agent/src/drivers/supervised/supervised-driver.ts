@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// A driver whose tasks are processes of this machine, each under a supervisor. It does everything but say which program
-// a task is.
+// The base of drivers whose tasks are host processes under a supervisor. A subclass only decides which command a task
+// runs.
 
 import { dirname, relative } from 'node:path';
 import type { TaskResourceUsage } from '@serai/api';
@@ -33,7 +33,7 @@ export interface SupervisedOptions {
   readonly noCgroups: boolean;
 }
 
-/** What a driver says of a program; the rest is the same for all. */
+/** The driver-specific part of a task's launch specification. */
 export type Program = Pick<
   LaunchSpec,
   'command' | 'args' | 'workDir' | 'identity' | 'network' | 'container' | 'callRules'

@@ -11,7 +11,7 @@ import {
   recordType,
 } from './message.ts';
 
-/** The bytes are no DNS message. */
+/** Error for a malformed DNS message. */
 export class WireError extends Error {
   override readonly name = 'WireError';
 }
@@ -27,7 +27,7 @@ export const maxLabelBytes = 63;
  * Maximum number of compression pointers in one DNS name, which has at most 127 labels. Names with more are rejected.
  */
 const maxPointers = 127;
-/** Option of an OPT record: client subnet. */
+/** The EDNS option code of the client subnet (RFC 7871). */
 export const subnetOption = 8;
 
 class Reader {
@@ -92,7 +92,7 @@ class Reader {
   }
 }
 
-/** @throws WireError */
+/** Decodes a DNS message. @throws WireError if it is malformed */
 export function decodeMessage(bytes: Buffer): Message {
   const reader = new Reader(bytes);
   const id = reader.number(2);

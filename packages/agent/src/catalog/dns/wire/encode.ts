@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Reply → bytes. Names that were written before are pointed at.
+// Encodes DNS messages, with name compression.
 
 import { maxLabelBytes, maxNameBytes, subnetOption } from './decode.ts';
 import {
@@ -91,7 +91,7 @@ class Writer {
   }
 }
 
-/** undefined: longer than any message may be */
+/** Encodes a DNS response. Returns undefined if it exceeds the maximum message size. */
 export function encodeReply(
   request: Pick<Message, 'id' | 'opcode' | 'recursionDesired' | 'questions' | 'extension'>,
   reply: Reply,
@@ -126,7 +126,7 @@ export function encodeReply(
   return writer.at > maxMessageBytes ? undefined : Buffer.from(scratch.subarray(0, writer.at));
 }
 
-/** A question of our own, for a recursor. */
+/** Encodes a DNS query to send to a recursor. */
 export function encodeQuery(id: number, question: Question): Buffer {
   const writer = new Writer(false);
   for (const value of [id, 0x100, 1, 0, 0, 0]) writer.u16(value);
@@ -206,7 +206,7 @@ function writeExtension(writer: Writer, { udpSize, subnet }: Extension, code: nu
   writer.bytes(subnet.address);
 }
 
-/** Of text with dots, as users write it; undefined for what no message can carry. */
+/** Parses a dotted domain name into labels. Returns undefined if it is not a valid DNS name. */
 export function nameOf(text: string): Name | undefined {
   const labels = text.replace(/\.$/, '').split('.');
   if (text === '' || text === '.') return [];

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // A DNS message as values (RFC 1035, 2782, 6891).
 
-/** Labels from the left; each character is one byte. The root has none. */
+/** A DNS name as its labels from left to right, with one character per byte. The root has no labels. */
 export type Name = readonly string[];
 
 export const recordType = {
@@ -42,7 +42,7 @@ export interface AddressRecord extends RecordHead {
   /** 4 or 16 bytes */
   readonly address: Uint8Array;
 }
-/** NS, CNAME, PTR */
+/** A DNS record whose data is a name: NS, CNAME or PTR. */
 export interface NameRecord extends RecordHead {
   readonly kind: 'name';
   readonly target: Name;
@@ -65,7 +65,7 @@ export interface AuthorityRecord extends RecordHead {
   /** serial, refresh, retry, expire, minimum */
   readonly numbers: readonly [number, number, number, number, number];
 }
-/** What others answered, of a type that we don't read. */
+/** A DNS record of a type that is not parsed, as received from a recursor. */
 export interface OtherRecord extends RecordHead {
   readonly kind: 'other';
   readonly data: Uint8Array;
@@ -84,14 +84,14 @@ export interface Question {
   readonly class: number;
 }
 
-/** RFC 7871: whose question a resolver passes on. */
+/** The EDNS client subnet option (RFC 7871), which identifies the client for which a resolver is querying. */
 export interface ClientSubnet {
   readonly family: number;
   readonly sourceBits: number;
   readonly address: Uint8Array;
 }
 
-/** What an OPT record says. */
+/** The EDNS settings in a DNS message's OPT record. */
 export interface Extension {
   readonly version: number;
   /** largest answer over UDP, in bytes */

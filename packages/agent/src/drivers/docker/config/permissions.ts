@@ -50,10 +50,13 @@ const safeSysctls = [
 /** Name of the container that holds a group's network namespace. */
 export const holderName = (allocId: string): string => `serai-network-${allocId}`;
 
-/** NVIDIA cards need the libraries of their driver; NVIDIA's runtime mounts both. */
+/**
+ * Whether a device node belongs to an NVIDIA GPU. Those also need the driver's libraries, and NVIDIA's runtime mounts
+ * both.
+ */
 export const isNvidia = (node: string): boolean => node.startsWith('/dev/nvidia');
 
-/** @throws AppError `denied` */
+/** Checks a Docker task's configuration against what this client allows. @throws AppError `denied` */
 export function checkPermissions(request: Request): void {
   checkRuntime(request);
   checkLimits(request);

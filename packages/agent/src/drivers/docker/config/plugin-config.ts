@@ -71,7 +71,7 @@ const fields = {
 
 export type DockerPluginConfig = ConfigOf<typeof fields>;
 
-/** @throws AppError `invalid` */
+/** Parses the Docker driver's plugin configuration. @throws AppError `invalid` */
 export function parsePluginConfig(config: PluginConfig): DockerPluginConfig {
   const parsed = readConfig(what, fields, config);
   const allow_caps = parsed.allow_caps.map(capabilityName);

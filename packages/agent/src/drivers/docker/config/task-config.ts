@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The `config` block of a task: every option that job files have, checked but not yet held against what this client allows.
+// The `config` block of a Docker task. It is validated here, and checked against the client's permissions elsewhere.
 
 import { AppError } from '#base';
 import {
@@ -121,7 +121,7 @@ export type DockerDevice = ConfigOf<typeof deviceFields>;
 
 const mountTypes = ['bind', 'tmpfs', 'volume'];
 
-/** @throws AppError `invalid` */
+/** Parses a Docker task's `config` block. @throws AppError `invalid` */
 export function parseTaskConfig(config: Readonly<Record<string, unknown>>): DockerTaskConfig {
   const parsed = readConfig(what, fields, config);
   if (parsed.image.trim() === '')

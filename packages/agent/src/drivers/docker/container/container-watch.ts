@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Tells when containers end. One stream of events serves all of them; whenever it begins anew, each container is looked
-// at once, so nothing that happened in between is missed.
+// Reports when containers exit, using one event stream for all of them. Whenever the stream reconnects, each container
+// is inspected once, so no exit is missed.
 
 import { AppError, type Clock, type Logger } from '#base';
 import type { EngineClient } from '../engine/engine-client.ts';

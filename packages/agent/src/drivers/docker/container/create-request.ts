@@ -27,7 +27,10 @@ export interface CreateInput {
   readonly coreMhz: number;
 }
 
-/** @throws AppError for what can't be or is not allowed on this client. */
+/**
+ * Builds the body of Docker's create request for a task. @throws AppError if the configuration is invalid or not
+ * allowed on this client
+ */
 export function createRequest(input: CreateInput): Readonly<Record<string, unknown>> {
   const { task, config, plugin } = input;
   const network = networkingOf(config, task);

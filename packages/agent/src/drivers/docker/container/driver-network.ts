@@ -5,7 +5,7 @@ import type { DriverNetwork } from '../../contract.ts';
 import type { DockerTaskConfig } from '../config/task-config.ts';
 import type { ContainerInspect } from '../engine/objects.ts';
 
-/** What a job says of it; kept with the task's handle. */
+/** A job's settings for addressing a container in a Docker network, stored with the task's handle. */
 export interface Reach {
   /** `advertise_ipv6_address` */
   readonly ipv6: boolean;
@@ -21,7 +21,7 @@ export function reachOf({ advertise_ipv6_address: ipv6, port_map }: DockerTaskCo
   return { ipv6, ports: Object.fromEntries(ports) };
 }
 
-/** A text says why there is no address. */
+/** Returns a container's address and ports in its Docker network, or a string that says why it has none. */
 export function networkOf(
   { NetworkSettings }: Pick<ContainerInspect, 'NetworkSettings'>,
   { ipv6, ports }: Reach = { ipv6: false, ports: {} },

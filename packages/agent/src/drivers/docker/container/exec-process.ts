@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// A program beside a container's own, over one connection to the daemon. The daemon has no way to end such a program: its
-// process is found on this machine and killed there.
+// Runs a command in a container, over one connection to the daemon. The daemon can't kill such a command, so its
+// process is found and killed on the host.
 
 import { readFileSync } from 'node:fs';
 import type { Socket } from 'node:net';
@@ -34,7 +34,7 @@ interface ExecDependencies {
   readonly clock: Clock;
 }
 
-/** @throws AppError when it can't be started. */
+/** Starts a command in a container and returns its exec session. @throws AppError if it can't be started */
 export async function openExec(
   containerId: string,
   request: TaskExec,

@@ -11,7 +11,10 @@ import type { BindMount } from './mounts.ts';
 
 const hostsPath = '/etc/hosts';
 
-/** @throws AppError `invalid` for what is no name with an address. */
+/**
+ * Returns a task's bind mounts with a private /etc/hosts that includes its `extra_hosts`, if it shares a group network.
+ * @throws AppError `invalid` for an entry that is not a name and an address
+ */
 export async function withExtraHosts(
   binds: readonly BindMount[],
   { task, config }: { readonly task: TaskStart; readonly config: DockerTaskConfig },

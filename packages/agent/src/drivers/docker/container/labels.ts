@@ -1,13 +1,16 @@
 // SPDX-License-Identifier: MPL-2.0
-// By what a container is found again, and what its labels tell other tools.
+// Container names and labels, by which the driver finds its containers and other tools identify them.
 
 import { AppError } from '#base';
 import type { TaskStart } from '../../contract.ts';
 import { holderName } from '../config/permissions.ts';
 
-/** Of the start that it belongs to. */
+/** The container label that holds the ID of the task start that created it. */
 export const taskIdLabel = 'serai.task_id';
-/** The task's private directory: a copy of it, under another path, has nothing to do with the container. */
+/**
+ * The container label that holds the task's private directory. A copy of the directory at another path does not own the
+ * container.
+ */
 export const stateDirLabel = 'serai.state_dir';
 export const nodeIdLabel = 'serai.node_id';
 /** Tools that know Nomad look for these. */
@@ -28,7 +31,10 @@ function extraLabels(task: TaskStart): Readonly<Record<string, string>> {
   };
 }
 
-/** @throws AppError `invalid` for a label of the job that misstates whose container it is. */
+/**
+ * Returns the labels of a task's container. @throws AppError `invalid` if a label in the job misrepresents the
+ * container's owner
+ */
 export function labelsOf(
   task: TaskStart,
   { own, extra }: { readonly own: Readonly<Record<string, string>>; readonly extra: readonly string[] },
@@ -73,7 +79,7 @@ export function ownerLabels(of: {
   return { [nodeIdLabel]: of.nodeId, [stateDirLabel]: of.stateDir, [taskIdLabel]: of.taskId };
 }
 
-/** `<task>-<allocation>`, so that people see whose it is; the daemon takes no other letters. */
+/** Returns a container's name, `<task>-<allocation>`, replacing characters that the daemon rejects. */
 export function containerName(taskName: string, allocId: string): string {
   const name = `${taskName.replace(/[^A-Za-z0-9_.-]/g, '_').replace(/^[^A-Za-z0-9]/, 'x')}-${allocId}`;
   // Creating a container removes one of the same name, which must never be the holder of the group's network.

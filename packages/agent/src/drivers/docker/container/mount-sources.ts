@@ -10,7 +10,10 @@ import type { BindMount } from './mounts.ts';
 /** Mode of a source directory that is created because it is missing. */
 const directoryMode = 0o777;
 
-/** @throws AppError `denied` for a source that is or leads through a link, `not-found` for a missing one. */
+/**
+ * Verifies the bind mount sources inside an allocation's directory. @throws AppError `denied` if a path contains a
+ * symlink, or `not-found`
+ */
 export async function checkSources(binds: readonly BindMount[], paths: TaskPaths): Promise<void> {
   const allocDir = new SafeDir(dirname(paths.sharedDir));
   for (const { inside, create, source } of binds) {

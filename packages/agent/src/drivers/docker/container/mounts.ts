@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// What of the host's files a container sees: the directories of its task, what the client's hooks mount, and what the job
-// asks for. Pure; `mount-sources.ts` looks at what paths lead to.
+// A container's mounts: its task's directories, those from the client's hooks, and those that the job requests. Pure.
+// `mount-sources.ts` checks where the paths lead.
 
 import { dirname, isAbsolute, join, normalize, relative } from 'node:path';
 import { AppError } from '#base';
@@ -8,7 +8,7 @@ import type { Mount, TaskStart } from '../../contract.ts';
 import type { DockerPluginConfig } from '../config/plugin-config.ts';
 import type { DockerMount, DockerTaskConfig } from '../config/task-config.ts';
 
-/** A path of the host inside of the container. */
+/** A host path that is mounted into a container. */
 export interface BindMount {
   readonly source: string;
   readonly target: string;
@@ -53,7 +53,9 @@ const propagation: Readonly<Record<Mount['propagation'], string>> = {
   bidirectional: 'rshared',
 };
 
-/** @throws AppError `denied` for what this client does not allow, `invalid` for what is no mount. */
+/**
+ * Returns all mounts of a task's container. @throws AppError `denied` if this client does not allow one, or `invalid`
+ */
 export function mountsOf(config: DockerTaskConfig, place: Place): ContainerMounts {
   const { paths, mounts } = place.task;
   const label = place.plugin.volumes.selinuxlabel;

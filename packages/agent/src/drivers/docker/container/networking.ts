@@ -15,7 +15,10 @@ export interface Networking {
   readonly env: PortBindings['env'];
 }
 
-/** @throws AppError `invalid` for options that have no effect with the network that it gets. */
+/**
+ * Returns a container's network settings. @throws AppError `invalid` for options that have no effect in its network
+ * mode
+ */
 export function networkingOf(config: DockerTaskConfig, task: TaskStart): Networking {
   if (task.network) return groupNetwork(config, task.network.holder);
   const mode = config.network_mode === '' ? defaultMode : config.network_mode;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Which ports of a container the host passes on. Pure.
+// The ports that a container publishes on the host. Pure.
 
 import type { AllocatedPortMapping } from '@serai/api';
 import { AppError } from '#base';
@@ -17,7 +17,10 @@ export interface PortBindings {
 /** A port is open for both: what listens decides. */
 const protocols = ['tcp', 'udp'];
 
-/** @throws AppError `invalid` for a label that no network block has. */
+/**
+ * Returns a container's exposed ports, port bindings and port environment variables. @throws AppError `invalid` for an
+ * unknown port label
+ */
 export function portsOf(config: DockerTaskConfig, task: TaskStart): PortBindings {
   const exposed: Record<string, object> = {};
   const bindings: Record<string, { HostIp: string; HostPort: string }[]> = {};

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Removes containers of this node that nothing leads to any more: the agent was killed between a start and the note of it,
-// or its allocation ended while it was away.
+// Removes this node's dangling containers, left when the agent was killed between starting one and recording it, or
+// when the allocation ended while the agent was down.
 
 import { AppError, type Clock, type Logger } from '#base';
 import type { DockerPluginConfig } from '../config/plugin-config.ts';
@@ -29,7 +29,7 @@ export interface SweepPlace {
   readonly keepsEnded: boolean;
 }
 
-/** Pure. */
+/** Whether a container belongs to this node but to no current task, and so should be removed. Pure. */
 export function isDangling({ Labels, State, Created }: ContainerSummary, place: SweepPlace): boolean {
   const allocId = Labels?.[allocIdLabel] ?? '';
   const taskId = Labels?.[taskIdLabel];

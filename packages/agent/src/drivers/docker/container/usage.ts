@@ -8,7 +8,7 @@ const measuredCpu = ['Throttled Periods', 'Throttled Time', 'Percent'] as const;
 const measuredMemory = ['RSS', 'Cache', 'Swap', 'Usage', 'Max Usage'] as const;
 const nsPerMs = 1_000_000;
 
-/** CPU time as it was at the last look: usage is told for the time since then. */
+/** A container's CPU time at the previous sample. Usage is reported for the time since then. */
 export interface CpuSample {
   /** monotonic */
   readonly atMs: number;

@@ -8,7 +8,10 @@ const defaultEndpoint = 'unix:///var/run/docker.sock';
 const plainPort = 2375;
 const tlsPort = 2376;
 
-/** Where the configuration names none. A shell that points at another machine must not send tasks and their secrets there. */
+/**
+ * Returns the default Docker endpoint. DOCKER_HOST is used only if it is a Unix socket, so that a shell pointing at
+ * another machine does not send tasks and secrets there.
+ */
 export function localEndpoint(dockerHost: string | undefined): string {
   return dockerHost?.startsWith('unix:///') ? dockerHost : defaultEndpoint;
 }
@@ -28,7 +31,7 @@ export interface Endpoint {
     | { readonly kind: 'host'; readonly host: string; readonly port: number; readonly tls: boolean };
 }
 
-/** @throws AppError `invalid` */
+/** Parses a Docker endpoint: a socket path or a URL. @throws AppError `invalid` */
 export function parseEndpoint(text: string, tls: TlsFiles): Endpoint {
   const trimmed = text.trim();
   if (trimmed.startsWith('/')) return { text: trimmed, at: { kind: 'socket', path: trimmed } };
@@ -51,7 +54,7 @@ export function parseEndpoint(text: string, tls: TlsFiles): Endpoint {
   );
 }
 
-/** What the files hold, as node:tls takes it. */
+/** Reads the Docker endpoint's TLS files into options for node:tls. */
 export async function readTlsFiles(
   files: TlsFiles,
 ): Promise<{ readonly cert?: Buffer; readonly key?: Buffer; readonly ca?: Buffer }> {

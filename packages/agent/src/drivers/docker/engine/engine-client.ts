@@ -16,7 +16,7 @@ const wantedVersion = '1.44';
 const maxAnswerBytes = 32 * 1024 * 1024;
 /** Maximum number of concurrent Docker API requests, excluding streams. Further ones wait. */
 const maxRequests = 64;
-/** Longest time for an answer that needs no work of the daemon's, in milliseconds. */
+/** Default timeout in milliseconds for Docker API calls that need no significant work from the daemon. */
 export const defaultAnswerMs = 60_000;
 
 export interface EngineInfo {
@@ -228,7 +228,7 @@ async function readAll(response: IncomingMessage, what: string, endpoint: Endpoi
   return Buffer.concat(chunks).toString('utf8');
 }
 
-/** The wanted version, or the nearest that the daemon speaks: each has an oldest and a newest one. */
+/** Chooses the Engine API version: the preferred one, or the nearest within the daemon's supported range. */
 export function chooseVersion({
   ApiVersion: newest = '',
   MinAPIVersion: oldest = '',

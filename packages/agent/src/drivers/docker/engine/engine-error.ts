@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What the daemon, or the way to it, says when something fails, as errors that tell whether another try is worth it.
+// Converts Docker API and connection failures into errors whose code says whether a retry may help.
 
 import { AppError, type ErrorCode } from '#base';
 import type { Endpoint } from './endpoint.ts';
@@ -29,7 +29,10 @@ function codeOf(status: number, message: string): ErrorCode {
   return startMistakes.some((pattern) => pattern.test(message)) ? 'invalid' : 'unavailable';
 }
 
-/** An answer with a status of 400 or more. `what`: "creating the container". */
+/**
+ * Creates the error for a Docker response with status 400 or higher. `what` names the operation: "creating the
+ * container".
+ */
 export function answerError(
   what: string,
   answer: { readonly status: number; readonly body: string },
@@ -58,7 +61,7 @@ function messageOf(body: string): string {
   return body.trim();
 }
 
-/** The daemon was not reached, or went away in between. */
+/** Creates the error for a Docker daemon that was unreachable or dropped the connection. */
 export function connectionError(error: unknown, { text }: Endpoint): AppError {
   if (error instanceof AppError) return error;
   const code = error instanceof Error && 'code' in error ? String(error.code) : '';

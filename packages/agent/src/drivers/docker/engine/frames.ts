@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// How the daemon sends two outputs over one connection: before each piece stand 8 bytes, the first of which says whose it
-// is (1 output, 2 errors), and the last four how long it is. And how it sends JSON values: one after another, in lines.
+// Docker's stream formats. In multiplexed output, each frame has an 8-byte header whose first byte is the stream (1
+// stdout, 2 stderr) and whose last four are the length. JSON streams have one value per line.
 
 import { AppError } from '#base';
 
@@ -17,7 +17,7 @@ export interface Frame {
   readonly data: Buffer;
 }
 
-/** Whole pieces of what arrives in any cut; the rest waits for more. */
+/** Reassembles Docker's multiplexed output frames from arbitrary chunks, buffering incomplete ones. */
 export class FrameReader {
   #rest: Buffer = Buffer.alloc(0);
 

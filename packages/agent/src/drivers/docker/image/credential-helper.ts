@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Programs that keep the passwords of registries: they get an address on their input and answer in JSON.
+// Docker credential helpers, which read a registry address on standard input and return credentials as JSON.
 
 import { execFile } from 'node:child_process';
 import { AppError } from '#base';
@@ -10,7 +10,7 @@ const helperTimeoutMs = 30_000;
 const tokenUser = '<token>';
 const prefix = 'docker-credential-';
 
-/** As the daemon takes it in its header. */
+/** Registry credentials, in the form of Docker's X-Registry-Auth header. */
 export interface RegistryLogin {
   readonly username?: string | undefined;
   readonly password?: string;
@@ -18,14 +18,20 @@ export interface RegistryLogin {
   readonly serveraddress: string;
 }
 
-/** The daemon expects URL-safe Base64 with padding, and ignores a header without it. */
+/**
+ * Encodes registry credentials as the X-Registry-Auth header. The daemon requires URL-safe base64 with padding, and
+ * ignores the header otherwise.
+ */
 export function authHeader(login: RegistryLogin | undefined): Readonly<Record<string, string>> {
   if (!login) return {};
   const base64 = Buffer.from(JSON.stringify(login)).toString('base64');
   return { 'X-Registry-Auth': base64.replaceAll('+', '-').replaceAll('/', '_') };
 }
 
-/** Undefined: it has no credentials for that server. @throws AppError `denied` when it does not work. */
+/**
+ * Gets a registry's credentials from a Docker credential helper, or undefined if it has none. @throws AppError `denied`
+ * if the helper fails
+ */
 export async function askHelper(name: string, server: string): Promise<RegistryLogin | undefined> {
   const program = name.startsWith(prefix) ? name : `${prefix}${name}`;
   if (!/^[\w.-]+$/.test(program))

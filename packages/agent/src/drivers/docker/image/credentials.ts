@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Who pulls an image: the task's `auth` block, else the file that `docker login` wrote, else a credential helper, in this
-// order and with the docker command's own rules.
+// Resolves the credentials for pulling an image: the task's `auth` block, then the file from `docker login`, then a
+// credential helper, following the docker command's rules.
 
 import { readFile } from 'node:fs/promises';
 import { AppError, type Logger } from '#base';
@@ -30,8 +30,8 @@ interface DockerConfigFile {
 }
 
 /**
- * Undefined: nobody in particular. @throws AppError `denied` when a source that was set does not work, or its helper has
- * nothing for this registry, unless the task has `auth_soft_fail`.
+ * Returns the credentials for pulling an image, or undefined for an anonymous pull. @throws AppError `denied` if a
+ * configured source fails or its helper has nothing for this registry, unless the task sets `auth_soft_fail`
  */
 export async function findLogin(
   image: ImageReference,
@@ -86,7 +86,7 @@ export function loginOf(entry: LoginEntry | undefined, serveraddress: string): R
   return username ? { username, password: password ?? '', serveraddress } : undefined;
 }
 
-/** Keys are hosts, or URLs that old versions wrote. */
+/** Looks up a registry in a map from Docker's configuration file, whose keys are hosts or, from old versions, URLs. */
 export function valueFor<T>(entries: Readonly<Record<string, T>> | undefined, server: string): T | undefined {
   if (!entries) return undefined;
   if (Object.hasOwn(entries, server)) return entries[server];

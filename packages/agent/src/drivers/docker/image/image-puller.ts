@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Fetches images: who wants one that is on its way already, with the same credentials, waits for that pull.
+// Pulls images. Concurrent requests for the same image with the same credentials share one pull.
 
 import { AppError, type Clock } from '#base';
 import type { EngineClient } from '../engine/engine-client.ts';

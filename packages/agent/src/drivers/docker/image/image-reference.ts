@@ -3,7 +3,7 @@
 
 import { AppError } from '#base';
 
-/** Where images without a registry in their name come from, and the key under which `docker login` keeps its password. */
+/** Host of Docker Hub, the registry for image names that specify none. */
 export const hubHost = 'docker.io';
 export const hubIndex = 'https://index.docker.io/v1/';
 /** Names that the Hub has as well. */
@@ -27,7 +27,7 @@ export interface ImageReference {
   readonly digest: string;
 }
 
-/** @throws AppError `invalid` */
+/** Parses an image reference into registry, repository, tag and digest. @throws AppError `invalid` */
 export function parseImage(text: string): ImageReference {
   const name = text.trim().replace(/^(https?|docker):\/\//i, '');
   const [withTag = '', digest = '', ...more] = name.split('@');
@@ -65,7 +65,7 @@ export function isIdPrefix({ name }: ImageReference, id: string): boolean {
   return whole.startsWith(prefix) && whole !== prefix;
 }
 
-/** A tag that moves: what is here may be old. */
+/** Whether an image reference is the mutable tag `latest` without a digest, so that a local copy may be outdated. */
 export function isMoving({ tag, digest }: ImageReference): boolean {
   return digest === '' && tag === 'latest';
 }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
-// Moves a container's output from the daemon, which keeps it while no agent runs, into the task's log files. Where it was
-// is noted every second; after a kill of the agent, what the files have beyond the note is counted off, so that nothing
-// is there twice.
+// Copies a container's output from the daemon, which keeps it while no agent runs, to the task's log files. The
+// position is saved every second. After an agent crash, output already written past that position is skipped, so
+// nothing is duplicated.
 
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';

@@ -12,7 +12,7 @@ export interface StampedLine {
   readonly text: Buffer;
 }
 
-/** Undefined for what does not begin with a time. */
+/** Splits the leading timestamp from a line of Docker log output. Returns undefined if it has none. */
 export function splitTime(line: Buffer): StampedLine | undefined {
   const end = line.subarray(0, maxTimeBytes).indexOf(space);
   if (end < 0) return undefined;

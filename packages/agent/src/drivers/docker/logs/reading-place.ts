@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
-// How far a container's output was read, so that reading goes on there. The daemon can only be asked for what was written
-// since a time, and pieces of the two outputs may be some microseconds out of order: so it is asked from a little earlier
-// on, and what was seen already is counted off. Pure.
+// Tracks how far a container's output has been read, so that reading can resume. The daemon can only resume from a
+// time, and the two streams may be microseconds out of order, so reading restarts slightly earlier and skips what was
+// already seen. Pure.
 
 /** At least so much is read again after an interruption, in seconds. */
 const overlapSeconds = 1;

@@ -14,7 +14,9 @@ export const networkPath = '/network';
 /** Node's names of architectures, by the names that the daemon reports. */
 const architectures: Readonly<Record<string, string>> = { amd64: 'x64', arm64: 'arm64' };
 
-/** @throws AppError `unsupported` when this installation has no program for the architecture. */
+/**
+ * Reads the pause container's binary for an architecture. @throws AppError `unsupported` if this installation has none
+ */
 export async function pauseProgram(arch: string): Promise<Buffer> {
   try {
     return await readFile(

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
-// The calls that a task may make, as the program that the kernel asks at each of them (seccomp(2), classic BPF). Pure.
+// Compiles a task's allowed system calls into a seccomp(2) filter in classic BPF. Pure.
 //
-// The numbers of each kind of machine are cut into ranges with one answer; a tree of comparisons leads to it in some eight steps.
+// Each architecture's call numbers are split into ranges with one verdict each, and a tree of comparisons finds the
+// range in about eight steps.
 
 import { type CallMachine, callNumber } from './call-numbers.ts';
 import { type CallPolicy, callPolicy } from './call-policy.ts';
@@ -71,7 +72,10 @@ const machinesOf: Readonly<Record<string, readonly (readonly [CallMachine, numbe
   ],
 };
 
-/** As the supervisor takes it: 8 bytes for each instruction, in hex. Undefined: none for this kind of machine. */
+/**
+ * Returns a task's seccomp filter as the supervisor reads it: 8 bytes per instruction, in hex. Returns undefined for an
+ * unsupported architecture.
+ */
 export function callFilter(capabilities: readonly string[], arch: string): string | undefined {
   const machines = machinesOf[arch];
   if (!machines) return undefined;

@@ -110,7 +110,7 @@ const numbers: ReadonlyMap<string, readonly string[]> = new Map(
   }),
 );
 
-/** undefined: this kind of machine has no such call. */
+/** Returns a system call's number on an architecture, or undefined if it does not exist there. */
 export function callNumber(name: string, machine: CallMachine): number | undefined {
   const text = numbers.get(name)?.[machines.indexOf(machine)] ?? '';
   return text === '' ? undefined : Number(text);

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
-// Which system calls a task may make: everything that programs use, and nothing that administers the machine, reaches
-// into other namespaces or has a history of holes. The choice is the one that containers are used to from Docker's default
-// profile; the names are those of syscalls(2). Pure.
+// The system calls that a task may make: everything that applications use, and nothing that administers the host,
+// reaches into other namespaces or has a history of vulnerabilities. It follows Docker's default profile, with the
+// names from syscalls(2). Pure.
 
 const files = `access chdir chmod chown close close_range copy_file_range creat dup dup2 dup3 faccessat faccessat2 fadvise64
 fallocate fchdir fchmod fchmodat fchmodat2 fchown fchownat fcntl fdatasync fgetxattr flistxattr flock fremovexattr fsetxattr
@@ -80,9 +80,9 @@ export function callPolicy(capabilities: readonly string[]): CallPolicy {
 }
 
 /**
- * For the runtime: what must never be possible in the container, not even for the moment until the helper has set the filter that
- * counts (call-filter.ts). A whole list would cost it a tenth of a second on a busy machine: it compiles it anew each time.
- * Names that a machine does not know are passed over.
+ * Returns the OCI runtime's seccomp profile: a short denylist that applies until the helper installs the full filter
+ * (call-filter.ts). The runtime recompiles its profile each time, and a full list would take 0.1 s on a busy machine.
+ * Names unknown to an architecture are ignored.
  */
 export function runtimeProfile(capabilities: readonly string[]): unknown {
   const allowed = new Set(callPolicy(capabilities).allowed);

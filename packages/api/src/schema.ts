@@ -59,7 +59,7 @@ type StructType<F> = { readonly [K in Exclude<keyof F, OptionalKeys<F>>]: Static
   readonly [K in OptionalKeys<F>]?: Static<F[K]>;
 };
 
-/** Time that Go prints for a time.Time nobody set. */
+/** Go's zero time.Time, formatted as RFC 3339. */
 export const zeroTime = '0001-01-01T00:00:00Z';
 
 export const str: Schema<string> = { kind: 'string' };

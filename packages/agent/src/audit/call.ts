@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// What is recorded of a call: who, what, from where, and how it ended. Every field is here because it was chosen;
-// bodies, query strings, headers and error texts are not, since they may hold secrets.
+// The fields that the audit log records about a call: who made it, what it was, its source and its outcome. Bodies,
+// query strings, headers and error messages are deliberately excluded, since they may contain secrets.
 
 import type { ErrorCode } from '#base';
 

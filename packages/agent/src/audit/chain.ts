@@ -71,7 +71,7 @@ export function isSigned(head: ChainHead, signature: string, publicKey: KeyObjec
   return verify(null, signedText(head), publicKey, Buffer.from(signature, 'base64url'));
 }
 
-/** Short name of a public key, to tell which one belongs to a log. */
+/** Returns a short fingerprint of a public key, which identifies the key that signed a log. */
 export function keyId(publicKey: KeyObject): string {
   const der = publicKey.export({ type: 'spki', format: 'der' });
   return hash('sha256', der, 'base64url').slice(0, 16);

@@ -2,6 +2,8 @@
 // What the rest of the agent sees of gossip. A fake in a test implements the same.
 
 /**
+ * A gossip member's status, as Serf sees it.
+ *
  * alive ─ leave ─▶ leaving ─▶ left
  *   │ ▲
  *   ▼ │ answers again

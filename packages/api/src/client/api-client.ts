@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Calls a declared route and returns its declared answer. Knows no network: the transport is passed in.
+// Calls a declared route and returns its typed response. The transport is passed in.
 
 import { decode } from '../decode.ts';
 import type { StreamFrame } from '../objects/stats.ts';

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Cuts a stream of JSON objects, with nothing or white space between them, into the single texts.
+// Splits a stream of concatenated or whitespace-separated JSON objects into one string each.
 
 /**
  * Maximum length in characters of one object in a streamed JSON response. A longer one is an error. A frame carries at

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Objects of Consul's API: what the catalog knows of nodes, services and checks, and what lies beside it (keys, sessions,
-// prepared queries, coordinates, events). Names and shapes are Consul's.
+// Objects of Consul's API: nodes, services, checks, KV pairs, sessions, prepared queries, coordinates and events. Names
+// and shapes match Consul's.
 
 import {
   any,

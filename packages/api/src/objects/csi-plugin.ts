@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Volume plugins of the Container Storage Interface, as nodes tell of them and as the region has them.
+// CSI plugins, as nodes report them and as the region aggregates them.
 
 import { bool, int, list, map, opt, ptr, type Static, str, struct, time, uint } from '../schema.ts';
 import { AllocListStub } from './allocation.ts';

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Difference between two job versions, and the answer to a plan request.
+// Diffs between job versions, and the response to a plan request.
 
 import { lazy, list, map, ptr, type Schema, type Static, str, struct, time, uint } from '../schema.ts';
 import { AllocListStub } from './allocation.ts';

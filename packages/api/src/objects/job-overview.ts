@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// A job as one line of a list: its health, and counts instead of allocations. Serai's, not Nomad's.
+// The job overview: one row per job, with its health and allocation counts. Not in Nomad.
 
 import { bool, int, list, map, ptr, type Static, str, struct, time, uint } from '../schema.ts';
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The region's own CA: what it has signed, who may join, who was revoked. Serai's, not Nomad's.
+// Objects of the region's built-in CA: issued certificates, join tokens and revocations. Not in Nomad.
 
 import { duration, int, list, type Static, str, struct, time, uint } from '../schema.ts';
 

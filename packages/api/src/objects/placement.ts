@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Why allocations of a job wait, and how many more would fit. Serai's, not Nomad's.
+// Placement explanations: why a job's allocations are waiting, and how many more would fit. Not in Nomad.
 
 import { int, list, map, type Static, str, struct } from '../schema.ts';
 

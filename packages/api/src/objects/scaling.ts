@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Objects of the scaling API. Policies and events themselves stand with the job.
+// Objects of the scaling API. Scaling policies and events are declared with the job.
 
 import { bool, int, list, map, type Static, str, struct, uint } from '../schema.ts';
 import { ScalingEvent } from './job.ts';

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What an agent tells of its certificates: for each port what is served, and what its files hold. Serai's, not Nomad's.
+// An agent's certificate report: what each port serves and what the files contain. Not in Nomad.
 
 import { bool, list, ptr, type Static, str, struct, time } from '../schema.ts';
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Routes answered by the agent that is asked, and the status of its region.
+// Routes that the receiving agent serves itself, and the status of its region.
 
 import { AgentTls } from '../objects/agent-tls.ts';
 import { AgentMember } from '../objects/stats.ts';

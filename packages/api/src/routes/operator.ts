@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Routes for whoever runs the region: scheduler settings, servers, state archive.
+// Operator routes: scheduler configuration, servers and snapshots.
 
 import { AutopilotConfig, AutopilotConfigAnswer, OperatorHealthAnswer } from '../objects/autopilot.ts';
 import { ImportReport } from '../objects/import.ts';

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Routes of the region's own CA. Serai's, not Nomad's.
+// Routes of the region's built-in CA. Not in Nomad.
 
 import { JoinTokenStub, PkiCertificate, TrustBundle } from '../objects/pki.ts';
 import {

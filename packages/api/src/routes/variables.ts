@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Routes for variables, for the root keys behind them, and for who checks workload identities.
+// Routes for variables, root keys and the verification of workload identities.
 
 import { RootKeyMeta, Variable, VariableAnswer, VariableMetadataAnswer } from '../objects/variable.ts';
 import {

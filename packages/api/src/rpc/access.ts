@@ -30,7 +30,7 @@ export const ACL_Authorize = method('ACL.Authorize', open, {
 /** The rule of a policy that decided. */
 const decidingRule = struct('ACLDecidingRule', { Policy: str, Block: str, Line: int, Grants: list(str) });
 
-/** Whether somebody may do something, and why. */
+/** An ACL decision with its explanation. */
 export const ACLExplanation = struct('ACLExplanation', {
   Allowed: bool,
   /** of the token; '' for none */

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// ACL.*: sessions of the web UI. Serai's, not Nomad's.
+// ACL.* RPCs for web UI sessions. Not in Nomad.
 
 import { UISession } from '../objects/acl-session.ts';
 import { readsShared, writes } from '../rights/access.ts';

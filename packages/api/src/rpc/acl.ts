@@ -25,8 +25,8 @@ import {
 const Tokens = struct('ACLTokenUpsertResponse', { Tokens: list(ACLToken), ...writeMeta });
 
 /**
- * Creates the first management token. BootstrapSecret is a UUID that the operator chose, or '' to generate one. Only
- * the leader sets ResetIndex.
+ * Creates the first management token. BootstrapSecret is a UUID that the operator chose, or '' to generate one.
+ * ResetIndex is reserved for the leader.
  */
 export const ACL_Bootstrap = method(
   'ACL.Bootstrap',

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Overview.*: what people want to know of a region at a glance, each in one answer.
+// Overview.*: summaries of a region, each in a single reply.
 
 import { Attention } from '../objects/attention.ts';
 import { Change, RecentCall, RecentCalls } from '../objects/changes.ts';

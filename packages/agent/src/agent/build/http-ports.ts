@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What an agent answers over HTTP: each API, and where it listens.
+// The HTTP APIs that an agent serves, and their listen addresses.
 
 import {
   consulApi,

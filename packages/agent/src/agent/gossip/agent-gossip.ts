@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Gossip beside a server: keys, tags, whom to join, and what is remembered of all that.
+// Runs gossip for a server: keys, tags, joining, and what is persisted across restarts.
 
 import { join } from 'node:path';
 import { AppError, type Clock, type Lifecycle, type Logger, type Metrics, type Random, TaskSet } from '#base';

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Joins other servers, again and again until one answers: soon at first, later at the configured interval.
+// Retries joining other servers until one responds: quickly at first, then at the configured interval.
 
 import { AppError, type Clock, type Logger } from '#base';
 import type { Membership } from '#gossip';

@@ -25,6 +25,8 @@ export interface HolderView {
 }
 
 /**
+ * The certificate manager's next action.
+ *
  * ```
  * nothing ──join──▶ certificate ──renew──▶ certificate …
  *                       │ expired, or damaged

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Which engine holds the region's state, by the configuration and by what lies in the data directory.
+// Chooses the region's storage engine from the configuration and the contents of the data directory.
 
 import { existsSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Why a task of Nomad's can't go on under an agent of ours. Pure.
+// Determines why a Nomad task can't keep running under a Serai agent. Pure.
 
 import type { ServiceCheck, Task, TaskGroup } from '@serai/api';
 import type { NomadAlloc, NomadTask } from './nomad-state.ts';

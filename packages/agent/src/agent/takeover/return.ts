@@ -21,7 +21,7 @@ import { databaseName, type TakeoverPlace } from './nomad-client.ts';
 import { type NomadAlloc, readNomadState } from './nomad-state.ts';
 import { definitionOf } from './obstacle.ts';
 
-/** A task that runs under an agent of ours. */
+/** A task that runs under a Serai agent, as seen by a migration rollback. */
 export interface HeldTask {
   readonly allocId: string;
   readonly job: string;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Lines to standard output, for those who run the agent in a container and collect what it prints.
+// The audit sink that writes to standard output, for agents in containers whose output is collected.
 
 import type { Sink } from './sink.ts';
 

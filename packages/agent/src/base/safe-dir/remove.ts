@@ -144,8 +144,8 @@ function checkMount(directory: FileHandle, removal: Pick<Removal, 'mountId' | 'p
 }
 
 /**
- * Tells two mounts of one file system apart (a bind mount), which the device number does not. The kernel answers from its memory:
- * a thread for it would cost more than the answer.
+ * Returns the mount ID of an open file, which distinguishes bind mounts that share a device number. It is synchronous,
+ * because the kernel serves it from memory and a thread would cost more.
  */
 export function mountIdOf(handle: FileHandle): string {
   const info = readFileSync(`/proc/self/fdinfo/${handle.fd}`, 'latin1');

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What the HTTP API asks of the agent that answers it.
+// The agent interface that the Consul-compatible HTTP API needs.
 
 import type { Authorizer } from '../rights/authorizer.ts';
 import type { Asked } from './http-access.ts';

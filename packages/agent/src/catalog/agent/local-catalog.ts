@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Services and checks that are registered at this agent: it keeps them, runs the checks and tells the servers.
+// The services and checks registered with this agent. It stores them, runs the checks and syncs them to the servers.
 
 import { type CatalogCheck, type CatalogService, make } from '@serai/api';
 import { AppError, type Startable, TaskSet } from '#base';

@@ -40,7 +40,7 @@ export function aliasRecord(name: Name, text: string, ttl: number): NameRecord |
     : undefined;
 }
 
-/** Whether a question for `asked` wants a record of this type. */
+/** Whether a DNS query of type `asked` matches a record of this type. */
 export const wants = (asked: number, type: number): boolean => asked === type || asked === recordType.any;
 
 export interface Addresses {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Service and node identities: rules that nobody has to write.
+// Service and node identities, which are predefined sets of catalog ACL rules.
 
 import type { Level } from './authorizer.ts';
 import type { NamedResource, Rights, Rule } from './rule.ts';

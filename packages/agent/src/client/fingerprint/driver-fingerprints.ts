@@ -16,7 +16,7 @@ export interface DriverState {
   readonly attributes: Readonly<Record<string, string>>;
 }
 
-/** A driver's health as it is told to the servers. */
+/** A change in a driver's health, as it is reported to the servers. */
 export interface DriverChange {
   readonly driver: string;
   readonly healthy: boolean;

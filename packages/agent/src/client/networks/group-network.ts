@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What a group asks of its network, and who has to make the namespace for it. Pure.
+// Determines the network that a group requests, and which component creates its namespace. Pure.
 
 import { isIP } from 'node:net';
 import { make, type NetworkResource, type Service, Task } from '@serai/api';

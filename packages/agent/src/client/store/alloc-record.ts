@@ -30,7 +30,7 @@ export interface TaskRecord {
   readonly restarts: RestartHistory;
 }
 
-/** What hooks have set up for an allocation. Kept in its record, and told to the servers and to its services. */
+/** What hooks have set up for an allocation. It is stored in its record, and passed to the servers and its services. */
 export interface AllocSetup {
   /** null: its tasks are on the network of the node */
   readonly networkStatus: AllocNetworkStatus | null;

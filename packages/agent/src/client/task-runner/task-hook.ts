@@ -33,7 +33,7 @@ export interface TaskContext {
   readonly first: boolean;
 }
 
-/** The process that a hook runs beside. */
+/** The running task process that a hook accompanies. */
 export interface TaskRun {
   readonly setup: TaskSetup;
   /** an agent before this one has started it */

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The state of a task as it is told to the servers. Each change makes a new object.
+// A task's state as it is reported to the servers. Each change creates a new object.
 
 import type { TaskState } from '@serai/api';
 import { make, TaskState as TaskStateSchema, zeroTime } from '@serai/api';

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Where a path that a job names lies in the allocation's directory. Pure.
+// Resolves a job's path within the allocation directory. Pure.
 
 import { posix } from 'node:path';
 import type { VisiblePaths } from './env-builder.ts';

@@ -3,7 +3,7 @@
 
 import { AppError } from '#base';
 
-/** Looks up what stands between `${` and `}`; undefined: unknown. */
+/** Resolves the name between `${` and `}`. Returns undefined if it is unknown. */
 export type Lookup = (name: string) => string | undefined;
 
 /**

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Variables that tell a task its ports and those of its siblings. Pure.
+// The environment variables that give a task its ports and those of its sibling tasks. Pure.
 
 import type { AllocatedPortMapping, Allocation, NetworkResource } from '@serai/api';
 

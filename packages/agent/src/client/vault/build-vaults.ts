@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What a client needs to get secrets from vaults for its tasks.
+// Builds the client's Vault integration.
 
 import { AppError } from '#base';
 import { type VaultCaller, VaultClient, type VaultServer } from '#secrets';

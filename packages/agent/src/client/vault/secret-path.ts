@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Where a secret lies. In version 2 of the key-value engine `data/` or `metadata/` stands between the engine's place and
-// the secret's own path; templates may leave it out.
+// Paths of Vault secrets. KV version 2 has `data/` or `metadata/` between the mount and the secret's own path, which
+// templates may omit.
 
 import { AppError, type Secret } from '#base';
 import { textOf, type VaultCaller } from '#secrets';

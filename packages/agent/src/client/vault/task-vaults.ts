@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The tasks of this client that get secrets from a vault.
+// Tracks this client's tasks that use Vault.
 
 import type { Vault } from '@serai/api';
 import type { TaskContext } from '../task-runner/task-hook.ts';

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The block catalog: Consul's HTTP API and DNS, answered by this agent. Not Nomad's.
+// The `catalog` block, which configures this agent's Consul-compatible HTTP API and DNS. Not in Nomad.
 
 import { catalogAcl } from './catalog-acl.ts';
 import { catalogDns } from './catalog-dns.ts';

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// exec: runs a program of the machine, or one that the task brings, in a container of its own.
+// The exec driver: runs a host binary, or one that the task brings, in its own sandbox.
 
 import { AppError } from '#base';
 import {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// A program beside a mock task: does what the task's `exec_command` says, or, without one, gives back what it is given.
+// Exec in a mock task: behaves as the task's `exec_command` specifies or, without one, echoes its input.
 
 import { PassThrough } from 'node:stream';
 import { AppError, type Clock } from '#base';

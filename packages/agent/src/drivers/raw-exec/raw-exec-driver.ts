@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// raw_exec: runs a program as it is, without isolation, under a supervisor. Opt-in, since a job can do with it what
-// the agent's user can.
+// The raw_exec driver: runs a command under a supervisor, without isolation. It is opt-in, since a job can then do
+// anything that the agent's user can.
 
 import { AppError } from '#base';
 import {

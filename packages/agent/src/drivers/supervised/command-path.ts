@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Finds the program that a `command` means.
+// Resolves a task's `command` to an executable.
 
 import { constants } from 'node:fs';
 import { access, stat } from 'node:fs/promises';
@@ -41,9 +41,8 @@ export async function makeExecutable(
 }
 
 /**
- * Absolute path of the program: as given when absolute; else in the task's `local` directory, in the task's
- * directory, and, for a bare name, in the PATH of the task's environment, in this order.
- * @throws AppError `invalid` when there is none: says where it was looked for.
+ * Resolves a command to an absolute path. A relative one is searched in the task's `local` directory, then in the task
+ * directory and, for a bare name, in the task's PATH. @throws AppError `invalid` that lists where it searched
  */
 export async function findCommand(
   command: string,

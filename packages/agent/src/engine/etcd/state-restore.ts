@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Replaces all rows by those of a snapshot. They are written beside the old ones, in as many transactions as it takes,
-// and one last transaction makes them the state.
+// Restores a snapshot into etcd. Its rows are written alongside the old ones in as many transactions as needed, and a
+// final transaction switches to them.
 
 import { AppError, type Logger, type Random } from '#base';
 import type { BatchLimits, Row, RowsAt } from '../contract.ts';

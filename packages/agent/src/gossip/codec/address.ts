@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// IP addresses as the wire has them (4 or 16 bytes) and as text in one normal form, so that texts can be compared.
+// Converts IP addresses between their wire form (4 or 16 bytes) and a canonical string that can be compared.
 
 import { isIPv4, isIPv6 } from 'node:net';
 import { PacketError } from './packet-error.ts';

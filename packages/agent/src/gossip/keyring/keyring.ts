@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The keys that this member knows, the one it encrypts with first. Immutable: a change makes a new ring, so nobody sees
-// one that is half changed.
+// This member's gossip keys, primary first. A keyring is immutable, so changes are atomic.
 
 import { AppError } from '#base';
 import type { GossipKey } from './gossip-key.ts';

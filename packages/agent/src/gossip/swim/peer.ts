@@ -5,8 +5,10 @@ import type { Address } from '../codec/address.ts';
 import type { Suspicion } from './suspicion.ts';
 
 /**
+ * A member's state in the SWIM failure detector.
+ *
  * alive ─ no answer ─▶ suspect ─ does not object ─▶ dead ─ forgotten
- *   ▲ └──── says goodbye ───────────────────────▶ left ─ forgotten
+ *   ▲ └──── announces leave ────────────────────▶ left ─ forgotten
  *   └─ objects, or comes back: with a higher incarnation, from any state
  */
 export type PeerState = 'alive' | 'suspect' | 'dead' | 'left';

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// for expressions and splats.
+// Evaluates `for` expressions and splats.
 
 import { HclError } from '../diagnostic.ts';
 import type { Range } from '../source.ts';
@@ -17,7 +17,7 @@ import {
 import { conditionOf, type Evaluate } from './operators.ts';
 import type { Scope } from './scope.ts';
 
-/** Name under which `splat-item` finds its element; no program can write it. */
+/** The scope name that holds a splat's current element. It is not a valid identifier, so it can't collide. */
 export const splatItemName = '*';
 
 /** Key and value of every element: index and item, key and member, or the item twice for sets. */

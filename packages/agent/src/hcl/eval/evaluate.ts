@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The value of an expression in a scope. Throws HclError at the first mistake within one expression.
+// Evaluates an expression in a scope. Throws an HclError at the expression's first error.
 
 import { didYouMean } from '#base';
 import { HclError } from '../diagnostic.ts';

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Bodies: arguments and blocks. After a mistake it goes on with the next item, so that one run shows several mistakes.
+// Parses bodies: arguments and blocks. After an error it resumes at the next item, so that one run reports several.
 
 import { HclError, LimitError } from '../diagnostic.ts';
 import type { AttributeNode, BlockNode, BodyNode, Label } from './ast.ts';

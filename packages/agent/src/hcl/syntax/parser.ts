@@ -19,7 +19,7 @@ export interface SyntaxOptions {
 
 const grammar: Grammar = { expression: parseExpression, template: parseTemplate };
 
-/** The body of a native file. Mistakes are reported; what could be read is returned. */
+/** Parses a file in native syntax. Errors are reported as diagnostics, and whatever could be parsed is returned. */
 export function parseNative(source: Source, options: SyntaxOptions): BodyNode {
   const end = source.text.length;
   const empty: BodyNode = {

@@ -231,7 +231,7 @@ function isAsciiNameStart(code: number): boolean {
   return (code >= 97 && code <= 122) || (code >= 65 && code <= 90) || code === 95;
 }
 
-/** Whether a text could stand as a bare name. */
+/** Whether a string is a valid HCL identifier. */
 export function isName(text: string): boolean {
   if (text === '') return false;
   const scanner = new Scanner(text);

@@ -128,8 +128,8 @@ function unifyPrimitives(items: readonly Value[], shapes: ReadonlySet<string>): 
 }
 
 /**
- * Values as one type, or undefined when there is none: texts beside numbers make all of them text, also within lists
- * and objects.
+ * Converts values to one common type, or returns undefined if there is none. A mix of strings and numbers becomes
+ * strings, also inside lists and objects.
  */
 export function unifyAll(items: readonly Value[], charge: Charge): readonly Value[] | undefined {
   charge(1 + items.length);

@@ -8,7 +8,10 @@ const keptDigits = 154;
 /** Digits that a calculation carries, so that 3 * (1 / 3) is 1. */
 const workDigits = 170;
 
-/** `digits` × 10^`exponent`. Only numbers that a double can't stand for are kept in this form: see `settle`. */
+/**
+ * An arbitrary-precision decimal, `digits` × 10^`exponent`. It is used only for numbers that a double can't represent
+ * (see `settle`).
+ */
 export class LongNumber {
   readonly digits: bigint;
   readonly exponent: number;

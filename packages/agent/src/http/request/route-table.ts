@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
-// Path → route. A parameter may hold '/', so a path is split into what stands before and after the parameter: the
-// longest beginning wins, then the longest end. A path may have two parameters, parted by fixed text (at least a '/'):
-// then the second holds no '/'.
+// Matches a path to a route. A parameter may contain '/', so a route is split into the prefix and suffix around it: the
+// longest prefix wins, then the longest suffix. A route may have two parameters separated by fixed text (at least a
+// '/'), and the second then can't contain '/'.
 
 import type { HttpMethod, Route } from '@serai/api';
 

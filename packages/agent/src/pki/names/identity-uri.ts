@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// What Serai's own CA writes into a certificate beside the role name: which cluster and which node, as a URI SAN.
+// The URI SAN that Serai's CA adds to a certificate in addition to the role name. It identifies the cluster and the
+// node.
 
 import type { Role } from './role-name.ts';
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Who is at the other end of a TLS connection, read from the certificate it proved to own. Only ever made of a
-// certificate whose chain has been verified.
+// The identity of a TLS peer, read from its certificate. It is created only from a certificate whose chain was
+// verified.
 
 import { createHash, type KeyObject, type X509Certificate } from 'node:crypto';
 import { type CertifiedIdentity, isStatePeerUri, parseIdentityUri } from './identity-uri.ts';

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The callee's side of a stream that carries msgpack-RPC: reads a call, runs its handler, answers, reads the next.
+// The server side of a msgpack-RPC stream: reads a call, runs its handler, replies and reads the next.
 
 import type { Duplex } from 'node:stream';
 import {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Canaries: allocations of a new version beside the old ones, until someone promotes them.
+// Reconciles canaries: allocations of a new version that run alongside the old ones until they are promoted.
 
 import type { Allocation, Deployment, Job } from '@serai/api';
 import { clientStatus, isTerminal } from '#model';

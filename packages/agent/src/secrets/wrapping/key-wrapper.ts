@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Root keys are stored wrapped by a key that is no part of the state: the sealing key, here or in a vault.
+// Wraps root keys for storage with the sealing key, which is kept outside the state, either locally or in Vault.
 
 export interface KeyWrapper {
   /** tells sealing keys apart without telling anything of them; stands beside what it wrapped */

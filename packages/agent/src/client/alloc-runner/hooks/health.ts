@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Tells deployments and drains whether the allocation is healthy.
+// Allocation hook that reports whether the allocation is healthy, for deployments and drains.
 
 import { taskEvents } from '../../task/task-events.ts';
 import type { AllocHook, AllocHookContext } from '../alloc-hook.ts';

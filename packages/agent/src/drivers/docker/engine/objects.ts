@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What the Engine API answers, as far as the driver reads it.
+// The parts of Docker Engine API responses that the driver reads.
 
 export interface ContainerState {
   readonly Status: string;

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Output of a container with a terminal comes without frames: a time stands at the start of each line, and once more
-// wherever the daemon has cut a long one.
+// Parses the output of a container with a terminal, which has no frames: each line starts with a timestamp, and so does
+// each part of a long line that the daemon split.
 
 import type { Frame } from '../engine/frames.ts';
 import { splitTime } from './log-time.ts';

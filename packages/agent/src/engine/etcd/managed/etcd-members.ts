@@ -27,8 +27,8 @@ const nothing = Buffer.alloc(0);
  */
 const defragmentTimeoutMs = 120_000;
 /**
- * Maximum time in milliseconds to wait for an etcd membership change to settle before the next one. etcd requires 5 s
- * of stability.
+ * Timeout in milliseconds for retrying an etcd membership change while the previous one settles. etcd requires 5 s of
+ * stability. After the timeout, the change fails.
  */
 const settleTimeoutMs = 30_000;
 /** Pause before a change that was refused is tried again, in milliseconds. */

@@ -16,6 +16,8 @@ export interface StoredMember {
 }
 
 /**
+ * Whether a server is, or once was, a member of the etcd cluster.
+ *
  * none ─(first start)─▶ member ─(left, or was removed)─▶ former
  *                         ▲                                │
  *                         └──────────(joins again)─────────┘

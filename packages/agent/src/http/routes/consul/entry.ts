@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// How a route of Consul's API is declared: methods, path, what answers it. Every path that ends with a name also exists
-// without one, so that its handler can say what is missing.
+// Declares a route of Consul's API: methods, path and handler. Every path that ends in a name also exists without one,
+// so that its handler can report what is missing.
 
 import type { HttpMethod, Route } from '@serai/api';
 import { AppError } from '#base';

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// /v1/acl/…: the paths, statuses and texts of Consul.
+// Handlers of Consul's /v1/acl routes, with Consul's statuses and messages.
 
 import {
   CatalogACL_Apply,

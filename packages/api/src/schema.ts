@@ -83,7 +83,7 @@ export function list<S extends Schema>(of: S): Schema<readonly Static<S>[] | nul
 export function map<S extends Schema>(of: S): Schema<Readonly<Record<string, Static<S>>> | null> {
   return { kind: 'map', of: () => of };
 }
-/** A Go pointer: null when nil. */
+/** Schema of a Go pointer, which is null when nil. */
 export function ptr<S extends Schema>(of: S): Schema<Static<S> | null> {
   return { kind: 'pointer', of: () => of };
 }
@@ -95,7 +95,7 @@ export function sharedPtr<S extends Schema>(of: S): Schema<Static<S> | null> {
 export function lazy<T>(kind: 'list' | 'map' | 'pointer', of: () => Schema): Schema<T> {
   return { kind, of };
 }
-/** Field left out of JSON when it holds its zero value. */
+/** Marks a field as omitted from JSON when it has its zero value. */
 export function opt<S extends Schema>(schema: S): S & { readonly optional: true } {
   return { ...schema, optional: true };
 }

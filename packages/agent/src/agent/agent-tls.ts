@@ -22,7 +22,7 @@ import {
 } from '#pki';
 import { tlsState } from './insight/tls-state.ts';
 
-/** The `tls` block. */
+/** The settings of the agent's `tls` block. */
 export interface TlsOptions {
   readonly http: boolean;
   readonly rpc: boolean;
@@ -245,7 +245,7 @@ async function readText(path: string): Promise<string> {
   return text;
 }
 
-/** How a certificate is used on this agent's ports. */
+/** Derives the TLS rules of this agent's ports from its `tls` block. */
 export function tlsRules(options: TlsOptions): TlsRules {
   return {
     rpc: options.rpc ? (options.rpcUpgradeMode ? 'both' : 'required') : 'off',

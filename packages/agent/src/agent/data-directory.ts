@@ -56,7 +56,7 @@ async function readId(path: string): Promise<string | undefined> {
   return text.replaceAll('\0', '').trim() || undefined;
 }
 
-/** The server's id, made at its first start. */
+/** Loads the server's ID, creating it on the first start. */
 export async function loadServerId(serverDir: string, random: Random): Promise<string> {
   const path = join(serverDir, 'node-id');
   const stored = await readId(path);

@@ -5,7 +5,7 @@ import type { Clock, Logger } from '#base';
 import type { Supervisor } from '#supervisor';
 import type { TaskDriver } from './contract.ts';
 
-/** `config` of the agent's `plugin` block of that name */
+/** The `config` of a driver's `plugin` block in the agent configuration. */
 export type PluginConfig = Readonly<Record<string, unknown>>;
 
 export interface DriverDependencies {

@@ -19,7 +19,7 @@ interface Trailer {
   readonly crc: number;
 }
 
-/** Encodes rows. The rows are read while the stream is. */
+/** Encodes rows as a stream of frames, reading them lazily. */
 export async function* encodeRowStream(rowsAt: RowsAt): AsyncGenerator<Buffer> {
   yield encodeFrame(frameKind.header, json({ format, version: formatVersion, index: rowsAt.index }));
   let block: Row[] = [];

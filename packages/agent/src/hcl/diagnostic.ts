@@ -120,7 +120,7 @@ export class LimitError extends HclError {
   }
 }
 
-/** Several diagnostics, an empty line between them. */
+/** Formats several diagnostics, separated by blank lines. */
 export function formatDiagnostics(diagnostics: Iterable<Diagnostic>): string {
   return Array.from(diagnostics, formatDiagnostic).join('\n\n');
 }
@@ -132,7 +132,7 @@ export function formatDiagnostic(diagnostic: Diagnostic): string {
   return snippet === '' ? head : `${head}\n\n${snippet}`;
 }
 
-/** Only the first line of `formatDiagnostic`. */
+/** Formats a diagnostic as one line, without the source excerpt. */
 export function formatHeadline(diagnostic: Diagnostic): string {
   const at = diagnostic.subject ? `${diagnostic.subject}: ` : '';
   return `${at}${diagnostic.summary}; ${diagnostic.detail}`;

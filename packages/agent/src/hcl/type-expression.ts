@@ -150,7 +150,7 @@ function constantValue(node: Expression): Value {
   return invalid('A default value of an optional attribute must be a constant.', node);
 }
 
-/** The type as it is written in a file. */
+/** Formats a type as an HCL type expression. */
 export function printType(type: HclType): string {
   switch (type.kind) {
     case 'list':

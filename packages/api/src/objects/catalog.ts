@@ -80,7 +80,7 @@ export const CatalogCheck = struct('CatalogCheck', {
 });
 export interface CatalogCheck extends Static<typeof CatalogCheck> {}
 
-/** An instance with its node, and the checks of both. */
+/** A service instance with its node and the health checks of both. */
 export const CatalogInstance = struct('CatalogInstance', {
   Node: CatalogNode,
   Service: CatalogService,

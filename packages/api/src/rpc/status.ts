@@ -10,7 +10,7 @@ export const Status_Ping = method('Status.Ping', itself(open), {
   request: GenericRequest,
   reply: struct('Empty', {}),
 });
-/** `ip:port` of the leader, "" while there is none. */
+/** Returns the leader's `ip:port`, or "" while there is no leader. */
 export const Status_Leader = method('Status.Leader', here(open), { request: GenericRequest, reply: str });
 export const Status_Peers = method('Status.Peers', here(open), { request: GenericRequest, reply: list(str) });
 export const Status_Members = method('Status.Members', rescues(here(readsShared('node:read'))), {
@@ -22,7 +22,7 @@ export const Status_Members = method('Status.Members', rescues(here(readsShared(
     Members: list(AgentMember),
   }),
 });
-/** Does this server hold a connection of that node? */
+/** Reports whether this server holds a connection from a node. */
 export const Status_HasNodeConn = method('Status.HasNodeConn', itself({ ...open, callers: ['server'] }), {
   request: struct('NodeSpecificRequest', { NodeID: str, SecretID: str, ...queryOptions }),
   reply: struct('NodeConnQueryResponse', { Connected: bool, Established: time, ...queryMeta }),

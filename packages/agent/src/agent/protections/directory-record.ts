@@ -21,7 +21,7 @@ export function checkDirectories(options: AgentOptions): void {
   }
 }
 
-/** Adds the protections that the agent now runs with. */
+/** Adds the protections that the agent now runs with to the records in its directories. */
 export async function recordProtections(options: AgentOptions): Promise<void> {
   for (const directory of directoriesOf(options)) {
     const recorded = readRecord(directory);

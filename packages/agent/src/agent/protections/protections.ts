@@ -7,7 +7,7 @@ import type { AgentOptions } from '../options.ts';
 
 export type ProtectedOptions = Pick<AgentOptions, 'acl' | 'tls' | 'server' | 'catalog' | 'allowedDowngrades'>;
 
-/** What `tls.auto` turns on. */
+/** The protections that `tls.auto` enables. */
 export const tlsProtections: readonly Protection[] = protectionKeys.filter((key) => key.startsWith('tls.'));
 
 const isOn: Readonly<Record<Protection, (options: ProtectedOptions) => boolean>> = {

@@ -11,7 +11,7 @@ import type { TaskView } from '../task/task-view.ts';
 import { visiblePaths } from '../task/visible-paths.ts';
 import type { ServedAlloc } from './alloc-services.ts';
 
-/** What services need of a task. */
+/** The view of a task that its services need. */
 export interface ServedTask {
   readonly view: TaskView;
   readonly state: TaskState;

@@ -13,7 +13,7 @@ import {
 } from './interpolate.ts';
 import { envName, portEnv } from './port-env.ts';
 
-/** Directories as the task sees them. */
+/** A task's directories, by the paths under which the task sees them. */
 export interface VisiblePaths {
   readonly allocDir: string;
   readonly taskDir: string;

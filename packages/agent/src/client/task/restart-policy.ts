@@ -9,7 +9,7 @@ const nsPerMs = 1_000_000;
 /** A delay is stretched by up to this share, so that tasks that died together don't return together. */
 const jitterShare = 0.25;
 
-/** Restarts within the present interval. */
+/** A task's restart count within the current restart policy interval. */
 export interface RestartHistory {
   readonly count: number;
   /** when the interval began, Unix milliseconds; undefined: no restart yet */

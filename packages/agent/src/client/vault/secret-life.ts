@@ -37,7 +37,7 @@ export function readAgainMs({ data, leaseSeconds }: VaultAnswer, of: SecretWait)
   return Math.max(leastReadMs, (own || of.defaultLeaseMs) * spread);
 }
 
-/** Milliseconds until a certificate is replaced; 0: now. */
+/** Returns the time in milliseconds until a certificate from Vault is replaced, or 0 for now. */
 export function certificateMs(
   life: { readonly fromMs: number; readonly toMs: number },
   of: SecretWait,

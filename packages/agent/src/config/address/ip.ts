@@ -84,7 +84,7 @@ function contains(list: BlockList, address: string): boolean {
   return family !== undefined && list.check(address, family);
 }
 
-/** `host:port`, with brackets around IPv6. */
+/** Formats a host and port as `host:port`, with brackets around an IPv6 address. */
 export function joinHostPort(host: string, port: number): string {
   return host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`;
 }

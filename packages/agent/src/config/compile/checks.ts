@@ -17,7 +17,7 @@ export interface Mode extends TlsCheckOptions {
   readonly dev: boolean;
 }
 
-/** All checks, in the order of the file's blocks. */
+/** All cross-key configuration checks, in the order of the file's blocks. */
 export const checks: readonly Check[] = [
   checkMode,
   checkNames,

@@ -19,7 +19,7 @@ import {
 export const rangeMethod = '/etcdserverpb.KV/Range';
 export const watchMethod = '/etcdserverpb.Watch/Watch';
 
-/** The head and the revision of etcd at which it was read. */
+/** The state's head key in etcd, with the revision at which it was read. */
 export interface HeadAt extends StateHead {
   readonly revision: number;
 }

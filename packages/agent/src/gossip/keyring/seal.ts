@@ -10,7 +10,7 @@ import type { Keyring } from './keyring.ts';
 
 const nonceBytes = 12;
 const tagBytes = 16;
-/** What encryption adds to a message, in bytes. */
+/** Number of bytes that encryption adds to a gossip message. */
 export const sealOverheadBytes = 1 + nonceBytes + tagBytes;
 const labelMark = 244;
 

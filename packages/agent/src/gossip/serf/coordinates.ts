@@ -125,7 +125,7 @@ export class Coordinates {
   }
 }
 
-/** Estimated round trip between two members. */
+/** Estimates the round-trip time between two members' coordinates, in seconds. */
 export function distanceSeconds(a: Coordinate, b: Coordinate): number {
   const raw = rawDistance(a, b);
   const adjusted = raw + a.Adjustment + b.Adjustment;

@@ -6,7 +6,7 @@ import type { Diagnostics } from '../diagnostic.ts';
 import type { Range } from '../source.ts';
 import type { BlockSchema, BodySchema } from './schema.ts';
 
-/** Names of a schema, prepared for look-ups. */
+/** The attribute and block names that a body schema allows, indexed for lookups. */
 export class Expectation {
   readonly #schema: BodySchema;
   readonly #attributes: ReadonlySet<string>;

@@ -8,7 +8,7 @@ interface Node {
   readonly range: Range;
 }
 
-/** null, true, false or a number. Strings are templates. */
+/** A literal expression: null, true, false or a number. Strings are templates. */
 export interface Literal extends Node {
   readonly kind: 'literal';
   readonly value: null | boolean | HclNumber;
@@ -56,7 +56,7 @@ export interface Step extends Node {
   readonly form: 'attribute' | 'index';
 }
 
-/** `root.a["b"]` with constant steps only. */
+/** A variable reference with only constant steps, such as `root.a["b"]`. */
 export interface Traversal extends Node {
   readonly kind: 'traversal';
   readonly root: string;
@@ -71,7 +71,7 @@ export interface RelativeTraversal extends Node {
   readonly steps: readonly Step[];
 }
 
-/** `collection[key]` with a computed key. */
+/** An index expression with a computed key: `collection[key]`. */
 export interface Index extends Node {
   readonly kind: 'index';
   readonly collection: Expression;
@@ -85,7 +85,7 @@ export interface Splat extends Node {
   readonly each: Expression;
 }
 
-/** Inside `Splat.each`: the current element. */
+/** The placeholder for the current element inside `Splat.each`. */
 export interface SplatItem extends Node {
   readonly kind: 'splat-item';
 }

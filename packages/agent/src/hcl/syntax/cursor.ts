@@ -167,7 +167,7 @@ export class Cursor {
   }
 }
 
-/** A token as messages name it. */
+/** Describes the current token for an error message. */
 export function describeToken(cursor: Cursor): string {
   switch (cursor.kind) {
     case 'end':

@@ -31,7 +31,7 @@ export function parseNative(source: Source, options: SyntaxOptions): BodyNode {
   return attempt(options.diagnostics, () => parseFileBody(cursorFor(source, options))) ?? empty;
 }
 
-/** A text that is one expression, e.g. the value of -var. */
+/** Parses a source that is a single expression, such as the value of `-var`. */
 export function parseSingleExpression(source: Source, options: SyntaxOptions): Expression | undefined {
   return attempt(options.diagnostics, () => {
     const cursor = cursorFor(source, options);
@@ -49,7 +49,7 @@ export function parseSingleExpression(source: Source, options: SyntaxOptions): E
   });
 }
 
-/** A stretch of text as a template. Throws HclError. */
+/** Parses a range of a source as a template. @throws HclError */
 export function parseTemplateText(
   source: Source,
   options: SyntaxOptions & { start: number; end: number },

@@ -7,7 +7,7 @@ import type { Cursor } from './cursor.ts';
 
 const simpleEscapes: Readonly<Record<string, string>> = { n: '\n', r: '\r', t: '\t', '"': '"', '\\': '\\' };
 
-/** One escape that begins with the backslash at `at`. */
+/** Reads the escape sequence whose backslash is at offset `at`. */
 export function readEscape(source: Source, at: number): { text: string; end: number } {
   const text = source.text;
   const selector = String.fromCodePoint(text.codePointAt(at + 1) ?? 0x20);

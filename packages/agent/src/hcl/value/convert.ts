@@ -52,7 +52,7 @@ function required(type: HclType): never {
   throw new ConversionError(`${describeTypeWithArticle(type)} is required`);
 }
 
-/** Text of a primitive value. */
+/** Converts a primitive value to a string. @throws ConversionError for other values */
 export function toText(value: Value): string {
   if (typeof value === 'string') return value;
   if (isNumber(value)) return formatNumber(value);

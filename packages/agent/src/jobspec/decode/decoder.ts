@@ -108,7 +108,7 @@ export class Decoder {
   }
 }
 
-/** What the body of a block may hold, for the parser. */
+/** Derives the HCL body schema of a job file block. */
 export function bodySchema(spec: BlockSpec): BodySchema {
   const either = [...Object.keys(spec.maps), ...Object.keys(spec.free)];
   const names = [...Object.keys(spec.attributes), ...spec.extraAttributes, ...either];

@@ -63,7 +63,7 @@ function betweenBrackets(left: Token, right: Token): boolean {
   return bracketChange(left) <= 0 && bracketChange(right) >= 0;
 }
 
-/** The tokens of a line with blanks where they belong. */
+/** Joins the tokens of a line with canonical spacing. */
 export function joinTokens(tokens: readonly Token[]): string {
   let out = '';
   for (const [i, token] of tokens.entries()) {

@@ -6,7 +6,7 @@ import { Duplex } from 'node:stream';
 import { AppError } from '#base';
 import { type FrameHeader, flag, frameType } from './frame.ts';
 
-/** What a stream needs of its session. */
+/** The interface that a yamux stream needs from its session. */
 export interface StreamHost {
   readonly windowBytes: number;
   readonly maxFrameBytes: number;

@@ -12,7 +12,7 @@ export const defaultMaxDynamicPort = 32_000;
 /** Alias of the address that a port uses when it names no host network. */
 export const defaultHostNetwork = 'default';
 
-/** The first address of each host network, by alias. */
+/** The first address of each of a node's host networks, by alias. */
 export type HostAddresses = ReadonlyMap<string, string>;
 
 export function hostAddresses(node: Node): HostAddresses {

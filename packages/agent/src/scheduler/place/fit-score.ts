@@ -4,7 +4,7 @@
 /** Maximum raw bin-packing score, reached when CPU and memory are both exactly full. Higher scores are clamped. */
 const maxFitScore = 18;
 
-/** 'binpack' prefers full nodes, 'spread' empty ones. */
+/** The scheduler algorithm: 'binpack' prefers full nodes, and 'spread' prefers empty ones. */
 export type Algorithm = 'binpack' | 'spread';
 
 /**

@@ -11,7 +11,7 @@ import { defaultHostNetwork, type HostAddresses, type PortUse } from '../fleet/p
 import { type GroupAsk, type HostNetworkAsk, withCores } from './ask.ts';
 import type { Proposal } from './proposal.ts';
 
-/** MHz that one core of a node counts for. */
+/** Returns the compute of one of a node's CPU cores, in MHz. */
 export function coreMhzOf(node: Node): number {
   const cpu = node.NodeResources?.Cpu;
   if (!cpu) return 0;

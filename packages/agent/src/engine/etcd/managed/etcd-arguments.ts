@@ -4,7 +4,7 @@
 
 import { managedRequestLimits } from '../request-limits.ts';
 
-/** Names of files in etcd's directory. */
+/** Names of the files in a managed etcd's directory. */
 export const managedFiles = {
   data: 'data',
   /** etcd makes a socket with the name of the address */
@@ -23,7 +23,7 @@ export const managedFiles = {
  * agent.
  */
 export const etcdPeerSocket = managedFiles.peerSocket;
-/** Peer address of a member without peers. */
+/** The peer URL of a managed etcd that has no peers. */
 export const lonePeerUrl = `unix://${etcdPeerSocket}`;
 
 export interface PeerMember {

@@ -48,7 +48,7 @@ function keepDigits(_key: string, value: unknown, context?: { readonly source?: 
   return typeof value === 'number' ? (parseNumber(context?.source ?? '') ?? value) : value;
 }
 
-/** Plain JavaScript data as a value. */
+/** Converts plain JavaScript data to an HCL value. */
 export function fromPlain(data: unknown, budget: Budget, depth = 0): Value {
   budget.charge(1);
   if (depth > maxDepth) throw new ArgumentError(0, `the document has more than ${maxDepth} levels`);

@@ -16,6 +16,8 @@ export * from './load/turn-budget.ts';
 export * from './log.ts';
 export * from './metrics.ts';
 export * from './msgpack/index.ts';
+export * from './net/http-body.ts';
+export * from './net/http-client.ts';
 export * from './program/program-files.ts';
 export * from './random.ts';
 export * from './rate-limiter.ts';

@@ -7,7 +7,6 @@ import { AppError } from '#base';
 import { byDistance, distance } from './distance.ts';
 import { decodeStrict } from './input/decode.ts';
 import { ServiceDefinition } from './input/definitions.ts';
-import { thresholds } from './probes/runner.ts';
 import { checkTemplate, renderQuery } from './query-template.ts';
 
 const bytes = (value: unknown): Buffer => Buffer.from(JSON.stringify(value));
@@ -36,31 +35,6 @@ test('whatever comes is read or refused', () => {
       }
     }),
   );
-});
-
-/** Status after each probe. P: passing, W: warning, F: critical. */
-function statusesAfter(probes: string, check: Parameters<typeof thresholds>[0]): string {
-  const letters = { passing: 'P', warning: 'W', critical: 'F' } as const;
-  const settled = thresholds(check);
-  let status = '?';
-  return probes.replace(/./g, (probe) => {
-    const next = settled(probe === 'P' ? 'passing' : probe === 'W' ? 'warning' : 'critical');
-    if (next !== undefined) status = letters[next as keyof typeof letters];
-    return status;
-  });
-}
-
-test('with thresholds of 2, the first result counts at once and later ones after two probes', () => {
-  const check = { SuccessBeforePassing: 2, FailuresBeforeWarning: 0, FailuresBeforeCritical: 2 };
-  // Recorded from Consul 1.7.3.
-  assert.equal(statusesAfter('PFFPFPPFF', check), 'PPFFFFPPF');
-  assert.equal(statusesAfter('FPPFPFFPP', check), 'FFPPPPFFP');
-  assert.equal(statusesAfter('FFFPPWWFF', check), 'FFFFPWWWF');
-});
-
-test('a failing check is a warning between its two failure thresholds', () => {
-  const check = { SuccessBeforePassing: 0, FailuresBeforeWarning: 2, FailuresBeforeCritical: 3 };
-  assert.equal(statusesAfter('PFFFP', check), 'PPWFP');
 });
 
 test('the nearest come first, the unknown last', () => {

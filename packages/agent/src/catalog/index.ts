@@ -4,6 +4,7 @@
 
 export type { CatalogAgent } from './agent/catalog-agent.ts';
 export type { AgentIdentity } from './agent/catalog-sync.ts';
+export type { RunProgram } from './agent/check-runner.ts';
 export * from './agent/http-access.ts';
 export * from './agent/local-catalog.ts';
 export * from './distance.ts';
@@ -12,7 +13,6 @@ export { type DnsSettings, defaultDnsSettings } from './dns/settings.ts';
 export * from './input/decode.ts';
 export * from './input/definitions.ts';
 export { type Offers, offersOf } from './input/offers.ts';
-export type { RunProgram } from './probes/runner.ts';
 export * from './query-template.ts';
 export * from './rights/agent-tokens.ts';
 export * from './rights/authorizer.ts';

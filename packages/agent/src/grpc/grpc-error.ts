@@ -39,9 +39,16 @@ const codes: Readonly<Record<number, ErrorCode>> = {
 
 export class GrpcError extends AppError {
   readonly grpc: number;
+  /** True if the server sent this status, false if the client derived it from a failure. */
+  readonly fromServer: boolean;
 
-  constructor(grpc: number, message: string, options: { readonly cause?: unknown } = {}) {
+  constructor(
+    grpc: number,
+    message: string,
+    options: { readonly cause?: unknown; readonly fromServer?: boolean } = {},
+  ) {
     super(codes[grpc] ?? 'internal', message, options);
     this.grpc = grpc;
+    this.fromServer = options.fromServer ?? false;
   }
 }

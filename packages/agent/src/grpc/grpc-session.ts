@@ -4,12 +4,14 @@
 import { once } from 'node:events';
 import type { ClientHttp2Session, ClientHttp2Stream, IncomingHttpHeaders } from 'node:http2';
 import { connect as connectTcp, type Socket } from 'node:net';
+import { unescape as percentDecode } from 'node:querystring';
+import { addAbortSignal } from 'node:stream';
 import { type ConnectionOptions, connect as connectTls, type SecureContext } from 'node:tls';
 import { AppError, type Clock, type Timer } from '#base';
 import { GrpcError, grpcStatus } from './grpc-error.ts';
 import { frameMessage, MessageSplitter } from './grpc-frames.ts';
 
-/** Loaded by those who have an etcd or a volume plugin: it takes 4 MB. */
+/** Loaded on first use, because it takes 4 MB. */
 const http2 = (): typeof import('node:http2') => process.getBuiltinModule('node:http2');
 
 export interface GrpcTls {
@@ -17,6 +19,8 @@ export interface GrpcTls {
   readonly context: () => SecureContext;
   /** name that the certificate must be valid for; '' : the host of the endpoint */
   readonly serverName: string;
+  /** Accepts any server certificate. Default: false. */
+  readonly skipVerify?: boolean;
 }
 
 export interface SessionOptions {
@@ -25,7 +29,12 @@ export interface SessionOptions {
   /** `https://host:port`, `http://…` without TLS, or `unix:/path/of/a/socket` */
   readonly endpoint: string;
   readonly tls: GrpcTls | undefined;
-  readonly connectTimeoutMs: number;
+  /** Port of an endpoint that names none. Default: that of its scheme. */
+  readonly defaultPort?: number;
+  /** Limits connecting and, separately, the wait for the server's settings. Default: no limit. */
+  readonly connectTimeoutMs?: number;
+  /** Aborts connecting, and later closes the session. */
+  readonly signal?: AbortSignal;
   /** Whether it is asked now and then if it is still there: not for one on this machine, which may take it amiss. */
   readonly pings: boolean;
   /** longest answer taken, in bytes; left out: 64 MiB */
@@ -62,7 +71,7 @@ export class GrpcSession {
     http.on('goaway', () => this.drain());
     http.setLocalWindowSize(windowBytes);
     this.#pings = options.pings
-      ? clock.every(pingIntervalMs, () => this.#ping(), { unref: true })
+      ? clock.every(pingIntervalMs, () => this.#keepAlive(), { unref: true })
       : undefined;
   }
 
@@ -86,7 +95,7 @@ export class GrpcSession {
   }
 
   /** A server that wants another certificate says so only after the handshake. */
-  async #greeted(broken: Promise<Error>, timeoutMs: number): Promise<void> {
+  async #greeted(broken: Promise<Error>, timeoutMs: number | undefined): Promise<void> {
     const greeted = Promise.withResolvers<void>();
     const give = (error: Error): void =>
       greeted.reject(
@@ -94,7 +103,7 @@ export class GrpcSession {
           cause: error,
         }),
       );
-    const timer = this.#clock.after(timeoutMs, () => give(new Error(`no answer in ${timeoutMs} ms`)));
+    const timer = deadline(this.#clock, timeoutMs, () => give(new Error(`no answer in ${timeoutMs} ms`)));
     this.#http.once('remoteSettings', () => greeted.resolve());
     void broken.then(give);
     this.#http.once('error', give);
@@ -105,7 +114,7 @@ export class GrpcSession {
       this.close();
       throw error;
     } finally {
-      timer.cancel();
+      timer?.cancel();
     }
   }
 
@@ -125,13 +134,14 @@ export class GrpcSession {
     this.#http.destroy();
   }
 
+  /** Makes a unary call. Without `timeoutMs` it waits as long as the connection lasts. */
   async call(
     method: string,
     message: Buffer,
-    limits: { readonly timeoutMs: number; readonly signal?: AbortSignal },
+    limits: { readonly timeoutMs?: number; readonly signal?: AbortSignal },
   ): Promise<Buffer> {
     const stream = this.open(method);
-    const timer = this.#clock.after(limits.timeoutMs, () =>
+    const timer = deadline(this.#clock, limits.timeoutMs, () =>
       stream.fail(
         new GrpcError(
           grpcStatus.deadlineExceeded,
@@ -146,11 +156,15 @@ export class GrpcSession {
       stream.send(message);
       stream.endSending();
       let answer: Buffer | undefined;
-      for await (const each of stream.messages()) answer = each;
+      for await (const each of stream.messages()) {
+        if (answer)
+          throw new GrpcError(grpcStatus.unknown, `${this.endpoint} sent more than one response message`);
+        answer = each;
+      }
       if (!answer) throw new GrpcError(grpcStatus.unknown, `${this.endpoint} answered without a message`);
       return answer;
     } finally {
-      timer.cancel();
+      timer?.cancel();
       limits.signal?.removeEventListener('abort', onAbort);
     }
   }
@@ -174,7 +188,14 @@ export class GrpcSession {
     return new GrpcStream(stream, { endpoint: this.endpoint, maxMessageBytes: this.#maxMessageBytes });
   }
 
-  #ping(): void {
+  /** Resolves when the server acknowledges an HTTP/2 ping. */
+  ping(): Promise<void> {
+    return new Promise((resolve, reject) => {
+      this.#http.ping((error) => (error ? reject(error) : resolve()));
+    });
+  }
+
+  #keepAlive(): void {
     if (this.#users === 0 || this.#closed) return;
     const timer = this.#clock.after(pingTimeoutMs, () => this.close(), { unref: true });
     const sent = this.#http.ping(() => timer.cancel());
@@ -244,36 +265,41 @@ export class GrpcStream {
     if (this.#status === undefined) {
       throw new GrpcError(grpcStatus.unavailable, `${this.#endpoint} closed the connection`);
     }
-    if (this.#status !== grpcStatus.ok) throw new GrpcError(this.#status, this.#message);
+    if (this.#status !== grpcStatus.ok)
+      throw new GrpcError(this.#status, this.#message, { fromServer: true });
   }
 
   #read(headers: IncomingHttpHeaders): void {
     const status = headers['grpc-status'];
     if (status === undefined) return;
     this.#status = Number(status);
-    this.#message = decodeURIComponent(
-      String(headers['grpc-message'] ?? '').replace(/%(?![0-9A-Fa-f]{2})/g, '%25'),
-    );
+    // Unlike decodeURIComponent, this never throws on a malformed escape.
+    this.#message = percentDecode(String(headers['grpc-message'] ?? ''));
   }
 }
 
+function deadline(clock: Clock, timeoutMs: number | undefined, onTimeout: () => void): Timer | undefined {
+  return timeoutMs === undefined ? undefined : clock.after(timeoutMs, onTimeout);
+}
+
 function connectSocket(options: SessionOptions, clock: Clock): Promise<Socket> {
-  const { peer, endpoint, tls, connectTimeoutMs } = options;
+  const { peer, endpoint, tls, connectTimeoutMs, signal } = options;
   const socket = tls
-    ? connectTls({ ...addressOf(endpoint), ...tlsOptions(tls) })
-    : connectTcp(addressOf(endpoint));
+    ? connectTls({ ...addressOf(options), ...tlsOptions(tls) })
+    : connectTcp(addressOf(options));
   socket.setNoDelay(true);
+  if (signal) addAbortSignal(signal, socket);
   return new Promise((resolve, reject) => {
     const give = (reason: string, cause?: unknown): void => {
-      timer.cancel();
+      timer?.cancel();
       socket.destroy();
       reject(new GrpcError(statusOf(cause), `can't connect to ${peer} at ${endpoint}: ${reason}`, { cause }));
     };
-    const timer = clock.after(connectTimeoutMs, () => give(`no answer in ${connectTimeoutMs} ms`));
+    const timer = deadline(clock, connectTimeoutMs, () => give(`no answer in ${connectTimeoutMs} ms`));
     const onError = (error: Error): void => give(reasonOf(error), error);
     socket.once('error', onError);
     socket.once(tls ? 'secureConnect' : 'connect', () => {
-      timer.cancel();
+      timer?.cancel();
       socket.off('error', onError);
       socket.on('error', () => {});
       resolve(socket);
@@ -293,17 +319,21 @@ function statusOf(error: unknown): number {
   return /^ERR_(TLS|SSL)|CERT|SIGNATURE/.test(code) ? grpcStatus.unauthenticated : grpcStatus.unavailable;
 }
 
-function addressOf(endpoint: string): { host: string; port: number } | { path: string } {
+function addressOf({
+  endpoint,
+  defaultPort,
+}: SessionOptions): { host: string; port: number } | { path: string } {
   if (endpoint.startsWith('unix:')) return { path: endpoint.slice('unix:'.length) };
-  const { hostname, port } = new URL(endpoint);
-  return { host: hostname.replace(/^\[|\]$/g, ''), port: Number(port === '' ? 2379 : port) };
+  const { hostname, port, protocol } = new URL(endpoint);
+  const fallback = defaultPort ?? (protocol === 'https:' ? 443 : 80);
+  return { host: hostname.replace(/^\[|\]$/g, ''), port: Number(port === '' ? fallback : port) };
 }
 
-function tlsOptions({ context, serverName }: GrpcTls): ConnectionOptions {
+function tlsOptions({ context, serverName, skipVerify = false }: GrpcTls): ConnectionOptions {
   return {
     secureContext: context(),
     ALPNProtocols: ['h2'],
-    rejectUnauthorized: true,
+    rejectUnauthorized: !skipVerify,
     ...(serverName === '' ? {} : { servername: serverName }),
   };
 }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// gRPC over one HTTP/2 connection: protobuf, framing, calls. For programs that this machine talks to: etcd, volume plugins.
-// Must not know what their methods mean.
+// The gRPC client: protobuf, framing and calls over one HTTP/2 connection. Used for etcd, CSI plugins, health checks and
+// Nomad's executors. Must not know what their methods mean.
 
 export * from './grpc-error.ts';
 export * from './grpc-session.ts';

@@ -3,6 +3,7 @@
 
 import { type CatalogCheck, type CatalogService, make } from '@serai/api';
 import { AppError, type Startable, TaskSet } from '#base';
+import type { CheckOutcome, CheckStatus } from '#checks';
 import {
   type CheckRules,
   checkCheck,
@@ -14,9 +15,8 @@ import {
 } from '../input/check-rules.ts';
 import { CheckDefinition, type ServiceDefinition } from '../input/definitions.ts';
 import type { Offers } from '../input/offers.ts';
-import type { Found } from '../probes/outcome.ts';
-import { type RunnerDependencies, runCheck } from '../probes/runner.ts';
 import { type AgentIdentity, CatalogSync, type CatalogSyncDependencies } from './catalog-sync.ts';
+import { type RunnerDependencies, runCheck } from './check-runner.ts';
 import { LocalStore } from './local-store.ts';
 
 /** Registrations wait so long for the servers: who looks right afterwards finds the service. Milliseconds. */
@@ -240,7 +240,7 @@ export class LocalCatalog implements Startable {
   }
 
   /** Of a check that others do. @throws AppError when it is none */
-  async report(id: string, found: Found): Promise<void> {
+  async report(id: string, found: CheckOutcome): Promise<void> {
     const local = this.#checks.get(id);
     if (!local)
       throw new AppError(
@@ -356,7 +356,7 @@ export class LocalCatalog implements Startable {
     local.stop = () => timer.cancel();
   }
 
-  #take(id: string, { status, output }: Found): void {
+  #take(id: string, { status, output }: CheckOutcome): void {
     const local = this.#checks.get(id);
     if (!local) return;
     const isNews = local.check.Status !== status;
@@ -424,7 +424,7 @@ function idOf({ CheckID, ID, Name }: CheckDefinition): string {
 }
 
 /** Returns the worst of several check statuses: critical, then warning, then passing. */
-export function worstOf(statuses: readonly string[]): Found['status'] {
+export function worstOf(statuses: readonly string[]): CheckStatus {
   if (statuses.includes('critical')) return 'critical';
   return statuses.includes('warning') ? 'warning' : 'passing';
 }

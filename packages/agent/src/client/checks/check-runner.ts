@@ -2,19 +2,11 @@
 // One check of one allocation: tries it at its interval as long as its service is offered, and keeps what it found.
 
 import { CheckQueryResult, make } from '@serai/api';
-import type { Semaphore } from '#base';
-import { AppError, type Clock } from '#base';
-import {
-  askRestart,
-  type CheckOutcome,
-  type CheckState,
-  initialState,
-  isAwaited,
-  nextState,
-} from './check-state.ts';
+import type { Clock, Semaphore } from '#base';
+import { type CheckOutcome, failureOutcome, nomadConventions } from '#checks';
+import { askRestart, type CheckState, initialState, isAwaited, nextState } from './check-state.ts';
 import type { PlannedCheck } from './planned-check.ts';
-import { probe } from './probe.ts';
-import type { ScriptRunner } from './script-probe.ts';
+import { probe, type ScriptRunner } from './probe.ts';
 
 /** Checks that are tried at the same time on a node; the others wait for their turn. */
 export const maxChecksAtOnce = 64;
@@ -92,7 +84,7 @@ export class CheckRunner {
     try {
       while (!either.aborted) {
         const outcome = ask
-          ? await ask().catch(outcomeOfFailure)
+          ? await ask().catch((error: unknown) => failureOutcome(error, nomadConventions))
           : await slots.run(either, () => probe(this.planned, { clock, runScript }, either));
         this.#take(outcome);
         await onOutcome?.(outcome);
@@ -116,11 +108,6 @@ export class CheckRunner {
     if (asked.restart) restart(target, `healthcheck: check ${JSON.stringify(check.Name)} unhealthy`);
   }
 }
-
-const outcomeOfFailure = (error: unknown): CheckOutcome => ({
-  kind: 'critical',
-  output: `nomad: ${AppError.from(error).message}`,
-});
 
 function statusOf({ kind }: CheckState): string {
   if (kind === 'pending') return 'pending';

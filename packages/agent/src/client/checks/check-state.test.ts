@@ -3,25 +3,18 @@ import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import type { CheckRestart, ServiceCheck } from '@serai/api';
 import fc from 'fast-check';
+import type { CheckStatus } from '#checks';
 import { mockCheck } from '#testing';
-import {
-  askRestart,
-  type CheckOutcome,
-  type CheckState,
-  initialState,
-  isAwaited,
-  nextState,
-} from './check-state.ts';
+import { askRestart, type CheckState, initialState, isAwaited, nextState } from './check-state.ts';
 
-type Kind = CheckOutcome['kind'];
-const letters: Readonly<Record<string, Kind>> = { p: 'passing', w: 'warning', c: 'critical' };
+const letters: Readonly<Record<string, CheckStatus>> = { p: 'passing', w: 'warning', c: 'critical' };
 
 /** "ccp" → the states after each result. */
 function states(results: string, overrides: Partial<ServiceCheck> = {}): CheckState[] {
   const check = mockCheck(overrides);
   let state = initialState(check, 0);
   return [...results].map((letter, i) => {
-    state = nextState(state, { kind: letters[letter] ?? 'critical' }, { check, nowMs: (i + 1) * 1000 });
+    state = nextState(state, { status: letters[letter] ?? 'critical' }, { check, nowMs: (i + 1) * 1000 });
     return state;
   });
 }
@@ -95,7 +88,7 @@ describe('check_restart', () => {
     let state = initialState(check, 0);
     return [...results].flatMap((letter, i) => {
       const nowMs = (i + 1) * 1000;
-      state = nextState(state, { kind: letters[letter] ?? 'critical' }, { check, nowMs });
+      state = nextState(state, { status: letters[letter] ?? 'critical' }, { check, nowMs });
       const asked = askRestart(state, { check, taskStartedMs: startedMs, nowMs });
       state = asked.state;
       return asked.restart ? [i + 1] : [];
@@ -118,7 +111,7 @@ describe('check_restart', () => {
     assert.deepEqual(restarts('cccccc', null), []);
     assert.deepEqual(restarts('cccccc', { ...policy, Grace: 0, Limit: 0 }), []);
     const check = mockCheck({ CheckRestart: { ...policy, Grace: 0, Limit: 1 } });
-    const state = nextState(initialState(check, 0), { kind: 'critical' }, { check, nowMs: 1 });
+    const state = nextState(initialState(check, 0), { status: 'critical' }, { check, nowMs: 1 });
     assert.equal(askRestart(state, { check, taskStartedMs: undefined, nowMs: 1 }).restart, false);
   });
 });

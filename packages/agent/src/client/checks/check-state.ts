@@ -2,29 +2,27 @@
 // From what a check found to the state it is in: thresholds, health, restarts. Pure.
 
 import type { ServiceCheck } from '@serai/api';
-
-/** What one try found. A warning is a script that ended with 1. */
-export interface CheckOutcome {
-  readonly kind: 'passing' | 'warning' | 'critical';
-  readonly output: string;
-  /** of an http check */
-  readonly statusCode?: number;
-}
+import {
+  applyThresholds,
+  type CheckOutcome,
+  type CheckStatus,
+  initialStreak,
+  nomadConventions,
+  type Streak,
+} from '#checks';
 
 /**
  * pending ──first result──▶ passing ⇄ warning ⇄ critical
  *
  * A result changes the state once it came often enough in a row.
  */
-export type CheckKind = 'pending' | CheckOutcome['kind'];
+export type CheckKind = 'pending' | CheckStatus;
 
 export interface CheckState {
   readonly kind: CheckKind;
   /** since when the state counts as healthy, Unix milliseconds; undefined: it does not */
   readonly healthySinceMs: number | undefined;
-  /** results in a row that were passing, or were not */
-  readonly passes: number;
-  readonly failures: number;
+  readonly streak: Streak;
   /** states in a row that ask for a restart */
   readonly unhealthy: number;
 }
@@ -39,8 +37,7 @@ export function initialState(check: Thresholds, nowMs: number): CheckState {
   return {
     kind,
     healthySinceMs: countsAsHealthy(kind, check) ? nowMs : undefined,
-    passes: 0,
-    failures: 0,
+    streak: initialStreak(check, nomadConventions),
     unhealthy: 0,
   };
 }
@@ -51,15 +48,14 @@ function initialKind(status: string): CheckKind {
 
 export function nextState(
   state: CheckState,
-  outcome: Pick<CheckOutcome, 'kind'>,
+  outcome: Pick<CheckOutcome, 'status'>,
   { check, nowMs }: { readonly check: Thresholds; readonly nowMs: number },
 ): CheckState {
-  const passes = outcome.kind === 'passing' ? state.passes + 1 : 0;
-  const failures = outcome.kind === 'passing' ? 0 : state.failures + 1;
-  const needed = outcome.kind === 'passing' ? check.SuccessBeforePassing : check.FailuresBeforeCritical;
-  const kind = Math.max(passes, failures) >= needed ? outcome.kind : state.kind;
+  // `failures_before_warning` does not apply to the checks that a client runs.
+  const rules = { thresholds: { ...check, FailuresBeforeWarning: 0 }, conventions: nomadConventions };
+  const { streak, status: kind = state.kind } = applyThresholds(state.streak, outcome.status, rules);
   const healthySinceMs = countsAsHealthy(kind, check) ? (state.healthySinceMs ?? nowMs) : undefined;
-  return { ...state, kind, passes, failures, healthySinceMs };
+  return { ...state, kind, streak, healthySinceMs };
 }
 
 /** Deployments wait for this; `on_update = "ignore"` is asked before (see `isAwaited`). */

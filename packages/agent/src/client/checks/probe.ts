@@ -1,61 +1,64 @@
 // SPDX-License-Identifier: MPL-2.0
-// One try of a check, by its type. Whatever happens is an outcome; only the end of the check itself is thrown.
+// Probes a check of a job's service once, with Nomad's conventions.
 
 import { AppError, type Clock } from '#base';
-import { clipOutput } from './check-output.ts';
-import type { CheckOutcome } from './check-state.ts';
-import { probeGrpc } from './grpc-probe.ts';
-import { probeHttp } from './http-probe.ts';
+import {
+  type CheckOutcome,
+  nomadConventions,
+  type ProbeContext,
+  probeGrpc,
+  probeHttp,
+  probeTcp,
+  runProbe,
+  type ScriptResult,
+  scriptOutcome,
+} from '#checks';
 import type { PlannedCheck } from './planned-check.ts';
-import { probeScript, type ScriptRunner } from './script-probe.ts';
-import { probeTcp } from './tcp-probe.ts';
+
+/** Runs a command in a task of the allocation, and kills it when the signal aborts. */
+export type ScriptRunner = (
+  task: string,
+  command: readonly string[],
+  signal: AbortSignal,
+) => Promise<ScriptResult>;
 
 export interface ProbeDependencies {
   readonly clock: Clock;
-  /** runs a command in a task of the allocation */
   readonly runScript: ScriptRunner;
 }
 
-export async function probe(
+/** Any failure is a critical outcome; only an abort of the signal rejects. */
+export function probe(
   planned: PlannedCheck,
-  deps: ProbeDependencies,
+  { clock, runScript }: ProbeDependencies,
   signal: AbortSignal,
 ): Promise<CheckOutcome> {
-  const timeoutMs = planned.check.Timeout / 1e6;
-  const end = new AbortController();
-  const timer = deps.clock.after(timeoutMs, () =>
-    end.abort(new AppError('timeout', `no answer within ${timeoutMs / 1000}s`)),
-  );
-  try {
-    return clipped(await tryOnce(planned, deps, AbortSignal.any([signal, end.signal])));
-  } catch (error) {
-    if (signal.aborted) throw error;
-    const cause: unknown = end.signal.aborted ? end.signal.reason : error;
-    return clipped({ kind: 'critical', output: `nomad: ${AppError.from(cause).message}` });
-  } finally {
-    timer.cancel();
-  }
+  const options = { conventions: nomadConventions, clock, signal, timeoutMs: planned.check.Timeout / 1e6 };
+  return runProbe((context) => probeByType(planned, runScript, context), options);
 }
 
-async function tryOnce(
-  planned: PlannedCheck,
-  deps: ProbeDependencies,
-  signal: AbortSignal,
+async function probeByType(
+  { check, address: host, port, target }: PlannedCheck,
+  runScript: ScriptRunner,
+  context: ProbeContext,
 ): Promise<CheckOutcome> {
-  switch (planned.check.Type) {
-    case 'http':
-      return await probeHttp(planned, signal);
+  const name = host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`;
+  switch (check.Type) {
+    case 'http': {
+      const path = check.Path.startsWith('/') ? check.Path : `/${check.Path}`;
+      return await probeHttp({ secure: check.Protocol === 'https', host, port, path }, check, context);
+    }
     case 'tcp':
-      return await probeTcp(planned, signal);
-    case 'grpc':
-      return await probeGrpc(planned, signal);
-    case 'script':
-      return await probeScript(planned, deps.runScript, signal);
+      return await probeTcp({ name, host, port }, context);
+    case 'grpc': {
+      const tls = check.GRPCUseTLS ? check : undefined;
+      return await probeGrpc({ name, address: name, service: check.GRPCService, tls }, context);
+    }
+    case 'script': {
+      const result = await runScript(target, [check.Command, ...(check.Args ?? [])], context.signal);
+      return scriptOutcome(result, context.conventions);
+    }
     default:
-      throw new AppError('unsupported', `checks of type ${JSON.stringify(planned.check.Type)} are not known`);
+      throw new AppError('unsupported', `checks of type ${JSON.stringify(check.Type)} are not known`);
   }
-}
-
-function clipped(outcome: CheckOutcome): CheckOutcome {
-  return { ...outcome, output: clipOutput(outcome.output) };
 }

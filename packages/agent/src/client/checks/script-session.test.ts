@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: MPL-2.0
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { maxCheckOutputBytes } from '#checks';
 import { bareSetup } from '#drivers';
 import { FakeExec } from '#testing';
-import { maxCheckOutputBytes } from './check-output.ts';
 import { scriptResult } from './script-session.ts';
 
 const session = (): FakeExec =>

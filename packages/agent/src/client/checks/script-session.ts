@@ -2,9 +2,8 @@
 // Waits for a script in a task: its output, cut to what is kept, and how it ended.
 
 import type { Readable } from 'node:stream';
+import { maxCheckOutputBytes, type ScriptResult } from '#checks';
 import type { ExecSession } from '#drivers';
-import { maxCheckOutputBytes } from './check-output.ts';
-import type { ScriptResult } from './script-probe.ts';
 
 /** Rejects with the signal's reason when aborted; then nothing is left of the script. */
 export async function scriptResult(session: ExecSession, signal: AbortSignal): Promise<ScriptResult> {

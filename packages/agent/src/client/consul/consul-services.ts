@@ -3,7 +3,7 @@
 // afterwards, including those that an earlier agent process left behind.
 
 import { AppError, type Clock, type Logger, TaskSet } from '#base';
-import type { CheckOutcome } from '../checks/check-state.ts';
+import type { CheckOutcome } from '#checks';
 import type { PlannedCheck } from '../checks/planned-check.ts';
 import { Notifier } from '../notifier.ts';
 import type { ConsulBook } from '../services/alloc-services.ts';
@@ -81,15 +81,15 @@ export class ConsulServices implements ConsulBook {
       this.#checks = { atMs: nowMs, all };
     }
     const found = (await this.#checks.all)[checkIdOf(check)];
-    const kind = found?.Status === 'passing' || found?.Status === 'warning' ? found.Status : 'critical';
-    return { kind, output: found?.Output ?? 'nomad: the check is not registered in Consul yet' };
+    const status = found?.Status === 'passing' || found?.Status === 'warning' ? found.Status : 'critical';
+    return { status, output: found?.Output ?? 'nomad: the check is not registered in Consul yet' };
   }
 
   /** Of a check that runs inside a task. Consul hears it in time, or takes the service for sick. */
-  async report(check: PlannedCheck, { kind, output }: CheckOutcome): Promise<void> {
+  async report(check: PlannedCheck, { status, output }: CheckOutcome): Promise<void> {
     try {
       const path = `agent/check/update/${encodeURIComponent(checkIdOf(check))}`;
-      await this.#consul.call('PUT', path, { Status: kind, Output: output });
+      await this.#consul.call('PUT', path, { Status: status, Output: output });
     } catch (error) {
       this.#log.debug('consul did not take the result of a check', { error: AppError.from(error).message });
     }

@@ -5,12 +5,12 @@
 import type { Allocation, CheckQueryResult, Node, ServiceCheckState } from '@serai/api';
 import type { Semaphore } from '#base';
 import { AppError, type Clock, type Logger, TaskSet } from '#base';
+import type { CheckOutcome } from '#checks';
 import type { DriverNetwork } from '#drivers';
 import { findTaskGroup } from '#model';
 import { type CheckHealth, CheckRunner, type CheckRunnerDependencies } from '../checks/check-runner.ts';
-import type { CheckOutcome } from '../checks/check-state.ts';
 import type { PlannedCheck } from '../checks/planned-check.ts';
-import type { ScriptRunner } from '../checks/script-probe.ts';
+import type { ScriptRunner } from '../checks/probe.ts';
 import type { VisiblePaths } from '../task/env-builder.ts';
 import type { TaskView } from '../task/task-view.ts';
 import { DriverNetworks } from './driver-networks.ts';

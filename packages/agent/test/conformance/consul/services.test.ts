@@ -101,9 +101,9 @@ test('services in a real Consul', {
   assert.ok(up && inside);
 
   await t.test('are found once Consul’s own checks and ours pass', async () => {
-    await until(async () => (await services.outcome(up)).kind === 'passing');
+    await until(async () => (await services.outcome(up)).status === 'passing');
     assert.deepEqual(await passing(), [], 'the script has not said anything yet');
-    await services.report(inside, { kind: 'passing', output: 'fine' });
+    await services.report(inside, { status: 'passing', output: 'fine' });
     const [found] = await until(async () => (await passing()).length > 0 && (await passing()));
     assert.deepEqual(found?.Service.Tags, ['v1']);
     assert.deepEqual(found?.Service.Meta, { team: 'a', 'external-source': 'nomad' });
@@ -111,7 +111,7 @@ test('services in a real Consul', {
   });
 
   await t.test('are not found while sick', async () => {
-    await services.report(inside, { kind: 'critical', output: 'ill' });
+    await services.report(inside, { status: 'critical', output: 'ill' });
     await until(async () => (await passing()).length === 0);
   });
 

@@ -9,11 +9,9 @@ import { createServer as createTcpServer, type Server as TcpServer } from 'node:
 import { type TestContext, test } from 'node:test';
 import type { ServiceCheck } from '@serai/api';
 import { systemClock } from '#base';
+import { type CheckOutcome, maxCheckOutputBytes } from '#checks';
 import { mockCheck } from '#testing';
-import { maxCheckOutputBytes } from '../../../src/client/checks/check-output.ts';
-import type { CheckOutcome } from '../../../src/client/checks/check-state.ts';
-import { probe } from '../../../src/client/checks/probe.ts';
-import type { ScriptRunner } from '../../../src/client/checks/script-probe.ts';
+import { probe, type ScriptRunner } from '../../../src/client/checks/probe.ts';
 
 const second = 1_000_000_000;
 const noScript: ScriptRunner = () => Promise.reject(new Error('no script here'));
@@ -73,7 +71,7 @@ test('http: method, path, headers and body arrive, and 2xx passes', async (t) =>
     Header: { Host: ['api.example.com'], 'X-One': ['1'], 'X-Two': ['a', 'b'] },
     Body: '{"ask":"äö"}',
   });
-  assert.deepEqual(outcome, { kind: 'passing', statusCode: 204, output: 'nomad: http ok' });
+  assert.deepEqual(outcome, { status: 'passing', statusCode: 204, output: 'nomad: http ok' });
   assert.deepEqual(seen, [['POST', '/health?full=1', 'api.example.com', '1', 'a, b', '{"ask":"äö"}']]);
 });
 
@@ -81,7 +79,7 @@ test('http: anything but 2xx is critical, with what the service says', async (t)
   for (const status of [300, 400, 404, 500, 503]) {
     const port = await web(t, (_, response) => void response.writeHead(status).end(`status ${status}`));
     assert.deepEqual(await run(port), {
-      kind: 'critical',
+      status: 'critical',
       statusCode: status,
       output: `status ${status}`,
     });
@@ -101,11 +99,11 @@ test('http: redirects within the service are followed, others and loops are not'
     if (location === undefined) response.end(request.url);
     else response.writeHead(302, { Location: location }).end();
   });
-  assert.equal((await run(port, { Path: '/a' })).kind, 'passing');
+  assert.equal((await run(port, { Path: '/a' })).status, 'passing');
   assert.match((await run(port, { Path: '/loop' })).output, /more than 3 redirects/);
   for (const Path of ['/away', '/file']) {
     const outcome = await run(port, { Path });
-    assert.equal(outcome.kind, 'critical');
+    assert.equal(outcome.status, 'critical');
     assert.match(outcome.output, /redirect to another address is not followed/, Path);
   }
 });
@@ -137,7 +135,7 @@ test('http: what can not be asked is critical and says why', async () => {
 
 test('http: a service that speaks no TLS fails a check by https', async (t) => {
   const port = await web(t, (_, response) => void response.end('plain'));
-  assert.equal((await run(port, { Protocol: 'https', TLSSkipVerify: true })).kind, 'critical');
+  assert.equal((await run(port, { Protocol: 'https', TLSSkipVerify: true })).status, 'critical');
 });
 
 test('tcp: who takes connections passes, who does not is critical', async (t) => {
@@ -145,16 +143,16 @@ test('tcp: who takes connections passes, who does not is critical', async (t) =>
     t,
     createTcpServer((socket) => void socket.on('error', () => {}).end()),
   );
-  assert.deepEqual(await run(port, { Type: 'tcp' }), { kind: 'passing', output: 'nomad: tcp ok' });
+  assert.deepEqual(await run(port, { Type: 'tcp' }), { status: 'passing', output: 'nomad: tcp ok' });
   const refused = await run(closedPort, { Type: 'tcp' });
-  assert.equal(refused.kind, 'critical');
+  assert.equal(refused.status, 'critical');
   assert.match(refused.output, /ECONNREFUSED/);
 });
 
 test('a service that does not answer in time is critical', async (t) => {
   const port = await web(t, () => {});
   const outcome = await run(port, { Timeout: 0.05 * second });
-  assert.deepEqual(outcome, { kind: 'critical', output: 'nomad: no answer within 0.05s' });
+  assert.deepEqual(outcome, { status: 'critical', output: 'nomad: no answer within 0.05s' });
 });
 
 test('the end of the check ends a try that hangs', async (t) => {
@@ -176,9 +174,9 @@ test('script: 0 passes, 1 warns, the rest is critical; a script that hangs is en
         return { exitCode, output };
       },
     });
-  assert.deepEqual(await ended(0), { kind: 'passing', output: 'said' });
-  assert.deepEqual(await ended(1), { kind: 'warning', output: 'said' });
-  assert.deepEqual(await ended(2, ''), { kind: 'critical', output: 'nomad: script ended with 2' });
+  assert.deepEqual(await ended(0), { status: 'passing', output: 'said' });
+  assert.deepEqual(await ended(1), { status: 'warning', output: 'said' });
+  assert.deepEqual(await ended(2, ''), { status: 'critical', output: 'nomad: script ended with 2' });
   assert.equal((await ended(0, 'ä'.repeat(5_000))).output, 'ä'.repeat(maxCheckOutputBytes / 2));
   const hanging = await run(
     0,
@@ -188,7 +186,7 @@ test('script: 0 passes, 1 warns, the rest is critical; a script that hangs is en
         new Promise((_, reject) => signal.addEventListener('abort', () => reject(signal.reason))),
     },
   );
-  assert.deepEqual(hanging, { kind: 'critical', output: 'nomad: no answer within 0.05s' });
+  assert.deepEqual(hanging, { status: 'critical', output: 'nomad: no answer within 0.05s' });
 });
 
 test('a type that is not known is critical', async () => {

@@ -175,7 +175,7 @@ export class EtcdClient {
       );
     }
     const tls = encrypted ? this.#tls : undefined;
-    const options = { peer: 'etcd', endpoint, tls, connectTimeoutMs, pings: true };
+    const options = { peer: 'etcd', endpoint, defaultPort: 2379, tls, connectTimeoutMs, pings: true };
     return GrpcSession.connect(options, this.#clock);
   }
 

@@ -39,7 +39,7 @@ export const moduleTable: Readonly<Record<string, readonly string[]>> = {
     'catalog',
     '@serai/api',
   ],
-  supervisor: ['base'],
+  supervisor: ['base', 'grpc'],
   csi: ['base', 'grpc', '@serai/api'],
   drivers: ['base', 'model', 'supervisor', '@serai/api'],
   artifact: ['base', 'supervisor'],

@@ -50,7 +50,7 @@ async function hold(task: AdoptedTask, clock: Clock): Promise<void> {
   const { stateDir, executor } = task;
   const [alive, control] = await openPipes(stateDir);
   const commands = new Socket({ fd: control, readable: true, writable: false });
-  const client = new ExecutorClient(executor.socket);
+  const client = new ExecutorClient(executor.socket, clock);
   commands.on('error', () => {});
   commands.on('data', (bytes: Buffer) => {
     for (const byte of bytes) obey(byte, task, client);

@@ -80,6 +80,25 @@ test('banned calls stay out', () => {
   assert.deepEqual(wrong, []);
 });
 
+/** Whether code can send requests with node:http or node:https. Type imports and the names of the server side cannot. */
+function usesHttpClient(code: string): boolean {
+  const serverNames = /^(type .+|createServer|Server|ServerResponse|STATUS_CODES|)$/;
+  const rest = code.replace(/import (type )?\{([^}]*)\} from 'node:https?'/g, (whole, type, names: string) =>
+    type || names.split(',').every((name) => serverNames.test(name.trim())) ? '' : whole,
+  );
+  return /'node:https?'/.test(rest);
+}
+
+test('only the HTTP client of base sends requests with node:http or node:https', () => {
+  assert.ok(usesHttpClient("import { createServer, request as send } from 'node:https';"));
+  assert.ok(usesHttpClient("import * as http from 'node:http';"));
+  const found = sources().filter((source) => !source.isTest && usesHttpClient(source.code));
+  assert.deepEqual(
+    found.map((source) => source.path),
+    ['base/net/http-client.ts'],
+  );
+});
+
 /** The files that may rename, each with its reason. Anything that replaces a file's content uses `writeFileAtomic`. */
 const renamers: Readonly<Record<string, string>> = {
   'base/fs/atomic-write.ts': 'the atomic write itself',

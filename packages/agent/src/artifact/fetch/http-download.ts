@@ -3,12 +3,10 @@
 
 import { lookup } from 'node:dns';
 import { createWriteStream } from 'node:fs';
-import { Agent as HttpAgent, request as httpRequest, type IncomingMessage } from 'node:http';
-import { Agent as HttpsAgent, request as httpsRequest } from 'node:https';
 import { type BlockList, isIP, type LookupFunction } from 'node:net';
 import { pipeline } from 'node:stream/promises';
 import { gunzipSync } from 'node:zlib';
-import { AppError } from '#base';
+import { AppError, type HttpStream, openHttp, readBody } from '#base';
 import { shown } from '../source/detect.ts';
 import { metadataAddresses } from './metadata-addresses.ts';
 
@@ -67,28 +65,23 @@ export async function downloadFile(
 }
 
 /** As with Go's HTTP client, a job that sets Accept-Encoding itself gets the body as it was sent. */
-function isGzipEncoded(answer: IncomingMessage, { headers }: HttpOrder): boolean {
+function isGzipEncoded(answer: HttpStream, { headers }: HttpOrder): boolean {
   const isRequested = Object.keys(headers).some((name) => name.toLowerCase() === 'accept-encoding');
   return !isRequested && /^(x-)?gzip$/i.test(answer.headers['content-encoding'] ?? '');
 }
 
 export async function downloadText(order: HttpOrder): Promise<string> {
-  const pieces: Buffer[] = [];
-  let length = 0;
   const answer = await open(order);
-  for await (const piece of answer) {
-    length += (piece as Buffer).length;
-    if (length > maxTextBytes)
-      throw new AppError('invalid', `${shown(order.url.href)} has more than ${maxTextBytes} bytes`);
-    pieces.push(piece as Buffer);
-  }
-  const body = Buffer.concat(pieces);
+  const body = await readBody(answer, {
+    maxBytes: maxTextBytes,
+    error: () => new AppError('invalid', `${shown(order.url.href)} has more than ${maxTextBytes} bytes`),
+  });
   return (isGzipEncoded(answer, order) ? gunzipSync(body, { maxOutputLength: maxTextBytes }) : body).toString(
     'utf8',
   );
 }
 
-async function open(order: HttpOrder): Promise<IncomingMessage> {
+async function open(order: HttpOrder): Promise<HttpStream> {
   let { url, headers } = order;
   for (let redirects = 0; ; redirects++) {
     const answer = await ask({ ...order, url, headers });
@@ -123,12 +116,7 @@ function checkedLookup(check: (address: string) => AppError | undefined): Lookup
     });
 }
 
-async function ask({
-  url,
-  headers,
-  insecure,
-  denied = metadataAddresses,
-}: HttpOrder): Promise<IncomingMessage> {
+async function ask({ url, headers, insecure, denied = metadataAddresses }: HttpOrder): Promise<HttpStream> {
   const check = (address: string): AppError | undefined =>
     isIP(address) !== 0 && denied.check(address, isIP(address) === 6 ? 'ipv6' : 'ipv4')
       ? new AppError(
@@ -140,7 +128,10 @@ async function ask({
   if (refusal) throw refusal;
   const { username, password } = url;
   const user = `${decodeURIComponent(username)}:${decodeURIComponent(password)}`;
-  const options = {
+  return await openHttp({
+    target: url,
+    connection: 'proxy',
+    tls: { rejectUnauthorized: !insecure },
     lookup: checkedLookup(check),
     headers: {
       'user-agent': 'serai',
@@ -148,25 +139,10 @@ async function ask({
       ...(username === '' ? {} : { authorization: `Basic ${Buffer.from(user).toString('base64')}` }),
       ...headers,
     },
-  };
-  const proxyEnv = process.env;
-  return await new Promise((resolve, reject) => {
-    const request =
-      url.protocol === 'https:'
-        ? httpsRequest(url, {
-            ...options,
-            agent: new HttpsAgent({ proxyEnv, rejectUnauthorized: !insecure }),
-          })
-        : httpRequest(url, { ...options, agent: new HttpAgent({ proxyEnv }) });
-    request.on('response', resolve);
-    request.on('error', (error) =>
-      reject(
-        error instanceof AppError
-          ? error
-          : new AppError('unavailable', `can't reach ${shown(url.href)}: ${textOf(error)}`),
-      ),
-    );
-    request.end();
+    mapError: (error) =>
+      error instanceof AppError
+        ? error
+        : new AppError('unavailable', `can't reach ${shown(url.href)}: ${textOf(error)}`),
   });
 }
 

@@ -2,8 +2,8 @@
 // Job files from an URL: http and https, with bounds, and a checksum where one is given.
 
 import { createHash } from 'node:crypto';
-import type { IncomingMessage } from 'node:http';
 import { fileURLToPath } from 'node:url';
+import { openHttp, readBody } from '#base';
 
 /** Maximum number of redirects followed when the CLI downloads a file. More fail the download. */
 export const maxRedirects = 5;
@@ -100,7 +100,13 @@ function verify(bytes: Buffer, checksum: Checksum | undefined): void {
 }
 
 async function get(url: URL, options: DownloadOptions, redirects: number): Promise<Buffer> {
-  const response = await answer(url, options.signal);
+  const response = await openHttp({
+    target: url,
+    headers: { accept: '*/*' },
+    signal: options.signal,
+    mapError: (error) =>
+      error.code === 'ECONNREFUSED' ? new Error('connection refused', { cause: error }) : error,
+  });
   const status = response.statusCode ?? 0;
   const { location } = response.headers;
   if (status >= 300 && status < 400 && location !== undefined) {
@@ -117,30 +123,6 @@ async function get(url: URL, options: DownloadOptions, redirects: number): Promi
     response.destroy();
     throw new Error(`the server answers ${status}`);
   }
-  return readAll(response, options.maxBytes);
-}
-
-async function readAll(response: IncomingMessage, maxBytes: number): Promise<Buffer> {
-  const chunks: Uint8Array[] = [];
-  let length = 0;
-  for await (const chunk of response as AsyncIterable<Buffer>) {
-    length += chunk.length;
-    if (length > maxBytes) {
-      response.destroy();
-      throw new Error(`it is larger than ${maxBytes} bytes`);
-    }
-    chunks.push(chunk);
-  }
-  return Buffer.concat(chunks, length);
-}
-
-function answer(url: URL, signal: AbortSignal): Promise<IncomingMessage> {
-  const { get: send } = process.getBuiltinModule(url.protocol === 'https:' ? 'node:https' : 'node:http');
-  return new Promise((resolve, reject) => {
-    send(url.href, { signal, agent: false, headers: { accept: '*/*' } }, resolve).on(
-      'error',
-      (error: NodeJS.ErrnoException) =>
-        reject(error.code === 'ECONNREFUSED' ? new Error('connection refused', { cause: error }) : error),
-    );
-  });
+  const { maxBytes } = options;
+  return readBody(response, { maxBytes, error: () => new Error(`it is larger than ${maxBytes} bytes`) });
 }

@@ -1,18 +1,9 @@
 // SPDX-License-Identifier: MPL-2.0
-// The api client's way to an agent: node:http with connections that are kept for the next request.
+// The API client's transport to an agent, over keep-alive connections.
 
-import type { Agent, ClientRequest, IncomingMessage } from 'node:http';
-import type { AgentOptions } from 'node:https';
 import type { ApiRequest, ApiResponse, ApiTransport } from '@serai/api';
-import { AppError } from '#base';
+import { AppError, HttpPool, type HttpStream, type HttpTls, openHttp, readBody } from '#base';
 import { tlsReason } from './tls-reason.ts';
-
-/**
- * Taken when they are needed, and not by `import`: that evaluates each export of node:http, WebSocket and its library among
- * them, which costs a command 20 ms.
- */
-const http = (): typeof import('node:http') => process.getBuiltinModule('node:http');
-const https = (): typeof import('node:https') => process.getBuiltinModule('node:https');
 
 /**
  * Maximum size in bytes of an API response that the CLI reads into one string. Larger ones fail unless they are
@@ -21,10 +12,7 @@ const https = (): typeof import('node:https') => process.getBuiltinModule('node:
 export const maxAnswerBytes = 256 * 1024 * 1024;
 
 /** What `-ca-cert`, `-client-cert`, … come down to. */
-export type TransportTls = Pick<
-  AgentOptions,
-  'ca' | 'cert' | 'key' | 'servername' | 'rejectUnauthorized' | 'allowPartialTrustChain'
->;
+export type TransportTls = HttpTls;
 
 export interface NodeTransportOptions {
   /** `http://host:port`, `https://host:port`, or `unix:///path/to/socket`; a path is put before each request's. */
@@ -56,7 +44,7 @@ export class NodeTransport {
   readonly #connectTimeoutMs: number | undefined;
   readonly #target: Target;
   readonly #tls: () => Promise<TransportTls>;
-  #agent: Promise<Agent> | undefined;
+  #pool: Promise<HttpPool> | undefined;
   readonly #headers: Readonly<Record<string, string>>;
 
   constructor(options: NodeTransportOptions) {
@@ -76,40 +64,33 @@ export class NodeTransport {
 
   /** Ends all connections. */
   close(): void {
-    void this.#agent?.then(
-      (agent) => agent.destroy(),
+    void this.#pool?.then(
+      (pool) => pool.close(),
       () => {},
     );
   }
 
-  async #makeAgent(): Promise<Agent> {
-    if (!this.#target.secure) return new (http().Agent)({ keepAlive: true });
+  async #makePool(): Promise<HttpPool> {
+    if (!this.#target.secure) return new HttpPool();
     // No session is resumed: of a resumed one Node does not check the name again.
-    return new (https().Agent)({ keepAlive: true, maxCachedSessions: 0, ...(await this.#tls()) });
+    return new HttpPool({ maxCachedSessions: 0, ...(await this.#tls()) });
   }
 
   async #send(request: ApiRequest): Promise<ApiResponse> {
     const { host, port, socketPath, prefix, secure } = this.#target;
-    this.#agent ??= this.#makeAgent();
-    const agent = await this.#agent;
-    return await new Promise((resolve, reject) => {
-      const sent = (secure ? https() : http()).request({
-        agent,
-        ...(socketPath === undefined ? { host, port } : { socketPath, host: 'localhost' }),
-        method: request.method,
-        path: prefix + request.path,
-        headers: { ...this.#headers, ...request.headers, ...lengthOf(request) },
-        ...(request.signal ? { signal: request.signal as AbortSignal } : {}),
-      });
-      if (this.#connectTimeoutMs !== undefined) limitConnecting(sent, this.#connectTimeoutMs);
-      sent.on('response', (response) => resolve(new NodeResponse(response)));
-      sent.on('error', (error) => reject(this.#explain(error, request)));
-      // A source that fails ends the request; its own error is the one to tell.
-      sendBody(sent, request.body).catch((error: unknown) => {
-        reject(error);
-        sent.destroy();
-      });
+    const path = prefix + request.path;
+    this.#pool ??= this.#makePool();
+    const response = await openHttp({
+      target: socketPath === undefined ? { secure, host, port, path } : { socketPath, path },
+      connection: await this.#pool,
+      method: request.method,
+      headers: { ...this.#headers, ...request.headers },
+      body: request.body,
+      signal: request.signal as AbortSignal | undefined,
+      connectTimeoutMs: this.#connectTimeoutMs,
+      mapError: (error) => this.#explain(error, request),
     });
+    return new NodeResponse(response);
   }
 
   #explain(error: NodeJS.ErrnoException, request: ApiRequest): AppError {
@@ -122,17 +103,6 @@ export class NodeTransport {
       { cause: error, context: { code: error.code, source: this.#source } },
     );
   }
-}
-
-function limitConnecting(sent: ClientRequest, timeoutMs: number): void {
-  sent.once('socket', (socket) => {
-    if (!socket.connecting) return;
-    const late = (): void => {
-      sent.destroy(Object.assign(new Error('no connection in time'), { code: 'ETIMEDOUT' }));
-    };
-    socket.setTimeout(timeoutMs, late);
-    socket.once('connect', () => socket.setTimeout(0, late).off('timeout', late));
-  });
 }
 
 const reasons: Readonly<Record<string, string>> = {
@@ -171,39 +141,12 @@ function badAddress(address: string): AppError {
   );
 }
 
-function lengthOf(request: ApiRequest): Record<string, string> {
-  if (typeof request.body !== 'string' && !(request.body instanceof Uint8Array)) return {};
-  return { 'content-length': String(Buffer.byteLength(request.body)) };
-}
-
-async function sendBody(sent: ClientRequest, body: ApiRequest['body']): Promise<void> {
-  if (body === undefined || typeof body === 'string' || body instanceof Uint8Array) {
-    sent.end(body);
-    return;
-  }
-  for await (const piece of body) {
-    if (sent.destroyed) return;
-    if (!sent.write(piece)) await drained(sent);
-  }
-  sent.end();
-}
-
-function drained(sent: ClientRequest): Promise<void> {
-  return new Promise((resolve) => {
-    const go = (): void => {
-      sent.off('drain', go).off('close', go);
-      resolve();
-    };
-    sent.on('drain', go).on('close', go);
-  });
-}
-
 class NodeResponse implements ApiResponse {
   readonly status: number;
   readonly headers: Readonly<Record<string, string>>;
-  readonly #message: IncomingMessage;
+  readonly #message: HttpStream;
 
-  constructor(message: IncomingMessage) {
+  constructor(message: HttpStream) {
     this.status = message.statusCode ?? 0;
     this.headers = Object.fromEntries(
       Object.entries(message.headers).map(([name, value]) => [name, String(value)]),
@@ -212,17 +155,8 @@ class NodeResponse implements ApiResponse {
   }
 
   async text(): Promise<string> {
-    const chunks: Uint8Array[] = [];
-    let length = 0;
-    for await (const chunk of this.chunks()) {
-      length += chunk.length;
-      if (length > maxAnswerBytes) {
-        this.close();
-        throw new AppError('limit', `the answer is larger than ${maxAnswerBytes} bytes`);
-      }
-      chunks.push(chunk);
-    }
-    return Buffer.concat(chunks, length).toString('utf8');
+    const error = (): AppError => new AppError('limit', `the answer is larger than ${maxAnswerBytes} bytes`);
+    return (await readBody(this.chunks(), { maxBytes: maxAnswerBytes, error })).toString('utf8');
   }
 
   async *chunks(): AsyncGenerator<Uint8Array> {

@@ -1,9 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // HTTP requests to one vault, or to another service whose API begins with /v1/, over connections that are kept.
 
-import { Agent as PlainAgent, request as plainRequest } from 'node:http';
-import { Agent as TlsAgent, request as tlsRequest } from 'node:https';
-import { AppError, type Clock } from '#base';
+import { AppError, type Clock, fetchHttp, HttpPool } from '#base';
 
 export interface VaultServer {
   /** in messages; left out: vault */
@@ -56,28 +54,23 @@ interface Received extends HttpAnswer {
 export class VaultTransport {
   readonly #server: VaultServer;
   readonly #clock: Pick<Clock, 'after'>;
-  readonly #agents: { readonly plain: PlainAgent; readonly tls: TlsAgent };
+  readonly #pool: HttpPool;
 
   constructor(server: VaultServer, clock: Pick<Clock, 'after'>) {
     this.#server = server;
     this.#clock = clock;
     const { ca, certificate, key, serverName, skipVerify } = server.tls;
-    const shared = { keepAlive: true, maxSockets: maxVaultConnections };
-    this.#agents = {
-      plain: new PlainAgent(shared),
-      tls: new TlsAgent({
-        ...shared,
-        ...(ca === undefined ? {} : { ca }),
-        ...(certificate === undefined ? {} : { cert: certificate, key }),
-        ...(serverName === '' ? {} : { servername: serverName }),
-        rejectUnauthorized: !skipVerify,
-      }),
-    };
+    this.#pool = new HttpPool({
+      maxSockets: maxVaultConnections,
+      ...(ca === undefined ? {} : { ca }),
+      ...(certificate === undefined ? {} : { cert: certificate, key }),
+      ...(serverName === '' ? {} : { servername: serverName }),
+      rejectUnauthorized: !skipVerify,
+    });
   }
 
   close(): void {
-    this.#agents.plain.destroy();
-    this.#agents.tls.destroy();
+    this.#pool.close();
   }
 
   /** @throws AppError `unavailable` without an answer. */
@@ -95,47 +88,29 @@ export class VaultTransport {
     return await this.#send(active, call);
   }
 
-  #send(url: URL, { method, body, headers, signal }: HttpCall): Promise<Received> {
-    const isTls = url.protocol === 'https:';
-    const options = {
-      method,
-      agent: isTls ? this.#agents.tls : this.#agents.plain,
-      headers: {
-        ...headers,
-        ...(body === undefined
-          ? {}
-          : { 'Content-Type': 'application/json', 'Content-Length': Buffer.byteLength(body) }),
+  async #send(url: URL, { method, body, headers, signal }: HttpCall): Promise<Received> {
+    const response = await fetchHttp(
+      {
+        target: url,
+        connection: this.#pool,
+        method,
+        headers: { ...headers, ...(body === undefined ? {} : { 'Content-Type': 'application/json' }) },
+        body,
+        signal,
+        timeout: {
+          clock: this.#clock,
+          ms: vaultAnswerTimeoutMs,
+          error: () => new Error('no answer in time'),
+        },
+        mapError: ({ message }) =>
+          new AppError(
+            signal?.aborted ? 'canceled' : 'unavailable',
+            `${this.#server.what ?? 'vault'} at ${url.host} can not be asked: ${message || 'no connection'}`,
+          ),
       },
-      ...(signal ? { signal } : {}),
-    };
-    return new Promise((resolve, reject) => {
-      const fail = (reason: string): void => {
-        timer.cancel();
-        const text = `${this.#server.what ?? 'vault'} at ${url.host} can not be asked: ${reason}`;
-        reject(new AppError(signal?.aborted ? 'canceled' : 'unavailable', text));
-      };
-      const request = isTls ? tlsRequest(url, options) : plainRequest(url, options);
-      const timer = this.#clock.after(vaultAnswerTimeoutMs, () =>
-        request.destroy(new Error('no answer in time')),
-      );
-      request.on('error', (error) => fail(error.message || 'no connection'));
-      request.on('response', (response) => {
-        const pieces: Buffer[] = [];
-        let size = 0;
-        response.on('data', (piece: Buffer) => {
-          size += piece.length;
-          if (size > maxVaultAnswerBytes) request.destroy(new Error('the answer is too large'));
-          else pieces.push(piece);
-        });
-        response.on('error', (error) => fail(error.message));
-        response.on('end', () => {
-          timer.cancel();
-          const text = Buffer.concat(pieces).toString();
-          resolve({ status: response.statusCode ?? 0, text, location: response.headers.location });
-        });
-      });
-      request.end(body);
-    });
+      { maxBytes: maxVaultAnswerBytes, error: () => new Error('the answer is too large') },
+    );
+    return { status: response.status, text: response.body.toString(), location: response.headers.location };
   }
 }
 

@@ -1,12 +1,19 @@
 // SPDX-License-Identifier: MPL-2.0
 // The part of Docker's Engine API that the driver needs, over its socket. Own code: the usual library brings SSH, gRPC
-// and a native build along, and takes 140 ms to load; this is one file over node:http.
+// and a native build along, and takes 140 ms to load; this is one file over the HTTP client of `base`.
 
-import { Agent, type ClientRequest, type IncomingMessage, type RequestOptions, request } from 'node:http';
-import { Agent as TlsAgent, request as tlsRequest } from 'node:https';
-import type { Socket } from 'node:net';
 import type { Readable } from 'node:stream';
-import { AppError, type Clock } from '#base';
+import {
+  AppError,
+  type Clock,
+  HttpPool,
+  type HttpRequest,
+  type HttpStream,
+  type HttpUpgrade,
+  openHttp,
+  readBody,
+  upgradeHttp,
+} from '#base';
 import { type Endpoint, readTlsFiles, type TlsFiles } from './endpoint.ts';
 import { answerError, connectionError } from './engine-error.ts';
 
@@ -55,7 +62,7 @@ export class EngineClient {
   readonly endpoint: Endpoint;
   readonly #clock: Clock;
   readonly #tls: TlsFiles;
-  readonly #agent: Agent;
+  readonly #pool = new HttpPool({ maxSockets: maxRequests, maxFreeSockets: 8 });
   #info: Promise<EngineInfo & { readonly api: string }> | undefined;
 
   constructor(
@@ -65,9 +72,6 @@ export class EngineClient {
     this.endpoint = options.endpoint;
     this.#tls = options.tls;
     this.#clock = deps.clock;
-    const isTls = options.endpoint.at.kind === 'host' && options.endpoint.at.tls;
-    const agent = { keepAlive: true, maxSockets: maxRequests, maxFreeSockets: 8 };
-    this.#agent = isTls ? new TlsAgent(agent) : new Agent(agent);
   }
 
   /** Asked once; anew after `forget`. */
@@ -88,28 +92,17 @@ export class EngineClient {
   }
 
   /** An answer that goes on; whoever gets it reads or destroys it. */
-  async open(method: 'GET' | 'POST', path: string, call: Call): Promise<IncomingMessage> {
+  async open(method: 'GET' | 'POST', path: string, call: Call): Promise<HttpStream> {
     return await this.#send(method, path, { answerMs: 0, ...call }, { isStream: true });
   }
 
   /** The connection itself, for input and output of a program. `head` came with the answer. */
-  async upgrade(path: string, call: Call): Promise<{ readonly socket: Socket; readonly head: Buffer }> {
+  async upgrade(path: string, call: Call): Promise<HttpUpgrade> {
     const { api } = await this.#negotiated();
-    const upgraded = Promise.withResolvers<{ socket: Socket; head: Buffer }>();
-    const outgoing = await this.#request('POST', `/v${api}${path}`, {
-      ...call,
-      headers: { ...call.headers, Connection: 'Upgrade', Upgrade: 'tcp' },
-    });
-    outgoing.on('upgrade', (_, socket, head) => upgraded.resolve({ socket, head }));
-    outgoing.on('response', (response) => {
-      readAll(response, call.what, this.endpoint).then(
-        (body) => upgraded.reject(answerError(call.what, { status: response.statusCode ?? 0, body })),
-        upgraded.reject,
-      );
-    });
-    outgoing.on('error', (error) => upgraded.reject(connectionError(error, this.endpoint)));
-    finish(outgoing, call);
-    return await upgraded.promise;
+    const headers = { ...call.headers, Connection: 'Upgrade', Upgrade: 'tcp' };
+    const result = await upgradeHttp(await this.#request('POST', `/v${api}${path}`, { ...call, headers }));
+    if ('declined' in result) throw await this.#errorOf(result.declined, call);
+    return result;
   }
 
   async #negotiated(): Promise<EngineInfo & { readonly api: string }> {
@@ -135,75 +128,60 @@ export class EngineClient {
     };
   }
 
-  async #send(method: string, path: string, call: Call, { isStream = false } = {}): Promise<IncomingMessage> {
+  async #send(method: string, path: string, call: Call, { isStream = false } = {}): Promise<HttpStream> {
     const { api } = await this.#negotiated();
     return await this.#answer(method, `/v${api}${path}`, call, isStream);
   }
 
-  async #answer(method: string, path: string, call: Call, isStream: boolean): Promise<IncomingMessage> {
-    for (;;) {
-      const outgoing = await this.#request(method, path, call, isStream);
-      try {
-        const response = await this.#response(outgoing, call);
-        if ((response.statusCode ?? 0) < 400) return response;
-        const body = await readAll(response, call.what, this.endpoint);
-        throw answerError(call.what, { status: response.statusCode ?? 0, body });
-      } catch (error) {
-        // a connection that the daemon closed while nobody used it: it took nothing of the request
-        const isStale = outgoing.reusedSocket && error instanceof Error && 'code' in error;
-        if (isStale && error.code === 'ECONNRESET' && !call.stream) continue;
-        call.signal?.throwIfAborted();
-        throw connectionError(error, this.endpoint);
-      }
-    }
-  }
-
-  async #response(outgoing: ClientRequest, call: Call): Promise<IncomingMessage> {
-    const answered = Promise.withResolvers<IncomingMessage>();
-    outgoing.on('response', answered.resolve);
-    outgoing.on('error', answered.reject);
-    const { answerMs = defaultAnswerMs } = call;
-    const late = (): void => {
-      outgoing.destroy(
-        new AppError('timeout', `${call.what} failed: Docker did not answer in ${answerMs / 1000} s`),
-      );
-    };
-    if (call.isBackground) outgoing.on('socket', (socket) => socket.unref());
-    const timer = answerMs > 0 ? this.#clock.after(answerMs, late, { unref: true }) : undefined;
-    finish(outgoing, call);
-    try {
-      return await answered.promise;
-    } finally {
-      timer?.cancel();
-    }
-  }
-
-  async #request(method: string, path: string, call: Call, isStream = true): Promise<ClientRequest> {
-    const { at } = this.endpoint;
-    const options: RequestOptions = {
-      method,
-      path: path + queryOf(call.query),
+  async #answer(method: string, path: string, call: Call, isStream: boolean): Promise<HttpStream> {
+    const { answerMs: ms = defaultAnswerMs } = call;
+    const late = (): AppError =>
+      new AppError('timeout', `${call.what} failed: Docker did not answer in ${ms / 1000} s`);
+    const request: HttpRequest = {
+      ...(await this.#request(method, path, call)),
       // a stream has a connection of its own, that ends with it
-      agent: isStream ? false : this.#agent,
+      connection: isStream ? 'new' : this.#pool,
+      retryStale: true,
+      unref: call.isBackground,
+      timeout: ms > 0 ? { clock: this.#clock, ms, error: late } : undefined,
+    };
+    try {
+      const response = await openHttp(request);
+      if ((response.statusCode ?? 0) < 400) return response;
+      throw await this.#errorOf(response, call);
+    } catch (error) {
+      call.signal?.throwIfAborted();
+      // The client passes on the error of a streamed body without mapping it.
+      throw call.stream ? connectionError(error, this.endpoint) : error;
+    }
+  }
+
+  async #errorOf(response: HttpStream, { what }: Call): Promise<AppError> {
+    const body = await readAll(response, what, this.endpoint);
+    return answerError(what, { status: response.statusCode ?? 0, body });
+  }
+
+  async #request(method: string, route: string, call: Call): Promise<HttpRequest> {
+    const { at } = this.endpoint;
+    const path = route + queryOf(call.query);
+    return {
+      target:
+        at.kind === 'socket'
+          ? { socketPath: at.path, path }
+          : { secure: at.tls, host: at.host, port: at.port, path },
+      tls: at.kind === 'host' && at.tls ? await readTlsFiles(this.#tls) : undefined,
+      method,
       headers: {
         Host: 'docker',
         ...(call.body === undefined ? {} : { 'Content-Type': 'application/json' }),
         ...(call.stream ? { 'Content-Type': 'application/x-tar' } : {}),
         ...call.headers,
       },
-      ...(call.signal ? { signal: call.signal } : {}),
+      body: call.stream ?? (call.body === undefined ? undefined : JSON.stringify(call.body)),
+      signal: call.signal,
+      mapError: (error) => connectionError(error, this.endpoint),
     };
-    if (at.kind === 'socket') return request({ ...options, socketPath: at.path });
-    const place = { ...options, host: at.host, port: at.port };
-    return at.tls ? tlsRequest({ ...place, ...(await readTlsFiles(this.#tls)) }) : request(place);
   }
-}
-
-function finish(outgoing: ClientRequest, { stream, body }: Call): void {
-  if (stream) {
-    stream.on('error', (error) => outgoing.destroy(error));
-    stream.pipe(outgoing);
-  } else outgoing.end(body === undefined ? undefined : JSON.stringify(body));
 }
 
 function queryOf(query: Call['query'] = {}): string {
@@ -212,20 +190,14 @@ function queryOf(query: Call['query'] = {}): string {
   return known.length === 0 ? '' : `?${new URLSearchParams(text).toString()}`;
 }
 
-async function readAll(response: IncomingMessage, what: string, endpoint: Endpoint): Promise<string> {
-  const chunks: Buffer[] = [];
-  let bytes = 0;
+async function readAll(response: HttpStream, what: string, endpoint: Endpoint): Promise<string> {
+  const tooLarge = (): AppError =>
+    new AppError('limit', `${what} failed: the answer has more than ${maxAnswerBytes} bytes`);
   try {
-    for await (const chunk of response as AsyncIterable<Buffer>) {
-      bytes += chunk.length;
-      if (bytes > maxAnswerBytes)
-        throw new AppError('limit', `${what} failed: the answer has more than ${maxAnswerBytes} bytes`);
-      chunks.push(chunk);
-    }
+    return (await readBody(response, { maxBytes: maxAnswerBytes, error: tooLarge })).toString('utf8');
   } catch (error) {
     throw connectionError(error, endpoint);
   }
-  return Buffer.concat(chunks).toString('utf8');
 }
 
 /** Chooses the Engine API version: the preferred one, or the nearest within the daemon's supported range. */

@@ -6,7 +6,10 @@ import { type FileHandle, lstat, opendir } from 'node:fs/promises';
 import { mountIdOf } from './remove.ts';
 import { childPath, openChildDirectory, selfPath } from './walk.ts';
 
-/** Deepest directory level that is measured. Each level keeps two files open. */
+/**
+ * Maximum directory depth that disk usage is measured to, with two open files per level. For a deeper tree, the
+ * measurement is marked incomplete.
+ */
 const maxMeasuredDepth = 512;
 /** Directory entries that are examined concurrently. */
 const batchSize = 16;

@@ -4,7 +4,10 @@
 import { constants } from 'node:fs';
 import { lstat, opendir, readlink, stat } from 'node:fs/promises';
 
-/** Most file descriptors and memory mappings of one allocation that are checked for deleted files. */
+/**
+ * Maximum number of file descriptors and memory mappings of one allocation that are checked for deleted files. Further
+ * ones are not counted.
+ */
 const maxOpenFiles = 200_000;
 
 /** Returns what the deleted files of these processes use on the file system with this device number. */

@@ -4,9 +4,15 @@
 import type { FileSystemUsage } from '../host/host-reader.ts';
 
 const mib = 1024 * 1024;
-/** A file system is under pressure with less than 10% of its bytes available, but never with more than this. Bytes. */
+/**
+ * Upper bound in bytes of the disk pressure threshold, which is otherwise 10% of the file system. With more available,
+ * there is no pressure.
+ */
 export const maxThresholdBytes = 1024 * mib;
-/** A file system is under pressure with less than 5% of its inodes free, but never with more than this. Inodes. */
+/**
+ * Upper bound of the disk pressure threshold for free inodes, which is otherwise 5% of all inodes. With more free,
+ * there is no pressure.
+ */
 const maxThresholdInodes = 100_000;
 /** `ephemeral_disk` has no inode count, so an allocation may have one inode per block of this size. Bytes. */
 export const bytesPerInode = 4096;

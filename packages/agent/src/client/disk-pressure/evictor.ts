@@ -16,7 +16,10 @@ import { type AllocUsage, evictionMessage, planEvictions, pressuresOf } from './
 const checkIntervalMs = 1_000;
 /** Shortest pause between measurements while pressure lasts; file systems may release space with a delay. Milliseconds. */
 const measurePauseMs = 5_000;
-/** Longest wait for the tasks of an evicted allocation to exit before its files are deleted. Milliseconds. */
+/**
+ * Timeout in milliseconds for the tasks of an evicted allocation to exit. After it, the allocation's files are deleted
+ * anyway.
+ */
 const evictionTimeoutMs = 10_000;
 
 export interface EvictorDependencies {

@@ -7,7 +7,10 @@ import type { AllocatedTaskResources } from '@serai/api';
 import type { Mount } from '../contract.ts';
 import { type RootFolders, rootFolders } from '../isolated/root-mounts.ts';
 
-/** Memory that QEMU may use on top of the guest's, in MB: up to 1 GB of translated code, and its own data. */
+/**
+ * Maximum memory in MB that QEMU may use in addition to the guest's, for up to 1 GB of translated code and its own
+ * data. It is added to the task's memory limit.
+ */
 export const maxQemuOverheadMb = 1280;
 
 /** Binaries, libraries, firmware, and what the resolver of QEMU's user-mode network reads. */

@@ -5,7 +5,9 @@ import { stat } from 'node:fs/promises';
 import type { EngineClient } from '../engine/engine-client.ts';
 import type { ContainerInspect, SystemInfo } from '../engine/objects.ts';
 
-/** Longest wait for the daemon, which walks the layer to measure it. Milliseconds. */
+/**
+ * Timeout in milliseconds for the Docker daemon to measure a container's writable layer. After it, the request fails.
+ */
 const layerSizeTimeoutMs = 20_000;
 
 /** Returns 0 if the daemon stores its data on a file system with another device number. */

@@ -123,6 +123,13 @@ test('a day that never comes is no hang', () => {
   assert.equal(next('0 0 31 2 *'), undefined);
 });
 
+test('expressions that match only the skipped hour take few time zone lookups', (t) => {
+  const lookups = t.mock.method(Intl.DateTimeFormat.prototype, 'formatToParts');
+  const specs = Array.from({ length: 64 }, (_, i) => `${i % 60} * 2 * 3 0#2 2027-2099`);
+  assert.equal(next(specs, 'America/New_York'), undefined);
+  assert.ok(lookups.mock.callCount() < 20 * 73, `${lookups.mock.callCount()} lookups for 73 years`);
+});
+
 test('why an expression can not be used is said', () => {
   assert.equal(cronError('* * * * *'), undefined);
   assert.match(cronError('61 * * * *') ?? '', /minute/);

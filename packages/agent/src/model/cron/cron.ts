@@ -46,12 +46,18 @@ function offsetIn(timeZone: string): OffsetAt {
     minute: 'numeric',
     second: 'numeric',
   });
+  // Formatting is slow, and the expressions of a job ask about the same moments.
+  const known = new Map<number, number>();
   return (atMs) => {
+    const cached = known.get(atMs);
+    if (cached !== undefined) return cached;
     const parts = Object.fromEntries(
       format.formatToParts(atMs).map(({ type, value }) => [type, Number(value)]),
     );
     const { year = 0, month = 1, day = 1, hour = 0, minute = 0, second = 0 } = parts;
-    return Date.UTC(year, month - 1, day, hour, minute, second) - Math.floor(atMs / 1000) * 1000;
+    const offset = Date.UTC(year, month - 1, day, hour, minute, second) - Math.floor(atMs / 1000) * 1000;
+    known.set(atMs, offset);
+    return offset;
   };
 }
 

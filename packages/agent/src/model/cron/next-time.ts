@@ -21,44 +21,48 @@ export type OffsetAt = (atMs: number) => number;
 export function nextMatch(fields: CronFields, afterMs: number, offsetAt: OffsetAt): number | undefined {
   const from = (Math.floor(afterMs / secondMs) + 1) * secondMs;
   // Where clocks go back over midnight, yesterday comes again.
-  const ahead = Math.min(...offsetsAround(from, offsetAt));
-  for (let day = Math.floor((from + ahead) / dayMs) * dayMs; day < endMs; day += dayMs) {
+  const ahead = Math.min(offsetAt(from - dayMs), offsetAt(from + 2 * dayMs));
+  let day = Math.floor((from + ahead) / dayMs) * dayMs;
+  while (day < endMs) {
     const date = new Date(day);
-    if (!fields.years.has(date.getUTCFullYear()) || !fields.months.has(date.getUTCMonth() + 1)) continue;
-    if (!matchesDay(fields, date)) continue;
-    const found = firstOfDay(fields, { day, from }, offsetAt);
+    const [year, month] = [date.getUTCFullYear(), date.getUTCMonth() + 1];
+    if (!fields.years.has(year) || !fields.months.has(month)) {
+      day = Date.UTC(year, month, 1);
+      continue;
+    }
+    const found = matchesDay(fields, date) ? firstOfDay(fields, { day, from }, offsetAt) : undefined;
     if (found !== undefined) return found;
+    day += dayMs;
   }
   return undefined;
 }
 
-function offsetsAround(atMs: number, offsetAt: OffsetAt): Set<number> {
-  return new Set([offsetAt(atMs - dayMs), offsetAt(atMs + 2 * dayMs)]);
-}
-
-/** `day`: midnight on the wall, counted as if it were UTC. */
+/** Returns the first match on a local day that is not before `from`. `day` is local midnight, counted as if it were UTC. */
 function firstOfDay(
   fields: CronFields,
-  at: { readonly day: number; readonly from: number },
+  { day, from }: { readonly day: number; readonly from: number },
   offsetAt: OffsetAt,
 ): number | undefined {
-  const offsets = offsetsAround(at.day, offsetAt);
-  let earliest: number | undefined;
-  for (const offset of offsets) {
-    let wall = Math.max(0, at.from + offset - at.day);
-    for (;;) {
-      const next = nextWallTime(fields, wall);
-      if (next === undefined) break;
-      const moment = at.day + next - offset;
-      if (offsets.size === 1 || offsetAt(moment) === offset) {
-        if (earliest === undefined || moment < earliest) earliest = moment;
-        break;
-      }
-      // Clocks change at full minutes only.
-      wall = (Math.floor(next / minuteMs) + 1) * minuteMs;
-    }
+  const firstWith = (offset: number, notBefore: number): number | undefined => {
+    const wall = nextWallTime(fields, Math.max(0, notBefore + offset - day));
+    return wall === undefined ? undefined : day + wall - offset;
+  };
+  const [start, end] = [day - dayMs, day + 2 * dayMs];
+  const early = firstWith(offsetAt(start), from);
+  if (offsetAt(start) === offsetAt(end)) return early;
+  const change = offsetChange(start, end, offsetAt);
+  return early !== undefined && early < change ? early : firstWith(offsetAt(end), Math.max(from, change));
+}
+
+/** Returns the first full minute after `start` that has another offset. The offset at `end` must differ. */
+function offsetChange(start: number, end: number, offsetAt: OffsetAt): number {
+  let [low, high] = [start / minuteMs, end / minuteMs];
+  while (high - low > 1) {
+    const middle = Math.floor((low + high) / 2);
+    if (offsetAt(middle * minuteMs) === offsetAt(start)) low = middle;
+    else high = middle;
   }
-  return earliest;
+  return high * minuteMs;
 }
 
 /** The first time of a day, in milliseconds since midnight, that is not before `from`. */

@@ -25,7 +25,7 @@ export const maxTemplateList = 1_000_000;
  * Maximum length in characters of a string that a template matches with a regular expression or parses as YAML. A
  * longer one fails the rendering.
  */
-export const maxTemplateMatched = 128 * 1024;
+export const maxTemplateMatched = 1024 * 1024;
 /**
  * Maximum number of lists and maps in a list whose items a template compares with each other. More fail the rendering.
  */

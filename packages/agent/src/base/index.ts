@@ -2,6 +2,7 @@
 // Utilities that every module may use: clock, randomness, errors, logging, metrics and lifecycle. Must not know about
 // Nomad's objects.
 
+export * from './async/backoff.ts';
 export * from './clock.ts';
 export * from './errors.ts';
 export * from './fs/atomic-write.ts';

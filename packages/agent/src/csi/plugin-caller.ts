@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Calls a plugin at its socket. All calls of the interface may be made again, so one that met a busy plugin is.
 
-import { AppError, type Clock, type ErrorCode } from '#base';
+import { AppError, type Backoff, backoffMs, type Clock, type ErrorCode } from '#base';
 import {
   decodeMessage,
   encodeMessage,
@@ -29,8 +29,7 @@ const askTimeoutMs = 10_000;
  * operation fails.
  */
 const workTimeoutMs = 120_000;
-/** Between two attempts, in milliseconds; it doubles up to sixteen times that. */
-const retryPauseMs = 250;
+const retryBackoff: Backoff = { minMs: 250, maxMs: 4_000 };
 /** Maximum size in bytes of a CSI plugin's response. Larger ones fail the call. */
 const maxAnswerBytes = 4 * 1024 * 1024;
 /** Maximum size in bytes of a CSI plugin's socket path, which is the kernel's limit. Longer paths are an error. */
@@ -97,11 +96,11 @@ export class PluginCaller {
         const timeoutMs = Math.max(1, endMs - this.#clock.monotonicMs());
         return await this.#once(method, request, { timeoutMs, signal });
       } catch (error) {
-        const pauseMs = retryPauseMs * 2 ** Math.min(attempt, 4);
+        const delayMs = backoffMs(retryBackoff, attempt);
         const mayHelp = error instanceof GrpcError && worthAnother.includes(error.grpc);
-        if (!mayHelp || signal?.aborted || this.#clock.monotonicMs() + pauseMs >= endMs)
+        if (!mayHelp || signal?.aborted || this.#clock.monotonicMs() + delayMs >= endMs)
           throw this.#told(method, error, request);
-        await this.#clock.sleep(pauseMs, signal);
+        await this.#clock.sleep(delayMs, signal);
       }
     }
   }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Retries joining other servers until one responds: quickly at first, then at the configured interval.
 
-import { AppError, type Clock, type Logger } from '#base';
+import { AppError, backoffMs, type Clock, type Logger } from '#base';
 import type { Membership } from '#gossip';
 
 /** Before the second attempt, in milliseconds; it doubles up to the configured interval. */
@@ -33,8 +33,8 @@ export async function keepJoining(
   { membership, clock, log, afterFailure }: JoinerDependencies,
   signal: AbortSignal,
 ): Promise<void> {
-  let pauseMs = Math.min(firstRetryMs, intervalMs);
   for (let attempt = 1; !signal.aborted && !isDone(); attempt++) {
+    const delayMs = backoffMs({ minMs: firstRetryMs, maxMs: intervalMs }, attempt - 1);
     try {
       const { joined } = await membership.join(addresses);
       log.info('joined other servers', { servers: joined });
@@ -45,10 +45,9 @@ export async function keepJoining(
           cause: error,
         });
       }
-      log.warn('no server to join yet', { attempt, retry_in: `${pauseMs}ms` });
+      log.warn('no server to join yet', { attempt, retry_in: `${delayMs}ms` });
     }
     await afterFailure(signal);
-    await clock.sleep(pauseMs, signal);
-    pauseMs = Math.min(pauseMs * 2, intervalMs);
+    await clock.sleep(delayMs, signal);
   }
 }

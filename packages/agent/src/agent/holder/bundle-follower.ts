@@ -3,7 +3,7 @@
 // is revoked.
 
 import { make, Pki_Bundle, type TrustBundle } from '@serai/api';
-import { AppError, type Clock, type Logger, type Random, TaskSet } from '#base';
+import { AppError, backoffMs, type Clock, type Logger, type Random, TaskSet, withJitter } from '#base';
 import { revokedBy, type TlsStore } from '#pki';
 import type { RpcCaller } from '#rpc';
 
@@ -31,7 +31,7 @@ const maxRetryMs = 15_000;
 /** Pause where servers know no CA, or no such method: Nomad's. */
 const unknownRetryMs = 300_000;
 /** Pause after an answer that did not wait. */
-const idlePauseMs = 1_000;
+const idleDelayMs = 1_000;
 
 export class BundleFollower {
   readonly #region: string;
@@ -66,18 +66,20 @@ export class BundleFollower {
       try {
         const next = await this.#ask(index, signal);
         failures = 0;
-        if (next <= index) await clock.sleep(idlePauseMs, signal);
+        if (next <= index) await clock.sleep(idleDelayMs, signal);
         index = Math.max(next, 0);
       } catch (caught) {
         if (signal.aborted) return;
         const error = AppError.from(caught);
         failures += 1;
         const unknown = error.code === 'unsupported' || /can't find (service|method)/.test(error.message);
-        const pauseMs = unknown ? unknownRetryMs : Math.min(maxRetryMs, minRetryMs * 2 ** failures);
+        const delayMs = unknown
+          ? unknownRetryMs
+          : backoffMs({ minMs: minRetryMs, maxMs: maxRetryMs }, failures);
         log.debug('trust bundle not received', { error: error.message });
         // State that was restored begins anew: an old index would wait for ever.
         index = 0;
-        await clock.sleep(pauseMs * (0.5 + 0.5 * random.float()), signal);
+        await clock.sleep(withJitter(delayMs, [0.5, 1], random.float()), signal);
       }
     }
   }

@@ -2,7 +2,7 @@
 // Syncs this node's services to the local Consul agent. They are registered while their tasks run and removed
 // afterwards, including those that an earlier agent process left behind.
 
-import { AppError, type Clock, type Logger, TaskSet } from '#base';
+import { AppError, type Backoff, backoffMs, type Clock, type Logger, TaskSet } from '#base';
 import type { CheckOutcome } from '#checks';
 import type { PlannedCheck } from '../checks/planned-check.ts';
 import { Notifier } from '../notifier.ts';
@@ -17,7 +17,7 @@ const compareMs = 30_000;
 const probationMs = 60_000;
 /** States of checks are asked for at most so often, for all of them. Milliseconds. */
 const checksAgeMs = 1_000;
-const retryMs = { least: 1_000, most: 30_000 };
+const retryBackoff: Backoff = { minMs: 1_000, maxMs: 30_000 };
 
 interface KnownCheck {
   readonly Status: string;
@@ -105,7 +105,7 @@ export class ConsulServices implements ConsulBook {
       } catch (error) {
         if (signal.aborted) return;
         this.#log.warn('services could not be told to Consul', { error: AppError.from(error).message });
-        await this.#clock.sleep(Math.min(retryMs.most, retryMs.least * 2 ** failures++), signal);
+        await this.#clock.sleep(backoffMs(retryBackoff, failures++), signal);
       }
     }
   }

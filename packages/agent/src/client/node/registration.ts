@@ -8,7 +8,7 @@ import { heldByOther, instanceAttribute, make, Node_Register, Node_UpdateStatus 
 import { AppError, type Clock, type Logger, type Metrics, type Random, TaskSet } from '#base';
 import type { RpcCaller } from '#rpc';
 import { Notifier } from '../notifier.ts';
-import { backoffMs, devRetryMs, firstHeartbeatMs, heartbeatRetryMs, retryMs, spread } from './retry.ts';
+import { devRetryMs, firstHeartbeatMs, heartbeatRetryMs, retryBackoffMs, retryMs, spread } from './retry.ts';
 
 const nsPerMs = 1_000_000;
 /** Timeout in milliseconds for a node registration call. After it, the call is retried. */
@@ -218,7 +218,10 @@ export class Registration {
       log.warn('node registration failed', { error: failure.message });
       this.#failures += 1;
       const isAway = failure.code === 'unavailable';
-      return this.#delay(isAway ? retryMs.noServer : backoffMs(retryMs.register, this.#failures), random);
+      return this.#delay(
+        isAway ? retryMs.noServer : retryBackoffMs(retryMs.register, this.#failures),
+        random,
+      );
     }
   }
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { backoffMs, firstHeartbeatMs, heartbeatRetryMs, spread } from './retry.ts';
+import { firstHeartbeatMs, heartbeatRetryMs, retryBackoffMs, spread } from './retry.ts';
 
 const low = { float: () => 0 };
 const high = { float: () => 0.999 };
@@ -24,7 +24,7 @@ test('after a failed heartbeat: soon while the TTL can still be kept or was just
 
 test('who failed once tries again at once, who goes on failing waits longer and longer', () => {
   assert.deepEqual(
-    [1, 2, 3, 7, 100].map((failures) => backoffMs(30_000, failures)),
+    [1, 2, 3, 7, 100].map((failures) => retryBackoffMs(30_000, failures)),
     [500, 1_000, 2_000, 30_000, 30_000],
   );
 });

@@ -2,7 +2,7 @@
 // Backoff for a client's calls to the servers. Delays are jittered between `base` and `2 × base`, so that clients don't
 // all retry at once. Pure.
 
-import type { Random } from '#base';
+import { backoffMs, type Random, withJitter } from '#base';
 
 /** The client's base retry delays in milliseconds, by kind of call. Jitter makes them up to twice as long. */
 export const retryMs = {
@@ -21,19 +21,19 @@ export const retryMs = {
   reregister: 5_000,
 } as const;
 
-/** Time in milliseconds that a server has to accept a client's report before another server is tried. */
-export const serverPatienceMs = 5_000;
+/** Timeout in milliseconds for one server to accept a client's report. After it, another server is tried. */
+export const reportTimeoutMs = 5_000;
 
 export function spread(baseMs: number, random: Pick<Random, 'float'>): number {
-  return baseMs * (1 + random.float());
+  return withJitter(baseMs, [1, 2], random.float());
 }
 
 /**
  * Returns the exponential backoff in milliseconds after consecutive failures. It starts short, since another server may
  * take over immediately.
  */
-export function backoffMs(longestMs: number, failures: number): number {
-  return Math.min(longestMs, retryMs.first * 2 ** (failures - 1));
+export function retryBackoffMs(maxMs: number, failures: number): number {
+  return backoffMs({ minMs: retryMs.first, maxMs }, failures - 1);
 }
 
 /** Retry delay in milliseconds for a dev agent, which talks only to itself. */

@@ -10,7 +10,7 @@ import {
 } from '@serai/api';
 import { AppError, type Clock, type Logger, type Random, TaskSet } from '#base';
 import type { RpcCaller } from '#rpc';
-import { backoffMs, retryMs, serverPatienceMs, spread } from '../node/retry.ts';
+import { reportTimeoutMs, retryBackoffMs, retryMs, spread } from '../node/retry.ts';
 import { Notifier } from '../notifier.ts';
 
 /** Maximum number of service registrations in one RPC. The rest is sent in the next. */
@@ -120,7 +120,7 @@ export class RegistrationSync {
         if (signal.aborted) throw error;
         log.warn('services could not be told to the servers', { error: AppError.from(error).message });
         failures += 1;
-        await clock.sleep(spread(backoffMs(retryMs.sync, failures), random), signal);
+        await clock.sleep(spread(retryBackoffMs(retryMs.sync, failures), random), signal);
       }
     }
   }
@@ -176,7 +176,7 @@ export class RegistrationSync {
       await this.#deps.rpc.call(
         ServiceRegistration_Upsert,
         make(ServiceRegistration_Upsert.request, { Services: services, ...this.#write() }),
-        { signal, timeoutMs: callTimeoutMs, patienceMs: serverPatienceMs },
+        { signal, timeoutMs: callTimeoutMs, patienceMs: reportTimeoutMs },
       );
       return true;
     } catch (error) {
@@ -196,7 +196,7 @@ export class RegistrationSync {
       await this.#deps.rpc.call(
         ServiceRegistration_DeleteByID,
         make(ServiceRegistration_DeleteByID.request, { ID, ...this.#write(), Namespace: namespace }),
-        { signal, timeoutMs: callTimeoutMs, patienceMs: serverPatienceMs },
+        { signal, timeoutMs: callTimeoutMs, patienceMs: reportTimeoutMs },
       );
     } catch (error) {
       const failure = AppError.from(error);

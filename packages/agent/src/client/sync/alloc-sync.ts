@@ -6,7 +6,7 @@ import type { Allocation } from '@serai/api';
 import { make, Node_UpdateAlloc } from '@serai/api';
 import { AppError, type Clock, type Logger, type Random, TaskSet } from '#base';
 import type { RpcCaller } from '#rpc';
-import { backoffMs, retryMs, serverPatienceMs, spread } from '../node/retry.ts';
+import { reportTimeoutMs, retryBackoffMs, retryMs, spread } from '../node/retry.ts';
 import { Notifier } from '../notifier.ts';
 
 /** Time in milliseconds for which non-urgent allocation changes, such as events, are batched. */
@@ -95,7 +95,7 @@ export class AllocSync {
           kept: this.#pending.size,
         });
         failures += 1;
-        await clock.sleep(spread(backoffMs(retryMs.sync, failures), random), signal);
+        await clock.sleep(spread(retryBackoffMs(retryMs.sync, failures), random), signal);
       }
     }
   }
@@ -131,7 +131,7 @@ export class AllocSync {
           Region: this.#options.region,
           AuthToken: this.#options.secretId,
         }),
-        { signal, timeoutMs: 30_000, patienceMs: serverPatienceMs },
+        { signal, timeoutMs: 30_000, patienceMs: reportTimeoutMs },
       );
     }
     for (const { id, text } of news) this.#acknowledged.set(id, text);

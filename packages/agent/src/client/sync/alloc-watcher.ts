@@ -6,7 +6,7 @@ import { Alloc_GetAllocs, make, Node_GetClientAllocs } from '@serai/api';
 import { AppError, type Clock, type Logger, type Random, TaskSet } from '#base';
 import type { RpcCaller } from '#rpc';
 import { type AllocDiff, diffAllocs, hasOlder } from '../alloc-diff.ts';
-import { backoffMs, devRetryMs, retryMs, spread } from '../node/retry.ts';
+import { devRetryMs, retryBackoffMs, retryMs, spread } from '../node/retry.ts';
 
 /**
  * Maximum time in nanoseconds that a server may hold a client's blocking query for allocations. The client then repeats
@@ -85,7 +85,7 @@ export class AllocWatcher {
         if (signal.aborted) throw error;
         this.#failed(AppError.from(error));
         failures += 1;
-        await clock.sleep(this.#delay(backoffMs(retryMs.allocs, failures)), signal);
+        await clock.sleep(this.#delay(retryBackoffMs(retryMs.allocs, failures)), signal);
       }
     }
   }

@@ -3,7 +3,7 @@
 // are kept while a source is unavailable.
 
 import { serialize } from 'node:v8';
-import { AppError, type Clock, type Logger, type Random } from '#base';
+import { AppError, type Clock, jitteredBackoffMs, type Logger, type Random } from '#base';
 import {
   type Dependency,
   maxTemplateDependencies,
@@ -19,7 +19,9 @@ import type { RetrySettings } from './settings.ts';
 /** Estimated memory of one watch without its data, in bytes. */
 const watchBytes = 4_096;
 /** Pause after a refusal: rights may change, but not every moment. */
-const deniedPauseMs = 30_000;
+const deniedBackoffMs = 30_000;
+/** A template's retry delay grows to at most this multiple of `backoff`, even when `max_backoff` is 0. */
+const maxBackoffGrowth = 1_048_576;
 
 const localRetry: RetrySettings = { attempts: 0, backoffMs: 250, maxBackoffMs: 2_000 };
 
@@ -147,7 +149,7 @@ export class DependencyWatcher {
         if (signal.aborted) return;
         if (!this.#noteFailure(key, { name, watched }, AppError.from(error))) return;
       }
-      await this.#pause(name, watched);
+      await this.#backOff(name, watched);
     }
   }
 
@@ -187,14 +189,17 @@ export class DependencyWatcher {
     this.#parts.onChange(key);
   }
 
-  async #pause(name: SourceName, { failures, error, signal }: Watched): Promise<void> {
+  async #backOff(name: SourceName, { failures, error, signal }: Watched): Promise<void> {
     const { clock, random } = this.#parts;
     const { backoffMs, maxBackoffMs } = this.#parts.retry[name] ?? localRetry;
-    const grown = backoffMs * 2 ** Math.min(failures, 20);
-    const longest = maxBackoffMs > 0 ? maxBackoffMs : grown;
-    const pauseMs = Math.min(grown, longest, error?.code === 'denied' ? deniedPauseMs : grown);
+    const maxMs = Math.min(
+      backoffMs * maxBackoffGrowth,
+      maxBackoffMs > 0 ? maxBackoffMs : Number.POSITIVE_INFINITY,
+      error?.code === 'denied' ? deniedBackoffMs : Number.POSITIVE_INFINITY,
+    );
+    const backoff = { minMs: backoffMs, maxMs, jitter: [0.75, 1] } as const;
     // a source that comes back is not asked by everybody at once
-    await clock.sleep(pauseMs * (0.75 + random.float() / 4), signal);
+    await clock.sleep(jitteredBackoffMs(backoff, failures, random.float()), signal);
   }
 }
 

@@ -2,6 +2,8 @@
 // Decides when a task's Vault token is renewed or replaced. Each task picks a random time in the middle third of the
 // lease, which spreads out tasks that started together. Pure.
 
+import { type JitteredBackoff, jitteredBackoffMs } from '#base';
+
 export interface TokenLife {
   /** of the last answer about it; 0: it does not run out */
   readonly leaseMs: number;
@@ -25,9 +27,7 @@ const replaceTo = 0.9;
 /** What is overdue, e.g. since the agent was off, is done within this time, but not all at once. Milliseconds. */
 const overdueSpreadMs = 10_000;
 
-/** First and longest pause after a failure, in milliseconds. */
-const firstRetryMs = 5_000;
-const longestRetryMs = 300_000;
+const retryBackoff: JitteredBackoff = { minMs: 5_000, maxMs: 300_000, jitter: [0.5, 1.5] };
 
 /** Decides whether and when to renew or replace a Vault token. @param random jitter, 0 ≤ x < 1 */
 export function nextStep(life: TokenLife, nowMs: number, random: number): NextStep {
@@ -45,8 +45,7 @@ export function nextStep(life: TokenLife, nowMs: number, random: number): NextSt
  * flooded.
  */
 export function retryAfterMs(failures: number, random: number): number {
-  const grown = firstRetryMs * 2 ** Math.min(failures - 1, 20);
-  return Math.min(longestRetryMs, grown) * (0.5 + random);
+  return jitteredBackoffMs(retryBackoff, failures - 1, random);
 }
 
 /** Whether a Vault token is recent enough to start a task without contacting Vault. */

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // The schedule for certificate renewals, retries and expiry warnings.
 
-import type { Random } from '#base';
+import { jitteredBackoffMs, type Random } from '#base';
 
 export interface Lifetime {
   readonly issuedMs: number;
@@ -21,9 +21,8 @@ export function renewAtMs({ issuedMs, notAfterMs }: Lifetime, random: Random): n
  * 5 minutes, with 50% jitter.
  */
 export function retryAfterMs(attempt: number, { issuedMs, notAfterMs }: Lifetime, random: Random): number {
-  const most = Math.min(300_000, Math.max(1_000, (notAfterMs - issuedMs) / 20));
-  const base = Math.min(most, 1_000 * 2 ** Math.min(attempt, 20));
-  return base * (0.5 + 0.5 * random.float());
+  const maxMs = Math.min(300_000, Math.max(1_000, (notAfterMs - issuedMs) / 20));
+  return jitteredBackoffMs({ minMs: 1_000, maxMs, jitter: [0.5, 1] }, attempt, random.float());
 }
 
 /** Percentages of a certificate's remaining lifetime at which a warning is due. 0 means expired. */

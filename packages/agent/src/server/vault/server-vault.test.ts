@@ -7,7 +7,7 @@ import type { VaultCaller } from '#secrets';
 import { FakeVault, VirtualClock } from '#testing';
 import type { TokenWay } from './options.ts';
 import { checkServerToken } from './server-token.ts';
-import { retryPauseMs, ServerVault } from './server-vault.ts';
+import { renewBackoffMs, ServerVault } from './server-vault.ts';
 
 const facts = { policies: ['nomad-server'], renewable: true, ttl: 100, creation_ttl: 259_200, role: '' };
 const role = { renewable: true, token_period: 259_200, token_explicit_max_ttl: 0 };
@@ -105,8 +105,8 @@ test('a server runs without its vault, finds it later, and keeps its token alive
 });
 
 test('pauses after failures grow, end before the token does, and never get short', () => {
-  assert.ok(retryPauseMs(1, 600_000, 0) < retryPauseMs(5, 600_000, 0));
-  assert.equal(retryPauseMs(50, 20_000, 1), 10_000);
-  assert.equal(retryPauseMs(1, 100, 0), 5_000);
-  assert.ok(retryPauseMs(1, -1, 0) >= 60_000);
+  assert.ok(renewBackoffMs(1, 600_000, 0) < renewBackoffMs(5, 600_000, 0));
+  assert.equal(renewBackoffMs(50, 20_000, 1), 10_000);
+  assert.equal(renewBackoffMs(1, 100, 0), 5_000);
+  assert.ok(renewBackoffMs(1, -1, 0) >= 60_000);
 });

@@ -2,7 +2,18 @@
 // One vault as a server uses it: its token is checked, kept alive, and makes and revokes the tokens of tasks. A server runs
 // on while its vault is away.
 
-import { AppError, type Clock, type Logger, type Metrics, type Random, type Secret, TaskSet } from '#base';
+import {
+  AppError,
+  type Clock,
+  type JitteredBackoff,
+  jitteredBackoffMs,
+  type Logger,
+  type Metrics,
+  type Random,
+  type Secret,
+  TaskSet,
+  withJitter,
+} from '#base';
 import {
   type ChildToken,
   createWrapped,
@@ -20,9 +31,8 @@ import { type CheckedToken, checkServerToken } from './server-token.ts';
 
 /** Between two attempts to get in touch at first. Milliseconds. */
 const vaultContactMs = 30_000;
-/** Shortest and longest pause after a renewal that failed, in milliseconds. */
-const leastRetryMs = 5_000;
-const mostRetryMs = 30_000;
+/** Delay after a failed renewal. */
+const renewBackoff: JitteredBackoff = { minMs: 5_000, maxMs: 30_000, factor: 1.25, jitter: [1, 2] };
 
 export interface ServerVaultDependencies {
   readonly vault: VaultCaller;
@@ -148,9 +158,9 @@ export class ServerVault {
     let failures = 0;
     for (;;) {
       const leftMs = endMs - clock.nowMs();
-      const pauseMs = failures === 0 ? leftMs / 2 : retryPauseMs(failures, leftMs, random.float());
-      this.times.nextMs = clock.nowMs() + pauseMs;
-      await clock.sleep(pauseMs, signal);
+      const delayMs = failures === 0 ? leftMs / 2 : renewBackoffMs(failures, leftMs, random.float());
+      this.times.nextMs = clock.nowMs() + delayMs;
+      await clock.sleep(delayMs, signal);
       const startMs = clock.monotonicMs();
       try {
         const incrementSeconds = token.creationTtlSeconds;
@@ -177,8 +187,8 @@ export class ServerVault {
 }
 
 /** Grows with each failure, and leaves time for another before the end; past the end there is no hurry. */
-export function retryPauseMs(failures: number, leftMs: number, random: number): number {
-  if (leftMs <= 0) return 2 * mostRetryMs * (1 + random);
-  const grown = Math.min(mostRetryMs, leastRetryMs * 1.25 ** failures) * (1 + random);
-  return Math.max(leastRetryMs, Math.min(grown, leftMs / 2));
+export function renewBackoffMs(failures: number, leftMs: number, random: number): number {
+  if (leftMs <= 0) return withJitter(2 * renewBackoff.maxMs, renewBackoff.jitter, random);
+  const grown = jitteredBackoffMs(renewBackoff, failures, random);
+  return Math.max(renewBackoff.minMs, Math.min(grown, leftMs / 2));
 }

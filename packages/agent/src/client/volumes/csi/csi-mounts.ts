@@ -5,7 +5,7 @@
 import { mkdir, rm, rmdir } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { type CSIVolume, CSIVolume_Claim, CSIVolume_Unpublish, CSIVolumeClaim, make } from '@serai/api';
-import { AppError, type Clock, type Logger, TaskSet } from '#base';
+import { AppError, type Backoff, backoffMs, type Clock, type Logger, TaskSet } from '#base';
 import { csiMethods, type VolumeUse, wireCapability } from '#csi';
 import type { CsiRequest } from '#model';
 import type { RpcCaller } from '#rpc';
@@ -13,18 +13,17 @@ import { Notifier } from '../../notifier.ts';
 import { type CsiPlugins, type RunningPlugin, shortName } from './csi-plugins.ts';
 import type { MountBook, MountRecord } from './mount-book.ts';
 
-/** How long an allocation waits for a volume that somebody else is about to give back. */
-const claimPatienceMs = 600_000;
-/** Between two attempts, in milliseconds; it doubles up to eight times that. */
-const claimPauseMs = 1_000;
+/** Timeout in milliseconds for an allocation to wait until another one releases a CSI volume. After it, the claim fails. */
+const claimWaitTimeoutMs = 600_000;
+const claimBackoff: Backoff = { minMs: 1_000, maxMs: 8_000 };
 /** Timeout in milliseconds for a CSI volume claim, which includes attaching the volume. After it, the call fails. */
 const claimTimeoutMs = 130_000;
 /** How long a plugin may take to be there, for who wants to mount something. */
 const pluginWaitMs = 60_000;
 /** How often is looked for what is still mounted though its allocation is gone. */
 const tidyPeriodMs = 30_000;
-/** Before what could not be given back is tried again, in milliseconds; it doubles up to that period. */
-const releasePauseMs = 500;
+/** Delay before a failed release of a volume is retried. */
+const releaseBackoff: Backoff = { minMs: 500, maxMs: tidyPeriodMs };
 /** Answers by which a plugin says that there is nothing to undo. */
 const isGone = (error: unknown): boolean => error instanceof AppError && error.code === 'not-found';
 
@@ -88,8 +87,7 @@ export class CsiMounts {
   async #keepTidy(signal: AbortSignal): Promise<void> {
     for (let failures = 0; !signal.aborted; failures = this.#hasFailed ? failures + 1 : 0) {
       if (!this.#hasFailed) await this.#untilNeeded(signal);
-      const pauseMs = Math.min(tidyPeriodMs, releasePauseMs * 2 ** Math.min(failures, 6));
-      await this.#deps.clock.sleep(pauseMs, signal);
+      await this.#deps.clock.sleep(backoffMs(releaseBackoff, failures), signal);
       this.#hasFailed = false;
       await this.tidy(signal);
     }
@@ -253,7 +251,7 @@ export class CsiMounts {
       Namespace: wish.namespace,
       AuthToken: secretId,
     });
-    const endMs = clock.monotonicMs() + claimPatienceMs;
+    const endMs = clock.monotonicMs() + claimWaitTimeoutMs;
     for (let attempt = 0; ; attempt++) {
       try {
         const { Volume, PublishContext, NodeExpandBytes } = await rpc.call(CSIVolume_Claim, args, {
@@ -267,7 +265,7 @@ export class CsiMounts {
         const mayHelp = code === 'unavailable' || code === 'timeout';
         if (!mayHelp || wish.signal.aborted || clock.monotonicMs() >= endMs) throw error;
         if (attempt === 0) wish.tell(`Waiting for CSI volume "${wish.volumeId}": ${message}`);
-        await clock.sleep(claimPauseMs * 2 ** Math.min(attempt, 3), wish.signal);
+        await clock.sleep(backoffMs(claimBackoff, attempt), wish.signal);
       }
     }
   }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Calls to a cluster of etcd: one connection to one of its members, and the next member when that one fails.
 
-import type { Clock, Logger } from '#base';
+import { type Backoff, backoffMs, type Clock, type Logger } from '#base';
 import { GrpcError, GrpcSession, type GrpcStream, type GrpcTls, grpcStatus } from '#grpc';
 import { isPassing } from './etcd-errors.ts';
 
@@ -43,8 +43,7 @@ const memberTimeoutMs = 3_000;
 const callTimeoutMs = 10_000;
 /** A member that failed is not asked for this long while there are others, in milliseconds. */
 const avoidMs = 5_000;
-/** First pause between two attempts, in milliseconds; it doubles up to sixteen times that. */
-const retryPauseMs = 25;
+const retryBackoff: Backoff = { minMs: 25, maxMs: 400 };
 
 export class EtcdClient {
   readonly #clock: Clock;
@@ -92,17 +91,17 @@ export class EtcdClient {
         session = await this.#connected();
         return await session.call(method, message, {
           timeoutMs: repeat
-            ? Math.min(attemptMs * 2 ** Math.min(attempt, 3), Math.max(1, leftMs))
+            ? Math.min(backoffMs({ minMs: attemptMs, maxMs: 8 * attemptMs }, attempt), Math.max(1, leftMs))
             : timeoutMs,
           signal: signal ? AbortSignal.any([signal, this.#ended.signal]) : this.#ended.signal,
         });
       } catch (error) {
         if (!(error instanceof GrpcError) || !isPassing(error) || this.#ended.signal.aborted) throw error;
         if (session) this.#leave(session);
-        const pauseMs = retryPauseMs * 2 ** Math.min(attempt, 4);
+        const delayMs = backoffMs(retryBackoff, attempt);
         // A call that never left may be made again whatever it does.
-        if ((session && !repeat) || endMs - this.#clock.monotonicMs() <= pauseMs) throw error;
-        await this.#clock.sleep(pauseMs, this.#ended.signal);
+        if ((session && !repeat) || endMs - this.#clock.monotonicMs() <= delayMs) throw error;
+        await this.#clock.sleep(delayMs, this.#ended.signal);
       }
     }
   }

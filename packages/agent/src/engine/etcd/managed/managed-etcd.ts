@@ -8,6 +8,8 @@ import { chmod, readFile, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import {
   AppError,
+  type Backoff,
+  backoffMs,
   type Clock,
   type Logger,
   type Metrics,
@@ -89,8 +91,8 @@ export interface ManagedEtcdDependencies {
  * through /proc/self/fd instead.
  */
 const maxSocketPath = 100;
-/** Pause before an etcd that ended by itself is started again, in milliseconds; it doubles up to 32 times that. */
-const restartPauseMs = 250;
+/** Delay before etcd is restarted after an unexpected exit. */
+const restartBackoff: Backoff = { minMs: 250, maxMs: 8_000 };
 /** After this time an etcd that ended was not a failed start, in milliseconds. */
 const steadyMs = 60_000;
 /**
@@ -388,7 +390,7 @@ export class ManagedEtcd {
       }
       if (this.#output.unreadable !== '') this.#unreadable.reject(this.#cantStart());
       if (clock.monotonicMs() - startMs > steadyMs) failures = 0;
-      await clock.sleep(restartPauseMs * 2 ** Math.min(failures, 5), signal).catch(() => {});
+      await clock.sleep(backoffMs(restartBackoff, failures), signal).catch(() => {});
       await this.#inOrder(async () => {
         // Somebody may have started it again on purpose.
         if (signal.aborted || this.#process.alive) return;

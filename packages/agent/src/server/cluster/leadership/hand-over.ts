@@ -7,7 +7,7 @@ import { AppError } from '#base';
 import { isShared } from '#engine';
 import type { ServerContext } from '../../context.ts';
 import { betterLeader, type Contender } from './fitness.ts';
-import { patience } from './take-over.ts';
+import { leaderTimeoutMs } from './take-over.ts';
 
 /** For the next one to lead, before it is tried again. Milliseconds. */
 const takeOverMs = 2_000;
@@ -46,7 +46,7 @@ export class HandOver {
     if (clock.monotonicMs() < this.#nextMs) return;
     // Troubles that come and go on all servers must not make each of them lead for a moment.
     const changes = servers.contact.recentChanges;
-    if (changes > 1 && clock.monotonicMs() - this.#sinceMs < patience(changes)) return;
+    if (changes > 1 && clock.monotonicMs() - this.#sinceMs < leaderTimeoutMs(changes)) return;
     const others = await Promise.all(servers.neighbours.map((peer) => this.#ask(peer, signal)));
     const next = betterLeader(
       own,

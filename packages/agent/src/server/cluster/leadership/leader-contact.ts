@@ -10,7 +10,7 @@ import { deadline } from '#rpc';
 import { lastLeader, type StateStore } from '#state';
 import type { Peer } from '../peers.ts';
 import type { ServerCalls } from '../server-calls.ts';
-import { mayTakeOver, patience, recentMs } from './take-over.ts';
+import { leaderTimeoutMs, mayTakeOver, recentMs } from './take-over.ts';
 
 /** Between two questions to the leader. Milliseconds. */
 const askEveryMs = 250;
@@ -193,8 +193,8 @@ export class LeaderContact {
     const nowMs = clock.monotonicMs();
     const changes = this.recentChanges;
     const silentMs = nowMs - (this.#heardMs ?? this.#startMs);
-    // The state is asked early, so that it is known to be steady when patience ends.
-    if (silentMs < patience(changes) / 2) {
+    // The state is asked early, so that it is known to be steady when the leader timeout ends.
+    if (silentMs < leaderTimeoutMs(changes) / 2) {
       this.#steadySinceMs = undefined;
       return;
     }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { type LeaderSigns, mayTakeOver, patience } from './take-over.ts';
+import { type LeaderSigns, leaderTimeoutMs, mayTakeOver } from './take-over.ts';
 
 const off: LeaderSigns = { silentMs: 1_100, others: [900], unanswered: 2, steadyMs: 0, changes: 0 };
 
@@ -28,7 +28,10 @@ test('a leader that answers without its state gets time while etcd elects, and n
 });
 
 test('leaders that change all the time make everybody patient', () => {
-  assert.deepEqual([0, 1, 2, 3, 4, 5, 50].map(patience), [1_000, 1_000, 2_000, 4_000, 8_000, 8_000, 8_000]);
+  assert.deepEqual(
+    [0, 1, 2, 3, 4, 5, 50].map(leaderTimeoutMs),
+    [1_000, 1_000, 2_000, 4_000, 8_000, 8_000, 8_000],
+  );
   assert.equal(mayTakeOver({ ...off, changes: 2 }), false);
   assert.equal(mayTakeOver({ ...off, silentMs: 2_100, others: [1_900], changes: 2 }), true);
 });

@@ -2,10 +2,12 @@
 // When a server takes the place of a leader that is silent, before the leader's lease ends. To be wrong costs a moment's
 // pause and no data: commits are fenced.
 
+import { backoffMs } from '#base';
+
 /** Silent for this long, a leader may be replaced. Milliseconds. Less: faster, but busy machines change leaders. */
-export const patienceMs = 1_000;
+export const minLeaderTimeoutMs = 1_000;
 /** Longest time that one waits for a leader after many changes: then its lease has ended. Milliseconds. */
-const maxPatienceMs = 8_000;
+const maxLeaderTimeoutMs = 8_000;
 /** Changes of the leader within this time count. Milliseconds. */
 export const recentMs = 10_000;
 /** With a leader that answers but says that the state does not answer it: it gets this long once the state answers us. */
@@ -27,9 +29,9 @@ export interface LeaderSigns {
   readonly changes: number;
 }
 
-/** The second change in a short time makes everybody more patient, and each further one twice as much. */
-export function patience(changes: number): number {
-  return Math.min(maxPatienceMs, patienceMs * 2 ** Math.max(0, changes - 1));
+/** Returns how long a leader may be silent before it is replaced. It doubles with each recent leader change after the first. */
+export function leaderTimeoutMs(changes: number): number {
+  return backoffMs({ minMs: minLeaderTimeoutMs, maxMs: maxLeaderTimeoutMs }, Math.max(0, changes - 1));
 }
 
 /**
@@ -37,7 +39,7 @@ export function patience(changes: number): number {
  * here; without one nobody becomes leader.
  */
 export function mayTakeOver({ silentMs, others, unanswered, steadyMs, changes }: LeaderSigns): boolean {
-  const least = patience(changes);
+  const least = leaderTimeoutMs(changes);
   if (silentMs < least || others.length === 0) return false;
   // The others ask at other moments.
   if (others.some((ms) => ms < least / 2)) return false;

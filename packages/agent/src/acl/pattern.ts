@@ -1,36 +1,21 @@
 // SPDX-License-Identifier: MPL-2.0
-// Glob patterns in ACL policies. `*` matches any characters at any position. There are no other wildcards and no
-// escapes.
+// The name or path of an ACL rule: a glob, with the properties that decide which of several matching rules applies.
 
-export class Pattern {
+import { Glob } from '#base';
+
+export class Pattern extends Glob {
+  /** The pattern with repeated `*` collapsed. */
   readonly text: string;
-  /** Has no `*`: matches one name only. */
+  /** Whether it has no `*` and so matches one name only. */
   readonly exact: boolean;
-  /** Characters that are not `*`. Of several patterns that match a name, the one with the most is the nearest. */
+  /** The number of characters other than `*`. Of several matching patterns, the one with the most is the closest. */
   readonly literals: number;
-  readonly #parts: readonly string[];
 
-  constructor(text: string) {
-    this.text = text.replace(/\*+/g, '*');
-    this.#parts = this.text.split('*');
-    this.exact = this.#parts.length === 1;
-    this.literals = this.text.length - this.#parts.length + 1;
-  }
-
-  /** Linear: each part is looked for once, behind the one before it. */
-  matches(name: string): boolean {
-    if (this.exact) return name === this.text;
-    const first = this.#parts[0] ?? '';
-    const last = this.#parts.at(-1) ?? '';
-    if (name.length < this.literals || !name.startsWith(first) || !name.endsWith(last)) return false;
-    const end = name.length - last.length;
-    let at = first.length;
-    for (let index = 1; index < this.#parts.length - 1; index++) {
-      const part = this.#parts[index] ?? '';
-      const found = name.indexOf(part, at);
-      if (found < 0) return false;
-      at = found + part.length;
-    }
-    return at <= end;
+  constructor(pattern: string) {
+    const text = pattern.replace(/\*+/g, '*');
+    super(text);
+    this.text = text;
+    this.literals = text.replaceAll('*', '').length;
+    this.exact = this.literals === text.length;
   }
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Audit log filters, as in Nomad: exclude events by endpoint, stage and operation, with `*` wildcards.
 
+import { Glob } from '#base';
 import type { AuditedCall, Stage } from './call.ts';
 
 /** An audit filter. A call that matches all three lists is not recorded, and an empty list matches everything. */
@@ -42,20 +43,6 @@ function anyOf(patterns: readonly string[]): Matcher {
 
 /** Compiles a case-insensitive pattern in which `*` matches any characters. */
 export function glob(pattern: string): Matcher {
-  const parts = pattern.toLowerCase().split('*');
-  const [first = '', ...rest] = parts;
-  const last = rest.pop();
-  return (given) => {
-    const text = given.toLowerCase();
-    if (last === undefined) return text === first;
-    if (!text.startsWith(first) || !text.endsWith(last) || text.length < first.length + last.length)
-      return false;
-    let at = first.length;
-    for (const part of rest) {
-      const found = text.indexOf(part, at);
-      if (found < 0) return false;
-      at = found + part.length;
-    }
-    return at <= text.length - last.length;
-  };
+  const compiled = new Glob(pattern, { ignoreCase: true });
+  return (text) => compiled.matches(text);
 }

@@ -31,6 +31,7 @@ export * from './steadiness.ts';
 export * from './tar/index.ts';
 export * from './tasks.ts';
 export * from './text/byte-size.ts';
+export * from './text/glob.ts';
 export * from './text/shell-word.ts';
 export * from './text/suggestion.ts';
 export * from './text/user-text.ts';

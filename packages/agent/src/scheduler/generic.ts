@@ -2,6 +2,7 @@
 // The generic scheduler, for service and batch jobs.
 
 import type { Allocation, Deployment, DesiredUpdates, Job, TaskGroup } from '@serai/api';
+import { matchesAnyGlob } from '#base';
 import { isTerminal, tasksUpdated } from '#model';
 import { newCanary, preemptedAllocation, stoppedAllocation } from './alloc-rows.ts';
 import {
@@ -15,7 +16,6 @@ import {
   updatedInPlace,
 } from './attempt.ts';
 import { type Breather, breather } from './contract.ts';
-import { matchesAnyGlob } from './feasible/glob.ts';
 import { allPools } from './place/candidates.ts';
 import { Placer } from './placer.ts';
 import { PlanBuilder } from './plan-builder.ts';

@@ -31,7 +31,6 @@ export { findMoves, type Move } from './explain/moves.ts';
 export type { ObstacleKind } from './explain/obstacles.ts';
 export { findRoom, type Room, type Shortage, type Way } from './explain/room.ts';
 export { csiRule } from './feasible/csi-use.ts';
-export { matchesAnyGlob } from './feasible/glob.ts';
 export { hasDevices } from './feasible/group-checks.ts';
 export { hostRequests, refuseVolumes } from './feasible/volume-use.ts';
 export { type Fleet, newFleet } from './fleet/fleet.ts';

@@ -4,7 +4,7 @@
 import { execFile } from 'node:child_process';
 import { readdir, readFile } from 'node:fs/promises';
 import { promisify } from 'node:util';
-import { AppError, type Logger } from '#base';
+import { AppError, Glob, type Logger } from '#base';
 import { boolField, readConfig, stringListField } from '../config/config-schema.ts';
 import type { PluginConfig } from '../driver-factory.ts';
 import { kernelCards, nvidiaCards } from './cards.ts';
@@ -86,13 +86,9 @@ export class DeviceScout implements DeviceSource {
 /** `/dev/ttyUSB*`: a device `dev/ttyUSB/ttyUSB` for each. */
 async function namedNodes({ list }: DeviceMachine, pattern: string): Promise<Device[]> {
   const folder = pattern.slice(0, pattern.lastIndexOf('/'));
-  const glob = pattern
-    .slice(folder.length + 1)
-    .split('*')
-    .map((part) => part.replace(/\W/g, '\\$&'));
-  const matches = new RegExp(`^${glob.join('.*')}$`);
+  const glob = new Glob(pattern.slice(folder.length + 1));
   return (await list(folder))
-    .filter((name) => matches.test(name))
+    .filter((name) => glob.matches(name))
     .sort()
     .map((id) => {
       const type = id.replace(/\d+$/, '');

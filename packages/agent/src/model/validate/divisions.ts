@@ -2,6 +2,7 @@
 // Validates namespaces and node pools, and checks jobs against their namespace's restrictions.
 
 import type { Job, Namespace, NodePool } from '@serai/api';
+import { matchesGlob } from '#base';
 import { ErrorList, quote } from './error-list.ts';
 
 /**
@@ -97,7 +98,8 @@ function refused(
   disabled: readonly string[] | null,
 ): string[] {
   const bad = used.filter(
-    (name) => disabled?.includes(name) || (listed(enabled) && !enabled?.some((each) => matches(each, name))),
+    (name) =>
+      disabled?.includes(name) || (listed(enabled) && !enabled?.some((each) => matchesGlob(each, name))),
   );
   return [...new Set(bad)].sort();
 }
@@ -114,26 +116,9 @@ export function allowsDriver({ Capabilities: capabilities }: Namespace, driver: 
 export function allowsPool(namespace: Namespace, pool: string): boolean {
   const { NodePoolConfiguration: config } = namespace;
   if (!config || pool === '') return true;
-  if (listed(config.Allowed)) return config.Allowed?.some((name) => matches(name, pool)) ?? false;
+  if (listed(config.Allowed)) return config.Allowed?.some((name) => matchesGlob(name, pool)) ?? false;
   // The built-in pool `all` contains the nodes of the denied pools.
-  return !config.Denied?.some((name) => pool === 'all' || matches(name, pool));
-}
-
-/** `gpu-*` matches every name that begins so. */
-function matches(pattern: string, name: string): boolean {
-  if (!pattern.includes('*')) return pattern === name;
-  const parts = pattern.split('*');
-  const first = parts[0] ?? '';
-  const last = parts.at(-1) ?? '';
-  if (name.length < first.length + last.length || !name.startsWith(first) || !name.endsWith(last))
-    return false;
-  let at = first.length;
-  for (const part of parts.slice(1, -1)) {
-    const found = name.indexOf(part, at);
-    if (found < 0 || found + part.length > name.length - last.length) return false;
-    at = found + part.length;
-  }
-  return true;
+  return !config.Denied?.some((name) => pool === 'all' || matchesGlob(name, pool));
 }
 
 function listed(names: readonly string[] | null | undefined): boolean {

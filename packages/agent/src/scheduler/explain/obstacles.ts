@@ -3,9 +3,9 @@
 // an operator needs them all.
 
 import type { Allocation, Job, Node, TaskGroup } from '@serai/api';
+import { matchesAnyGlob } from '#base';
 import { isUsable } from '#model';
 import type { NodeCheck } from '../feasible/constraint.ts';
-import { matchesAnyGlob } from '../feasible/glob.ts';
 import { groupChecks } from '../feasible/group-checks.ts';
 import { allPools } from '../place/candidates.ts';
 import type { GroupFit } from '../place/fit.ts';

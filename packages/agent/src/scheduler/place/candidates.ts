@@ -2,7 +2,7 @@
 // Nodes that may receive allocations of a job: ready, in its datacenters and its node pool.
 
 import type { Job } from '@serai/api';
-import { matchesAnyGlob } from '../feasible/glob.ts';
+import { matchesAnyGlob } from '#base';
 import type { Fleet } from '../fleet/fleet.ts';
 
 /** Name of the built-in pool that holds every node. */

@@ -2,6 +2,7 @@
 // The system scheduler, for system and sysbatch jobs: one allocation of each group on every feasible node.
 
 import type { Allocation, AllocMetric, DesiredUpdates, Job, Node, TaskGroup } from '@serai/api';
+import { matchesAnyGlob } from '#base';
 import { clientStatus, tasksUpdated } from '#model';
 import { preemptedAllocation, stoppedAllocation } from '../alloc-rows.ts';
 import {
@@ -13,7 +14,6 @@ import {
 } from '../attempt.ts';
 import { type Breather, breather } from '../contract.ts';
 import { evalStatus } from '../evaluations.ts';
-import { matchesAnyGlob } from '../feasible/glob.ts';
 import { allPools } from '../place/candidates.ts';
 import { settingsFor } from '../place/settings.ts';
 import { Placer } from '../placer.ts';

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Container names and labels, by which the driver finds its containers and other tools identify them.
 
-import { AppError } from '#base';
+import { AppError, matchesAnyGlob } from '#base';
 import type { TaskStart } from '../../contract.ts';
 import { holderName } from '../config/permissions.ts';
 
@@ -40,16 +40,7 @@ export function labelsOf(
   { own, extra }: { readonly own: Readonly<Record<string, string>>; readonly extra: readonly string[] },
 ): Record<string, string> {
   checkOwnLabels(own, task);
-  const wanted = extra.map(
-    (glob) =>
-      new RegExp(
-        `^${glob
-          .split('*')
-          .map((part) => part.replace(/\W/g, '\\$&'))
-          .join('.*')}$`,
-      ),
-  );
-  const added = Object.entries(extraLabels(task)).filter(([name]) => wanted.some((glob) => glob.test(name)));
+  const added = Object.entries(extraLabels(task)).filter(([name]) => matchesAnyGlob(extra, name));
   return {
     ...own,
     ...Object.fromEntries(added.map(([name, value]) => [prefix + name, value])),

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
 import type { Job, Node, Task, TaskGroup } from '@serai/api';
+import { matchesAnyGlob } from '#base';
 import { deniedWish, deviceKind, driverAdvice, driverWishes, isUsable } from '#model';
-import { hasDevices, matchesAnyGlob } from '#scheduler';
+import { hasDevices } from '#scheduler';
 import type { StateReader } from '#state';
 import type { AdmissionRule, Findings } from '../rule.ts';
 

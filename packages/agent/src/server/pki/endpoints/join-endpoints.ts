@@ -3,7 +3,7 @@
 // answer is the same; the log says what it was.
 
 import { Join_Claim, Join_Rejoin, zeroTime } from '@serai/api';
-import { AppError, Secret } from '#base';
+import { AppError, matchesGlob, Secret } from '#base';
 import { joinSecretHash, joinSecretMatches, machineProven, requestedKey, spkiId } from '#pki';
 import type { RpcContext } from '#rpc';
 import {
@@ -17,7 +17,6 @@ import {
 import { serverAddresses } from '../../cluster/self.ts';
 import type { ServerContext } from '../../context.ts';
 import { type Args, type Endpoint, endpoint, type Reply } from '../../core/endpoint.ts';
-import { globMatches } from './name-glob.ts';
 import { pkiOf } from './pki-of.ts';
 
 /** A node id, or a server id. */
@@ -116,7 +115,7 @@ function checkJoiner(token: JoinTokenRow, args: Args<typeof Join_Claim>): AppErr
     return new AppError('invalid', 'the name of the joiner has 1 to 128 printable characters without spaces');
   }
   if (!poolPattern.test(args.NodePool)) return new AppError('invalid', 'the node pool has a bad name');
-  if (token.NodeName !== '' && !globMatches(token.NodeName, args.NodeName)) {
+  if (token.NodeName !== '' && !matchesGlob(token.NodeName, args.NodeName)) {
     return new AppError(
       'denied',
       `the join token is for nodes named ${token.NodeName}, not ${args.NodeName}`,

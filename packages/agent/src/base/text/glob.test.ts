@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { matchesAnyGlob, matchesGlob } from './glob.ts';
+import { Glob, matchesAnyGlob, matchesGlob } from './glob.ts';
 
 test('a pattern without a star is the name itself', () => {
   assert.equal(matchesGlob('dc1', 'dc1'), true);
@@ -27,9 +27,28 @@ test('a star stands for any text', () => {
     ['*x*', 'axb', true],
     ['*xy*yz*', 'xyz', false],
     ['*xy*yz*', 'xyyz', true],
+    ['*ab*b', 'ab', false],
+    ['*ab*b', 'abb', true],
+    ['ab*ba', 'aba', false],
+    ['a*', 'a/b/c', true],
+    ['a*b', 'a\nb', true],
+    ['a?*', 'ab', false],
+    ['a?*', 'a?', true],
+    ['[ab]*', 'a', false],
+    ['a\\*', 'a*', false],
+    ['a\\*', 'a\\b', true],
+    ['a.*', 'ab', false],
+    ['A*', 'a', false],
   ];
   for (const [pattern, text, expected] of rows)
     assert.equal(matchesGlob(pattern, text), expected, `${pattern} ${text}`);
+});
+
+test('case is ignored only on request', () => {
+  assert.equal(new Glob('Job.*', { ignoreCase: true }).matches('jOB.register'), true);
+  assert.equal(new Glob('GET', { ignoreCase: true }).matches('get'), true);
+  assert.equal(new Glob('GET').matches('get'), false);
+  assert.equal(new Glob('').matches('a'), false);
 });
 
 test('many stars take no longer', () => {

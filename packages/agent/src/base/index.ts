@@ -19,6 +19,7 @@ export * from './metrics.ts';
 export * from './msgpack/index.ts';
 export * from './net/http-body.ts';
 export * from './net/http-client.ts';
+export * from './net/ip.ts';
 export * from './program/program-files.ts';
 export * from './random.ts';
 export * from './rate-limiter.ts';

@@ -2,10 +2,9 @@
 // Keeps published ports away from the node's own services. A port is published with a NAT rule, which needs no socket and
 // would silently take over the traffic of whatever listens there: the agent, sshd, or another namespace's task.
 
-import { SocketAddress } from 'node:net';
 import { endianness } from 'node:os';
 import type { AllocatedPortMapping } from '@serai/api';
-import { AppError } from '#base';
+import { AppError, formatIp, unmapIp } from '#base';
 import type { NetworkMachine } from './machine.ts';
 import { type HostPort, hostPorts } from './ports.ts';
 
@@ -36,12 +35,8 @@ export async function readListeners({ read }: Pick<NetworkMachine, 'read'>): Pro
 function addressOf(hex: string): string {
   const bytes = Buffer.from(hex, 'hex');
   if (endianness() === 'LE') bytes.swap32();
-  const isIpv4 = bytes.length === 4 || bytes.toString('hex').startsWith(`${'0'.repeat(20)}ffff`);
-  const significant = isIpv4 ? bytes.subarray(-4) : bytes;
-  if (significant.every((byte) => byte === 0)) return '';
-  if (isIpv4) return significant.join('.');
-  const address = bytes.toString('hex').replace(/.{4}(?!$)/g, '$&:');
-  return new SocketAddress({ address, family: 'ipv6' }).address;
+  const address = unmapIp(bytes);
+  return address.every((byte) => byte === 0) ? '' : formatIp(address);
 }
 
 /**

@@ -2,7 +2,7 @@
 // Consul's `http_config`: endpoints that are blocked entirely, and networks from which writes are allowed.
 
 import { AppError } from '#base';
-import { Networks } from '../dns/address.ts';
+import { Networks } from '../dns/networks.ts';
 
 export interface HttpAccessOptions {
   /** starts of paths that nobody gets, such as `/v1/agent` */

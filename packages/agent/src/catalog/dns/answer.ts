@@ -2,9 +2,8 @@
 // Resolves a DNS query to its records. The catalog, settings, time and randomness are passed in.
 
 import type { CatalogInstance, CatalogNode } from '@serai/api';
-import { AppError, type Random } from '#base';
+import { AppError, parseIp, type Random } from '#base';
 import type { Answer, CatalogSource, ReadOptions } from '../source.ts';
-import { parseAddress } from './address.ts';
 import { type Lookup, lookupOf } from './lookup.ts';
 import {
   addressesOf,
@@ -138,7 +137,7 @@ class Answering {
     if (!found) return undefined;
     const { name, type } = this.#question;
     const ttl = settings.nodeTtl;
-    const address = parseAddress(found.node.Address);
+    const address = parseIp(found.node.Address);
     const texts =
       this.#wants(recordType.txt) || settings.nodeMetaText ? textRecords(name, found.node, ttl) : [];
     if (type === recordType.txt) return { answers: texts };
@@ -222,7 +221,7 @@ class Answering {
     const { name } = this.#question;
     const servers = nodes.flatMap((node) => {
       const target = nodeName(node.Node, zone);
-      const address = parseAddress(node.Address);
+      const address = parseIp(node.Address);
       if (!target || !address) return [];
       const server: NameRecord = { kind: 'name', name, ttl: 0, type: recordType.ns, target };
       return [{ server, address: addressRecord(target, address, 0) }];

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Parses a DNS name into a catalog lookup. Pure.
 
-import { formatAddress } from './address.ts';
+import { formatIp } from '#base';
 import { type Name, recordType } from './wire/message.ts';
 
 /** The catalog lookup that a DNS name stands for. A `datacenter` of '' means the local one. */
@@ -142,5 +142,5 @@ function reverseAddress(labels: readonly string[]): string | undefined {
       : undefined;
   if (family !== 'ip6' || digits.length !== 32 || !digits.every((each) => /^[0-9a-f]$/.test(each)))
     return undefined;
-  return formatAddress(Buffer.from(digits.join(''), 'hex'));
+  return formatIp(Buffer.from(digits.join(''), 'hex'), { expanded: true });
 }

@@ -2,7 +2,7 @@
 // Instances and nodes as records: pure.
 
 import type { CatalogInstance, CatalogNode } from '@serai/api';
-import { parseAddress } from './address.ts';
+import { parseIp } from '#base';
 import type { DnsSettings } from './settings.ts';
 import { nameOf } from './wire/encode.ts';
 import {
@@ -61,7 +61,7 @@ export function addressesOf(
     const text = addressOf(instance);
     if (seen.has(text)) continue;
     seen.add(text);
-    const bytes = parseAddress(text);
+    const bytes = parseIp(text);
     if (!bytes) {
       alias ??= aliasRecord(as.name, text, as.ttl);
       continue;
@@ -129,7 +129,7 @@ function targetOf(
 ): { readonly name: Name; readonly address?: Uint8Array } | undefined {
   const { Service, Node } = instance;
   const text = addressOf(instance);
-  const address = parseAddress(text);
+  const address = parseIp(text);
   if (!address) {
     const name = nameOf(text);
     return name && name.length > 0 ? { name } : undefined;

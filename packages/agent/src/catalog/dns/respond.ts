@@ -3,10 +3,10 @@
 
 import { type Clock, type Logger, type Random, RateLimiter, TurnBudget } from '#base';
 import type { CatalogSource } from '../source.ts';
-import { Networks } from './address.ts';
 import { answerQuestion } from './answer.ts';
 import { emptyAnswer, encodeFitting, plainUdpBytes, type Way } from './fit.ts';
 import { LiveReads } from './live-reads.ts';
+import { Networks } from './networks.ts';
 import { type RecursorOptions, Recursors } from './recursors.ts';
 import { RememberedAnswers } from './remembered.ts';
 import { ReverseNames } from './reverse-names.ts';

@@ -2,9 +2,8 @@
 // Reverse DNS lookups of nodes and services. The catalog has no index by address, so a table is built and cached, since
 // a busy machine's logs can look up thousands of addresses.
 
-import type { Clock } from '#base';
+import { type Clock, formatIp, parseIp } from '#base';
 import type { CatalogSource, ReadOptions } from '../source.ts';
-import { formatAddress, parseAddress } from './address.ts';
 
 /** Maximum age in milliseconds of the reverse DNS lookup table. An older table is rebuilt. */
 export const maxReverseAgeMs = 5_000;
@@ -34,7 +33,7 @@ export class ReverseNames {
     this.#clock = dependencies.clock;
   }
 
-  /** @param address as `formatAddress` writes it */
+  /** @param address in the expanded form of `formatIp` */
   async find(address: string, options: ReadOptions): Promise<ReverseName | undefined> {
     const nowMs = this.#clock.monotonicMs();
     let table = this.#table;
@@ -71,6 +70,6 @@ export class ReverseNames {
 }
 
 function keyOf(address: string): string | undefined {
-  const bytes = parseAddress(address);
-  return bytes && formatAddress(bytes);
+  const bytes = parseIp(address);
+  return bytes && formatIp(bytes, { expanded: true });
 }

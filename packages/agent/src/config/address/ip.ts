@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
 // Kinds of IP addresses.
 
-import { BlockList, isIP } from 'node:net';
+import { isIP } from 'node:net';
+import { cidrContains, parseCidr, parseIp } from '#base';
 
 type Family = 'ipv4' | 'ipv6';
 
@@ -9,23 +10,6 @@ export function familyOf(address: string): Family | undefined {
   const version = isIP(address);
   return version === 4 ? 'ipv4' : version === 6 ? 'ipv6' : undefined;
 }
-
-function listOf(...networks: readonly string[]): BlockList {
-  const list = new BlockList();
-  for (const network of networks) addNetwork(list, network);
-  return list;
-}
-
-function addNetwork(list: BlockList, network: string): boolean {
-  const [address = '', prefix = ''] = network.split('/');
-  const family = familyOf(address);
-  if (!family || !/^\d{1,3}$/.test(prefix) || Number(prefix) > (family === 'ipv4' ? 32 : 128)) return false;
-  list.addSubnet(address, Number(prefix), family);
-  return true;
-}
-
-let privateList: BlockList | undefined;
-let linkLocalList: BlockList | undefined;
 
 /**
  * Private networks (RFC 1918, RFC 6598, unique local IPv6) and those that RFC 6890 sets aside for documentation and
@@ -46,13 +30,11 @@ const privateNetworks = [
 ];
 
 export function isPrivate(address: string): boolean {
-  privateList ??= listOf(...privateNetworks);
-  return contains(privateList, address);
+  return privateNetworks.some((network) => inNetwork(address, network));
 }
 
 export function isLinkLocal(address: string): boolean {
-  linkLocalList ??= listOf('169.254.0.0/16', 'fe80::/10');
-  return contains(linkLocalList, address);
+  return ['169.254.0.0/16', 'fe80::/10'].some((network) => inNetwork(address, network));
 }
 
 export function isLoopback(address: string): boolean {
@@ -70,18 +52,15 @@ export function isPublic(address: string): boolean {
 
 /** Whether a string is a network in CIDR notation of the given IP family. */
 export function isNetwork(text: string, family: Family): boolean {
-  return familyOf(text.split('/')[0] ?? '') === family && addNetwork(new BlockList(), text);
+  return familyOf(text.split('/')[0] ?? '') === family && parseCidr(text) !== undefined;
 }
 
 /** Whether an IP address is in a network. Returns undefined if the network is not in CIDR notation. */
 export function inNetwork(address: string, network: string): boolean | undefined {
-  const list = new BlockList();
-  return addNetwork(list, network) ? contains(list, address) : undefined;
-}
-
-function contains(list: BlockList, address: string): boolean {
-  const family = familyOf(address);
-  return family !== undefined && list.check(address, family);
+  const cidr = parseCidr(network);
+  if (!cidr) return undefined;
+  const bytes = parseIp(address);
+  return bytes !== undefined && cidrContains(cidr, bytes, { mapIpv4: true });
 }
 
 /** Formats a host and port as `host:port`, with brackets around an IPv6 address. */

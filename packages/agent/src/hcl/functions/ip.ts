@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // cidrhost cidrnetmask cidrsubnet cidrsubnets, for IPv4 and IPv6.
 
-import { isIPv4, isIPv6 } from 'node:net';
+import { formatIp, parseCidr } from '#base';
 import type { Value } from '../value/value.ts';
 import { define, defineVariadic, number, text } from './define.ts';
 import { ArgumentError, FunctionError, type FunctionSpec } from './spec.ts';
@@ -43,36 +43,17 @@ function wholeAt(values: readonly Value[], index: number): number {
 }
 
 function parseNetwork(value: string): Network {
-  const match = /^([^/]+)\/(\d{1,3})$/.exec(value);
-  const address = match?.[1] ?? '';
-  const width = isIPv4(address) ? 32 : isIPv6(address) && !address.includes('%') ? 128 : 0;
-  const prefix = Number(match?.[2]);
-  if (width === 0 || prefix > width) {
+  const cidr = value.includes('%') ? undefined : parseCidr(value);
+  if (!cidr) {
     throw new ArgumentError(
       0,
       `invalid CIDR expression: ${JSON.stringify(value.slice(0, 64))}, e.g. 10.0.0.0/8`,
     );
   }
-  const bits = width === 32 ? ipv4Bits(address) : ipv6Bits(address);
+  const { address, prefix } = cidr;
+  const width = address.length * 8;
+  const bits = address.reduce((sum, byte) => (sum << 8n) | BigInt(byte), 0n);
   return { base: bits & maskOf(prefix, width), prefix, width };
-}
-
-function ipv4Bits(address: string): bigint {
-  return address.split('.').reduce((bits, part) => (bits << 8n) | BigInt(part), 0n);
-}
-
-function ipv6Bits(address: string): bigint {
-  let full = address;
-  const dotted = /^(.*:)(\d+\.\d+\.\d+\.\d+)$/.exec(address);
-  if (dotted) {
-    const bits = ipv4Bits(dotted[2] ?? '');
-    full = `${dotted[1]}${(bits >> 16n).toString(16)}:${(bits & 0xffffn).toString(16)}`;
-  }
-  const [head = '', tail] = full.split('::');
-  const left = head === '' ? [] : head.split(':');
-  const right = tail === undefined || tail === '' ? [] : tail.split(':');
-  const zeros = Array.from({ length: 8 - left.length - right.length }, () => '0');
-  return [...left, ...zeros, ...right].reduce((bits, part) => (bits << 16n) | BigInt(`0x${part}`), 0n);
 }
 
 function maskOf(prefix: number, width: number): bigint {
@@ -134,19 +115,5 @@ function printNetwork(network: Network): string {
 }
 
 function printAddress(bits: bigint, width: number): string {
-  if (width === 32) return [24n, 16n, 8n, 0n].map((shift) => String((bits >> shift) & 0xffn)).join('.');
-  const groups = Array.from({ length: 8 }, (_, i) => ((bits >> BigInt(112 - 16 * i)) & 0xffffn).toString(16));
-  return compress(groups);
-}
-
-/** The longest run of at least two zero groups becomes "::". */
-function compress(groups: readonly string[]): string {
-  let best = { start: 0, length: 0 };
-  for (let start = 0; start < groups.length; start++) {
-    let length = 0;
-    while (groups[start + length] === '0') length++;
-    if (length > best.length) best = { start, length };
-  }
-  if (best.length < 2) return groups.join(':');
-  return `${groups.slice(0, best.start).join(':')}::${groups.slice(best.start + best.length).join(':')}`;
+  return formatIp(Buffer.from(bits.toString(16).padStart(width / 4, '0'), 'hex'));
 }

@@ -17,6 +17,7 @@ test('an address has one budget, whatever it asks; so has a network of version 6
     ['192.0.2.1', '::ffff:192.0.2.1'],
     ['2001:db8:1:2::1', '2001:db8:1:2:ffff::9'],
     ['2001:db8::1', '2001:db8::2'],
+    ['2001::4:5:6:7:8', '2001:0:0:4::1'],
   ] as const) {
     const rates = make();
     rates.ofAddress(one, 'write');

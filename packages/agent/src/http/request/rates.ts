@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
 // Rate limits for HTTP requests, per token and per IP address.
 
-import { isIPv6 } from 'node:net';
 import type { Security } from '@serai/api';
-import { type Clock, type Metrics, RateLimiter, rateCosts, tooMany } from '#base';
+import { type Clock, formatIp, type Metrics, parseIp, RateLimiter, rateCosts, tooMany } from '#base';
 import type { Identity } from '../doors.ts';
 
 type RateClass = Security['rate'];
@@ -67,10 +66,6 @@ export class Rates {
 function networkOf(address: string): string | undefined {
   const plain = address.startsWith('::ffff:') ? address.slice('::ffff:'.length) : address;
   if (plain === '' || plain === '::1' || plain.startsWith('127.')) return undefined;
-  if (!isIPv6(plain)) return plain;
-  const [head = '', tail] = plain.split('::');
-  const groups = head.split(':').filter((group) => group !== '');
-  // A "::" within the first half stands for zeros there.
-  while (tail !== undefined && groups.length < 4) groups.push('0');
-  return groups.slice(0, 4).join(':');
+  const bytes = plain.includes(':') ? parseIp(plain) : undefined;
+  return bytes ? formatIp(bytes, { expanded: true }).split(':', 4).join(':') : plain;
 }

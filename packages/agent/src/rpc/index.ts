@@ -26,5 +26,12 @@ export { Router } from './router.ts';
 export { JoinLimiter, maxJoinConnections, maxJoinFailures } from './server/join-limiter.ts';
 export { RpcListener, type RpcListenerOptions } from './server/rpc-listener.ts';
 export { frameError, payloads } from './stream-failure.ts';
-export { connectionError, connectionFailure, fromWireText, leavingText, toWireText } from './wire-error.ts';
+export {
+  connectionError,
+  connectionFailure,
+  fromWireText,
+  hasReason,
+  leavingText,
+  toWireText,
+} from './wire-error.ts';
 export { defaultYamuxLimits, type YamuxLimits } from './yamux/limits.ts';

@@ -2,7 +2,14 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { AppError } from '#base';
-import { connectionError, connectionFailure, fromWireText, toWireText } from './wire-error.ts';
+import {
+  connectionError,
+  connectionFailure,
+  type ErrorReason,
+  fromWireText,
+  hasReason,
+  toWireText,
+} from './wire-error.ts';
 
 test('a status travels at the start of the text', () => {
   assert.equal(toWireText(new AppError('not-found', 'job not found')), 'RPC Error:: 404,job not found');
@@ -49,4 +56,20 @@ test('connection errors say whether the call may have been received', () => {
   assert.equal(connectionFailure(connectionError('lost', 'EOF')), 'lost');
   assert.equal(connectionFailure(new AppError('unavailable', 'No cluster leader')), undefined);
   assert.equal(connectionFailure(new Error('EOF')), undefined);
+});
+
+test('a reason survives forwarding and is not confused with a similar one', () => {
+  const rows: [AppError, ErrorReason][] = [
+    [new AppError('unavailable', 'No cluster leader'), 'no-leader'],
+    [new AppError('not-found', 'node not found', { status: 500 }), 'node-not-found'],
+    [new AppError('not-found', 'service registration not found'), 'service-not-found'],
+    [new AppError('internal', 'service registration not found'), 'service-not-found'],
+    [new AppError('denied', 'ACL token not found'), 'token-not-found'],
+    [new AppError('denied', 'token does not exist: ACL not found'), 'consul-acl-not-found'],
+  ];
+  const hop = (error: AppError): AppError => fromWireText(toWireText(error), { hop: true });
+  for (const [error, expected] of rows)
+    for (const seen of [error, hop(hop(error))])
+      for (const [, reason] of rows)
+        assert.equal(hasReason(seen, reason), reason === expected, `${seen.message}: ${reason}`);
 });

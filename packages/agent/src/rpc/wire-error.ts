@@ -2,6 +2,7 @@
 // Converts between AppError and RPC error strings. An HTTP status is preserved as the prefix `RPC Error::
 // <status>,<message>`.
 
+import { heldByOther } from '@serai/api';
 import { AppError, type ErrorCode } from '#base';
 
 const codedPrefix = 'RPC Error:: ';
@@ -22,21 +23,48 @@ const codeOfStatus: Readonly<Record<number, ErrorCode>> = {
 /** The error with which a stopping server ends its blocking queries. They can be retried on any other server. */
 export const leavingText = 'this server is stopping';
 
-/** Texts without a status whose meaning a caller must still be able to tell. Matched anywhere in the text. */
-const knownTexts: readonly (readonly [string, ErrorCode])[] = [
-  ['No cluster leader', 'unavailable'],
-  ['Not ready to serve consistent reads', 'unavailable'],
-  ['No path to region', 'unavailable'],
-  [leavingText, 'unavailable'],
-  ['No path to node', 'not-found'],
-  ["rpc: can't find", 'unsupported'],
-  ['Unknown rpc method', 'unsupported'],
-];
-/** Nomad's HTTP layer looks at the end of the text for these. */
-const knownEndings: readonly (readonly [string, ErrorCode])[] = [
-  ['Permission denied', 'denied'],
-  ['ACL token not found', 'denied'],
-  ['ACL token expired', 'denied'],
+/**
+ * The failures that callers tell apart, each with the text that identifies it. The wire has no field for a reason, and
+ * each hop may add a prefix. Nomad's and Consul's agents and tools match these texts too, so they must not change.
+ */
+const reasonTexts = {
+  'no-leader': /No cluster leader/,
+  'not-ready': /Not ready to serve consistent reads/,
+  'no-path-to-region': /No path to region/,
+  'no-path-to-datacenter': /No path to datacenter/,
+  'no-path-to-node': /No path to node/,
+  'server-stopping': new RegExp(leavingText),
+  'dial-failed': /failed to get conn/,
+  'connection-refused': /ECONNREFUSED/,
+  'unknown-method': /rpc: can't find|Unknown rpc method/,
+  'permission-denied': /Permission denied/,
+  'token-not-found': /ACL token not found/,
+  'consul-acl-not-found': /ACL not found/,
+  'node-not-found': /node not found/i,
+  'node-secret-mismatch': /node secret ID does not match/i,
+  'node-identity-in-use': new RegExp(heldByOther),
+  'service-not-found': /service registration not found/,
+  'csi-plugin-failed': /^CSI plugin/,
+} as const;
+
+export type ErrorReason = keyof typeof reasonTexts;
+
+/** Whether the error has one of the reasons. Works alike for errors from a peer and from a server in this process. */
+export function hasReason(error: unknown, ...reasons: readonly ErrorReason[]): boolean {
+  const { message } = AppError.from(error);
+  return reasons.some((reason) => reasonTexts[reason].test(message));
+}
+
+/** The codes of errors that arrive without a status. The first match applies. */
+const codeOfText: readonly (readonly [RegExp, ErrorCode])[] = [
+  [reasonTexts['no-leader'], 'unavailable'],
+  [reasonTexts['not-ready'], 'unavailable'],
+  [reasonTexts['no-path-to-region'], 'unavailable'],
+  [reasonTexts['server-stopping'], 'unavailable'],
+  [reasonTexts['no-path-to-node'], 'not-found'],
+  [reasonTexts['unknown-method'], 'unsupported'],
+  // Nomad's HTTP layer matches these at the end of the text only.
+  [/(Permission denied|ACL token not found|ACL token expired)$/, 'denied'],
 ];
 
 export function codeForStatus(status: number): ErrorCode {
@@ -79,8 +107,7 @@ export function fromWireText(text: string, options: { hop?: boolean } = {}): App
     return new AppError(codeForStatus(status), message, { status, context });
   }
   const message = options.hop ? hopPrefix + text : text;
-  const known =
-    knownTexts.find(([part]) => text.includes(part)) ?? knownEndings.find(([end]) => text.endsWith(end));
+  const known = codeOfText.find(([pattern]) => pattern.test(text));
   return new AppError(known?.[1] ?? 'internal', message);
 }
 
@@ -106,14 +133,10 @@ export function connectionFailure(error: unknown): 'dial' | 'lost' | undefined {
   return kind === 'dial' || kind === 'lost' ? kind : undefined;
 }
 
-export function isLeaving(error: AppError): boolean {
-  return error.message.includes(leavingText);
-}
-
 /**
  * Whether a server failed to forward a call because it could not reach the target. Nothing was sent there, so another
  * server can be tried.
  */
 export function isStranded(error: AppError): boolean {
-  return connectionFailure(error) === undefined && error.message.includes('failed to get conn');
+  return connectionFailure(error) === undefined && hasReason(error, 'dial-failed');
 }

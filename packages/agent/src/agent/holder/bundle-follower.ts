@@ -5,7 +5,7 @@
 import { make, Pki_Bundle, type TrustBundle } from '@serai/api';
 import { AppError, backoffMs, type Clock, type Logger, type Random, TaskSet, withJitter } from '#base';
 import { revokedBy, type TlsStore } from '#pki';
-import type { RpcCaller } from '#rpc';
+import { hasReason, type RpcCaller } from '#rpc';
 
 export interface BundleFollowerDependencies {
   readonly rpc: RpcCaller;
@@ -72,7 +72,7 @@ export class BundleFollower {
         if (signal.aborted) return;
         const error = AppError.from(caught);
         failures += 1;
-        const unknown = error.code === 'unsupported' || /can't find (service|method)/.test(error.message);
+        const unknown = error.code === 'unsupported' || hasReason(error, 'unknown-method');
         const delayMs = unknown
           ? unknownRetryMs
           : backoffMs({ minMs: minRetryMs, maxMs: maxRetryMs }, failures);

@@ -13,7 +13,7 @@ import {
   type WriteRequest,
 } from '@serai/api';
 import { AppError, type Clock, type Logger, TaskSet } from '#base';
-import type { RpcCaller } from '#rpc';
+import { hasReason, type RpcCaller } from '#rpc';
 
 /** Interval in milliseconds between full catalog syncs. */
 export const repeatAfterMs = 60_000;
@@ -276,8 +276,9 @@ export class CatalogSync {
 }
 
 function isRefusal(error: unknown): boolean {
-  const { code, message } = AppError.from(error);
-  return code === 'denied' || /Permission denied|ACL not found/.test(message);
+  return (
+    AppError.from(error).code === 'denied' || hasReason(error, 'permission-denied', 'consul-acl-not-found')
+  );
 }
 
 function keyOf(kind: 'service' | 'check', id: string): string {

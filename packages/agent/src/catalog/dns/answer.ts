@@ -3,6 +3,7 @@
 
 import type { CatalogInstance, CatalogNode } from '@serai/api';
 import { AppError, parseIp, type Random } from '#base';
+import { hasReason } from '#rpc';
 import type { Answer, CatalogSource, ReadOptions } from '../source.ts';
 import { type Lookup, lookupOf } from './lookup.ts';
 import {
@@ -84,9 +85,9 @@ class Answering {
     try {
       found = await this.#find(this.#lookup);
     } catch (error) {
-      const { code, message } = AppError.from(error);
+      const { code } = AppError.from(error);
       // Who may not see it is told that there is nothing.
-      if (code !== 'denied' && code !== 'not-found' && !message.includes('No path to datacenter'))
+      if (code !== 'denied' && code !== 'not-found' && !hasReason(error, 'no-path-to-datacenter'))
         return {
           code: responseCode.serverFailure,
           answers: [],

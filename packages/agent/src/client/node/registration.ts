@@ -4,9 +4,9 @@
 //   register (until it works) → heartbeat at the TTL the servers give … → node not found: register again
 
 import type { Node, NodeUpdateResponse } from '@serai/api';
-import { heldByOther, instanceAttribute, make, Node_Register, Node_UpdateStatus } from '@serai/api';
+import { instanceAttribute, make, Node_Register, Node_UpdateStatus } from '@serai/api';
 import { AppError, type Clock, type Logger, type Metrics, type Random, TaskSet } from '#base';
-import type { RpcCaller } from '#rpc';
+import { hasReason, type RpcCaller } from '#rpc';
 import { Notifier } from '../notifier.ts';
 import { devRetryMs, firstHeartbeatMs, heartbeatRetryMs, retryBackoffMs, retryMs, spread } from './retry.ts';
 
@@ -212,8 +212,8 @@ export class Registration {
     } catch (error) {
       if (signal.aborted) throw error;
       const failure = AppError.from(error);
-      if (failure.message.includes(heldByOther)) return this.#refused(failure);
-      if (failure.message.includes('Permission denied')) this.#known = false;
+      if (hasReason(failure, 'node-identity-in-use')) return this.#refused(failure);
+      if (hasReason(failure, 'permission-denied')) this.#known = false;
       else this.#dirty = this.#registered;
       log.warn('node registration failed', { error: failure.message });
       this.#failures += 1;
@@ -274,7 +274,7 @@ export class Registration {
       metrics.incr('nomad.client.rpc.request_error');
       log.warn('heartbeat failed', { error: failure.message });
       // registering again says whether the other one is still there
-      if (/node not found/i.test(failure.message) || failure.message.includes(heldByOther)) {
+      if (hasReason(failure, 'node-not-found', 'node-identity-in-use')) {
         this.#registered = false;
         return 0;
       }

@@ -134,6 +134,16 @@ test('waiting for a removal ends with it, or with the caller', async (t) => {
   assert.equal(server.services.size, 0);
 });
 
+test('a removal that fails with "ACL token not found" is retried', async (t) => {
+  const { server, sync, until } = await setUp(t);
+  sync.set(alloc.ID, [one('a')]);
+  await until(() => server.services.size === 1);
+  server.failures.set('ServiceRegistration.DeleteByID', [new AppError('denied', 'ACL token not found')]);
+  sync.set(alloc.ID, []);
+  await until(() => server.services.size === 0);
+  assert.equal(server.serviceCalls.filter((call) => call.startsWith('-')).length, 1);
+});
+
 test('servers that refuse a removal are not asked for ever', async (t) => {
   const { clock, server, sync, until } = await setUp(t);
   sync.set(alloc.ID, [one('a')]);

@@ -9,7 +9,7 @@ import {
   ServiceRegistration_Upsert,
 } from '@serai/api';
 import { AppError, type Clock, type Logger, type Random, TaskSet } from '#base';
-import type { RpcCaller } from '#rpc';
+import { hasReason, type RpcCaller } from '#rpc';
 import { reportTimeoutMs, retryBackoffMs, retryMs, spread } from '../node/retry.ts';
 import { Notifier } from '../notifier.ts';
 
@@ -201,8 +201,9 @@ export class RegistrationSync {
     } catch (error) {
       const failure = AppError.from(error);
       // the servers remove those of ended allocations themselves
-      if (failure.message.includes('not found') && !signal.aborted) return;
-      if (signal.aborted || !isRefusal(failure)) throw error;
+      if (hasReason(failure, 'service-not-found') && !signal.aborted) return;
+      // The servers do not know this node's secret until it has registered again, so that refusal is retried.
+      if (signal.aborted || !isRefusal(failure) || hasReason(failure, 'token-not-found')) throw error;
       this.#deps.log.error('the servers refuse to remove a service', { service: ID, error: failure.message });
     }
   }

@@ -4,7 +4,7 @@
 import type { Allocation } from '@serai/api';
 import { Alloc_GetAllocs, make, Node_GetClientAllocs } from '@serai/api';
 import { AppError, type Clock, type Logger, type Random, TaskSet } from '#base';
-import type { RpcCaller } from '#rpc';
+import { hasReason, type RpcCaller } from '#rpc';
 import { type AllocDiff, diffAllocs, hasOlder } from '../alloc-diff.ts';
 import { devRetryMs, retryBackoffMs, retryMs, spread } from '../node/retry.ts';
 
@@ -174,8 +174,7 @@ export class AllocWatcher {
   }
 
   #failed(error: AppError): void {
-    const text = error.message.toLowerCase();
-    if (text.includes('node secret id does not match') || text.includes('node not found')) {
+    if (hasReason(error, 'node-secret-mismatch', 'node-not-found')) {
       this.#deps.onForgotten();
       return;
     }

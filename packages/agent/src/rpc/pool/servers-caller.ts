@@ -13,7 +13,7 @@ import {
 import { AppError, type Clock, type Logger, type Random, TaskSet } from '#base';
 import type { CallOptions, RpcCaller, RpcStream } from '../caller.ts';
 import { isSilence, probeSlowness } from '../wire/silence-watch.ts';
-import { connectionFailure, isLeaving, isStranded } from '../wire-error.ts';
+import { connectionFailure, hasReason, isStranded } from '../wire-error.ts';
 import type { ConnectionPool } from './connection-pool.ts';
 import { Patience } from './patience.ts';
 import { ServerList } from './server-list.ts';
@@ -191,9 +191,9 @@ export class ServersCaller implements RpcCaller {
   /** Whether to try again: at once on the next server, after a pause, or not. */
   #failed({ method, server, movable, patienceMs }: Try, error: AppError): 'now' | 'pause' | undefined {
     const connection = connectionFailure(error);
-    const noLeader = error.message.includes('No cluster leader');
+    const noLeader = hasReason(error, 'no-leader');
     const stranded = isStranded(error);
-    const leaves = movable && isLeaving(error);
+    const leaves = movable && hasReason(error, 'server-stopping');
     const isLate = patienceMs !== undefined && error.code === 'timeout';
     if (!connection && !noLeader && !stranded && !leaves && !isLate) return undefined;
     this.#dependencies.log.debug('rpc to server failed', { server, method: method.name, error });

@@ -14,7 +14,7 @@ import {
 import { wasNotRecorded } from '#audit';
 import { AppError, type Clock, type Logger, type Metrics, type Random } from '#base';
 import { type Engine, isShared } from '#engine';
-import { connectionError, connectionFailure, type NodeConnections, type RpcStream } from '#rpc';
+import { connectionError, connectionFailure, hasReason, type NodeConnections, type RpcStream } from '#rpc';
 import { type StateStore, wasNotWritten } from '#state';
 import type { IncomingCall } from '../authz/incoming-call.ts';
 import { tokenBehind } from '../authz/session-secret.ts';
@@ -396,7 +396,7 @@ export class RegionServers {
 /** Nothing was done, or doing it again changes nothing. */
 function mayTryAgain(method: RpcMethod, error: unknown): boolean {
   if (wasNotWritten(error) || wasNotRecorded(error) || connectionFailure(error) === 'dial') return true;
-  if (AppError.from(error).message.includes('No cluster leader')) return true;
+  if (hasReason(error, 'no-leader')) return true;
   return connectionFailure(error) === 'lost' && method.access.repeatable === true;
 }
 

@@ -6,7 +6,7 @@
 import { make, parseDuration, Status_Leader, Status_RaftStats } from '@serai/api';
 import { AppError, type Clock, type Logger, TaskSet } from '#base';
 import type { Engine } from '#engine';
-import { deadline } from '#rpc';
+import { deadline, hasReason } from '#rpc';
 import { lastLeader, type StateStore } from '#state';
 import type { Peer } from '../peers.ts';
 import type { ServerCalls } from '../server-calls.ts';
@@ -188,7 +188,7 @@ export class LeaderContact {
       if (signal.aborted || isAnswered) return;
       log.debug('leader does not answer', { leader: leader.name, error });
       this.#unanswered += 1;
-      if (AppError.from(error).message.includes('ECONNREFUSED')) return await this.#with.onGone(leader);
+      if (hasReason(error, 'connection-refused')) return await this.#with.onGone(leader);
     }
     const nowMs = clock.monotonicMs();
     const changes = this.recentChanges;

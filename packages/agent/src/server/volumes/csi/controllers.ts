@@ -4,6 +4,7 @@
 import { make, type RpcMethod } from '@serai/api';
 import { AppError } from '#base';
 import { hasCsiController } from '#model';
+import { hasReason } from '#rpc';
 import { callNode } from '../../cluster/to-node.ts';
 import type { ServerContext } from '../../context.ts';
 import type { Args, Reply } from '../../core/endpoint.ts';
@@ -50,7 +51,7 @@ export async function askController<M extends RpcMethod>(
     } catch (error) {
       failure = AppError.from(error);
       // What the plugin says counts. Another one may be reached where this one can't.
-      if (failure.message.startsWith('CSI plugin') || of.signal.aborted) break;
+      if (hasReason(failure, 'csi-plugin-failed') || of.signal.aborted) break;
     }
   }
   throw failure;

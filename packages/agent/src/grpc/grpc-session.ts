@@ -324,8 +324,9 @@ function addressOf({
   defaultPort,
 }: SessionOptions): { host: string; port: number } | { path: string } {
   if (endpoint.startsWith('unix:')) return { path: endpoint.slice('unix:'.length) };
-  const { hostname, port, protocol } = new URL(endpoint);
-  const fallback = defaultPort ?? (protocol === 'https:' ? 443 : 80);
+  // With an unknown scheme, URL keeps a port that is the default of http or https.
+  const { hostname, port } = new URL(endpoint.replace(/^https?:/, 'grpc:'));
+  const fallback = defaultPort ?? (endpoint.startsWith('https:') ? 443 : 80);
   return { host: hostname.replace(/^\[|\]$/g, ''), port: Number(port === '' ? fallback : port) };
 }
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // The configuration that an agent runs with, as opposed to what its files say now.
 
-import { AppError } from '#base';
+import type { AppError } from '#base';
 import type { CompiledConfig } from '#config';
 import type { AgentOptions } from '../options.ts';
 import { type PendingChanges, pendingChanges, reloadedConfig } from './reloadable.ts';
@@ -51,7 +51,11 @@ export class RunningConfig {
   plan(): ReloadPlan {
     const source = this.#source;
     const running = this.#config;
-    if (!source || !running) throw new AppError('unsupported', 'this agent has no configuration to reload');
+    if (!source || !running) {
+      // An agent that was built from options alone applies them again, which rereads its certificates.
+      const options = this.#options;
+      return { options, configured: options, warnings: [], reload: [], restart: [], commit: () => {} };
+    }
     const { config: next, warnings } = source.read();
     const config = reloadedConfig(running, next);
     // A temporary data directory has a random name, which must not be chosen again.

@@ -70,7 +70,8 @@ export class Evictor {
       if (nextMeasureMs === undefined)
         this.#log.warn('the disk of the allocation directory is almost full', {
           path: allocDir,
-          resource: pressure.resource, free: pressure.free,
+          resource: pressure.resource,
+          free: pressure.free,
         });
       else if (startedMs < nextMeasureMs) continue;
       await this.#relieve(signal);

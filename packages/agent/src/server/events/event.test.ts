@@ -232,7 +232,9 @@ test('services come and go in the same words, whatever write does it', () => {
 
 test('every operation that has a type is one that the server runs', () => {
   const server = new URL('../', import.meta.url);
-  const text = globSync('{allocs,deployments,evals,jobs,leader,node-pools,nodes,services}/**/*.ts', { cwd: server })
+  const text = globSync('{allocs,deployments,evals,jobs,leader,node-pools,nodes,services}/**/*.ts', {
+    cwd: server,
+  })
     .map((path) => readFileSync(new URL(path, server), 'utf8'))
     .join('\n');
   assert.deepEqual(

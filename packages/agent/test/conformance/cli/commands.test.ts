@@ -187,6 +187,7 @@ const ours: Readonly<Record<string, string>> = {
       'status -plugin-id',
     ].map((flag) => [`volume ${flag}`, 'Nomad 1.10']),
   ),
+  'agent -allow-security-downgrade': 'opens secured data without ACLs or TLS, which Nomad does unasked',
   'tls migrate': 'the steps of a guide as one command',
   'sentinel apply -enforcement-level': 'guides write it so',
   'sentinel apply -builtin': 'policies that come with the program',

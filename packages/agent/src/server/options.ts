@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: MPL-2.0
 // What the composition root hands to a server.
 
-import type { AgentFacts, AgentTlsStatus, SchedulerConfiguration, Trouble } from '@serai/api';
+import type { AgentFacts, AgentTlsStatus, Trouble } from '@serai/api';
 import type { Auditor, LoggedCall } from '#audit';
-import type { Clock, Logger, Metrics, Random, Secret } from '#base';
+import type { Clock, Logger, Metrics, Random } from '#base';
 import type { Engine } from '#engine';
 import type { TlsStore } from '#pki';
 import type { AgentInsight, YamuxLimits } from '#rpc';
@@ -12,99 +12,24 @@ import type { CatalogAclOptions } from './catalog/acl/catalog-authority.ts';
 import type { ServerGossip } from './cluster/gossip-view.ts';
 import type { Peers } from './cluster/peers.ts';
 import type { StateMembers } from './cluster/state-members.ts';
+import type { CoreOptions } from './core/options.ts';
 import type { EvalBrokerOptions } from './evals/eval-broker.ts';
 import type { KeyringOptions } from './keyring/options.ts';
 import type { HeartbeatOptions } from './nodes/heartbeats.ts';
-import type { IntroductionOptions } from './nodes/node-introduction.ts';
+import type { IntroductionOptions } from './nodes/options.ts';
 import type { PkiOptions } from './pki/options.ts';
+import type { SearchOptions } from './search/options.ts';
 import type { VaultClusterOptions } from './vault/options.ts';
 import type { VaultClustersDependencies } from './vault/vault-clusters.ts';
 
-/** How long terminal objects are kept. Milliseconds. */
-export interface GcOptions {
-  /** pause between two collections */
-  readonly intervalMs: number;
-  readonly jobThresholdMs: number;
-  readonly evalThresholdMs: number;
-  readonly batchEvalThresholdMs: number;
-  readonly deploymentThresholdMs: number;
-  readonly nodeThresholdMs: number;
-  /** between two looks for CSI volumes that nodes should have given back */
-  readonly csiClaimIntervalMs: number;
-  /** … after their allocation has ended so long ago */
-  readonly csiClaimThresholdMs: number;
-}
-
-export interface SearchOptions {
-  readonly fuzzyEnabled: boolean;
-  /** matching objects of one kind that a fuzzy search takes */
-  readonly limitQuery: number;
-  /** results of one kind in its answer */
-  readonly limitResults: number;
-  /** shorter texts are refused, in characters */
-  readonly minTermLength: number;
-}
-
-export interface AclOptions {
-  /** without it everybody who reaches a port may do everything */
-  readonly enabled: boolean;
-  /** how long a token that expires may live, and must at least. Milliseconds. */
-  readonly minTokenTtlMs: number;
-  readonly maxTokenTtlMs: number;
-  /** management tokens may read the secrets of tokens again that are made meanwhile */
-  readonly readableSecrets?: boolean;
-  /** expired tokens are kept for so long, so that their last calls can be traced. Milliseconds. */
-  readonly tokenGcThresholdMs: number;
-  /** file by which an operator allows another bootstrap; undefined: there is no place for one */
-  readonly resetFile?: string | undefined;
-  /** decides about policies, roles and global tokens; '' or left out: this one */
-  readonly authoritativeRegion?: string;
-  /** management token of that region, by which this one reads them; null: it does not */
-  readonly replicationToken?: Secret | null;
-}
-
-/** Off, with the limits of a configuration that names none. */
-export const noAcls: AclOptions = {
-  enabled: false,
-  minTokenTtlMs: 60_000,
-  maxTokenTtlMs: 720 * 3_600_000,
-  tokenGcThresholdMs: 3_600_000,
-};
-
-export interface ServerOptions {
-  readonly region: string;
-  readonly datacenter: string;
-  /** name of the agent; members are called `<name>.<region>` */
-  readonly name: string;
-  /** stable over restarts */
-  readonly serverId: string;
+export interface ServerOptions extends CoreOptions {
   /** address of the RPC listener; null: none, everybody who calls is in this process */
   readonly rpcBind: { readonly host: string; readonly port: number } | null;
-  /** `ip:port` that clients and other servers are told; empty port 0: as bound */
-  readonly rpcAdvertise: { readonly host: string; readonly port: number };
-  /** address and port that members show for gossip */
-  readonly serfAdvertise: { readonly host: string; readonly port: number };
-  /** versions that members and nodes show */
-  readonly version: { readonly serai: string; readonly nomad: string };
-  /** workers that process evaluations at the same time */
-  readonly numSchedulers: number;
-  readonly enabledSchedulers: readonly string[];
-  readonly jobMaxPriority: number;
-  readonly jobDefaultPriority: number;
-  /** larger job specifications are refused, in bytes */
-  readonly jobMaxSourceBytes: number;
-  readonly jobTrackedVersions: number;
-  /** allocations that all groups of a job may ask for together; 0: no limit */
-  readonly jobMaxCount: number;
-  /** of a region that has none yet; undefined: Nomad's default */
-  readonly defaultSchedulerConfig?: SchedulerConfiguration | undefined;
   readonly heartbeat: HeartbeatOptions;
   readonly evalBroker: EvalBrokerOptions;
-  readonly gc: GcOptions;
   /** the event stream; `bufferSize`: commits kept for subscribers that ask for an earlier index */
   readonly events: { readonly enabled: boolean; readonly bufferSize: number };
   readonly search: SearchOptions;
-  readonly acl: AclOptions;
   /** which new nodes are let in; left out: as usual */
   readonly introduction?: IntroductionOptions;
   readonly limits: {
@@ -114,12 +39,8 @@ export interface ServerOptions {
     readonly rates?: { readonly perToken: number; readonly exemptManagement: boolean };
   };
   readonly keyring: KeyringOptions;
-  /** age at which the leader replaces the gossip key; 0 or left out: never */
-  readonly gossipKeyRotationMs?: number;
   /** the region's own CA; without it certificates come from elsewhere, or there are none */
   readonly pki?: PkiOptions;
-  /** nodes, servers and services of jobs are in the catalog, too; left out: only what is registered there */
-  readonly catalog?: boolean;
   /** who may do what in the catalog; left out: as for everything else, and nobody without a token */
   readonly catalogAcl?: CatalogAclOptions;
   /** those that are enabled; left out: jobs can't use any */

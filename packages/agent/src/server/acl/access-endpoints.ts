@@ -7,16 +7,16 @@ import { AppError } from '#base';
 import { authorize } from '../authz/authorize.ts';
 import { anonymousId } from '../authz/caller.ts';
 import type { Refusal } from '../authz/refusals.ts';
-import type { ServerContext } from '../context.ts';
 import { type Args, type Endpoint, endpoint } from '../core/endpoint.ts';
 import { metaAt, namespaceOf } from '../core/query.ts';
+import type { AclContext } from './context.ts';
 
 /** Characters of an operation's name that are kept. */
 const maxOperation = 128;
 /** For other servers to say whether they refused something. Milliseconds. */
 const askTimeoutMs = 3_000;
 
-export function accessEndpoints(context: ServerContext): readonly Endpoint[] {
+export function accessEndpoints(context: AclContext): readonly Endpoint[] {
   return [
     // Whoever has a token may ask what it is good for.
     endpoint(ACL_Authorize, (args, rpc) => {
@@ -50,7 +50,7 @@ export function accessEndpoints(context: ServerContext): readonly Endpoint[] {
 
 /** The server that refused keeps it, and nobody knows which one that was. */
 async function refusalElsewhere(
-  { servers, calls }: ServerContext,
+  { servers, calls }: AclContext,
   args: Args<typeof ACL_GetRefusal>,
   signal: AbortSignal,
 ): Promise<ACLRefusal | null> {

@@ -4,14 +4,14 @@
 import type { RpcMethod } from '@serai/api';
 import { AppError } from '#base';
 import { formatErrors } from '#model';
-import type { ServerContext } from '../context.ts';
+import type { CoreContext } from '../core/context.ts';
 import { type Endpoint, endpoint, type Handler } from '../core/endpoint.ts';
 
 /** Policies, tokens, roles and the like in one request. */
 export const maxAclObjectsAtOnce = 100;
 
 export function aclEndpoint<M extends RpcMethod>(
-  context: ServerContext,
+  context: CoreContext,
   method: M,
   handler: Handler<M>,
 ): Endpoint {

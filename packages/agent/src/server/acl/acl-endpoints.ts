@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: MPL-2.0
 // All of ACL.*.
 
-import type { ServerContext } from '../context.ts';
 import type { Endpoint } from '../core/endpoint.ts';
 import { aclBootstrapEndpoint } from './bootstrap-endpoint.ts';
+import type { AclContext } from './context.ts';
 import { explainEndpoint } from './explain/explain-endpoint.ts';
 import { mayEndpoints } from './explain/may-endpoints.ts';
 import { authMethodEndpoints } from './login/auth-method-endpoints.ts';
@@ -17,7 +17,7 @@ import { aclRoleEndpoints } from './role-endpoints.ts';
 import { sessionEndpoints } from './sessions.ts';
 import { aclTokenEndpoints } from './token-endpoints.ts';
 
-export function aclEndpoints(context: ServerContext): readonly Endpoint[] {
+export function aclEndpoints(context: AclContext): readonly Endpoint[] {
   return [
     aclBootstrapEndpoint(context),
     ...aclPolicyEndpoints(context),

@@ -5,14 +5,14 @@ import { readFile } from 'node:fs/promises';
 import { ACL_Bootstrap, ACLToken, make } from '@serai/api';
 import { AppError } from '#base';
 import { aclTokenBySecretHash, bootstrapAcl, secretHash } from '#state';
-import type { ServerContext } from '../context.ts';
 import type { Endpoint } from '../core/endpoint.ts';
 import { aclEndpoint } from './acl-endpoint.ts';
+import type { AclContext } from './context.ts';
 import { hashOf, sealedSecret, shownToken } from './token.ts';
 
 const uuid = /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/i;
 
-export function aclBootstrapEndpoint(context: ServerContext): Endpoint {
+export function aclBootstrapEndpoint(context: AclContext): Endpoint {
   return aclEndpoint(context, ACL_Bootstrap, async ({ BootstrapSecret }) => {
     if (BootstrapSecret !== '' && !uuid.test(BootstrapSecret)) {
       throw new AppError('invalid', 'invalid acl token');
@@ -49,7 +49,7 @@ export function aclBootstrapEndpoint(context: ServerContext): Endpoint {
 }
 
 /** What an operator wrote into the reset file of this server; 0: nothing that counts. */
-async function readResetIndex({ options, log }: ServerContext): Promise<number> {
+async function readResetIndex({ options, log }: AclContext): Promise<number> {
   const { resetFile } = options.acl;
   if (resetFile === undefined) return 0;
   let text: string;

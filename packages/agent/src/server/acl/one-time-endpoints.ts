@@ -4,7 +4,7 @@
 import { ACL_ExchangeOneTimeToken, ACL_UpsertOneTimeToken, isSessionSecret } from '@serai/api';
 import { putOneTimeToken, secretHash, takeOneTimeToken } from '#state';
 import { openWithSecret, sealWithSecret } from '../authz/sealed-secret.ts';
-import type { ServerContext } from '../context.ts';
+import type { CoreContext } from '../core/context.ts';
 import type { Endpoint } from '../core/endpoint.ts';
 import { aclEndpoint } from './acl-endpoint.ts';
 import { denied, holderOf } from './holder.ts';
@@ -13,7 +13,7 @@ import { currentRoles, shownToken } from './token.ts';
 /** How long a one-time token can be exchanged. Milliseconds: ten minutes. */
 export const oneTimeTokenTtlMs = 600_000;
 
-export function oneTimeTokenEndpoints(context: ServerContext): readonly Endpoint[] {
+export function oneTimeTokenEndpoints(context: CoreContext): readonly Endpoint[] {
   const { clock, random, store, writes: loop } = context;
   return [
     aclEndpoint(context, ACL_UpsertOneTimeToken, async (args, rpc) => {

@@ -15,8 +15,8 @@ import { AppError } from '#base';
 import { validateAclPolicy } from '#model';
 import { aclPolicy, deleteAclPolicies, upsertAclPolicies } from '#state';
 import { anonymousId } from '../authz/caller.ts';
-import type { ServerContext } from '../context.ts';
 import { contentHash } from '../core/content-hash.ts';
+import type { CoreContext } from '../core/context.ts';
 import type { Endpoint } from '../core/endpoint.ts';
 import { query } from '../core/query.ts';
 import { aclEndpoint, refuseIfWrong, someOf } from './acl-endpoint.ts';
@@ -26,7 +26,7 @@ import { rulesJson } from './rules-json.ts';
 
 const manage = { on: 'management' } as const;
 
-export function aclPolicyEndpoints(context: ServerContext): readonly Endpoint[] {
+export function aclPolicyEndpoints(context: CoreContext): readonly Endpoint[] {
   return [
     ...readEndpoints(context),
     aclEndpoint(context, ACL_UpsertPolicies, async (args) => {
@@ -51,7 +51,7 @@ export function aclPolicyEndpoints(context: ServerContext): readonly Endpoint[] 
   ];
 }
 
-function readEndpoints(context: ServerContext): readonly Endpoint[] {
+function readEndpoints(context: CoreContext): readonly Endpoint[] {
   return [
     aclEndpoint(context, ACL_ListPolicies, (args, rpc) =>
       query(context, { args, rpc }, (snapshot, watch) => {

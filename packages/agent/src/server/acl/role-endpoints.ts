@@ -13,8 +13,8 @@ import {
 import { AppError } from '#base';
 import { validateAclRole } from '#model';
 import { aclRole, aclRoleByName, deleteAclRoles, type StateReader, upsertAclRoles } from '#state';
-import type { ServerContext } from '../context.ts';
 import { contentHash } from '../core/content-hash.ts';
+import type { CoreContext } from '../core/context.ts';
 import type { Args, Endpoint, ServerCall } from '../core/endpoint.ts';
 import { query } from '../core/query.ts';
 import { aclEndpoint, refuseIfWrong, someOf } from './acl-endpoint.ts';
@@ -22,7 +22,7 @@ import { holderOf } from './holder.ts';
 
 const manage = { on: 'management' } as const;
 
-export function aclRoleEndpoints(context: ServerContext): readonly Endpoint[] {
+export function aclRoleEndpoints(context: CoreContext): readonly Endpoint[] {
   return [
     ...listEndpoints(context),
     ...getEndpoints(context),
@@ -40,7 +40,7 @@ export function aclRoleEndpoints(context: ServerContext): readonly Endpoint[] {
   ];
 }
 
-function admitted(context: ServerContext, submitted: ACLRole, at: number): ACLRole {
+function admitted(context: CoreContext, submitted: ACLRole, at: number): ACLRole {
   if (submitted.ID !== '' && !aclRole(context.store.snapshot(), submitted.ID)) {
     throw new AppError('invalid', `cannot find role ${submitted.ID}`);
   }
@@ -51,7 +51,7 @@ function admitted(context: ServerContext, submitted: ACLRole, at: number): ACLRo
   return { ...role, Hash: contentHash(role) };
 }
 
-function listEndpoints(context: ServerContext): readonly Endpoint[] {
+function listEndpoints(context: CoreContext): readonly Endpoint[] {
   return [
     aclEndpoint(context, ACL_ListRoles, (args, rpc) =>
       query(context, { args, rpc }, (snapshot, watch) => {
@@ -77,7 +77,7 @@ function listEndpoints(context: ServerContext): readonly Endpoint[] {
   ];
 }
 
-function getEndpoints(context: ServerContext): readonly Endpoint[] {
+function getEndpoints(context: CoreContext): readonly Endpoint[] {
   const one = (
     find: (state: StateReader) => ACLRole | undefined,
     call: {

@@ -21,7 +21,7 @@ import {
 } from '#state';
 import { sealWithSecret } from '../authz/sealed-secret.ts';
 import { sessionOf } from '../authz/session-secret.ts';
-import type { ServerContext } from '../context.ts';
+import type { CoreContext } from '../core/context.ts';
 import type { Endpoint } from '../core/endpoint.ts';
 import { query } from '../core/query.ts';
 import { aclEndpoint } from './acl-endpoint.ts';
@@ -33,7 +33,7 @@ const secretBytes = 32;
 /** Characters that are kept of how a browser calls itself. */
 const maxBrowser = 200;
 
-export function sessionEndpoints(context: ServerContext): readonly Endpoint[] {
+export function sessionEndpoints(context: CoreContext): readonly Endpoint[] {
   const { clock, random, store, writes: loop } = context;
   return [
     aclEndpoint(context, ACL_CreateSession, async (args, rpc) => {

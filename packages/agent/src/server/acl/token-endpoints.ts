@@ -22,15 +22,15 @@ import {
   upsertAclTokens,
 } from '#state';
 import { sessionOf } from '../authz/session-secret.ts';
-import type { ServerContext } from '../context.ts';
 import type { Endpoint } from '../core/endpoint.ts';
 import { query } from '../core/query.ts';
 import { aclEndpoint, someOf } from './acl-endpoint.ts';
+import type { AclContext } from './context.ts';
 import { holderOf } from './holder.ts';
 import { rawExecWarnings } from './raw-exec.ts';
 import { admitToken, currentRoles, readableSecret, shownToken } from './token.ts';
 
-export function aclTokenEndpoints(context: ServerContext): readonly Endpoint[] {
+export function aclTokenEndpoints(context: AclContext): readonly Endpoint[] {
   return [
     listEndpoint(context),
     ...readEndpoints(context),
@@ -63,7 +63,7 @@ export function aclTokenEndpoints(context: ServerContext): readonly Endpoint[] {
   ];
 }
 
-function listEndpoint(context: ServerContext): Endpoint {
+function listEndpoint(context: AclContext): Endpoint {
   return aclEndpoint(context, ACL_ListTokens, (args, rpc) =>
     query(context, { args, rpc }, (snapshot, watch) => {
       watch.table('aclTokens');
@@ -95,7 +95,7 @@ function stub(state: StateReader, row: AclTokenRow): ACLTokenListStub {
   return { ...shown, Roles: currentRoles(state, row) };
 }
 
-function readEndpoints(context: ServerContext): readonly Endpoint[] {
+function readEndpoints(context: AclContext): readonly Endpoint[] {
   return [
     aclEndpoint(context, ACL_GetToken, (args, rpc) =>
       query(context, { args, rpc }, (snapshot, watch) => {

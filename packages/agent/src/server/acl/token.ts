@@ -7,8 +7,8 @@ import { checkTokenTtl, formatErrors, type TtlRange, validateAclToken } from '#m
 import type { Sealer } from '#secrets';
 import { type AclTokenRow, aclToken, type NewAclToken, rolesOf, type StateReader, secretHash } from '#state';
 import { contentHash } from '../core/content-hash.ts';
+import type { AclOptions } from '../core/options.ts';
 import { tokenSecretPurpose } from '../keyring/sealed-fields.ts';
-import type { AclOptions } from '../options.ts';
 
 export interface TokenDependencies {
   readonly keyring: Sealer;

@@ -13,13 +13,16 @@ import {
 } from '#model';
 import type { StateReader } from '#state';
 import { anonymousId } from '../authz/caller.ts';
-import type { ServerContext } from '../context.ts';
+import type { CoreContext } from '../core/context.ts';
 import { withVaultIdentities } from '../vault/job-vault.ts';
+import type { VaultClusters } from '../vault/vault-clusters.ts';
 import type { Findings, Submitter } from './rule.ts';
 import { admissionRules } from './rules.ts';
 import { type VaultRights, vaultRightsOf } from './vault-rights.ts';
 
-type AdmissionContext = Pick<ServerContext, 'store' | 'options' | 'vaults' | 'log' | 'clock'>;
+interface AdmissionContext extends Pick<CoreContext, 'store' | 'options' | 'log' | 'clock'> {
+  readonly vaults: VaultClusters;
+}
 
 const somebody: Submitter = { accessorId: anonymousId, overrides: false };
 

@@ -4,7 +4,7 @@
 import type { Job } from '@serai/api';
 import type { Slices } from '#base';
 import type { StateReader } from '#state';
-import type { ServerOptions } from '../options.ts';
+import type { CoreOptions } from '../core/options.ts';
 import type { VaultClusters } from '../vault/vault-clusters.ts';
 import type { VaultRights } from './vault-rights.ts';
 
@@ -25,7 +25,7 @@ export interface Submitter {
 /** The cluster that the job comes into, as it is when the rule is asked. */
 export interface Cluster {
   readonly state: StateReader;
-  readonly options: ServerOptions;
+  readonly options: CoreOptions;
   readonly submitter: Submitter;
   readonly nowMs: number;
   readonly vaults: Pick<VaultClusters, 'find' | 'all'>;

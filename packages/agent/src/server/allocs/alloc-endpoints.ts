@@ -14,7 +14,6 @@ import {
 import { AppError } from '#base';
 import { createIndexToken, idToken, paginate, sortedPage } from '#model';
 import { type StateSnapshot, updateAllocDesiredTransition } from '#state';
-import type { ServerContext } from '../context.ts';
 import { type Args, type Endpoint, endpoint, type ServerCall } from '../core/endpoint.ts';
 import { checkIdPrefix, listKey, query, ReplyCache, totalOf } from '../core/query.ts';
 import { stampFor } from '../core/stamp.ts';
@@ -22,6 +21,7 @@ import { newEvaluation } from '../evals/evaluations.ts';
 import { allocListStub } from '../lists/alloc-stub.ts';
 import { allocOrders, idOf } from '../lists/orders.ts';
 import { allocForNode, withoutIdentities } from './alloc-for-node.ts';
+import type { AllocContext } from './context.ts';
 
 /** One page of allocations, as lists show them. */
 function listAllocs(
@@ -55,7 +55,7 @@ function listAllocs(
   };
 }
 
-export function allocEndpoints(context: ServerContext): readonly Endpoint[] {
+export function allocEndpoints(context: AllocContext): readonly Endpoint[] {
   const lists = new ReplyCache(['allocs']);
   return [
     endpoint(Alloc_List, (args, rpc) =>
@@ -96,7 +96,7 @@ export function allocEndpoints(context: ServerContext): readonly Endpoint[] {
  * here) it answers without any at once: the caller asks for its list again.
  */
 async function getAllocs(
-  context: ServerContext,
+  context: AllocContext,
   args: Args<typeof Alloc_GetAllocs>,
   rpc: Parameters<Endpoint['handler']>[1],
 ): Promise<{ Allocs: Allocation[] | null } & Awaited<ReturnType<typeof query>>> {
@@ -131,7 +131,7 @@ const migrate: DesiredTransition = {
 };
 
 async function stopAlloc(
-  context: ServerContext,
+  context: AllocContext,
   args: Args<typeof Alloc_Stop>,
   { guard }: ServerCall,
 ): Promise<{ EvalID: string; Index: number }> {

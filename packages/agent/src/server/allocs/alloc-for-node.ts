@@ -4,8 +4,8 @@
 import type { Allocation, Node } from '@serai/api';
 import { snappyEncode } from '#base';
 import { findTaskGroup, isNomadNode } from '#model';
-import type { ServerContext } from '../context.ts';
 import { lastingIdentity } from '../keyring/workload-identities.ts';
+import type { AllocContext } from './context.ts';
 
 /** With them anybody who may read the allocation could act as its tasks. Its node asks for them by itself. */
 export function withoutIdentities(alloc: Allocation): Allocation {
@@ -16,7 +16,7 @@ export function withoutIdentities(alloc: Allocation): Allocation {
 
 /** @param node that has proven by its secret that it asks; undefined: nobody has */
 export function allocForNode(
-  context: Pick<ServerContext, 'keyring' | 'options'>,
+  context: Pick<AllocContext, 'keyring' | 'options'>,
   alloc: Allocation,
   node: Node | undefined,
 ): Allocation {
@@ -29,7 +29,7 @@ export function allocForNode(
 
 /** For every task, also where none is asked for: a client of Nomad gives a task without one the secret of its node. */
 function signed(
-  context: Pick<ServerContext, 'keyring' | 'options'>,
+  context: Pick<AllocContext, 'keyring' | 'options'>,
   alloc: Allocation,
 ): Pick<Allocation, 'SignedIdentities' | 'SigningKeyID'> {
   const tasks = findTaskGroup(alloc.Job, alloc.TaskGroup)?.Tasks ?? [];

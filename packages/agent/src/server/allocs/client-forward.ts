@@ -34,11 +34,11 @@ import { AppError, must } from '#base';
 import type { Guard } from '../authz/guard.ts';
 import { pipe } from '../cluster/pipe.ts';
 import { callNode, streamNode } from '../cluster/to-node.ts';
-import type { ServerContext } from '../context.ts';
 import { type Endpoint, endpoint, type StreamEndpoint, streamEndpoint } from '../core/endpoint.ts';
 import { demandExecRights } from '../jobs/job-rights.ts';
+import type { AllocContext } from './context.ts';
 
-export function clientForwardEndpoints(context: ServerContext): readonly Endpoint[] {
+export function clientForwardEndpoints(context: AllocContext): readonly Endpoint[] {
   return [
     toAlloc(context, ClientAllocations_Restart, Allocations_Restart),
     toAlloc(context, ClientAllocations_Signal, Allocations_Signal),
@@ -57,21 +57,21 @@ export function clientForwardEndpoints(context: ServerContext): readonly Endpoin
   ];
 }
 
-export function clientForwardStreams(context: ServerContext): readonly StreamEndpoint[] {
+export function clientForwardStreams(context: AllocContext): readonly StreamEndpoint[] {
   return [FileSystem_Logs, Allocations_Exec, FileSystem_Stream, FileSystem_Snapshot].map((method) =>
     streamToAlloc(context, method),
   );
 }
 
 /** `to`: what the node calls it. */
-function toAlloc(context: ServerContext, from: RpcMethod, to = from): Endpoint {
+function toAlloc(context: AllocContext, from: RpcMethod, to = from): Endpoint {
   return endpoint(from, async (args, rpc) => {
     const alloc = allocOf(context, (args as { AllocID: string }).AllocID, rpc.guard);
     return (await callNode(context, { nodeId: alloc.NodeID, from, to, args: args as object, rpc })) as never;
   });
 }
 
-function toNode(context: ServerContext, from: RpcMethod, to = from): Endpoint {
+function toNode(context: AllocContext, from: RpcMethod, to = from): Endpoint {
   return endpoint(from, async (args, rpc) => {
     const { NodeID, ControllerNodeID } = args as { NodeID?: string; ControllerNodeID?: string };
     const nodeId = ControllerNodeID ?? NodeID ?? '';
@@ -83,7 +83,7 @@ function toNode(context: ServerContext, from: RpcMethod, to = from): Endpoint {
   });
 }
 
-function allocOf(context: ServerContext, allocId: string, guard: Guard): Allocation {
+function allocOf(context: AllocContext, allocId: string, guard: Guard): Allocation {
   if (allocId === '') throw new AppError('invalid', 'missing allocation ID');
   const alloc = guard.own(context.store.snapshot().alloc(allocId));
   if (!alloc) throw new AppError('not-found', `Unknown allocation ${JSON.stringify(allocId)}`);
@@ -94,7 +94,7 @@ function allocOf(context: ServerContext, allocId: string, guard: Guard): Allocat
 }
 
 /** A node may have the disk of those allocations whose place its own ones take, and of no others. */
-function predecessorOf(context: ServerContext, allocId: string, guard: Guard): Allocation {
+function predecessorOf(context: AllocContext, allocId: string, guard: Guard): Allocation {
   const snapshot = context.store.snapshot();
   const heir = snapshot.allocsByNode(guard.caller.id).find((alloc) => alloc.PreviousAllocation === allocId);
   const alloc = guard.own(heir) && snapshot.alloc(allocId);
@@ -102,7 +102,7 @@ function predecessorOf(context: ServerContext, allocId: string, guard: Guard): A
   return alloc;
 }
 
-function streamToAlloc(context: ServerContext, method: StreamMethod): StreamEndpoint {
+function streamToAlloc(context: AllocContext, method: StreamMethod): StreamEndpoint {
   return streamEndpoint(method, async (args, stream, rpc) => {
     const request = args as { AllocID: string } & Record<string, unknown>;
     const alloc =

@@ -22,7 +22,7 @@ import { AppError } from '#base';
 import { deleteAclTokens, secretHash, type Tx, upsertAclTokens } from '#state';
 
 import { mockAlloc, mockJob, mockNode, TestCluster } from '#testing';
-import { noAcls } from '../options.ts';
+import { noAcls } from '../core/options.ts';
 import { serverEndpoints } from '../register.ts';
 import { Guard } from './guard.ts';
 

@@ -2,9 +2,8 @@
 // For what an agent answers without a server's method: who asks, and whether they may.
 
 import { type Access, type AgentRight, agentRights, reads } from '@serai/api';
-import type { ServerContext } from '../context.ts';
 import type { Caller } from './caller.ts';
-import { Guard } from './guard.ts';
+import { Guard, type GuardDependencies } from './guard.ts';
 
 export interface AgentRequest {
   readonly token: string;
@@ -18,7 +17,7 @@ export interface AgentRequest {
 }
 
 /** @throws AppError `denied` */
-export function authorize(context: ServerContext, request: AgentRequest): Caller {
+export function authorize(context: GuardDependencies, request: AgentRequest): Caller {
   const { token, right, operation, namespace, remoteAddress } = request;
   if (right === '') {
     const caller = context.authority.resolve(token);

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
 
-import type { ServerContext } from '../context.ts';
 import type { Endpoint } from '../core/endpoint.ts';
 import { catalogAclEndpoints } from './acl/endpoints.ts';
+import type { CatalogContext } from './context.ts';
 import { coordinateEndpoints, userEventEndpoints } from './events.ts';
 import { kvEndpoints } from './kv.ts';
 import { preparedQueryEndpoints } from './queries.ts';
@@ -11,7 +11,7 @@ import { reauthorized } from './rights.ts';
 import { sessionEndpoints } from './sessions.ts';
 import { catalogWriteEndpoints } from './writes.ts';
 
-export function catalogEndpoints(context: ServerContext): readonly Endpoint[] {
+export function catalogEndpoints(context: CatalogContext): readonly Endpoint[] {
   return [
     ...catalogAclEndpoints(context),
     ...catalogReadEndpoints(context),

@@ -5,9 +5,9 @@ import { Coordinate_List, Coordinate_Update, UserEvent_Fire, UserEvent_List } fr
 import { AppError } from '#base';
 import { allows, demand } from '#catalog';
 import { addUserEvent, catalogNodeKey, putCoordinate } from '#state';
-import type { ServerContext } from '../context.ts';
 import { type Endpoint, endpoint } from '../core/endpoint.ts';
 import { query } from '../core/query.ts';
+import type { CatalogContext } from './context.ts';
 import { rightsOf } from './rights.ts';
 
 /** Bytes of an event's payload, in base64. */
@@ -15,7 +15,7 @@ const maxPayloadLength = 12 * 1024;
 /** Numbers in the position of a node. */
 const dimensions = 8;
 
-export function userEventEndpoints(context: ServerContext): readonly Endpoint[] {
+export function userEventEndpoints(context: CatalogContext): readonly Endpoint[] {
   return [
     endpoint(UserEvent_Fire, async (args) => {
       const { Event: event } = args;
@@ -40,7 +40,7 @@ export function userEventEndpoints(context: ServerContext): readonly Endpoint[] 
   ];
 }
 
-export function coordinateEndpoints(context: ServerContext): readonly Endpoint[] {
+export function coordinateEndpoints(context: CatalogContext): readonly Endpoint[] {
   return [
     endpoint(Coordinate_Update, async (args) => {
       const { Coordinate: row } = args;

@@ -17,16 +17,16 @@ import {
   unlockKey,
   withOwnIndex,
 } from '#state';
-import type { ServerContext } from '../context.ts';
 import { type Args, type Endpoint, endpoint } from '../core/endpoint.ts';
 import { query } from '../core/query.ts';
+import type { CatalogContext } from './context.ts';
 import { rightsOf, visible } from './rights.ts';
 
-export function kvEndpoints(context: ServerContext): readonly Endpoint[] {
+export function kvEndpoints(context: CatalogContext): readonly Endpoint[] {
   return [writes(context), reads(context), lists(context)];
 }
 
-function writes(context: ServerContext): Endpoint {
+function writes(context: CatalogContext): Endpoint {
   return endpoint(KVS_Apply, async (args) => {
     const { Key: key } = args.Pair;
     const rights = rightsOf(context, args);
@@ -82,7 +82,7 @@ function checkTreeSize(prefix: string, pairs: readonly KvPair[]): void {
   );
 }
 
-function reads(context: ServerContext): Endpoint {
+function reads(context: CatalogContext): Endpoint {
   return endpoint(KVS_Read, (args, rpc) => {
     const { Key: key } = args;
     const rights = rightsOf(context, args);
@@ -103,7 +103,7 @@ function reads(context: ServerContext): Endpoint {
   });
 }
 
-function lists(context: ServerContext): Endpoint {
+function lists(context: CatalogContext): Endpoint {
   return endpoint(KVS_ListKeys, (args, rpc) => {
     const { Prefix: prefix, Separator: separator } = args;
     const rights = rightsOf(context, args);

@@ -14,19 +14,19 @@ import {
 import { AppError } from '#base';
 import { allows, byDistance, checkTemplate, demand, renderQuery } from '#catalog';
 import { deleteQuery, findQuery, putQuery, type StateSnapshot } from '#state';
-import type { ServerContext } from '../context.ts';
 import { type Args, type Endpoint, endpoint } from '../core/endpoint.ts';
 import { metaAt, query } from '../core/query.ts';
+import type { CatalogContext } from './context.ts';
 import { instancesInMesh, instancesOf } from './instances.ts';
 import { rightsOf, visible } from './rights.ts';
 
 const refuse = (text: string): AppError => new AppError('invalid', text, { status: 500 });
 
-export function preparedQueryEndpoints(context: ServerContext): readonly Endpoint[] {
+export function preparedQueryEndpoints(context: CatalogContext): readonly Endpoint[] {
   return [applies(context), lists(context), executes(context)];
 }
 
-function applies(context: ServerContext): Endpoint {
+function applies(context: CatalogContext): Endpoint {
   return endpoint(PreparedQuery_Apply, async (args) => {
     const { Op: op, Query: given } = args;
     const rights = rightsOf(context, args);
@@ -59,7 +59,7 @@ function checkQuery(given: PreparedQuery): void {
   checkTemplate(given);
 }
 
-function lists(context: ServerContext): Endpoint {
+function lists(context: CatalogContext): Endpoint {
   return endpoint(PreparedQuery_List, (args, rpc) => {
     const rights = rightsOf(context, args);
     return query(context, { args, rpc }, (snapshot, watch) => {
@@ -79,7 +79,7 @@ function lists(context: ServerContext): Endpoint {
 const withoutToken = (row: PreparedQuery): PreparedQuery =>
   row.Token === '' ? row : { ...row, Token: '<hidden>' };
 
-function executes(context: ServerContext): Endpoint {
+function executes(context: CatalogContext): Endpoint {
   return endpoint(PreparedQuery_Execute, async (args, rpc) => {
     const snapshot = context.store.snapshot();
     const stored = findQuery(snapshot, args.QueryIDOrName);
@@ -111,7 +111,7 @@ interface Execution {
   readonly args: Args<typeof PreparedQuery_Execute>;
 }
 
-function execute(context: ServerContext, { snapshot, query: of, args }: Execution): PreparedQueryResult {
+function execute(context: CatalogContext, { snapshot, query: of, args }: Execution): PreparedQueryResult {
   const { Service: service, Near: near, Connect: connect } = of.Service;
   const rights = rightsOf(context, args);
   const all = { tags: [], passing: false };
@@ -158,7 +158,7 @@ function has(own: Meta, wanted: Meta): boolean {
   return Object.entries(wanted ?? {}).every(([key, value]) => own?.[key] === value);
 }
 
-function shuffle<T>({ random }: ServerContext, items: readonly T[]): T[] {
+function shuffle<T>({ random }: CatalogContext, items: readonly T[]): T[] {
   const shuffled = [...items];
   for (let i = shuffled.length - 1; i > 0; i--) {
     const j = Math.floor(random.float() * (i + 1));
@@ -176,7 +176,7 @@ function fromWhere(snapshot: StateSnapshot, near: string, args: Execution['args'
 
 /** Other datacenters are asked in their order until one has an instance. */
 async function elsewhere(
-  context: ServerContext,
+  context: CatalogContext,
   of: {
     readonly query: PreparedQuery;
     readonly args: Execution['args'];

@@ -12,20 +12,20 @@ import {
 } from '@serai/api';
 import { type Authorizer, allows } from '#catalog';
 import { catalogNodeKey, type StateReader, serviceIndexOf, type WatchSet } from '#state';
-import type { ServerContext } from '../context.ts';
 import { type Args, type Endpoint, endpoint } from '../core/endpoint.ts';
 import { query } from '../core/query.ts';
+import type { CatalogContext } from './context.ts';
 import { instancesInMesh, instancesOf } from './instances.ts';
 import { rightsOf, visible, visibleAgain } from './rights.ts';
 
-export function catalogReadEndpoints(context: ServerContext): readonly Endpoint[] {
+export function catalogReadEndpoints(context: CatalogContext): readonly Endpoint[] {
   return [nodes(context), nodeServices(context), services(context), instances(context), checks(context)];
 }
 
 /** Made once for each change of its table. */
 const nodeLists = new WeakMap<object, readonly CatalogNode[]>();
 
-function nodes(context: ServerContext): Endpoint {
+function nodes(context: CatalogContext): Endpoint {
   return endpoint(Catalog_ListNodes, (args, rpc) => {
     const rights = rightsOf(context, args);
     return query(context, { args, rpc }, (snapshot, watch) => {
@@ -42,7 +42,7 @@ function nodes(context: ServerContext): Endpoint {
   });
 }
 
-function nodeServices(context: ServerContext): Endpoint {
+function nodeServices(context: CatalogContext): Endpoint {
   return endpoint(Catalog_NodeServices, (args, rpc) => {
     const rights = rightsOf(context, args);
     return query(context, { args, rpc }, (snapshot, watch) => {
@@ -63,7 +63,7 @@ function nodeServices(context: ServerContext): Endpoint {
   });
 }
 
-function services(context: ServerContext): Endpoint {
+function services(context: CatalogContext): Endpoint {
   return endpoint(Catalog_ListServices, (args, rpc) => {
     const rights = rightsOf(context, args);
     return query(context, { args, rpc }, (snapshot, watch) => {
@@ -102,7 +102,7 @@ function serviceTags(
   );
 }
 
-function instances(context: ServerContext): Endpoint {
+function instances(context: CatalogContext): Endpoint {
   return endpoint(Catalog_ServiceInstances, (args, rpc) => {
     const rights = rightsOf(context, args);
     const selection = { tags: args.Tags ?? [], passing: args.Passing };
@@ -127,7 +127,7 @@ function instances(context: ServerContext): Endpoint {
   });
 }
 
-function checks(context: ServerContext): Endpoint {
+function checks(context: CatalogContext): Endpoint {
   return endpoint(Catalog_ListChecks, (args, rpc) => {
     const rights = rightsOf(context, args);
     const maySee = ({ Node, ServiceName }: CatalogCheck): boolean =>

@@ -16,7 +16,10 @@ import {
   type StateSnapshot,
 } from '#state';
 import { serverEntries } from '../cluster/server-list.ts';
-import type { ServerContext } from '../context.ts';
+import type { CoreContext } from '../core/context.ts';
+import type { CatalogContext } from './context.ts';
+
+type Context = CoreContext & Pick<CatalogContext, 'servers' | 'stateMembers'>;
 
 /** Nodes and services in one write. */
 const atOnce = 200;
@@ -32,13 +35,13 @@ const shown = [
 ] as const satisfies (keyof Node)[];
 
 export class RegionFollower {
-  readonly #context: ServerContext;
+  readonly #context: Context;
   readonly #tasks: TaskSet;
   readonly #nodes = new Set<string>();
   readonly #services = new Map<string, OwnService>();
   #working = false;
 
-  constructor(context: ServerContext, tasks: TaskSet) {
+  constructor(context: Context, tasks: TaskSet) {
     this.#context = context;
     this.#tasks = tasks;
   }

@@ -2,12 +2,12 @@
 // Who calls, in Consul's terms.
 
 import type { Authorizer } from '#catalog';
-import type { ServerContext } from '../context.ts';
 import { type Endpoint, endpoint } from '../core/endpoint.ts';
+import type { CatalogContext } from './context.ts';
 
 /** Of the token that a request carries. @throws AppError `denied` for one that nobody has */
 export function rightsOf(
-  { catalogAuthority }: Pick<ServerContext, 'catalogAuthority'>,
+  { catalogAuthority }: Pick<CatalogContext, 'catalogAuthority'>,
   args: { readonly AuthToken: string },
 ): Authorizer {
   return catalogAuthority.rights(args.AuthToken);
@@ -18,7 +18,7 @@ export function rightsOf(
  * result is discarded and read again; a deleted or expired token is denied.
  */
 export function reauthorized(
-  context: Pick<ServerContext, 'catalogAuthority'>,
+  context: Pick<CatalogContext, 'catalogAuthority'>,
   { method, handler }: Endpoint,
 ): Endpoint {
   return endpoint(method, async (args, rpc) => {

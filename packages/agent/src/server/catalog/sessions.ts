@@ -5,9 +5,9 @@ import { type CatalogSession, parseDuration, Session_Apply, Session_List, Sessio
 import { AppError } from '#base';
 import { allows, demand } from '#catalog';
 import { catalogNodeKey, createSession, endSession } from '#state';
-import type { ServerContext } from '../context.ts';
 import { type Endpoint, endpoint } from '../core/endpoint.ts';
 import { query } from '../core/query.ts';
+import type { CatalogContext } from './context.ts';
 import { rightsOf, visible } from './rights.ts';
 
 /** Shortest time to live of a session, in milliseconds. */
@@ -19,7 +19,7 @@ export const maxLockDelayMs = 60_000;
 
 const refuse = (text: string): AppError => new AppError('invalid', text, { status: 500 });
 
-export function sessionEndpoints(context: ServerContext): readonly Endpoint[] {
+export function sessionEndpoints(context: CatalogContext): readonly Endpoint[] {
   return [
     endpoint(Session_Apply, async (args) => {
       const { Op: op, Session: session } = args;
@@ -64,7 +64,7 @@ function checkSession({ Node: node, Behavior: behavior, TTL, LockDelay: delay }:
     throw refuse(`Invalid Session TTL '${ttl}', must be between [10s=24h0m0s]`);
 }
 
-function reads(context: ServerContext): Endpoint {
+function reads(context: CatalogContext): Endpoint {
   return endpoint(Session_List, (args, rpc) => {
     const rights = rightsOf(context, args);
     return query(context, { args, rpc }, (snapshot, watch) => {

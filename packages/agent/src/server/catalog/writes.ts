@@ -15,14 +15,14 @@ import {
   type StateReader,
   TxnRefused,
 } from '#state';
-import type { ServerContext } from '../context.ts';
 import { type Args, type Endpoint, endpoint } from '../core/endpoint.ts';
+import type { CatalogContext } from './context.ts';
 import { demandRegistration } from './registration-rights.ts';
 import { rightsOf } from './rights.ts';
 
 const refuse = (text: string): AppError => new AppError('invalid', text, { status: 500 });
 
-export function catalogWriteEndpoints(context: ServerContext): readonly Endpoint[] {
+export function catalogWriteEndpoints(context: CatalogContext): readonly Endpoint[] {
   return [
     endpoint(Catalog_Register, async (args) => {
       const { Node: node, Service: service } = checkRegistration(args);
@@ -87,7 +87,7 @@ function checkDeregistration(
 /** Operations in one transaction. */
 export const maxTxnOps = 128;
 
-function transactions(context: ServerContext): Endpoint {
+function transactions(context: CatalogContext): Endpoint {
   return endpoint(Txn_Apply, async (args) => {
     const ops = args.Ops ?? [];
     if (ops.length > maxTxnOps)

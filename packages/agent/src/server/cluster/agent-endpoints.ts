@@ -11,7 +11,7 @@ import {
 } from '@serai/api';
 import { AppError } from '#base';
 import { noInsight, type RpcContext, type RpcStream, serveHost, serveMonitor, serveProfile } from '#rpc';
-import type { ServerContext } from '../context.ts';
+import type { CoreContext } from '../core/context.ts';
 import {
   type Endpoint,
   endpoint,
@@ -19,11 +19,14 @@ import {
   type StreamEndpoint,
   streamEndpoint,
 } from '../core/endpoint.ts';
+import type { ClusterContext } from './context.ts';
 import type { Peer } from './peers.ts';
 import { copyFrames } from './pipe.ts';
 import { callNode, streamNode } from './to-node.ts';
 
-export function agentEndpoints(context: ServerContext): readonly Endpoint[] {
+type RoutingContext = CoreContext & Pick<ClusterContext, 'calls' | 'servers'>;
+
+export function agentEndpoints(context: ClusterContext): readonly Endpoint[] {
   const insight = context.insight ?? noInsight;
   return [
     endpoint(Agent_Profile, async (args, rpc) => {
@@ -44,7 +47,7 @@ export function agentEndpoints(context: ServerContext): readonly Endpoint[] {
   ];
 }
 
-export function agentStreams(context: ServerContext): readonly StreamEndpoint[] {
+export function agentStreams(context: ClusterContext): readonly StreamEndpoint[] {
   const insight = context.insight ?? noInsight;
   return [
     streamEndpoint(Agent_Monitor, async (args, stream, rpc) => {
@@ -63,7 +66,7 @@ interface TargetArgs {
 
 /** Asks the node or the server that is meant; undefined: it is this one. */
 export async function callTarget(
-  context: ServerContext,
+  context: RoutingContext,
   call: { readonly method: RpcMethod; readonly args: TargetArgs; readonly rpc: RpcContext },
 ): Promise<{ readonly reply: unknown } | undefined> {
   const { method, args, rpc } = call;
@@ -78,7 +81,7 @@ export async function callTarget(
 }
 
 async function openTarget(
-  context: ServerContext,
+  context: RoutingContext,
   args: RequestOf<typeof Agent_Monitor>,
   rpc: RpcContext,
 ): Promise<RpcStream | undefined> {
@@ -97,7 +100,7 @@ type Target =
   | { readonly kind: 'server'; readonly peer: ServerPlace };
 
 /** Who is meant; undefined: this server. */
-function targetOf(context: ServerContext, args: TargetArgs): Target | undefined {
+function targetOf(context: RoutingContext, args: TargetArgs): Target | undefined {
   const { NodeID: nodeId, ServerID: serverId } = args;
   if (nodeId !== '' && serverId !== '')
     throw new AppError('invalid', 'Cannot target node and server simultaneously');

@@ -1,10 +1,13 @@
 // SPDX-License-Identifier: MPL-2.0
 // Servers that failed: their leadership is taken over at once, and their place is given up when another has come.
 
-import type { ServerContext } from '../context.ts';
+import type { CoreContext } from '../core/context.ts';
+import type { ClusterContext } from './context.ts';
 import type { Peer } from './peers.ts';
 import { removeServer, serverEntries } from './server-list.ts';
 import type { StateMembers } from './state-members.ts';
+
+type Context = CoreContext & Pick<ClusterContext, 'servers' | 'stateMembers'>;
 
 export interface Census {
   /** servers that have a place, the failed ones too */
@@ -28,7 +31,7 @@ export function mayRemove({ total, alive, minQuorum }: Census): boolean {
 }
 
 /** For the leader, now and then: at most one at a time. */
-export async function cleanUpServers(context: ServerContext): Promise<void> {
+export async function cleanUpServers(context: Context): Promise<void> {
   if (!context.stateMembers) return;
   await removeThoseThatLeft(context, context.stateMembers);
   const config = context.store.snapshot().autopilotConfig();
@@ -44,7 +47,7 @@ export async function cleanUpServers(context: ServerContext): Promise<void> {
 
 /** Most give up their place themselves. Those that were told to go, or could not, are not waited for either. */
 async function removeThoseThatLeft(
-  { servers, log, clock }: ServerContext,
+  { servers, log, clock }: Context,
   stateMembers: StateMembers,
 ): Promise<void> {
   const isOver = ({ id }: Peer): boolean =>
@@ -57,6 +60,3 @@ async function removeThoseThatLeft(
   log.info('a server that left gives up its place', { server: peer.name });
   await stateMembers.remove(peer.id);
 }
-
-/** Whether this peer is known to be gone, so that nobody has to wait for its lease. */
-export const isGone = ({ status }: Peer): boolean => status === 'failed' || status === 'left';

@@ -82,3 +82,6 @@ function peerOf({ name, address, tags, status }: Member): Peer | undefined {
     build,
   };
 }
+
+/** Whether this peer is known to be gone, so that nobody has to wait for its lease. */
+export const isGone = ({ status }: Peer): boolean => status === 'failed' || status === 'left';

@@ -13,14 +13,14 @@ import {
 import { AppError } from '#base';
 import { isShared } from '#engine';
 import { setAutopilotConfig } from '#state';
-import type { ServerContext } from '../context.ts';
 import { type Args, type Endpoint, endpoint, type Reply } from '../core/endpoint.ts';
+import type { ClusterContext } from './context.ts';
 import { answers, serverHealth } from './server-health.ts';
 import { removeServer, type ServerEntry, serverEntries } from './server-list.ts';
 
 type Peer = NonNullable<Reply<typeof Operator_RaftGetConfiguration>['Servers']>[number];
 
-export function raftPeerEndpoints(context: ServerContext): readonly Endpoint[] {
+export function raftPeerEndpoints(context: ClusterContext): readonly Endpoint[] {
   return [
     endpoint(Operator_RaftGetConfiguration, () => ({
       Servers: serverEntries(context).map(shown),
@@ -46,7 +46,7 @@ const shown = ({ id, name, address, leads }: ServerEntry): Peer => ({
 
 /** The server that was named. @throws AppError with Nomad's text when there is none */
 function known(
-  context: ServerContext,
+  context: ClusterContext,
   { ID: id, Address: address }: { ID: string; Address: string },
 ): ServerEntry {
   if (id === '' && address === '') throw new AppError('invalid', 'must specify id or address');
@@ -59,7 +59,7 @@ function known(
 }
 
 async function removePeer(
-  context: ServerContext,
+  context: ClusterContext,
   args: Args<typeof Operator_RaftRemovePeerByID>,
   signal: AbortSignal,
 ): Promise<Record<string, never>> {
@@ -75,7 +75,7 @@ async function removePeer(
 }
 
 async function transfer(
-  context: ServerContext,
+  context: ClusterContext,
   args: Args<typeof Operator_TransferLeadershipToPeer>,
 ): Promise<Reply<typeof Operator_TransferLeadershipToPeer>> {
   const to = known(context, args);
@@ -95,7 +95,7 @@ async function transfer(
 const maxAutopilotNs = 86_400_000_000_000;
 
 async function setConfiguration(
-  context: ServerContext,
+  context: ClusterContext,
   { Config: config, CAS }: Args<typeof Operator_AutopilotSetConfiguration>,
 ): Promise<boolean> {
   for (const name of ['LastContactThreshold', 'ServerStabilizationTime'] as const) {

@@ -18,12 +18,11 @@ import { connectionError, connectionFailure, hasReason, type NodeConnections, ty
 import { type StateStore, wasNotWritten } from '#state';
 import type { IncomingCall } from '../authz/incoming-call.ts';
 import { tokenBehind } from '../authz/session-secret.ts';
-import type { ServerOptions } from '../options.ts';
-import { isGone } from './dead-servers.ts';
+import type { CoreOptions } from '../core/options.ts';
 import { changesGlobalAcl } from './global-changes.ts';
 import { LeaderContact } from './leadership/leader-contact.ts';
 import { passedOn } from './pass-on.ts';
-import type { Peer, Peers } from './peers.ts';
+import { isGone, type Peer, type Peers } from './peers.ts';
 import { pipe } from './pipe.ts';
 import { placeOf } from './place.ts';
 import { noLeader, ReadIndex, readIndexTimeoutMs } from './read-index.ts';
@@ -65,7 +64,7 @@ interface CommonFields {
   readonly Node?: { readonly ID: string } | null;
 }
 
-type Self = Pick<ServerOptions, 'region' | 'serverId'> & { readonly acl?: ServerOptions['acl'] };
+type Self = Pick<CoreOptions, 'region' | 'serverId'> & { readonly acl?: CoreOptions['acl'] };
 
 export class RegionServers {
   readonly contact: LeaderContact;

@@ -9,16 +9,19 @@ import {
   type Status_RaftStats,
 } from '@serai/api';
 import { lastLeader } from '#state';
-import type { ServerContext } from '../context.ts';
+import type { CoreContext } from '../core/context.ts';
+import type { ClusterContext } from './context.ts';
 import { agentMember } from './gossip-view.ts';
 
+type Context = CoreContext & Pick<ClusterContext, 'fitness' | 'gossip' | 'servers'>;
+
 /** RPC addresses of the region's servers that are there, this one's first. */
-export function serverAddresses(context: ServerContext): string[] {
+export function serverAddresses(context: Context): string[] {
   return [context.rpcAddress(), ...context.servers.neighbours.map(({ address }) => address)];
 }
 
 /** In Nomad's words: how new this server's tables are. The leader's are old when the state does not answer it. */
-export async function raftStats(context: ServerContext): Promise<ReplyOf<typeof Status_RaftStats>> {
+export async function raftStats(context: Context): Promise<ReplyOf<typeof Status_RaftStats>> {
   const silence = await context.servers.contact.freshSilenceMs();
   return {
     LastContact: silence === undefined ? 'never' : formatDuration(Math.round(silence) * millisecond),
@@ -29,7 +32,7 @@ export async function raftStats(context: ServerContext): Promise<ReplyOf<typeof 
 }
 
 /** How this server shows itself among the members; tags as Nomad's servers gossip them. */
-export function selfMember(context: ServerContext): AgentMember {
+export function selfMember(context: Context): AgentMember {
   const { options, gossip } = context;
   if (gossip) return agentMember(gossip.membership.self());
   return {

@@ -9,7 +9,7 @@ import {
   Status_RaftStats,
 } from '@serai/api';
 import { AppError } from '#base';
-import type { ServerContext } from '../context.ts';
+import type { ClusterContext } from './context.ts';
 import { raftStats } from './self.ts';
 import { type ServerEntry, serverEntries } from './server-list.ts';
 
@@ -19,7 +19,7 @@ const askTimeoutMs = 2_000;
 type Stats = Awaited<ReturnType<typeof raftStats>>;
 
 export async function serverHealth(
-  context: ServerContext,
+  context: ClusterContext,
   signal: AbortSignal,
 ): Promise<OperatorHealthReply> {
   const config = context.store.snapshot().autopilotConfig();
@@ -65,7 +65,7 @@ const minContactNs = 2_500_000_000;
 
 /** A refusal is an answer, too. */
 export async function answers(
-  { calls }: ServerContext,
+  { calls }: ClusterContext,
   { peer }: ServerEntry,
   signal: AbortSignal,
 ): Promise<boolean> {
@@ -80,7 +80,7 @@ export async function answers(
 }
 
 async function statsOf(
-  context: ServerContext,
+  context: ClusterContext,
   { peer }: ServerEntry,
   signal: AbortSignal,
 ): Promise<Stats | undefined> {

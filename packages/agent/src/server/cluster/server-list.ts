@@ -2,8 +2,11 @@
 // The servers of this region as operators see them, and taking one away that is gone for good.
 
 import type { MemberStatus } from '#gossip';
-import type { ServerContext } from '../context.ts';
+import type { CoreContext } from '../core/context.ts';
+import type { ClusterContext } from './context.ts';
 import type { Peer } from './peers.ts';
+
+type Context = CoreContext & Pick<ClusterContext, 'servers' | 'stateMembers'>;
 
 export interface ServerEntry {
   readonly id: string;
@@ -19,7 +22,7 @@ export interface ServerEntry {
 }
 
 /** This one first. Those that failed are among them until they are removed. */
-export function serverEntries(context: ServerContext): ServerEntry[] {
+export function serverEntries(context: Context): ServerEntry[] {
   const { options, servers } = context;
   const own: ServerEntry = {
     id: options.serverId,
@@ -36,7 +39,7 @@ export function serverEntries(context: ServerContext): ServerEntry[] {
 }
 
 /** Its place in the state goes first: as long as it has one, it counts for the majority. */
-export async function removeServer(context: ServerContext, peer: Peer): Promise<void> {
+export async function removeServer(context: Context, peer: Peer): Promise<void> {
   const removed = (await context.stateMembers?.remove(peer.id)) ?? false;
   await context.servers.forget(peer.name);
   context.log.info('server removed', { server: peer.name, id: peer.id, held_state: removed });

@@ -12,13 +12,13 @@ import {
   Status_Version,
   zeroTime,
 } from '@serai/api';
-import type { ServerContext } from '../context.ts';
 import { type Endpoint, endpoint } from '../core/endpoint.ts';
 import { metaAt } from '../core/query.ts';
+import type { ClusterContext } from './context.ts';
 import { agentMember } from './gossip-view.ts';
 import { raftStats, selfMember, serverAddresses } from './self.ts';
 
-export function statusEndpoints(context: ServerContext): readonly Endpoint[] {
+export function statusEndpoints(context: ClusterContext): readonly Endpoint[] {
   const { options } = context;
   return [
     endpoint(Status_Ping, () => ({})),

@@ -5,7 +5,10 @@ import type { RpcMethod, StreamMethod } from '@serai/api';
 import { AppError } from '#base';
 import { isNomadNode } from '#model';
 import type { RpcContext, RpcStream } from '#rpc';
-import type { ServerContext } from '../context.ts';
+import type { CoreContext } from '../core/context.ts';
+import type { ClusterContext } from './context.ts';
+
+type Context = CoreContext & Pick<ClusterContext, 'calls' | 'servers'>;
 
 export interface NodeCall<M> {
   readonly nodeId: string;
@@ -17,7 +20,7 @@ export interface NodeCall<M> {
   readonly rpc: Pick<RpcContext, 'signal'>;
 }
 
-export async function callNode(context: ServerContext, call: NodeCall<RpcMethod>): Promise<unknown> {
+export async function callNode(context: Context, call: NodeCall<RpcMethod>): Promise<unknown> {
   const { nodeId, from, to, args, rpc } = call;
   const { signal } = rpc;
   if (isHere(context, call))
@@ -26,7 +29,7 @@ export async function callNode(context: ServerContext, call: NodeCall<RpcMethod>
   return await context.calls.to(peer).call(from, { ...args, Forwarded: true } as never, { signal });
 }
 
-export async function streamNode(context: ServerContext, call: NodeCall<StreamMethod>): Promise<RpcStream> {
+export async function streamNode(context: Context, call: NodeCall<StreamMethod>): Promise<RpcStream> {
   const { nodeId, from, to, args, rpc } = call;
   const { signal } = rpc;
   if (isHere(context, call))
@@ -39,16 +42,13 @@ export async function streamNode(context: ServerContext, call: NodeCall<StreamMe
  * The caller's rights were looked at here. A node that somebody has taken over must not learn the tokens of those who look
  * at its tasks. Only Nomad's own clients ask for them again.
  */
-function withoutToken(context: ServerContext, nodeId: string, args: object): Record<string, unknown> {
+function withoutToken(context: Context, nodeId: string, args: object): Record<string, unknown> {
   const isNomad = isNomadNode(context.store.snapshot().node(nodeId) ?? { Attributes: null });
   return isNomad || !('AuthToken' in args) ? { ...args } : { ...args, AuthToken: '' };
 }
 
 /** Who was sent here by another server is not sent on. @throws AppError `not-found` */
-function isHere(
-  context: ServerContext,
-  { nodeId, args }: Pick<NodeCall<unknown>, 'nodeId' | 'args'>,
-): boolean {
+function isHere(context: Context, { nodeId, args }: Pick<NodeCall<unknown>, 'nodeId' | 'args'>): boolean {
   if (context.nodes.established(nodeId) !== undefined) return true;
   const { Forwarded: forwarded = false } = args as { readonly Forwarded?: boolean };
   if (forwarded) throw new AppError('not-found', 'No path to node', { context: { nodeId } });

@@ -6,7 +6,7 @@ import { AppError } from '#base';
 import type { Page } from '#model';
 import type { RpcContext } from '#rpc';
 import { type StateSnapshot, type TableName, WatchSet } from '#state';
-import type { ServerContext } from '../context.ts';
+import type { CoreContext } from './context.ts';
 
 /** Longest wait of a blocking query, and what one without a wait gets. */
 export const maxBlockMs = 300_000;
@@ -23,7 +23,7 @@ export function metaAt(index: number, KnownLeader = true): QueryMeta {
 
 /** Answers a read: at once, or when what it found changed after MinQueryIndex. */
 export async function query<T extends object>(
-  context: ServerContext,
+  context: CoreContext,
   call: {
     readonly args: QueryOptions;
     readonly rpc: RpcContext;
@@ -60,7 +60,7 @@ export async function query<T extends object>(
   return Object.assign(metaAt(index, context.isLeader()), found.value);
 }
 
-function waitMs(context: ServerContext, args: QueryOptions): number {
+function waitMs(context: CoreContext, args: QueryOptions): number {
   const asked = args.MaxQueryTime / 1e6;
   const waitMs = asked <= 0 || asked > maxBlockMs ? maxBlockMs : asked;
   // In whole steps: timers of thousands of waiters that end together are cheaper than one for each.

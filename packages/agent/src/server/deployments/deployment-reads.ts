@@ -3,12 +3,12 @@
 
 import { Deployment, Deployment_Allocations, Deployment_GetDeployment, Deployment_List } from '@serai/api';
 import { createIndexToken, idToken, paginate } from '#model';
-import type { ServerContext } from '../context.ts';
+import type { CoreContext } from '../core/context.ts';
 import { type Endpoint, endpoint } from '../core/endpoint.ts';
 import { checkIdPrefix, query } from '../core/query.ts';
 import { allocListStub } from '../lists/alloc-stub.ts';
 
-export function deploymentReadEndpoints(context: ServerContext): readonly Endpoint[] {
+export function deploymentReadEndpoints(context: CoreContext): readonly Endpoint[] {
   return [
     endpoint(Deployment_List, (args, rpc) =>
       query(context, { args, rpc, leastIndex: 0 }, (snapshot, watch) => {

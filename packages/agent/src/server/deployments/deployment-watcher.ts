@@ -5,7 +5,7 @@
 import type { Allocation, Deployment } from '@serai/api';
 import type { TaskSet, Timer } from '#base';
 import { isTerminalDeployment, type RowChange, type StateSnapshot, type Tx } from '#state';
-import type { ServerContext } from '../context.ts';
+import type { CoreContext } from '../core/context.ts';
 import { stampFor } from '../core/stamp.ts';
 import {
   advanceDeployment,
@@ -24,14 +24,14 @@ interface Watched {
 const retryMs = 1_000;
 
 export class DeploymentWatcher {
-  readonly #context: ServerContext;
+  readonly #context: CoreContext;
   readonly #tasks: TaskSet;
   readonly #watched = new Map<string, Watched>();
   /** deployments with news that no step has looked at yet */
   readonly #due = new Set<string>();
   #running = false;
 
-  constructor(context: ServerContext, tasks: TaskSet) {
+  constructor(context: CoreContext, tasks: TaskSet) {
     this.#context = context;
     this.#tasks = tasks;
   }

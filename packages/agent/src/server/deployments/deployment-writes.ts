@@ -22,7 +22,7 @@ import {
   upsertEvals,
 } from '#state';
 import type { Guard } from '../authz/guard.ts';
-import type { ServerContext } from '../context.ts';
+import type { CoreContext } from '../core/context.ts';
 import { type Args, type Endpoint, endpoint, type Reply } from '../core/endpoint.ts';
 import { type Stamp, stampFor } from '../core/stamp.ts';
 import { jobEvaluation } from '../evals/evaluations.ts';
@@ -45,7 +45,7 @@ interface Done {
 /** Allocations whose health one request may set. */
 export const maxHealthIds = 4_096;
 
-export function deploymentWriteEndpoints(context: ServerContext): readonly Endpoint[] {
+export function deploymentWriteEndpoints(context: CoreContext): readonly Endpoint[] {
   return [
     endpoint(Deployment_SetAllocHealth, (args, rpc) => setHealth(context, args, rpc.guard)),
     endpoint(Deployment_Fail, (args, rpc) => fail(context, args, rpc.guard)),
@@ -85,7 +85,7 @@ function nextStep(state: StateReader, deployment: Deployment, stamp: Stamp): Eva
 }
 
 async function change(
-  context: ServerContext,
+  context: CoreContext,
   name: string,
   operation: (tx: Tx, stamp: Stamp) => Done,
 ): Promise<Answer> {
@@ -100,7 +100,7 @@ async function change(
   };
 }
 
-function fail(context: ServerContext, args: Args<typeof Deployment_Fail>, guard: Guard): Promise<Answer> {
+function fail(context: CoreContext, args: Args<typeof Deployment_Fail>, guard: Guard): Promise<Answer> {
   return change(context, 'fail deployment', (tx, stamp) => {
     const deployment = open(tx, guard, { id: args.DeploymentID, doing: 'fail' });
     return failNow(context, tx, { deployment, description: failedByUser, stamp });
@@ -108,7 +108,7 @@ function fail(context: ServerContext, args: Args<typeof Deployment_Fail>, guard:
 }
 
 function failNow(
-  context: ServerContext,
+  context: CoreContext,
   tx: Tx,
   of: { readonly deployment: Deployment; readonly description: string; readonly stamp: Stamp },
 ): Done {
@@ -128,7 +128,7 @@ function failNow(
   return { evalId, revertedTo };
 }
 
-function pause(context: ServerContext, args: Args<typeof Deployment_Pause>, guard: Guard): Promise<Answer> {
+function pause(context: CoreContext, args: Args<typeof Deployment_Pause>, guard: Guard): Promise<Answer> {
   return change(context, 'pause deployment', (tx, stamp) => {
     const deployment = open(tx, guard, { id: args.DeploymentID, doing: args.Pause ? 'pause' : 'resume' });
     const resumes = !args.Pause && deployment.Status === 'paused';
@@ -148,11 +148,7 @@ function pause(context: ServerContext, args: Args<typeof Deployment_Pause>, guar
   });
 }
 
-function promote(
-  context: ServerContext,
-  args: Args<typeof Deployment_Promote>,
-  guard: Guard,
-): Promise<Answer> {
+function promote(context: CoreContext, args: Args<typeof Deployment_Promote>, guard: Guard): Promise<Answer> {
   const groups = args.Groups ?? [];
   return change(context, 'promote deployment', (tx, stamp) => {
     const deployment = open(tx, guard, { id: args.DeploymentID, doing: 'promote' });
@@ -171,11 +167,7 @@ function promote(
 }
 
 /** What waits for other regions has succeeded in this one. */
-function unblock(
-  context: ServerContext,
-  args: Args<typeof Deployment_Unblock>,
-  guard: Guard,
-): Promise<Answer> {
+function unblock(context: CoreContext, args: Args<typeof Deployment_Unblock>, guard: Guard): Promise<Answer> {
   return change(context, 'unblock deployment', (tx) => {
     const { ID, Status } = open(tx, guard, { id: args.DeploymentID, doing: 'unblock' });
     if (Status !== 'blocked') {
@@ -189,7 +181,7 @@ function unblock(
 
 /** One unhealthy allocation said by a user is enough to fail the deployment. */
 function setHealth(
-  context: ServerContext,
+  context: CoreContext,
   args: Args<typeof Deployment_SetAllocHealth>,
   guard: Guard,
 ): Promise<Answer> {

@@ -13,7 +13,7 @@ import {
 import { AppError } from '#base';
 import { compileFilter, createIndexToken, idToken, isClientTerminal, paginate, sortedPage } from '#model';
 import { deleteEvals, type StateSnapshot } from '#state';
-import type { ServerContext } from '../context.ts';
+import type { CoreContext } from '../core/context.ts';
 import { type Args, type Endpoint, endpoint } from '../core/endpoint.ts';
 import { checkIdPrefix, listKey, query, ReplyCache, totalOf } from '../core/query.ts';
 import { allocListStub } from '../lists/alloc-stub.ts';
@@ -25,7 +25,7 @@ export const maxDeletedEvals = 7281;
 /** Evaluations deleted by one write. */
 const deletesPerWrite = 1_000;
 
-export function evalEndpoints(context: ServerContext): readonly Endpoint[] {
+export function evalEndpoints(context: CoreContext): readonly Endpoint[] {
   const lists = new ReplyCache(['evals']);
   return [
     endpoint(Eval_GetEval, (args, rpc) =>
@@ -141,7 +141,7 @@ function evaluationStub(evaluation: Evaluation): EvaluationStub {
 }
 
 async function deleteEvaluations(
-  context: ServerContext,
+  context: CoreContext,
   args: Args<typeof Eval_Delete>,
 ): Promise<{ Count: number; Index: number }> {
   const snapshot = context.store.snapshot();

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { aclCluster } from '#testing';
-import { eventJson, eventsOf } from './event.ts';
+import { eventJson, eventsOf } from './events-of.ts';
 
 test('changes of access control are told, without secrets', async (t) => {
   const { cluster, value, root } = await aclCluster(t);

@@ -4,10 +4,10 @@
 
 import { AppError, type Metrics } from '#base';
 import type { CommittedOperation, StateReader } from '#state';
-import { eventsOf } from './event.ts';
 import { EventBuffer } from './event-buffer.ts';
 import type { EventFilter } from './event-filter.ts';
 import { EncodedFrames } from './event-frames.ts';
+import { eventsOf } from './events-of.ts';
 import { Subscription } from './subscription.ts';
 
 /** Open subscriptions of one server. More: 429. */

@@ -2,7 +2,7 @@
 // Deliveries → JSON. Those of one commit are encoded once for all subscribers with the same filter.
 
 import { ownBytes } from '#base';
-import { eventJson } from './event.ts';
+import { eventJson } from './events-of.ts';
 import type { Delivery } from './subscription.ts';
 
 /** Bytes of encoded frames that are kept for other subscribers; the oldest go first. */

@@ -5,8 +5,8 @@ import { Event_Stream, type RequestOf, type Requirement } from '@serai/api';
 import { AppError, type Clock } from '#base';
 import type { RpcStream } from '#rpc';
 import type { Guard } from '../authz/guard.ts';
-import type { ServerContext } from '../context.ts';
 import { type ServerCall, type StreamEndpoint, streamEndpoint } from '../core/endpoint.ts';
+import type { EventContext } from './context.ts';
 import type { EventBroker } from './event-broker.ts';
 import { type EventScope, eventFilter } from './event-filter.ts';
 import { emptyFrame } from './event-frames.ts';
@@ -15,7 +15,7 @@ import type { Delivery, Subscription } from './subscription.ts';
 /** Milliseconds between two signs of life. */
 export const eventHeartbeatMs = 30_000;
 
-export function eventEndpoints(context: ServerContext): readonly StreamEndpoint[] {
+export function eventEndpoints(context: EventContext): readonly StreamEndpoint[] {
   return [
     streamEndpoint(Event_Stream, async (args, stream, rpc) => {
       const { events, clock } = context;

@@ -14,7 +14,8 @@ import {
   type Tx,
 } from '#state';
 import { mockAlloc, mockJob, mockNode, mockTask, mockTaskGroup, TestState } from '#testing';
-import { type Event, eventsOf } from './event.ts';
+import type { Event } from './event.ts';
+import { eventsOf } from './events-of.ts';
 
 function events(state: TestState, name: string, operation: (tx: Tx) => unknown): Event[] {
   let seen: readonly CommittedOperation[] = [];

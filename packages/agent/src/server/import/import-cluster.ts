@@ -9,8 +9,8 @@ import { encodeRowStream } from '#engine';
 import { type StateSnapshot, storedRows, Tx, type VariableRow } from '#state';
 import { tokenRow } from '../acl/regions/nomad-authority.ts';
 import { withSealedSecrets } from '../acl/regions/replicated-secrets.ts';
-import type { ServerContext } from '../context.ts';
 import { tokenSecretPurpose, variablePurpose } from '../keyring/sealed-fields.ts';
+import type { ImportContext } from './context.ts';
 import { storedJob } from './imported-jobs.ts';
 import { importRows, type PreparedRows } from './imported-rows.ts';
 import type { ImportedObjects } from './read-bundle.ts';
@@ -20,7 +20,7 @@ const indexGap = 10_000;
 
 /** `trial`: everything but the write. @throws AppError and nothing has changed */
 export async function importCluster(
-  context: ServerContext,
+  context: ImportContext,
   objects: ImportedObjects,
   { trial }: { readonly trial: boolean },
 ): Promise<ImportReport> {
@@ -59,7 +59,7 @@ function txOver(state: StateSnapshot, prepared: PreparedRows, objects: ImportedO
   return tx;
 }
 
-async function prepare(context: ServerContext, objects: ImportedObjects): Promise<PreparedRows> {
+async function prepare(context: ImportContext, objects: ImportedObjects): Promise<PreparedRows> {
   const { clock, options, keyring, store } = context;
   const [cluster] = objects.cluster;
   if (!cluster) throw new AppError('invalid', 'the import does not say what cluster it is of');

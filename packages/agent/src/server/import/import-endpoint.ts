@@ -2,16 +2,16 @@
 // Operator.Import: the objects as a stream, then one answer.
 
 import { type ImportReport, make, Operator_Import } from '@serai/api';
-import type { ServerContext } from '../context.ts';
 import { type StreamEndpoint, streamEndpoint } from '../core/endpoint.ts';
 import { sentBytes } from '../operator/snapshot-stream.ts';
+import type { ImportContext } from './context.ts';
 import { importCluster } from './import-cluster.ts';
 import { readBundle } from './read-bundle.ts';
 
 /** Largest import, in bytes: some million allocations. */
 export const maxImportBytes = 8 * 2 ** 30;
 
-export function importEndpoints(context: ServerContext): readonly StreamEndpoint[] {
+export function importEndpoints(context: ImportContext): readonly StreamEndpoint[] {
   return [
     streamEndpoint(Operator_Import, async (args, stream, rpc) => {
       const what = { name: 'import', maxBytes: maxImportBytes };

@@ -5,7 +5,7 @@
 import type { Constraint, Input, Job, JobSpec } from '@serai/api';
 import { AppError, snappyDecode } from '#base';
 import { completed } from '../admission/admission.ts';
-import type { ServerContext } from '../context.ts';
+import type { ImportContext } from './context.ts';
 
 /** Largest payload of a dispatched job that is unpacked, in bytes. */
 const maxPayloadBytes = 1024 * 1024;
@@ -27,7 +27,7 @@ const serverFields = [
 ] as const satisfies readonly (keyof Job)[];
 
 export async function storedJob(
-  context: Pick<ServerContext, 'store' | 'options' | 'vaults'>,
+  context: Pick<ImportContext, 'store' | 'options' | 'vaults'>,
   sent: Input<JobSpec>,
   { isPacked }: { readonly isPacked: boolean },
 ): Promise<Job> {

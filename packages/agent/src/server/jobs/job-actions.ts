@@ -16,15 +16,15 @@ import { admitCopy, withLogins } from '../admission/admission.ts';
 import { checkRegistrationAllowed } from '../admission/requests.ts';
 import { vaultRightsOf } from '../admission/vault-rights.ts';
 import type { Guard } from '../authz/guard.ts';
-import type { ServerContext } from '../context.ts';
 import { type Args, type Endpoint, endpoint, type Reply } from '../core/endpoint.ts';
 import { namespaceOf } from '../core/query.ts';
 import { type Stamp, stampFor } from '../core/stamp.ts';
 import { jobEvaluation } from '../evals/evaluations.ts';
+import type { JobContext } from './context.ts';
 import { demandJobRights, submitterOf } from './job-rights.ts';
 import { needsEvaluation, registered } from './job-writes.ts';
 
-export function jobActionEndpoints(context: ServerContext): readonly Endpoint[] {
+export function jobActionEndpoints(context: JobContext): readonly Endpoint[] {
   return [
     endpoint(Job_Evaluate, (args) => evaluate(context, args)),
     endpoint(Job_Revert, (args, { guard }) => revert(context, args, guard)),
@@ -36,7 +36,7 @@ const refused = (text: string): AppError => new AppError('invalid', text, { stat
 const missing = (text: string): AppError => new AppError('not-found', text, { status: 500 });
 
 async function evaluate(
-  context: ServerContext,
+  context: JobContext,
   args: Args<typeof Job_Evaluate>,
 ): Promise<Reply<typeof Job_Evaluate>> {
   const namespace = namespaceOf(args);
@@ -72,7 +72,7 @@ function forceReschedule(tx: Tx, job: Job, stamp: Stamp): void {
 }
 
 async function revert(
-  context: ServerContext,
+  context: JobContext,
   args: Args<typeof Job_Revert>,
   guard: Guard,
 ): Promise<Reply<typeof Job_Revert>> {
@@ -119,7 +119,7 @@ function revertTarget(state: StateReader, args: Args<typeof Job_Revert>): Job {
 }
 
 async function markStable(
-  context: ServerContext,
+  context: JobContext,
   args: Args<typeof Job_Stable>,
 ): Promise<Reply<typeof Job_Stable>> {
   const of = { namespace: namespaceOf(args), jobId: args.JobID, version: args.JobVersion };

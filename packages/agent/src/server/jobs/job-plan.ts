@@ -9,16 +9,16 @@ import type { StateSnapshot } from '#state';
 import { admitSpecification } from '../admission/admission.ts';
 import { withServerFields } from '../admission/requests.ts';
 import type { Submitter } from '../admission/rule.ts';
-import type { ServerContext } from '../context.ts';
 import { type Args, type Endpoint, endpoint, type Reply } from '../core/endpoint.ts';
 import { namespaceOf } from '../core/query.ts';
 import { stampNow } from '../core/stamp.ts';
 import { newEvaluation } from '../evals/evaluations.ts';
 import { allocListStub } from '../lists/alloc-stub.ts';
+import type { JobContext } from './context.ts';
 import { demandJobRights, submitterOf } from './job-rights.ts';
 import { nextLaunchMs } from './launch/periodic-schedule.ts';
 
-export function jobPlanEndpoints(context: ServerContext): readonly Endpoint[] {
+export function jobPlanEndpoints(context: JobContext): readonly Endpoint[] {
   return [
     endpoint(Job_Plan, (args, { guard }) => {
       demandJobRights(guard, { job: args.Job, override: args.PolicyOverride });
@@ -28,7 +28,7 @@ export function jobPlanEndpoints(context: ServerContext): readonly Endpoint[] {
 }
 
 async function plan(
-  context: ServerContext,
+  context: JobContext,
   args: Args<typeof Job_Plan>,
   submitter: Submitter,
 ): Promise<Reply<typeof Job_Plan>> {
@@ -99,7 +99,7 @@ function plannedVersion(existing: Job | undefined, job: Job, index: number): Job
   };
 }
 
-function nextPeriodicLaunch(context: ServerContext, job: Job): string {
+function nextPeriodicLaunch(context: JobContext, job: Job): string {
   const nextMs = nextLaunchMs(job, context.clock.nowMs());
   return nextMs === undefined ? zeroTime : new Date(nextMs).toISOString();
 }

@@ -21,18 +21,18 @@ import {
 import { AppError } from '#base';
 import { diffJobs, namespaceIdToken, paginate, sortedPage, withChildren } from '#model';
 import { jobKey, type StateSnapshot } from '#state';
-import type { ServerContext } from '../context.ts';
+import type { CoreContext } from '../core/context.ts';
 import { type Args, type Endpoint, endpoint } from '../core/endpoint.ts';
 import { namespaceOf, query, ReplyCache, totalOf } from '../core/query.ts';
 import { allocListStub } from '../lists/alloc-stub.ts';
 import { lastingJobStub } from '../lists/job-stubs.ts';
 import { jobKeyOf, jobOrders } from '../lists/orders.ts';
 
-export function jobReadEndpoints(context: ServerContext): readonly Endpoint[] {
+export function jobReadEndpoints(context: CoreContext): readonly Endpoint[] {
   return [...jobLists(context), ...single(context), ...children(context)];
 }
 
-function jobLists(context: ServerContext): readonly Endpoint[] {
+function jobLists(context: CoreContext): readonly Endpoint[] {
   const cache = new ReplyCache(['jobs', 'jobSummaries']);
   return [
     endpoint(Job_List, (args, rpc) =>
@@ -86,7 +86,7 @@ export function listJobs(
   return { Jobs: stubs, NextToken: page.nextToken, ...totalOf(page) };
 }
 
-function single(context: ServerContext): readonly Endpoint[] {
+function single(context: CoreContext): readonly Endpoint[] {
   return [
     endpoint(Job_GetJob, (args, rpc) =>
       query(context, { args, rpc }, (snapshot, watch) => {
@@ -166,7 +166,7 @@ function versionDiffs(versions: readonly Job[], to: Job | undefined): ReturnType
   return diffs;
 }
 
-function children(context: ServerContext): readonly Endpoint[] {
+function children(context: CoreContext): readonly Endpoint[] {
   return [
     endpoint(Job_Allocations, (args, rpc) =>
       query(context, { args, rpc, leastIndex: 0 }, (snapshot, watch) => {

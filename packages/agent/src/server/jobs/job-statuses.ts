@@ -5,7 +5,7 @@ import { type Allocation, type Job, Job_Statuses, Job as JobSchema, type JobStat
 import { AppError } from '#base';
 import { isParameterized, isPeriodic, modifyIndexToken, paginate, sortedPage } from '#model';
 import { isTerminalDeployment, type StateSnapshot } from '#state';
-import type { ServerContext } from '../context.ts';
+import type { CoreContext } from '../core/context.ts';
 import { type Args, type Endpoint, endpoint } from '../core/endpoint.ts';
 import { query, totalOf } from '../core/query.ts';
 import { jobKeyOf, jobOrders } from '../lists/orders.ts';
@@ -13,7 +13,7 @@ import { jobKeyOf, jobOrders } from '../lists/orders.ts';
 /** Jobs that one request may name. */
 export const maxNamedJobs = 1_000;
 
-export function jobStatusesEndpoints(context: ServerContext): readonly Endpoint[] {
+export function jobStatusesEndpoints(context: CoreContext): readonly Endpoint[] {
   return [
     endpoint(Job_Statuses, (args, rpc) => {
       const named = args.Jobs ?? [];

@@ -4,7 +4,7 @@
 import { Job_TagVersion, type JobVersionTag } from '@serai/api';
 import { AppError } from '#base';
 import { tagVersion, untagVersion } from '#state';
-import type { ServerContext } from '../context.ts';
+import type { CoreContext } from '../core/context.ts';
 import { type Args, type Endpoint, endpoint, type Reply } from '../core/endpoint.ts';
 import { namespaceOf } from '../core/query.ts';
 
@@ -13,14 +13,14 @@ export const maxTagNameLength = 128;
 /** Characters of its description. */
 export const maxTagDescriptionLength = 1_000;
 
-export function jobTagEndpoints(context: ServerContext): readonly Endpoint[] {
+export function jobTagEndpoints(context: CoreContext): readonly Endpoint[] {
   return [endpoint(Job_TagVersion, (args) => tag(context, args))];
 }
 
 const refused = (text: string): AppError => new AppError('invalid', text);
 
 async function tag(
-  context: ServerContext,
+  context: CoreContext,
   args: Args<typeof Job_TagVersion>,
 ): Promise<Reply<typeof Job_TagVersion>> {
   if (args.JobID === '') throw refused('missing job ID');

@@ -16,14 +16,14 @@ import { deleteJob, stopJob, type Tx, updateAllocDesiredTransition, upsertEvals,
 import { admitSpecification, checkJob } from '../admission/admission.ts';
 import { checkEvalPriority, checkRegistrationAllowed, withServerFields } from '../admission/requests.ts';
 import type { Submitter } from '../admission/rule.ts';
-import type { ServerContext } from '../context.ts';
 import { type Args, type Endpoint, endpoint, type Reply } from '../core/endpoint.ts';
 import { metaAt, namespaceOf } from '../core/query.ts';
 import { type Stamp, stampFor } from '../core/stamp.ts';
 import { jobEvaluation } from '../evals/evaluations.ts';
+import type { JobContext } from './context.ts';
 import { demandJobRights, submitterOf } from './job-rights.ts';
 
-export function jobWriteEndpoints(context: ServerContext): readonly Endpoint[] {
+export function jobWriteEndpoints(context: JobContext): readonly Endpoint[] {
   return [
     endpoint(Job_Register, (args, { guard }) => {
       demandJobRights(guard, { job: args.Job, override: args.PolicyOverride });
@@ -41,7 +41,7 @@ export function needsEvaluation(job: Job): boolean {
 }
 
 async function register(
-  context: ServerContext,
+  context: JobContext,
   args: Args<typeof Job_Register>,
   submitter: Submitter,
 ): Promise<Reply<typeof Job_Register>> {
@@ -88,7 +88,7 @@ export function registered(of: {
 
 /** A source that is too large is left out; the job is taken. */
 function keptSubmission(
-  context: ServerContext,
+  context: JobContext,
   submission: JobSubmission | null,
 ): { kept: JobSubmission | null; warnings: readonly string[] } {
   const bytes = Buffer.byteLength(submission?.Source ?? '') + Buffer.byteLength(submission?.Variables ?? '');
@@ -153,7 +153,7 @@ function withCountsOf(existing: Job | undefined, job: Job): Job {
 }
 
 async function validate(
-  context: ServerContext,
+  context: JobContext,
   args: Args<typeof Job_Validate>,
   submitter: Submitter,
 ): Promise<Reply<typeof Job_Validate>> {
@@ -168,7 +168,7 @@ async function validate(
 }
 
 async function deregister(
-  context: ServerContext,
+  context: JobContext,
   args: Args<typeof Job_Deregister>,
 ): Promise<Reply<typeof Job_Deregister>> {
   checkEvalPriority(args.EvalPriority);
@@ -189,7 +189,7 @@ async function deregister(
 
 /** Returns the evaluations it made. Operation. */
 function deregisterJob(
-  context: ServerContext,
+  context: JobContext,
   tx: Tx,
   of: { readonly args: Args<typeof Job_Deregister>; readonly namespace: string; readonly stamp: Stamp },
 ): Evaluation[] {
@@ -207,7 +207,7 @@ function deregisterJob(
 }
 
 function deregisterEvaluations(
-  context: ServerContext,
+  context: JobContext,
   of: {
     readonly job: Job | undefined;
     readonly namespace: string;
@@ -237,7 +237,7 @@ function skipShutdownDelay(tx: Tx, of: { namespace: string; jobId: string; nowNs
 }
 
 async function batchDeregister(
-  context: ServerContext,
+  context: JobContext,
   args: Args<typeof Job_BatchDeregister>,
 ): Promise<Reply<typeof Job_BatchDeregister>> {
   const nowNs = context.clock.nowNs();

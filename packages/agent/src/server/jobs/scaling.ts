@@ -27,15 +27,15 @@ import {
 import { admitCopy } from '../admission/admission.ts';
 import { checkRegistrationAllowed } from '../admission/requests.ts';
 import type { Submitter } from '../admission/rule.ts';
-import type { ServerContext } from '../context.ts';
 import { type Args, type Endpoint, endpoint, type Reply } from '../core/endpoint.ts';
 import { namespaceOf, query } from '../core/query.ts';
 import { type Stamp, stampFor } from '../core/stamp.ts';
 import { jobEvaluation } from '../evals/evaluations.ts';
+import type { JobContext } from './context.ts';
 import { demandOverride, submitterOf } from './job-rights.ts';
 import { needsEvaluation, registered } from './job-writes.ts';
 
-export function scalingEndpoints(context: ServerContext): readonly Endpoint[] {
+export function scalingEndpoints(context: JobContext): readonly Endpoint[] {
   return [
     endpoint(Job_Scale, (args, { guard }) => {
       if (args.PolicyOverride) demandOverride(guard, namespaceOf(args));
@@ -78,7 +78,7 @@ export const maxScalingNoteBytes = 16 * 1024;
 const invalid = (text: string): AppError => new AppError('invalid', text);
 
 async function scale(
-  context: ServerContext,
+  context: JobContext,
   args: Args<typeof Job_Scale>,
   submitter: Submitter,
 ): Promise<Reply<typeof Job_Scale>> {

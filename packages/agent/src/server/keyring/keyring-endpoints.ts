@@ -13,12 +13,12 @@ import {
 } from '@serai/api';
 import { AppError } from '#base';
 import { type RootKeyRow, rootKeys } from '#state';
-import type { ServerContext } from '../context.ts';
 import { type Endpoint, endpoint } from '../core/endpoint.ts';
 import { metaAt, query } from '../core/query.ts';
+import type { KeyringContext } from './context.ts';
 import { signIdentities } from './workload-identities.ts';
 
-export function keyringEndpoints(context: ServerContext): readonly Endpoint[] {
+export function keyringEndpoints(context: KeyringContext): readonly Endpoint[] {
   return [
     endpoint(Keyring_List, (args, rpc) =>
       query(context, { args, rpc }, (snapshot, watch) => {

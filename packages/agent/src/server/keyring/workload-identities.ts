@@ -24,8 +24,8 @@ import {
 } from '#secrets';
 import { rootKeys, type StateReader } from '#state';
 import type { WorkloadIdentity as ProvenWorkload } from '../authz/authority.ts';
-import type { ServerContext } from '../context.ts';
 import { operatorClaims } from '../vault/job-vault.ts';
+import type { KeyringContext } from './context.ts';
 
 /** Identities that one call may ask for: a client asks for those of one task at a time. */
 export const maxIdentitiesAtOnce = 1_000;
@@ -40,7 +40,7 @@ export type WorkloadCheck =
 
 /** Who shows this token: a task whose allocation is there and not over. */
 export function verifyWorkload(
-  context: Pick<ServerContext, 'store' | 'clock'>,
+  context: Pick<KeyringContext, 'store' | 'clock'>,
   token: string,
 ): WorkloadCheck {
   const state = context.store.snapshot();
@@ -58,7 +58,7 @@ export function verifyWorkload(
 
 /** The same for the authority. */
 export function workloadIdentity(
-  context: Pick<ServerContext, 'store' | 'clock'>,
+  context: Pick<KeyringContext, 'store' | 'clock'>,
   token: string,
 ): ProvenWorkload | undefined {
   const checked = verifyWorkload(context, token);
@@ -89,7 +89,7 @@ export function publicKey(
 
 /** For the tasks of one node, which proves by its secret that it asks. */
 export function signIdentities(
-  context: Pick<ServerContext, 'store' | 'clock' | 'random' | 'keyring' | 'options' | 'vaults'>,
+  context: Pick<KeyringContext, 'store' | 'clock' | 'random' | 'keyring' | 'options' | 'vaults'>,
   args: RequestOf<typeof Alloc_SignIdentities>,
 ): Pick<SignReply, 'SignedIdentities' | 'Rejections'> {
   const state = context.store.snapshot();
@@ -120,7 +120,7 @@ export function signIdentities(
  * long as the root key is: what they started with the one before goes on with it.
  */
 export function lastingIdentity(
-  { keyring, options }: Pick<ServerContext, 'keyring' | 'options'>,
+  { keyring, options }: Pick<KeyringContext, 'keyring' | 'options'>,
   alloc: Allocation,
   taskName: string,
 ): { readonly token: string; readonly keyId: string } {
@@ -138,7 +138,7 @@ export function lastingIdentity(
 }
 
 function sign(
-  context: Pick<ServerContext, 'clock' | 'random' | 'keyring' | 'options' | 'vaults'>,
+  context: Pick<KeyringContext, 'clock' | 'random' | 'keyring' | 'options' | 'vaults'>,
   alloc: Allocation,
   wanted: Wanted,
 ): { readonly JWT: string; readonly Expiration: string } | string {

@@ -14,7 +14,7 @@ import {
   maxExpiredTokens,
   type Tx,
 } from '#state';
-import type { ServerContext } from '../context.ts';
+import type { CoreContext } from '../core/context.ts';
 import { stampFor } from '../core/stamp.ts';
 import { loseStopped } from '../nodes/node-status.ts';
 import { type Cutoffs, type DeadJob, type Garbage, gatherGarbage, timesOf } from './garbage.ts';
@@ -26,7 +26,7 @@ const rowsPerWrite = 500;
 const rowsPerJob = 10;
 
 export class Collector {
-  readonly #context: ServerContext;
+  readonly #context: CoreContext;
   readonly #times: TimeTable;
   readonly #steadiness: Steadiness;
   /** wall clock minus monotonic clock at the start of the term: a clock that is set makes nothing older */
@@ -34,7 +34,7 @@ export class Collector {
   /** the round that runs now: a second one would find the same */
   #running: Promise<void> = Promise.resolve();
 
-  constructor(context: ServerContext) {
+  constructor(context: CoreContext) {
     this.#context = context;
     this.#steadiness = new Steadiness(context.clock);
     const { gc } = context.options;

@@ -5,7 +5,7 @@ import type { Evaluation } from '@serai/api';
 import { AppError } from '#base';
 import { isTerminalEval } from '#model';
 import { upsertEvals } from '#state';
-import type { ServerContext } from '../context.ts';
+import type { LeaderContext } from './context.ts';
 
 /** Evaluations canceled by one write. */
 const maxPerWrite = 1_000;
@@ -13,11 +13,11 @@ const maxPerWrite = 1_000;
 const expiresSoonMs = 24 * 3_600_000;
 
 export class Housekeeping {
-  readonly #context: ServerContext;
+  readonly #context: LeaderContext;
   /** canceled in memory, not yet in state: kept until the write succeeds */
   #canceled: Evaluation[] = [];
 
-  constructor(context: ServerContext) {
+  constructor(context: LeaderContext) {
     this.#context = context;
   }
 

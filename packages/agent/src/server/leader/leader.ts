@@ -22,7 +22,6 @@ import { RegionFollower } from '../catalog/region-follower.ts';
 import { cleanUpServers } from '../cluster/dead-servers.ts';
 import { KeyRotation } from '../cluster/gossip/key-rotation.ts';
 import { HandOver } from '../cluster/leadership/hand-over.ts';
-import type { ServerContext } from '../context.ts';
 import { stampFor } from '../core/stamp.ts';
 import { DeploymentWatcher } from '../deployments/deployment-watcher.ts';
 import { PeriodicDispatcher } from '../jobs/launch/periodic.ts';
@@ -35,6 +34,7 @@ import type { LostLock } from '../variables/variable-locks.ts';
 import { VaultRevoker } from '../vault/revoker.ts';
 import { CsiClaimWatcher } from '../volumes/csi/claim-watcher.ts';
 import { Collector } from './collector.ts';
+import type { LeaderContext } from './context.ts';
 import { Housekeeping } from './housekeeping.ts';
 import { Workers } from './workers.ts';
 
@@ -65,14 +65,14 @@ interface Term {
 }
 
 export class Leader {
-  readonly #context: ServerContext;
+  readonly #context: LeaderContext;
   readonly #collector: Collector;
   /** those of this server */
   readonly workers: Workers;
   #term: Term | undefined;
   #leading = false;
 
-  constructor(context: ServerContext) {
+  constructor(context: LeaderContext) {
     this.#context = context;
     this.#collector = new Collector(context);
     this.workers = new Workers(context);

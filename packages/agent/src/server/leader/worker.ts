@@ -7,10 +7,10 @@ import { AppError, type TaskSet } from '#base';
 import { isTerminalEval } from '#model';
 import { type Fleet, newFleet, type Outcome, processEval } from '#scheduler';
 import { upsertEvals } from '#state';
-import type { ServerContext } from '../context.ts';
 import { type Delivery, failedQueue } from '../evals/eval-broker.ts';
 import { isQuickEval } from '../evals/lanes/eval-size.ts';
 import type { PlanningOrder } from '../evals/lanes/planning-order.ts';
+import type { LeaderContext } from './context.ts';
 import { submitPlan } from './plan/plan-applier.ts';
 
 /** Pause after an unexpected failure, before the next evaluation is taken. Milliseconds. */
@@ -21,7 +21,7 @@ export const failedFollowUpMs = 60_000;
 export type WorkerStatus = NonNullable<SchedulerWorkers['schedulers']>[number];
 
 export class Worker {
-  readonly #context: ServerContext;
+  readonly #context: LeaderContext;
   readonly #schedulers: readonly string[];
   readonly #order: PlanningOrder;
   readonly #fleet: Fleet = newFleet();
@@ -30,7 +30,7 @@ export class Worker {
   readonly #started: string;
   #workload = 'WaitingToDequeue';
 
-  constructor(context: ServerContext, schedulers: readonly string[], order: PlanningOrder) {
+  constructor(context: LeaderContext, schedulers: readonly string[], order: PlanningOrder) {
     this.#order = order;
     this.#context = context;
     this.#schedulers = schedulers;

@@ -4,8 +4,8 @@
 
 import type { SchedulerWorkers, SchedulerWorkersConfig } from '@serai/api';
 import { AppError, type TaskSet } from '#base';
-import type { ServerContext } from '../context.ts';
 import { PlanningOrder } from '../evals/lanes/planning-order.ts';
+import type { LeaderContext } from './context.ts';
 import { Worker } from './worker.ts';
 
 /** Each holds a snapshot while it works; they share one thread, so that many bring nothing. */
@@ -14,7 +14,7 @@ export const maxWorkerCount = 128;
 const knownSchedulers: readonly string[] = ['service', 'batch', 'system', 'sysbatch', '_core'];
 
 export class Workers {
-  readonly #context: ServerContext;
+  readonly #context: LeaderContext;
   readonly #order: PlanningOrder;
   #count: number;
   #schedulers: readonly string[];
@@ -24,7 +24,7 @@ export class Workers {
   /** of the term in which this server leads */
   #tasks: TaskSet | undefined;
 
-  constructor(context: ServerContext) {
+  constructor(context: LeaderContext) {
     this.#context = context;
     this.#order = new PlanningOrder(context.clock);
     this.#count = context.options.numSchedulers;

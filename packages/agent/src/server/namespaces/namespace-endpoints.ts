@@ -11,15 +11,15 @@ import {
 import { AppError } from '#base';
 import { formatErrors, validateNamespace } from '#model';
 import { deleteNamespaces, upsertNamespaces } from '#state';
-import type { ServerContext } from '../context.ts';
 import { contentHash } from '../core/content-hash.ts';
+import type { CoreContext } from '../core/context.ts';
 import { type Args, type Endpoint, endpoint, type Reply } from '../core/endpoint.ts';
 import { query } from '../core/query.ts';
 
 /** Namespaces or node pools in one request. */
 export const maxDivisionsAtOnce = 100;
 
-export function namespaceEndpoints(context: ServerContext): readonly Endpoint[] {
+export function namespaceEndpoints(context: CoreContext): readonly Endpoint[] {
   return [
     endpoint(Namespace_ListNamespaces, (args, rpc) =>
       query(context, { args, rpc }, (snapshot, watch) => {
@@ -50,7 +50,7 @@ export function namespaceEndpoints(context: ServerContext): readonly Endpoint[] 
 const refused = (text: string): AppError => new AppError('invalid', text, { status: 500 });
 
 async function upsert(
-  context: ServerContext,
+  context: CoreContext,
   args: Args<typeof Namespace_UpsertNamespaces>,
 ): Promise<Reply<typeof Namespace_UpsertNamespaces>> {
   const namespaces = atMost(args.Namespaces ?? [], 'namespace', 'upsert').map(admitted);
@@ -67,7 +67,7 @@ function admitted(namespace: Namespace): Namespace {
 }
 
 async function remove(
-  context: ServerContext,
+  context: CoreContext,
   args: Args<typeof Namespace_DeleteNamespaces>,
 ): Promise<Reply<typeof Namespace_DeleteNamespaces>> {
   const names = atMost(args.Namespaces ?? [], 'namespace', 'delete');

@@ -15,8 +15,8 @@ import { AppError } from '#base';
 import { allNodesPool, formatErrors, nameToken, paginate, validateNodePool } from '#model';
 import { deleteNodePools, upsertNodePools } from '#state';
 import type { Guard } from '../authz/guard.ts';
-import type { ServerContext } from '../context.ts';
 import { contentHash } from '../core/content-hash.ts';
+import type { CoreContext } from '../core/context.ts';
 import { type Args, type Endpoint, endpoint, type Reply } from '../core/endpoint.ts';
 import { query } from '../core/query.ts';
 import { listJobs } from '../jobs/job-reads.ts';
@@ -25,7 +25,7 @@ import { listNodes } from '../nodes/node-reads.ts';
 
 const toRead = (name: string): Action => ({ on: 'node-pool', name, capability: 'read' });
 
-export function nodePoolEndpoints(context: ServerContext): readonly Endpoint[] {
+export function nodePoolEndpoints(context: CoreContext): readonly Endpoint[] {
   return [
     listEndpoint(context),
     endpoint(NodePool_GetNodePool, (args, rpc) =>
@@ -45,7 +45,7 @@ export function nodePoolEndpoints(context: ServerContext): readonly Endpoint[] {
   ];
 }
 
-function listEndpoint(context: ServerContext): Endpoint {
+function listEndpoint(context: CoreContext): Endpoint {
   return endpoint(NodePool_List, (args, rpc) =>
     query(context, { args, rpc }, (snapshot, watch) => {
       watch.table('nodePools');
@@ -65,7 +65,7 @@ function listEndpoint(context: ServerContext): Endpoint {
 }
 
 /** A pool that is not there has nothing in it. */
-function memberEndpoints(context: ServerContext): readonly Endpoint[] {
+function memberEndpoints(context: CoreContext): readonly Endpoint[] {
   return [
     endpoint(NodePool_ListJobs, (args, rpc) =>
       query(context, { args, rpc }, (snapshot, watch) => {
@@ -89,7 +89,7 @@ function memberEndpoints(context: ServerContext): readonly Endpoint[] {
 }
 
 async function upsert(
-  context: ServerContext,
+  context: CoreContext,
   args: Args<typeof NodePool_UpsertNodePools>,
   guard: Guard,
 ): Promise<Reply<typeof NodePool_UpsertNodePools>> {
@@ -107,7 +107,7 @@ function admitted(pool: NodePool): NodePool {
 }
 
 async function remove(
-  context: ServerContext,
+  context: CoreContext,
   args: Args<typeof NodePool_DeleteNodePools>,
   guard: Guard,
 ): Promise<Reply<typeof NodePool_DeleteNodePools>> {

@@ -9,12 +9,8 @@ import type { PeerIdentity } from '#pki';
 import { signToken } from '#secrets';
 import { type AclCluster, aclCluster, mockNode, TestCluster } from '#testing';
 import type { ServerContext } from '../context.ts';
-import {
-  checkIntroduction,
-  type IntroductionOptions,
-  introduce,
-  introductionDefaults,
-} from './node-introduction.ts';
+import { checkIntroduction, introduce, introductionDefaults } from './node-introduction.ts';
+import type { IntroductionOptions } from './options.ts';
 
 const stranger = { origin: 'network', remoteAddress: '192.0.2.1' } as const;
 const certified = { ...stranger, peer: { names: ['client.global.nomad'] } as unknown as PeerIdentity };

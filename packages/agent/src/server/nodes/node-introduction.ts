@@ -12,19 +12,10 @@ import {
   signToken,
   verifyIntroduction,
 } from '#secrets';
-import type { ServerContext } from '../context.ts';
 import { type Endpoint, endpoint } from '../core/endpoint.ts';
 import { publicKey } from '../keyring/workload-identities.ts';
-
-export interface IntroductionOptions {
-  /**
-   * `strict`: each new node needs a token, unless the region's own CA has certified it. `warn`: who comes with neither
-   * token nor certificate is logged. `auto`: as `warn` where ACLs are on, else as `none`.
-   */
-  readonly enforcement: 'auto' | 'none' | 'warn' | 'strict';
-  readonly defaultTtlMs: number;
-  readonly maxTtlMs: number;
-}
+import type { NodeContext } from './context.ts';
+import type { IntroductionOptions } from './options.ts';
 
 /** With Nomad's times. */
 export const introductionDefaults: IntroductionOptions = {
@@ -34,9 +25,9 @@ export const introductionDefaults: IntroductionOptions = {
 };
 const minTtlMs = 1_000;
 
-type Signing = Pick<ServerContext, 'keyring' | 'clock' | 'random' | 'options'>;
+type Signing = Pick<NodeContext, 'keyring' | 'clock' | 'random' | 'options'>;
 
-export function introductionEndpoints(context: ServerContext): readonly Endpoint[] {
+export function introductionEndpoints(context: NodeContext): readonly Endpoint[] {
   return [
     endpoint(ACL_CreateClientIntroductionToken, (args) => {
       const { defaultTtlMs, maxTtlMs } = optionsOf(context);
@@ -68,7 +59,7 @@ export function introduce(context: Signing, introduction: Introduction, ttlMs: n
 
 /** Of a node that the servers do not know. @throws AppError `denied` */
 export function checkIntroduction(
-  context: ServerContext,
+  context: NodeContext,
   { node, token }: { readonly node: Node; readonly token: string },
   { origin, peer, remoteAddress }: Pick<RpcContext, 'origin' | 'peer' | 'remoteAddress'>,
 ): void {
@@ -96,7 +87,7 @@ export function checkIntroduction(
     );
 }
 
-function problemOf(context: ServerContext, node: Node, token: string): string | undefined {
+function problemOf(context: NodeContext, node: Node, token: string): string | undefined {
   const { store, clock, options } = context;
   const state = store.snapshot();
   const introduction = verifyIntroduction(token, {
@@ -110,7 +101,7 @@ function problemOf(context: ServerContext, node: Node, token: string): string | 
   return name === '' || node.Name === name ? undefined : `it is for the node ${JSON.stringify(name)}`;
 }
 
-const optionsOf = ({ options }: Pick<ServerContext, 'options'>): IntroductionOptions =>
+const optionsOf = ({ options }: Pick<NodeContext, 'options'>): IntroductionOptions =>
   options.introduction ?? introductionDefaults;
 
 const refused = (reason: string): AppError => new AppError('denied', `Permission denied: ${reason}`);

@@ -22,9 +22,9 @@ import {
   updateNodeEligibility,
   upsertEvals,
 } from '#state';
-import type { ServerContext } from '../context.ts';
 import { type Args, type Endpoint, endpoint, type Reply } from '../core/endpoint.ts';
 import { type Stamp, stampFor } from '../core/stamp.ts';
+import type { NodeContext } from './context.ts';
 import { nodeEvaluations } from './node-evaluations.ts';
 import { clusterSubsystem } from './node-registration.ts';
 import { evalFields, nodeResponse } from './node-response.ts';
@@ -36,7 +36,7 @@ export const drainSubsystem = 'Drain';
 /** Nodes that one request may purge. */
 export const maxDeregisteredNodes = 1_000;
 
-export function nodeOperationEndpoints(context: ServerContext): readonly Endpoint[] {
+export function nodeOperationEndpoints(context: NodeContext): readonly Endpoint[] {
   const _operator = writes('node:write', 'none');
   return [
     endpoint(Node_Evaluate, (args) => evaluate(context, args)),
@@ -59,7 +59,7 @@ function knownNode(state: StateReader, nodeId: string): Node {
 }
 
 async function evaluate(
-  context: ServerContext,
+  context: NodeContext,
   args: Args<typeof Node_Evaluate>,
 ): Promise<Reply<typeof Node_Evaluate>> {
   const stamp = stampFor(context);
@@ -74,7 +74,7 @@ async function evaluate(
 }
 
 async function updateDrain(
-  context: ServerContext,
+  context: NodeContext,
   args: Args<typeof Node_UpdateDrain>,
 ): Promise<Reply<typeof Node_UpdateDrain>> {
   const stamp = stampFor(context);
@@ -127,7 +127,7 @@ function drainMessage(node: Node, drain: DrainStrategy | null): string {
 }
 
 async function updateEligibility(
-  context: ServerContext,
+  context: NodeContext,
   args: Args<typeof Node_UpdateEligibility>,
 ): Promise<Reply<typeof Node_UpdateEligibility>> {
   const { Eligibility: eligibility } = args;
@@ -158,7 +158,7 @@ async function updateEligibility(
 }
 
 async function deregister(
-  context: ServerContext,
+  context: NodeContext,
   nodeIds: readonly string[],
 ): Promise<Reply<typeof Node_Deregister>> {
   if (nodeIds.length === 0)

@@ -14,7 +14,7 @@ import { idToken, isNomadNode, paginate, sortedPage } from '#model';
 import type { RpcContext } from '#rpc';
 import { migrateToken } from '#secrets';
 import type { StateReader, StateSnapshot } from '#state';
-import type { ServerContext } from '../context.ts';
+import type { CoreContext } from '../core/context.ts';
 import { type Args, type Endpoint, endpoint } from '../core/endpoint.ts';
 import { checkIdPrefix, query, ReplyCache, totalOf } from '../core/query.ts';
 import { idOf, nodeOrders } from '../lists/orders.ts';
@@ -22,7 +22,7 @@ import { AssignedIndex } from './clients/assigned-index.ts';
 import { claimNode, refuseStrayIndex } from './clients/foreign-node.ts';
 import { Gathering } from './clients/gathering.ts';
 
-export function nodeReadEndpoints(context: ServerContext): readonly Endpoint[] {
+export function nodeReadEndpoints(context: CoreContext): readonly Endpoint[] {
   return [
     listEndpoint(context),
     endpoint(Node_GetNode, (args, rpc) =>
@@ -45,7 +45,7 @@ export function nodeReadEndpoints(context: ServerContext): readonly Endpoint[] {
   ];
 }
 
-function listEndpoint(context: ServerContext): Endpoint {
+function listEndpoint(context: CoreContext): Endpoint {
   const plain = { cache: new ReplyCache(['nodes']), tables: ['nodes'] } as const;
   const withUse = { cache: new ReplyCache(['nodes', 'allocs']), tables: ['nodes', 'allocs'] } as const;
   return endpoint(Node_List, (args, rpc) =>
@@ -154,7 +154,7 @@ function recordFor<T>({ origin }: RpcContext, entries: ReadonlyMap<string, T>): 
 }
 
 /** What a client should run: ids and the index at which each was last changed by a server. */
-function clientAllocsEndpoint(context: ServerContext): Endpoint {
+function clientAllocsEndpoint(context: CoreContext): Endpoint {
   const assigned = new AssignedIndex(context);
   const gathering = new Gathering(context);
   return endpoint(Node_GetClientAllocs, async (args, rpc) => {

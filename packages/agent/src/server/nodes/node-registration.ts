@@ -6,11 +6,11 @@ import { AppError } from '#base';
 import { computeNodeClass, isClientTerminal } from '#model';
 import type { RpcContext } from '#rpc';
 import { type NodeEventInput, type StateReader, type Tx, upsertNode } from '#state';
-import type { ServerContext } from '../context.ts';
 import { type Args, type Endpoint, endpoint, type Reply } from '../core/endpoint.ts';
 import { type Stamp, stampFor } from '../core/stamp.ts';
 import { claimNode, refuseStrayNode } from './clients/foreign-node.ts';
 import { isOther, refuseSecond } from './clients/second-agent.ts';
+import type { NodeContext } from './context.ts';
 import { needsEvaluation, nodeEvaluations, offersOther } from './node-evaluations.ts';
 import { checkIntroduction } from './node-introduction.ts';
 import { nodeResponse } from './node-response.ts';
@@ -19,7 +19,7 @@ import { changeNodeStatus } from './node-status.ts';
 /** Nomad's client subsystem name in node events. */
 export const clusterSubsystem = 'Cluster';
 
-export function nodeRegistrationEndpoints(context: ServerContext): readonly Endpoint[] {
+export function nodeRegistrationEndpoints(context: NodeContext): readonly Endpoint[] {
   return [
     endpoint(Node_Register, (args, rpc) => register(context, args, rpc)),
     endpoint(Node_UpdateStatus, (args, rpc) => updateStatus(context, args, rpc)),
@@ -52,7 +52,7 @@ function checkStatus(status: string): void {
 }
 
 async function register(
-  context: ServerContext,
+  context: NodeContext,
   args: Args<typeof Node_Register>,
   rpc: RpcContext,
 ): Promise<Reply<typeof Node_Register>> {
@@ -101,7 +101,7 @@ export function registerNode(tx: Tx, given: Node, stamp: Stamp): Evaluation[] {
 }
 
 async function updateStatus(
-  context: ServerContext,
+  context: NodeContext,
   args: Args<typeof Node_UpdateStatus>,
   rpc: RpcContext,
 ): Promise<Reply<typeof Node_UpdateStatus>> {
@@ -128,7 +128,7 @@ async function updateStatus(
 }
 
 async function changeStatus(
-  context: ServerContext,
+  context: NodeContext,
   nodeId: string,
   wanted: string,
 ): Promise<{ index: number; evals: readonly Evaluation[] }> {

@@ -4,11 +4,11 @@
 import { Node_EmitEvents, Node_UpdateAlloc } from '@serai/api';
 import { AppError } from '#base';
 import { type NodeEventInput, upsertNodeEvents } from '#state';
-import type { ServerContext } from '../context.ts';
+import type { CoreContext } from '../core/context.ts';
 import { type Args, type Endpoint, endpoint, type Reply } from '../core/endpoint.ts';
 import { ReportQueue } from './clients/report-queue.ts';
 
-export function nodeReportEndpoints(context: ServerContext): readonly Endpoint[] {
+export function nodeReportEndpoints(context: CoreContext): readonly Endpoint[] {
   const reports = new ReportQueue(context);
   return [
     endpoint(Node_UpdateAlloc, (args) => updateAlloc(reports, args)),
@@ -33,7 +33,7 @@ async function updateAlloc(
 }
 
 async function emitEvents(
-  context: ServerContext,
+  context: CoreContext,
   args: Args<typeof Node_EmitEvents>,
 ): Promise<Reply<typeof Node_EmitEvents>> {
   const events = new Map<string, NodeEventInput[]>();

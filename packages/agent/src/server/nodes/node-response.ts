@@ -2,7 +2,7 @@
 // What a node is told about the cluster with each answer.
 
 import { type Evaluation, make, type NodeServerInfo, NodeUpdateResponse } from '@serai/api';
-import type { ServerContext } from '../context.ts';
+import type { NodeContext } from './context.ts';
 
 export interface NodeAnswer {
   /** 0: nothing changed */
@@ -12,7 +12,7 @@ export interface NodeAnswer {
   readonly evals: readonly Evaluation[];
 }
 
-export function nodeResponse(context: ServerContext, of: NodeAnswer): NodeUpdateResponse {
+export function nodeResponse(context: NodeContext, of: NodeAnswer): NodeUpdateResponse {
   const { options, store } = context;
   return make(NodeUpdateResponse, {
     HeartbeatTTL: Math.round(of.ttlMs * 1e6),

@@ -11,7 +11,6 @@ import {
 } from '@serai/api';
 import { AppError } from '#base';
 import { reconcileSummaries, setSchedulerConfig } from '#state';
-import type { ServerContext } from '../context.ts';
 import {
   type Args,
   type Endpoint,
@@ -21,9 +20,10 @@ import {
   streamEndpoint,
 } from '../core/endpoint.ts';
 import { metaAt } from '../core/query.ts';
+import type { OperatorContext } from './context.ts';
 import { restoreSnapshot, saveSnapshot } from './snapshot-stream.ts';
 
-export function operatorEndpoints(context: ServerContext): readonly Endpoint[] {
+export function operatorEndpoints(context: OperatorContext): readonly Endpoint[] {
   return [
     endpoint(Operator_SchedulerGetConfiguration, () => {
       const snapshot = context.store.snapshot();
@@ -45,7 +45,7 @@ export function operatorEndpoints(context: ServerContext): readonly Endpoint[] {
 }
 
 async function setConfiguration(
-  context: ServerContext,
+  context: OperatorContext,
   args: Args<typeof Operator_SchedulerSetConfiguration>,
 ): Promise<Reply<typeof Operator_SchedulerSetConfiguration>> {
   const { SchedulerAlgorithm: algorithm } = args.Config;
@@ -60,7 +60,7 @@ async function setConfiguration(
   return { Updated: result, Index: index };
 }
 
-export function snapshotEndpoints(context: ServerContext): readonly StreamEndpoint[] {
+export function snapshotEndpoints(context: OperatorContext): readonly StreamEndpoint[] {
   return [
     streamEndpoint(Operator_SnapshotSave, (_, stream) => saveSnapshot(context, stream)),
     streamEndpoint(Operator_SnapshotRestore, (_, stream, rpc) =>

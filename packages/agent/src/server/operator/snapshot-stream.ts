@@ -12,7 +12,7 @@ import {
 import { AppError } from '#base';
 import type { RpcStream } from '#rpc';
 import { type RootKeyRow, readArchive, type TableSet, writeArchive } from '#state';
-import type { ServerContext } from '../context.ts';
+import type { OperatorContext } from './context.ts';
 
 /** Largest archive a restore takes, in bytes. */
 export const maxArchiveBytes = 8 * 2 ** 30;
@@ -20,7 +20,7 @@ export const maxArchiveBytes = 8 * 2 ** 30;
 /** The caller marks the end of the archive with an Error frame of this text. */
 const endOfArchive = 'EOF';
 
-export async function saveSnapshot(context: ServerContext, stream: RpcStream): Promise<void> {
+export async function saveSnapshot(context: OperatorContext, stream: RpcStream): Promise<void> {
   const archive = await writeArchive(context);
   const head = make(SnapshotSaveResponse, {
     SnapshotChecksum: archive.checksum,
@@ -32,7 +32,7 @@ export async function saveSnapshot(context: ServerContext, stream: RpcStream): P
 }
 
 export async function restoreSnapshot(
-  context: ServerContext,
+  context: OperatorContext,
   stream: RpcStream,
   signal: AbortSignal,
 ): Promise<void> {

@@ -8,17 +8,17 @@ import type { RpcContext } from '#rpc';
 import type { StateReader } from '#state';
 import { rawExecExposures } from '../acl/raw-exec.ts';
 import { callTarget } from '../cluster/agent-endpoints.ts';
-import type { ServerContext } from '../context.ts';
 import { type Args, type Endpoint, endpoint } from '../core/endpoint.ts';
 import { catalogFacts } from './catalog-facts.ts';
 import { factsOfState } from './cluster-facts.ts';
+import type { PostureContext } from './context.ts';
 
 /** Agents that are asked at the same time. */
 const maxAsked = 32;
 /** How long an agent may take to answer, in milliseconds; it shakes hands with its own ports. */
 const answerTimeoutMs = 4_000;
 
-export function postureEndpoints(context: ServerContext): readonly Endpoint[] {
+export function postureEndpoints(context: PostureContext): readonly Endpoint[] {
   return [
     endpoint(Posture_Agent, async (args, rpc) => {
       const elsewhere = await callTarget(context, { method: Posture_Agent, args, rpc });
@@ -43,7 +43,7 @@ export function postureEndpoints(context: ServerContext): readonly Endpoint[] {
 }
 
 function tenantFacts(
-  { authority, catalogAuthority, options, vaults, clock }: ServerContext,
+  { authority, catalogAuthority, options, vaults, clock }: PostureContext,
   state: StateReader,
 ): Pick<ClusterFacts, 'catalog' | 'identityVaults' | 'rawExecExposures'> {
   const identityVaults = vaults.all
@@ -65,7 +65,7 @@ interface Call {
 }
 
 /** Servers first: a node may be one of them. */
-async function askAgents(context: ServerContext, call: Call): Promise<Asked> {
+async function askAgents(context: PostureContext, call: Call): Promise<Asked> {
   const { region, name, serverId } = context.options;
   const others = context.servers.neighbours.filter((peer) => peer.region === region);
   const servers = [
@@ -87,7 +87,7 @@ interface Target {
   readonly NodeID?: string;
 }
 
-async function askAll(context: ServerContext, call: Call, targets: readonly Target[]): Promise<Asked> {
+async function askAll(context: PostureContext, call: Call, targets: readonly Target[]): Promise<Asked> {
   const agents: AgentFacts[] = [];
   const silent: { name: string; error: string }[] = [];
   const waiting = [...targets];
@@ -104,7 +104,7 @@ async function askAll(context: ServerContext, call: Call, targets: readonly Targ
   return { agents, silent };
 }
 
-async function ask(context: ServerContext, { args, rpc }: Call, target: Target): Promise<AgentFacts | null> {
+async function ask(context: PostureContext, { args, rpc }: Call, target: Target): Promise<AgentFacts | null> {
   const { ServerID = '', NodeID = '' } = target;
   if (ServerID === context.options.serverId) return (await context.agentFacts?.(rpc.signal)) ?? null;
   const timeout = new AbortController();

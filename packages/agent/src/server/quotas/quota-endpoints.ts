@@ -18,13 +18,13 @@ import { AppError } from '#base';
 import { formatErrors, noQuotaUse, quotaLimitOf, validateQuota } from '#model';
 import { deleteQuotas, type StateReader, upsertQuotas } from '#state';
 import type { Guard } from '../authz/guard.ts';
-import type { ServerContext } from '../context.ts';
 import { contentHash } from '../core/content-hash.ts';
 import { type Args, type Endpoint, endpoint, type Reply } from '../core/endpoint.ts';
 import { query } from '../core/query.ts';
 import { atMost } from '../namespaces/namespace-endpoints.ts';
+import type { QuotaContext } from './context.ts';
 
-export function quotaEndpoints(context: ServerContext): readonly Endpoint[] {
+export function quotaEndpoints(context: QuotaContext): readonly Endpoint[] {
   const { region } = context.options;
   return [
     endpoint(Quota_ListQuotaSpecs, (args, rpc) =>
@@ -107,7 +107,7 @@ function usageOf(state: StateReader, spec: QuotaSpec, region: string): QuotaUsag
 }
 
 async function upsert(
-  context: ServerContext,
+  context: QuotaContext,
   args: Args<typeof Quota_UpsertQuotaSpecs>,
 ): Promise<Reply<typeof Quota_UpsertQuotaSpecs>> {
   const quotas = atMost(args.Quotas ?? [], 'quota', 'upsert').map(admitted);
@@ -117,7 +117,7 @@ async function upsert(
 }
 
 /** A limit for a region that is not there limits nothing. One that was set before may stay: its servers may be gone for a while. */
-function checkRegions({ Name, Limits }: QuotaSpec, context: ServerContext): void {
+function checkRegions({ Name, Limits }: QuotaSpec, context: QuotaContext): void {
   const { regions } = context.servers;
   const before = context.store.snapshot().get('quotaSpecs', Name)?.Limits ?? [];
   for (const { Region } of Limits ?? []) {

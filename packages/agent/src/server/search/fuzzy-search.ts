@@ -3,8 +3,8 @@
 
 import type { FuzzyMatch, Job, Task } from '@serai/api';
 import type { StateReader } from '#state';
-import type { SearchContext } from './context.ts';
 import { prefixMatches } from './prefix-search.ts';
+import type { SearchContext } from './search-contexts.ts';
 import type { Visible } from './visibility.ts';
 
 /** Rows of one context that are looked at in one search; beyond it the answer is marked as truncated. */

@@ -2,7 +2,7 @@
 // Objects whose id starts with a text.
 
 import type { StateReader } from '#state';
-import type { SearchContext } from './context.ts';
+import type { SearchContext } from './search-contexts.ts';
 import type { SearchObject, Visible } from './visibility.ts';
 
 /** Ids of one context in an answer; further ones only set its truncation. */

@@ -5,18 +5,18 @@ import { Search_FuzzySearch, Search_PrefixSearch } from '@serai/api';
 import { AppError } from '#base';
 import type { TableName } from '#state';
 import type { Guard } from '../authz/guard.ts';
-import type { ServerContext } from '../context.ts';
 import { type Args, type Endpoint, endpoint, type Reply } from '../core/endpoint.ts';
 import { metaAt, namespaceOf } from '../core/query.ts';
-import { type SearchContext, wantedContexts } from './context.ts';
+import type { SearchEndpointContext } from './context.ts';
 import { fuzzySearch } from './fuzzy-search.ts';
 import { prefixMatches } from './prefix-search.ts';
+import { type SearchContext, wantedContexts } from './search-contexts.ts';
 import { searchable, visibleTo } from './visibility.ts';
 
 /** Characters of a text that is searched for. More: 400. */
 export const maxSearchText = 512;
 
-export function searchEndpoints(context: ServerContext): readonly Endpoint[] {
+export function searchEndpoints(context: SearchEndpointContext): readonly Endpoint[] {
   return [
     endpoint(Search_PrefixSearch, (args, { guard }) => byPrefix(context, args, guard)),
     endpoint(Search_FuzzySearch, (args, { guard }) => byText(context, args, guard)),
@@ -37,7 +37,7 @@ const tableOf: Readonly<Record<SearchContext, TableName>> = {
 };
 
 function byPrefix(
-  context: ServerContext,
+  context: SearchEndpointContext,
   args: Args<typeof Search_PrefixSearch>,
   guard: Guard,
 ): Reply<typeof Search_PrefixSearch> {
@@ -58,7 +58,7 @@ function byPrefix(
 }
 
 function byText(
-  context: ServerContext,
+  context: SearchEndpointContext,
   args: Args<typeof Search_FuzzySearch>,
   guard: Guard,
 ): Reply<typeof Search_FuzzySearch> {

@@ -24,9 +24,9 @@ import {
   TestCluster,
   TestState,
 } from '#testing';
-import { searchContexts, wantedContexts } from './context.ts';
 import { type FuzzyResults, fuzzySearch } from './fuzzy-search.ts';
 import { maxPrefixMatches, prefixMatches } from './prefix-search.ts';
+import { searchContexts, wantedContexts } from './search-contexts.ts';
 import { inNamespace } from './visibility.ts';
 
 const limits = { limitQuery: 20, limitResults: 100 };

@@ -4,7 +4,7 @@
 import { allOf, anyOf, type Requirement } from '@serai/api';
 import type { StateReader } from '#state';
 import type { Guard } from '../authz/guard.ts';
-import type { SearchContext } from './context.ts';
+import type { SearchContext } from './search-contexts.ts';
 
 export interface SearchObject {
   readonly id: string;

@@ -12,13 +12,13 @@ import {
 import { AppError } from '#base';
 import { deleteSentinelPolicies, upsertSentinelPolicies } from '#state';
 import { readPolicy } from '../admission/sentinel-judge.ts';
-import type { ServerContext } from '../context.ts';
 import { contentHash } from '../core/content-hash.ts';
+import type { CoreContext } from '../core/context.ts';
 import { type Endpoint, endpoint } from '../core/endpoint.ts';
 import { query } from '../core/query.ts';
 import { atMost } from '../namespaces/namespace-endpoints.ts';
 
-export function sentinelEndpoints(context: ServerContext): readonly Endpoint[] {
+export function sentinelEndpoints(context: CoreContext): readonly Endpoint[] {
   return [
     endpoint(Sentinel_ListPolicies, (args, rpc) =>
       query(context, { args, rpc }, (snapshot, watch) => {

@@ -22,17 +22,17 @@ import {
   serviceKey,
   upsertServiceRegistrations,
 } from '#state';
-import type { ServerContext } from '../context.ts';
+import type { CoreContext } from '../core/context.ts';
 import { type Args, type Endpoint, endpoint, type Reply } from '../core/endpoint.ts';
 import { namespaceOf, query, ReplyCache } from '../core/query.ts';
 import { chooseInstances, parseChoice } from './service-choice.ts';
 import { checkRegistrations } from './service-input.ts';
 
-export function serviceEndpoints(context: ServerContext): readonly Endpoint[] {
+export function serviceEndpoints(context: CoreContext): readonly Endpoint[] {
   return [...serviceWrites(context), ...serviceReads(context), ...servicesOfObjects(context)];
 }
 
-function serviceWrites(context: ServerContext): readonly Endpoint[] {
+function serviceWrites(context: CoreContext): readonly Endpoint[] {
   return [
     endpoint(ServiceRegistration_Upsert, (args) => upsert(context, args)),
     endpoint(ServiceRegistration_DeleteByID, async (args, { guard }) => {
@@ -55,7 +55,7 @@ function serviceWrites(context: ServerContext): readonly Endpoint[] {
 }
 
 async function upsert(
-  context: ServerContext,
+  context: CoreContext,
   args: Args<typeof ServiceRegistration_Upsert>,
 ): Promise<Reply<typeof ServiceRegistration_Upsert>> {
   const given = checkRegistrations(args.Services ?? []);
@@ -97,7 +97,7 @@ function isKnown(state: StateReader, service: ServiceRegistration): boolean {
   return isSame && (!checks || equalObjects(state.get('serviceChecks', service.ID)?.Checks, checks));
 }
 
-function serviceReads(context: ServerContext): readonly Endpoint[] {
+function serviceReads(context: CoreContext): readonly Endpoint[] {
   const cache = new ReplyCache(['services']);
   return [
     endpoint(ServiceRegistration_List, (args, rpc) =>
@@ -161,7 +161,7 @@ function sortedEntries<T>(map: ReadonlyMap<string, T>): [string, T][] {
   return [...map].sort(([a], [b]) => (a < b ? -1 : 1));
 }
 
-function servicesOfObjects(context: ServerContext): readonly Endpoint[] {
+function servicesOfObjects(context: CoreContext): readonly Endpoint[] {
   return [
     endpoint(Alloc_GetServiceRegistrations, (args, rpc) =>
       query(context, { args, rpc }, (snapshot, watch) => {

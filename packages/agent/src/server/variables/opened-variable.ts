@@ -3,8 +3,8 @@
 
 import { make, Variable, VariableMetadata } from '@serai/api';
 import type { VariableRow } from '#state';
-import type { ServerContext } from '../context.ts';
 import { variablePurpose } from '../keyring/sealed-fields.ts';
+import type { VariableContext } from './context.ts';
 
 /** The ID of a lock is for its holder alone. */
 export function metadataOf(row: VariableRow): VariableMetadata {
@@ -13,7 +13,7 @@ export function metadataOf(row: VariableRow): VariableMetadata {
   return make(VariableMetadata, Lock ? { ...metadata, Lock: { ...Lock, ID: '' } } : metadata);
 }
 
-export function openedVariable(context: ServerContext, row: VariableRow): Variable {
+export function openedVariable(context: VariableContext, row: VariableRow): Variable {
   const items = context.keyring.open(row.Sealed, variablePurpose(row));
   return make(Variable, { ...metadataOf(row), Items: JSON.parse(items) as Record<string, string> });
 }

@@ -12,13 +12,13 @@ import { AppError } from '#base';
 import { namespaceIdToken, paginate, type Tokenizer } from '#model';
 import { type StateSnapshot, unlockVariable, type VariableRow, variableKey, variableOf } from '#state';
 import type { Guard } from '../authz/guard.ts';
-import type { ServerContext } from '../context.ts';
 import { type Args, type Endpoint, endpoint, type Reply } from '../core/endpoint.ts';
 import { namespaceOf, query } from '../core/query.ts';
+import type { VariableContext } from './context.ts';
 import { metadataOf, openedVariable } from './opened-variable.ts';
 import { applyVariable } from './variable-writes.ts';
 
-export function variableEndpoints(context: ServerContext): readonly Endpoint[] {
+export function variableEndpoints(context: VariableContext): readonly Endpoint[] {
   return [
     endpoint(Variables_List, (args, rpc) =>
       query(context, { args, rpc }, (snapshot, watch) => {
@@ -73,7 +73,7 @@ function listVariables(
 }
 
 function renewLock(
-  context: ServerContext,
+  context: VariableContext,
   args: Args<typeof Variables_RenewLock>,
   guard: Guard,
 ): Reply<typeof Variables_RenewLock> {
@@ -93,7 +93,7 @@ function renewLock(
 
 /** Its holder was silent for too long. */
 export async function loseLock(
-  context: Pick<ServerContext, 'writes' | 'clock' | 'log'>,
+  context: Pick<VariableContext, 'writes' | 'clock' | 'log'>,
   lost: { readonly namespace: string; readonly path: string; readonly lockId: string },
 ): Promise<void> {
   const { lockId, ...place } = lost;

@@ -14,16 +14,16 @@ import {
   type VariablePlace,
 } from '#state';
 import type { Guard } from '../authz/guard.ts';
-import type { ServerContext } from '../context.ts';
 import type { Args, Reply } from '../core/endpoint.ts';
 import { namespaceOf } from '../core/query.ts';
 import { variablePurpose } from '../keyring/sealed-fields.ts';
+import type { VariableContext } from './context.ts';
 import { openedVariable } from './opened-variable.ts';
 
 type ApplyArgs = Args<typeof Variables_Apply>;
 
 export async function applyVariable(
-  context: ServerContext,
+  context: VariableContext,
   args: ApplyArgs,
   guard: Guard,
 ): Promise<Reply<typeof Variables_Apply>> {
@@ -50,7 +50,7 @@ export async function applyVariable(
 }
 
 /** @throws AppError `invalid` when the variable can't be as it is asked for. */
-function operationOf(context: ServerContext, op: string, variable: Variable): (tx: Tx) => VariableOutcome {
+function operationOf(context: VariableContext, op: string, variable: Variable): (tx: Tx) => VariableOutcome {
   const place: VariablePlace = { namespace: variable.Namespace, path: variable.Path };
   const nowNs = context.clock.nowNs();
   const lockId = variable.Lock?.ID ?? '';

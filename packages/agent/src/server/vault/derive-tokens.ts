@@ -13,9 +13,9 @@ import {
 import { AppError, type Secret } from '#base';
 import { findTaskGroup, isClientTerminal } from '#model';
 import { addVaultAccessors, type NewVaultAccessor, type StateReader } from '#state';
-import type { ServerContext } from '../context.ts';
 import { type Endpoint, endpoint } from '../core/endpoint.ts';
 import { metaAt } from '../core/query.ts';
+import type { VaultContext } from './context.ts';
 import { defaultVault } from './vault-clusters.ts';
 
 type Request = RequestOf<typeof Node_DeriveVaultToken>;
@@ -26,7 +26,7 @@ export const maxDerivedTokens = 1_000;
 /** How long a client may take to fetch what was made for it, in seconds. */
 const wrapSeconds = 60;
 
-export function vaultEndpoints(context: ServerContext): readonly Endpoint[] {
+export function vaultEndpoints(context: VaultContext): readonly Endpoint[] {
   return [
     // Clients read what went wrong in the answer, not in the error of the call.
     endpoint(Node_DeriveVaultToken, async (args) => {
@@ -41,7 +41,7 @@ export function vaultEndpoints(context: ServerContext): readonly Endpoint[] {
   ];
 }
 
-const reply = ({ store }: ServerContext, of: Partial<Reply>): Reply => ({
+const reply = ({ store }: VaultContext, of: Partial<Reply>): Reply => ({
   Tasks: null,
   Error: null,
   ...of,
@@ -84,7 +84,7 @@ export function wantedTokens(state: StateReader, args: Request): readonly Wanted
   return found.filter((each) => typeof each !== 'string');
 }
 
-async function deriveTokens(context: ServerContext, args: Request): Promise<Record<string, string>> {
+async function deriveTokens(context: VaultContext, args: Request): Promise<Record<string, string>> {
   const wanted = wantedTokens(context.store.snapshot(), args);
   const made = await Promise.allSettled(wanted.map((each) => make(context, each)));
   const done = made.flatMap((each) => (each.status === 'fulfilled' ? [each.value] : []));
@@ -106,7 +106,7 @@ async function deriveTokens(context: ServerContext, args: Request): Promise<Reco
 }
 
 async function make(
-  { vaults }: ServerContext,
+  { vaults }: VaultContext,
   { alloc, task, vault }: Wanted,
 ): Promise<{ readonly row: NewVaultAccessor; readonly wrapping: Secret }> {
   const cluster = vault.Cluster || defaultVault;

@@ -12,7 +12,7 @@ import {
   type StateSnapshot,
   type VaultAccessorRow,
 } from '#state';
-import type { ServerContext } from '../context.ts';
+import type { VaultContext } from './context.ts';
 
 /** Tokens that are revoked at the same time. */
 const maxRevokesAtOnce = 64;
@@ -32,7 +32,7 @@ interface Waiting {
 }
 
 export class VaultRevoker {
-  readonly #context: ServerContext;
+  readonly #context: VaultContext;
   readonly #tasks: TaskSet;
   /** by accessor */
   readonly #waiting = new Map<string, Waiting>();
@@ -40,7 +40,7 @@ export class VaultRevoker {
   #news = new AbortController();
   #running = false;
 
-  constructor(context: ServerContext, tasks: TaskSet) {
+  constructor(context: VaultContext, tasks: TaskSet) {
     this.#context = context;
     this.#tasks = tasks;
   }

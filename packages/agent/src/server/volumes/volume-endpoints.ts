@@ -16,13 +16,13 @@ import {
 import { AppError } from '#base';
 import { namespaceIdToken, paginate } from '#model';
 import { deleteVolumeClaim } from '#state';
-import type { ServerContext } from '../context.ts';
 import { type Endpoint, endpoint } from '../core/endpoint.ts';
 import { query } from '../core/query.ts';
+import type { VolumeContext } from './context.ts';
 import { shownVolume } from './shown-volume.ts';
 import { putVolume, removeVolume } from './volume-writes.ts';
 
-export function volumeEndpoints(context: ServerContext): readonly Endpoint[] {
+export function volumeEndpoints(context: VolumeContext): readonly Endpoint[] {
   return [
     endpoint(HostVolume_Create, (args, rpc) => putVolume(context, { args, rpc, made: true })),
     endpoint(HostVolume_Register, (args, rpc) => putVolume(context, { args, rpc, made: false })),
@@ -42,7 +42,7 @@ export function volumeEndpoints(context: ServerContext): readonly Endpoint[] {
   ];
 }
 
-function listEndpoint(context: ServerContext): Endpoint {
+function listEndpoint(context: VolumeContext): Endpoint {
   return endpoint(HostVolume_List, (args, rpc) =>
     query(context, { args, rpc }, (snapshot, watch) => {
       watch.table('hostVolumes', 'nodes');
@@ -66,7 +66,7 @@ function listEndpoint(context: ServerContext): Endpoint {
   );
 }
 
-function claimEndpoints(context: ServerContext): readonly Endpoint[] {
+function claimEndpoints(context: VolumeContext): readonly Endpoint[] {
   return [
     endpoint(TaskGroupHostVolumeClaim_List, (args, rpc) =>
       query(context, { args, rpc }, (snapshot, watch) => {

@@ -18,16 +18,16 @@ import { formatErrors, isTerminal, validateHostVolume } from '#model';
 import { chooseVolumeNode } from '#scheduler';
 import { deleteHostVolume, putHostVolume, type StateReader } from '#state';
 import { callNode } from '../cluster/to-node.ts';
-import type { ServerContext } from '../context.ts';
 import type { Args, Reply, ServerCall } from '../core/endpoint.ts';
 import { metaAt, namespaceOf } from '../core/query.ts';
+import type { VolumeContext } from './context.ts';
 import { shownVolume } from './shown-volume.ts';
 
 type VolumeCall = Args<typeof HostVolume_Create>;
 
 /** `made`: by a plugin of the node; else it is there already. */
 export async function putVolume(
-  context: ServerContext,
+  context: VolumeContext,
   { args, rpc, made }: { readonly args: VolumeCall; readonly rpc: ServerCall; readonly made: boolean },
 ): Promise<Reply<typeof HostVolume_Create>> {
   const given = args.Volume;
@@ -90,7 +90,7 @@ function nodeOf(state: StateReader, { NodeID }: HostVolume): Node {
   return node;
 }
 
-function placeFor(context: ServerContext, state: StateReader, volume: HostVolume): Node {
+function placeFor(context: VolumeContext, state: StateReader, volume: HostVolume): Node {
   const { region } = context.options;
   const volumesOf = (nodeId: string): readonly HostVolume[] => state.byIndex('hostVolumes', 'node', nodeId);
   const found = chooseVolumeNode(state.nodes(), { volume, region, volumesOf }, context.random);
@@ -106,7 +106,7 @@ function placeFor(context: ServerContext, state: StateReader, volume: HostVolume
 }
 
 async function askNode(
-  context: ServerContext,
+  context: VolumeContext,
   volume: HostVolume,
   rpc: ServerCall,
 ): Promise<ReplyOf<typeof ClientHostVolume_Create>> {
@@ -136,7 +136,7 @@ function isReadOnly({ RequestedCapabilities: capabilities }: HostVolume): boolea
 }
 
 export async function removeVolume(
-  context: ServerContext,
+  context: VolumeContext,
   args: Args<typeof HostVolume_Delete>,
   rpc: ServerCall,
 ): Promise<Reply<typeof HostVolume_Delete>> {

@@ -5,16 +5,16 @@ import { ACL_Explain } from '@serai/api';
 import { type Acl, type Decision, parseAction } from '#acl';
 import { AppError } from '#base';
 import type { Caller } from '../../authz/caller.ts';
-import type { ServerContext } from '../../context.ts';
 import type { Args, Endpoint, ServerCall } from '../../core/endpoint.ts';
 import { metaAt, namespaceOf } from '../../core/query.ts';
 import { aclEndpoint } from '../acl-endpoint.ts';
+import type { AclContext } from '../context.ts';
 import { type Need, operationNeeds } from './operation-needs.ts';
 
 /** Characters of an action; names and paths are shorter. */
 const maxActionLength = 1_000;
 
-export function explainEndpoint(context: ServerContext): Endpoint {
+export function explainEndpoint(context: AclContext): Endpoint {
   return aclEndpoint(context, ACL_Explain, (args, call) => {
     const caller = subjectOf(context, args, call);
     const meta = metaAt(context.store.index);
@@ -54,7 +54,7 @@ const anyToken: Decision = { allowed: true, needed: 'any token', rule: undefined
 
 /** Who holds a token may know what it is good for. What nobody in particular may do is for those who manage it. */
 function subjectOf(
-  { authority, clock }: ServerContext,
+  { authority, clock }: AclContext,
   { AccessorID: id }: Args<typeof ACL_Explain>,
   { guard }: ServerCall,
 ): Caller | undefined {

@@ -13,10 +13,10 @@ import {
 import { type Acl, compileAcl, type Decision, type ParsedPolicy, parsePolicy } from '#acl';
 import { AppError } from '#base';
 import type { StateSnapshot } from '#state';
-import type { ServerContext } from '../../context.ts';
 import { type Endpoint, endpoint } from '../../core/endpoint.ts';
 import { metaAt, namespaceOf } from '../../core/query.ts';
 import { aclEndpoint } from '../acl-endpoint.ts';
+import type { AclContext } from '../context.ts';
 import { decide } from './explain-endpoint.ts';
 
 /** Actions in one question. */
@@ -26,7 +26,7 @@ const maxGrantors = 5;
 /** Tokens that are listed for one action. */
 const maxHolders = 200;
 
-export function mayEndpoints(context: ServerContext): readonly Endpoint[] {
+export function mayEndpoints(context: AclContext): readonly Endpoint[] {
   return [
     endpoint(ACL_May, (args, { guard }) => {
       const actions = args.Actions ?? [];
@@ -118,7 +118,7 @@ interface Wanted {
   readonly namespace: string;
 }
 
-function whoMay(context: ServerContext, state: StateSnapshot, { action, namespace }: Wanted): ACLWho {
+function whoMay(context: AclContext, state: StateSnapshot, { action, namespace }: Wanted): ACLWho {
   // Many tokens have the same rights.
   const decisions = new Map<Acl, Decision>();
   const decisionOf = (acl: Acl): Decision => {

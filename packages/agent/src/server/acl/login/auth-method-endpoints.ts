@@ -10,16 +10,16 @@ import {
 } from '@serai/api';
 import { validateAuthMethod } from '#model';
 import { authMethod, deleteAuthMethods, upsertAuthMethods } from '#state';
-import type { ServerContext } from '../../context.ts';
 import { contentHash } from '../../core/content-hash.ts';
 import type { Endpoint } from '../../core/endpoint.ts';
 import { query } from '../../core/query.ts';
 import { clientSecretPurpose } from '../../keyring/sealed-fields.ts';
 import { aclEndpoint, refuseIfWrong, someOf } from '../acl-endpoint.ts';
+import type { AclContext } from '../context.ts';
 import { ttlRange } from '../token.ts';
 import { wrongConfig } from './auth-method-config.ts';
 
-export function authMethodEndpoints(context: ServerContext): readonly Endpoint[] {
+export function authMethodEndpoints(context: AclContext): readonly Endpoint[] {
   return [
     ...readEndpoints(context),
     aclEndpoint(context, ACL_UpsertAuthMethods, async (args) => {
@@ -41,7 +41,7 @@ export function authMethodEndpoints(context: ServerContext): readonly Endpoint[]
   ];
 }
 
-function readEndpoints(context: ServerContext): readonly Endpoint[] {
+function readEndpoints(context: AclContext): readonly Endpoint[] {
   return [
     // Whoever wants to log in has to see how.
     aclEndpoint(context, ACL_ListAuthMethods, (args, rpc) =>
@@ -78,7 +78,7 @@ function shown(method: ACLAuthMethod): ACLAuthMethod {
   return { ...method, Config: method.Config && { ...method.Config, OIDCClientSecret: '' } };
 }
 
-function admitted(context: ServerContext, method: ACLAuthMethod, at: number): ACLAuthMethod {
+function admitted(context: AclContext, method: ACLAuthMethod, at: number): ACLAuthMethod {
   const { clock, keyring, options, store } = context;
   refuseIfWrong('auth method', at, [
     ...validateAuthMethod(method, ttlRange(options.acl)),

@@ -11,14 +11,14 @@ import {
 import { AppError } from '#base';
 import { validateBindingRule } from '#model';
 import { deleteBindingRules, upsertBindingRules } from '#state';
-import type { ServerContext } from '../../context.ts';
 import { contentHash } from '../../core/content-hash.ts';
+import type { CoreContext } from '../../core/context.ts';
 import type { Endpoint } from '../../core/endpoint.ts';
 import { query } from '../../core/query.ts';
 import { aclEndpoint, refuseIfWrong, someOf } from '../acl-endpoint.ts';
 import { templateProblem } from './bindings.ts';
 
-export function bindingRuleEndpoints(context: ServerContext): readonly Endpoint[] {
+export function bindingRuleEndpoints(context: CoreContext): readonly Endpoint[] {
   return [
     aclEndpoint(context, ACL_ListBindingRules, (args, rpc) =>
       query(context, { args, rpc }, (snapshot, watch) => {
@@ -65,7 +65,7 @@ export function bindingRuleEndpoints(context: ServerContext): readonly Endpoint[
   ];
 }
 
-function admitted({ clock, random, store }: ServerContext, rule: ACLBindingRule, at: number): ACLBindingRule {
+function admitted({ clock, random, store }: CoreContext, rule: ACLBindingRule, at: number): ACLBindingRule {
   const existing = rule.ID === '' ? undefined : store.snapshot().get('aclBindingRules', rule.ID);
   if (rule.ID !== '' && !existing) throw new AppError('invalid', `cannot find binding rule ${rule.ID}`);
   // A rule stays with its method, so a change need not name it.

@@ -12,10 +12,10 @@ import {
 } from '@serai/api';
 import { AppError } from '#base';
 import { authMethod, bindingRulesOf, upsertAclTokens } from '#state';
-import type { ServerContext } from '../../context.ts';
 import type { Endpoint } from '../../core/endpoint.ts';
 import { clientSecretPurpose } from '../../keyring/sealed-fields.ts';
 import { aclEndpoint } from '../acl-endpoint.ts';
+import type { AclContext } from '../context.ts';
 import { admitToken, shownToken } from '../token.ts';
 import { bindRules, fillTemplate } from './bindings.ts';
 import { type Claims, mapClaims } from './claims.ts';
@@ -23,7 +23,7 @@ import { KeySets } from './key-sets.ts';
 import { configOf, oidcAuthUrl, oidcClaims } from './oidc.ts';
 import { verifyJwt } from './verify-jwt.ts';
 
-export function loginEndpoints(context: ServerContext): readonly Endpoint[] {
+export function loginEndpoints(context: AclContext): readonly Endpoint[] {
   const { clock, random, keyring: sealer } = context;
   const keySets = new KeySets({ clock });
   const oidc = { clock, random, sealer };
@@ -56,7 +56,7 @@ export function loginEndpoints(context: ServerContext): readonly Endpoint[] {
   ];
 }
 
-function methodOf({ store }: ServerContext, name: string, type: 'JWT' | 'OIDC'): ACLAuthMethod {
+function methodOf({ store }: AclContext, name: string, type: 'JWT' | 'OIDC'): ACLAuthMethod {
   const method = authMethod(store.snapshot(), name);
   if (!method) throw new AppError('invalid', `auth-method ${JSON.stringify(name)} not found`);
   if (method.Type !== type) throw new AppError('invalid', `unsupported auth-method type: ${method.Type}`);
@@ -64,7 +64,7 @@ function methodOf({ store }: ServerContext, name: string, type: 'JWT' | 'OIDC'):
 }
 
 /** A provider that can't be reached is its own error; everything else says that the proof is none. */
-async function proven(context: ServerContext, method: ACLAuthMethod, work: Promise<Claims>): Promise<Claims> {
+async function proven(context: AclContext, method: ACLAuthMethod, work: Promise<Claims>): Promise<Claims> {
   try {
     return await work;
   } catch (error) {
@@ -76,7 +76,7 @@ async function proven(context: ServerContext, method: ACLAuthMethod, work: Promi
 }
 
 async function logIn(
-  context: ServerContext,
+  context: AclContext,
   method: ACLAuthMethod,
   claims: Claims,
 ): Promise<ReplyOf<typeof ACL_Login>> {

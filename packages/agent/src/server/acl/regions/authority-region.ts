@@ -5,9 +5,12 @@
 import { ACL_Replicate, make } from '@serai/api';
 import { AppError } from '#base';
 import { type GlobalAcl, replaceGlobalAcl } from '#state';
-import type { ServerContext } from '../../context.ts';
+import type { CoreContext } from '../../core/context.ts';
+import type { AclContext } from '../context.ts';
 import { type AskRegion, aclOfNomad } from './nomad-authority.ts';
 import { withSealedSecrets } from './replicated-secrets.ts';
+
+type Context = CoreContext & Pick<AclContext, 'keyring' | 'servers'>;
 
 /** Pause after a question that failed. Milliseconds. */
 const retryMs = 5_000;
@@ -16,7 +19,7 @@ const retryMs = 5_000;
 const nomadPollMs = 10_000;
 
 /** For the leader of every other region, as long as it leads. */
-export async function followGlobalAcl(context: ServerContext, signal: AbortSignal): Promise<void> {
+export async function followGlobalAcl(context: Context, signal: AbortSignal): Promise<void> {
   const { options, servers, store, writes, keyring, clock, log } = context;
   const { authoritativeRegion: region = '', replicationToken: token } = options.acl;
   if (!options.acl.enabled || region === '' || region === options.region || !token) return;

@@ -21,8 +21,8 @@ import {
 import { migrateToken } from '#secrets';
 import { secretHash, upsertAclTokens } from '#state';
 import { mockAlloc, mockJob, mockNode, TestCluster } from '#testing';
+import { noAcls } from '../../core/options.ts';
 import { lastingIdentity } from '../../keyring/workload-identities.ts';
-import { noAcls } from '../../options.ts';
 
 const nodeSecret = 'b0000000-0000-4000-8000-00000000000b';
 const otherSecret = 'c0000000-0000-4000-8000-00000000000c';

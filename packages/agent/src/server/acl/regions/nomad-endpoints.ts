@@ -17,15 +17,15 @@ import {
 import { AppError } from '#base';
 import { aclToken, attachedPolicies, authMethod, type StateReader } from '#state';
 import { anonymousId } from '../../authz/caller.ts';
-import type { ServerContext } from '../../context.ts';
 import { type Endpoint, endpoint } from '../../core/endpoint.ts';
 import { metaAt, query } from '../../core/query.ts';
 import { workloadIdentity } from '../../keyring/workload-identities.ts';
 import { aclEndpoint } from '../acl-endpoint.ts';
+import type { AclContext } from '../context.ts';
 import { currentRoles, readableSecret, shownToken } from '../token.ts';
 import { withOpenSecrets } from './replicated-secrets.ts';
 
-export function nomadAclEndpoints(context: ServerContext): readonly Endpoint[] {
+export function nomadAclEndpoints(context: AclContext): readonly Endpoint[] {
   return [
     endpoint(ACL_WhoAmI, (args, { guard }) => ({
       Identity: identityOf(context, args.AuthToken, guard.caller),
@@ -46,7 +46,7 @@ type Identity = NonNullable<ReplyOf<typeof ACL_WhoAmI>['Identity']>;
 const nothing: Identity = { ACLToken: null, Claims: null, ClientID: '', TLSName: '', RemoteIP: null };
 
 function identityOf(
-  context: ServerContext,
+  context: AclContext,
   secret: string,
   caller: { readonly kind: string; readonly id: string },
 ): Identity {
@@ -69,7 +69,7 @@ const anonymous: ACLToken = make(tokenSchema, {
   Policies: [anonymousId],
 });
 
-function replicationEndpoints(context: ServerContext): readonly Endpoint[] {
+function replicationEndpoints(context: AclContext): readonly Endpoint[] {
   return [
     aclEndpoint(context, ACL_GetTokens, (args, rpc) =>
       query(context, { args, rpc }, (snapshot, watch) => {
@@ -112,7 +112,7 @@ function replicationEndpoints(context: ServerContext): readonly Endpoint[] {
 }
 
 /** Nomad's servers know a token by its secret, ours by a hash of it: only where secrets are kept readable there is one. */
-function readableToken(context: ServerContext, state: StateReader, id: string): ACLToken[] {
+function readableToken(context: AclContext, state: StateReader, id: string): ACLToken[] {
   const row = aclToken(state, id);
   const secret = row ? readableSecret(row, context) : '';
   if (!row || secret !== '') return row ? [shownToken(row, secret)] : [];

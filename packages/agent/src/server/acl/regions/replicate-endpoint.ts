@@ -3,13 +3,13 @@
 
 import { ACL_Replicate } from '@serai/api';
 import { globalAcl, globalTables } from '#state';
-import type { ServerContext } from '../../context.ts';
 import type { Endpoint } from '../../core/endpoint.ts';
 import { query } from '../../core/query.ts';
 import { aclEndpoint } from '../acl-endpoint.ts';
+import type { AclContext } from '../context.ts';
 import { withOpenSecrets } from './replicated-secrets.ts';
 
-export function aclReplicateEndpoints(context: ServerContext): readonly Endpoint[] {
+export function aclReplicateEndpoints(context: AclContext): readonly Endpoint[] {
   return [
     aclEndpoint(context, ACL_Replicate, (args, rpc) =>
       query(context, { args, rpc }, (snapshot, watch) => {

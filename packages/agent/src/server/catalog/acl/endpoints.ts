@@ -12,9 +12,9 @@ import {
 import { AppError } from '#base';
 import { deleteCatalogToken } from '#state';
 import { KeySets } from '../../acl/login/key-sets.ts';
-import type { ServerContext } from '../../context.ts';
 import { type Endpoint, endpoint } from '../../core/endpoint.ts';
 import { metaAt } from '../../core/query.ts';
+import type { CatalogContext } from '../context.ts';
 import { refuse, uuid } from './admit.ts';
 import { demandAcl } from './demand.ts';
 import { removeGrant, setGrant } from './grant-writes.ts';
@@ -31,7 +31,7 @@ const nothing = {
   Warnings: null,
 };
 
-export function catalogAclEndpoints(context: ServerContext): readonly Endpoint[] {
+export function catalogAclEndpoints(context: CatalogContext): readonly Endpoint[] {
   const { catalogAuthority } = context;
   const keySets = new KeySets({ clock: context.clock });
   const mustBeOn = (): void => {
@@ -96,7 +96,7 @@ export function catalogAclEndpoints(context: ServerContext): readonly Endpoint[]
 }
 
 /** What an operator wrote into the reset file of this server; 0: nothing that counts. */
-async function resetIndex({ catalogAuthority }: ServerContext): Promise<number> {
+async function resetIndex({ catalogAuthority }: CatalogContext): Promise<number> {
   const text = await readFile(catalogAuthority.options.resetFile, 'utf8').catch(() => '');
   return /^\d{1,15}$/.test(text.trim()) ? Number(text.trim()) : 0;
 }

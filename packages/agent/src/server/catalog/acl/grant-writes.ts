@@ -9,12 +9,12 @@ import {
   deleteCatalogGrant,
   putCatalogGrant,
 } from '#state';
-import type { ServerContext } from '../../context.ts';
 import { contentHash } from '../../core/content-hash.ts';
+import type { CoreContext } from '../../core/context.ts';
 import { admitGrants, checkAuthMethod, checkBindingRule, checkPolicy, checkRole, refuse } from './admit.ts';
 import { builtInPolicy } from './built-in.ts';
 
-type Context = Pick<ServerContext, 'store' | 'writes' | 'random'>;
+type Context = Pick<CoreContext, 'store' | 'writes' | 'random'>;
 type Args = RequestOf<typeof CatalogACL_Apply>;
 export type Applied = Partial<ReplyOf<typeof CatalogACL_Apply>> & { readonly Index: number };
 

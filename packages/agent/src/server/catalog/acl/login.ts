@@ -15,13 +15,13 @@ import { catalogGrant, catalogGrantByName, catalogGrantsOf, type StateReader } f
 import { type Mapped, mapClaims } from '../../acl/login/claims.ts';
 import type { KeySets } from '../../acl/login/key-sets.ts';
 import { verifyJwt } from '../../acl/login/verify-jwt.ts';
-import type { ServerContext } from '../../context.ts';
+import type { CatalogContext } from '../context.ts';
 import { refuse } from './admit.ts';
 import { jwtConfig } from './jwt-config.ts';
 import { createToken, type Written } from './token-writes.ts';
 
 export async function logIn(
-  context: ServerContext,
+  context: CatalogContext,
   given: { readonly method: string; readonly proof: string },
   keySets: KeySets,
 ): Promise<Written> {

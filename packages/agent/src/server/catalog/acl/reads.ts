@@ -18,14 +18,14 @@ import {
   catalogGrantsOf,
   type StateReader,
 } from '#state';
-import type { ServerContext } from '../../context.ts';
 import { type Endpoint, endpoint } from '../../core/endpoint.ts';
 import { query } from '../../core/query.ts';
+import type { CatalogContext } from '../context.ts';
 import { builtInPolicies, policyById, policyByName, tokenById } from './built-in.ts';
 import { demandAcl, type RightsContext } from './demand.ts';
 import { hiddenSecret, readableSecret, shownToken } from './token-writes.ts';
 
-export function catalogAclReads(context: ServerContext & RightsContext): readonly Endpoint[] {
+export function catalogAclReads(context: CatalogContext & RightsContext): readonly Endpoint[] {
   return [
     endpoint(CatalogACL_Read, (args, rpc) => {
       const isSelf = args.Kind === 'token' && args.ID === 'self';
@@ -64,7 +64,7 @@ function own(context: RightsContext, secret: string): ReplyOf<typeof CatalogACL_
 }
 
 function one(
-  context: ServerContext,
+  context: CatalogContext,
   state: StateReader,
   { args, level }: { readonly args: RequestOf<typeof CatalogACL_Read>; readonly level: Level },
 ): Omit<ReplyOf<typeof CatalogACL_Read>, 'Index' | 'LastContact' | 'KnownLeader' | 'NextToken'> {
@@ -153,7 +153,7 @@ const whole: readonly string[] = wholeResources;
 
 /** One's own rights, or with the right to read access control those of anybody. */
 function explain(
-  context: ServerContext & RightsContext,
+  context: CatalogContext & RightsContext,
   args: RequestOf<typeof CatalogACL_Explain>,
 ): ReplyOf<typeof CatalogACL_Explain> {
   const { Resource: resource, Name: name, Access: access, AccessorID: accessor } = args;

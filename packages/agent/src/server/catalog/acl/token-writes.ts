@@ -13,8 +13,8 @@ import {
   putCatalogToken,
   secretHash,
 } from '#state';
-import type { ServerContext } from '../../context.ts';
 import { contentHash } from '../../core/content-hash.ts';
+import type { CatalogContext } from '../context.ts';
 import { admitGrants, refuse, uuid } from './admit.ts';
 import { anonymousId, managementPolicy, tokenById } from './built-in.ts';
 
@@ -40,7 +40,7 @@ export interface Written {
   readonly index: number;
 }
 
-type Context = Pick<ServerContext, 'store' | 'writes' | 'clock' | 'random' | 'options' | 'keyring'>;
+type Context = Pick<CatalogContext, 'store' | 'writes' | 'clock' | 'random' | 'options' | 'keyring'>;
 
 /** A new one, unless there is one with this accessor. */
 export async function setToken(context: Context, given: CatalogToken, ttl: string): Promise<Written> {
@@ -154,7 +154,9 @@ export async function removeToken(
 }
 
 /** That of the configuration, where nobody has made a first one yet. */
-export async function makeInitialToken(context: ServerContext): Promise<void> {
+export async function makeInitialToken(
+  context: Context & Pick<CatalogContext, 'catalogAuthority' | 'log'>,
+): Promise<void> {
   const { enabled, initialManagement } = context.catalogAuthority.options;
   const secret = initialManagement?.reveal() ?? '';
   if (!enabled || secret === '' || catalogGrant(context.store.snapshot(), 'bootstrap', '')) return;

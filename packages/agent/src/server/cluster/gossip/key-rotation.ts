@@ -4,18 +4,21 @@
 import { AppError, Secret } from '#base';
 import { GossipKey } from '#gossip';
 import { gossipRotation, recordRotation } from '#state';
-import type { ServerContext } from '../../context.ts';
+import type { CoreContext } from '../../core/context.ts';
+import type { ClusterContext } from '../context.ts';
 import type { ServerGossip } from '../gossip-view.ts';
 import { keyId, nextStep } from './rotation.ts';
+
+type Context = CoreContext & Pick<ClusterContext, 'gossip'>;
 
 /** Steps at once: keys of a ring, and what is done with a new one. More are left for the next time. */
 const maxSteps = 24;
 
 export class KeyRotation {
-  readonly #context: ServerContext;
+  readonly #context: Context;
   #running = false;
 
-  constructor(context: ServerContext) {
+  constructor(context: Context) {
     this.#context = context;
   }
 
@@ -35,7 +38,7 @@ export class KeyRotation {
 }
 
 /** False: there is nothing more to do now. */
-async function takeStep(context: ServerContext, gossip: ServerGossip, afterMs: number): Promise<boolean> {
+async function takeStep(context: Context, gossip: ServerGossip, afterMs: number): Promise<boolean> {
   const { store, clock, log, random } = context;
   const row = gossipRotation(store.snapshot());
   const nowNs = clock.nowNs();
@@ -68,7 +71,7 @@ async function takeStep(context: ServerContext, gossip: ServerGossip, afterMs: n
 
 type NewRotation = Parameters<typeof recordRotation>[1];
 
-async function record({ writes }: ServerContext, rotation: NewRotation): Promise<void> {
+async function record({ writes }: Context, rotation: NewRotation): Promise<void> {
   await writes.write('gossip key rotation', (tx) => recordRotation(tx, rotation));
 }
 

@@ -5,7 +5,7 @@
 import { make, Status_RaftStats, type Trouble } from '@serai/api';
 import { AppError } from '#base';
 import { isShared } from '#engine';
-import type { ServerContext } from '../../context.ts';
+import type { ClusterContext } from '../context.ts';
 import { betterLeader, type Contender } from './fitness.ts';
 import { leaderTimeoutMs } from './take-over.ts';
 
@@ -15,11 +15,11 @@ const takeOverMs = 2_000;
 const askTimeoutMs = 1_000;
 
 /** Parts of the server's context. */
-export interface HandOverContext extends Pick<ServerContext, 'engine' | 'clock' | 'log'> {
-  readonly fitness: Pick<ServerContext['fitness'], 'troubles'>;
-  readonly calls: Pick<ServerContext['calls'], 'to'>;
-  readonly servers: Pick<ServerContext['servers'], 'neighbours'> & {
-    readonly contact: Pick<ServerContext['servers']['contact'], 'recentChanges'>;
+export interface HandOverContext extends Pick<ClusterContext, 'engine' | 'clock' | 'log'> {
+  readonly fitness: Pick<ClusterContext['fitness'], 'troubles'>;
+  readonly calls: Pick<ClusterContext['calls'], 'to'>;
+  readonly servers: Pick<ClusterContext['servers'], 'neighbours'> & {
+    readonly contact: Pick<ClusterContext['servers']['contact'], 'recentChanges'>;
   };
 }
 

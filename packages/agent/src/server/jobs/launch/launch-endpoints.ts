@@ -8,18 +8,18 @@ import { type Tx, upsertJob } from '#state';
 import { admitCopy } from '../../admission/admission.ts';
 import { checkRegistrationAllowed } from '../../admission/requests.ts';
 import type { Submitter } from '../../admission/rule.ts';
-import type { ServerContext } from '../../context.ts';
 import { type Args, type Endpoint, endpoint, type Reply } from '../../core/endpoint.ts';
 import { namespaceOf } from '../../core/query.ts';
 import { type Stamp, stampFor } from '../../core/stamp.ts';
 import { jobEvaluation } from '../../evals/evaluations.ts';
+import type { JobContext } from '../context.ts';
 import { submitterOf } from '../job-rights.ts';
 import { dispatchedChild } from './child-job.ts';
 import { checkDispatch, dispatchable } from './dispatch-check.ts';
 import { launchChild } from './periodic-launch.ts';
 import { wholeSecond } from './periodic-schedule.ts';
 
-export function launchEndpoints(context: ServerContext): readonly Endpoint[] {
+export function launchEndpoints(context: JobContext): readonly Endpoint[] {
   return [
     endpoint(Job_Dispatch, (args, { guard }) => dispatch(context, args, submitterOf(guard))),
     endpoint(Periodic_Force, (args) => force(context, args)),
@@ -32,7 +32,7 @@ function refused(message: string, code: 'invalid' | 'not-found' = 'invalid'): Ap
 }
 
 async function dispatch(
-  context: ServerContext,
+  context: JobContext,
   args: Args<typeof Job_Dispatch>,
   submitter: Submitter,
 ): Promise<Reply<typeof Job_Dispatch>> {
@@ -97,7 +97,7 @@ function launchDispatched(
 }
 
 async function force(
-  context: ServerContext,
+  context: JobContext,
   args: Args<typeof Periodic_Force>,
 ): Promise<Reply<typeof Periodic_Force>> {
   if (args.JobID === '') throw refused('missing job ID for evaluation');

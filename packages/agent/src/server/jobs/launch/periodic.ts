@@ -5,7 +5,7 @@
 import type { Job } from '@serai/api';
 import { AppError, type TaskSet, type Timer } from '#base';
 import { jobKey, type RowChange, type StateSnapshot } from '#state';
-import type { ServerContext } from '../../context.ts';
+import type { CoreContext } from '../../core/context.ts';
 import { stampFor } from '../../core/stamp.ts';
 import { PriorityQueue } from '../../evals/lanes/priority-queue.ts';
 import { launchDue } from './periodic-launch.ts';
@@ -21,8 +21,8 @@ const maxLaunching = 256;
 const maxOutdated = 1_024;
 
 /** What it needs of the server. */
-export type PeriodicContext = Pick<ServerContext, 'store' | 'writes' | 'clock' | 'random' | 'log'> & {
-  readonly options: Pick<ServerContext['options'], 'jobTrackedVersions'>;
+export type PeriodicContext = Pick<CoreContext, 'store' | 'writes' | 'clock' | 'random' | 'log'> & {
+  readonly options: Pick<CoreContext['options'], 'jobTrackedVersions'>;
 };
 
 interface Tracked {

@@ -6,7 +6,7 @@ import type { Allocation, Deployment, Evaluation } from '@serai/api';
 import { isNoOpPlan, isTerminal, isTerminalEval, type Plan, type PlanResult } from '#model';
 import { acceptedPart, evaluateNodePlan } from '#scheduler';
 import { isTerminalDeployment, type StateReader, type Tx, upsertPlanResults } from '#state';
-import type { ServerContext } from '../../context.ts';
+import type { CoreContext } from '../../core/context.ts';
 import { type Stamp, stampFor } from '../../core/stamp.ts';
 import { jobEvaluation } from '../../evals/evaluations.ts';
 import { slicesOf } from './plan-slices.ts';
@@ -22,7 +22,7 @@ export interface Applied extends Omit<PlanResult, 'refreshIndex' | 'allocIndex'>
 }
 
 /** Resolves once the accepted part is durable. */
-export async function submitPlan(context: ServerContext, plan: Plan): Promise<PlanResult> {
+export async function submitPlan(context: CoreContext, plan: Plan): Promise<PlanResult> {
   const { clock, metrics, log, writes } = context;
   const startMs = clock.monotonicMs();
   const stamp = stampFor(context);

@@ -6,13 +6,13 @@ import type { Node } from '@serai/api';
 import { AppError } from '#base';
 import { isNomadNode } from '#model';
 import type { StateReader, Tx } from '#state';
-import type { ServerContext } from '../../context.ts';
+import type { CoreContext } from '../../core/context.ts';
 
 const uuid = /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/;
 
 /** The secret of an imported node is that of whoever speaks for it first. */
 export async function claimNode(
-  { store, writes, log }: Pick<ServerContext, 'store' | 'writes' | 'log'>,
+  { store, writes, log }: Pick<CoreContext, 'store' | 'writes' | 'log'>,
   nodeId: string,
   secret: string,
 ): Promise<void> {

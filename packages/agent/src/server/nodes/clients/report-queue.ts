@@ -6,7 +6,7 @@ import type { Allocation, Evaluation, Job } from '@serai/api';
 import { AppError } from '#base';
 import { findTaskGroup, isClientTerminal, isSystemLike } from '#model';
 import { type StateReader, type Tx, updateAllocsFromClient } from '#state';
-import type { ServerContext } from '../../context.ts';
+import type { CoreContext } from '../../core/context.ts';
 import { type Stamp, stampFor } from '../../core/stamp.ts';
 import { jobEvaluation } from '../../evals/evaluations.ts';
 
@@ -28,10 +28,10 @@ interface Gathered {
 }
 
 export class ReportQueue {
-  readonly #context: Pick<ServerContext, 'writes' | 'clock' | 'random'>;
+  readonly #context: Pick<CoreContext, 'writes' | 'clock' | 'random'>;
   #open: Gathered | undefined;
 
-  constructor(context: Pick<ServerContext, 'writes' | 'clock' | 'random'>) {
+  constructor(context: Pick<CoreContext, 'writes' | 'clock' | 'random'>) {
     this.#context = context;
   }
 

@@ -7,7 +7,7 @@ import { AppError } from '#base';
 import type { RpcContext } from '#rpc';
 import { type StateReader, upsertNodeEvents } from '#state';
 import { callNode } from '../../cluster/to-node.ts';
-import type { ServerContext } from '../../context.ts';
+import type { NodeContext } from '../context.ts';
 
 /** An agent that does not answer within this time has lost its node to the one that asks for it. */
 const answerTimeoutMs = 3_000;
@@ -22,7 +22,7 @@ export function isOther(node: Node, instance: string): boolean {
 }
 
 /** @throws AppError `conflict` while another agent runs as this node. */
-export async function refuseSecond(context: ServerContext, given: Node, rpc: RpcContext): Promise<void> {
+export async function refuseSecond(context: NodeContext, given: Node, rpc: RpcContext): Promise<void> {
   const known = context.store.snapshot().node(given.ID);
   if (!known || known.SecretID !== given.SecretID || !isOther(known, instanceOf(given))) return;
   if (!(await answers(context, given.ID, rpc))) return;
@@ -36,7 +36,7 @@ export async function refuseSecond(context: ServerContext, given: Node, rpc: Rpc
   throw new AppError('conflict', `${heldByOther}: ${first}`, { status: 500 });
 }
 
-async function answers(context: ServerContext, nodeId: string, rpc: RpcContext): Promise<boolean> {
+async function answers(context: NodeContext, nodeId: string, rpc: RpcContext): Promise<boolean> {
   const late = new AbortController();
   const timer = context.clock.after(answerTimeoutMs, () => late.abort());
   try {
@@ -59,7 +59,7 @@ async function answers(context: ServerContext, nodeId: string, rpc: RpcContext):
 }
 
 async function noteRefusal(
-  context: ServerContext,
+  context: NodeContext,
   nodeId: string,
   details: Readonly<Record<string, string>>,
 ): Promise<void> {

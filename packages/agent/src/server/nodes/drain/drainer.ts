@@ -10,7 +10,7 @@ import {
   updateAllocDesiredTransition,
   updateNodeDrain,
 } from '#state';
-import type { ServerContext } from '../../context.ts';
+import type { CoreContext } from '../../core/context.ts';
 import { type Stamp, stampFor } from '../../core/stamp.ts';
 import { jobEvaluation } from '../../evals/evaluations.ts';
 import { type DrainedNode, type DrainPlan, planDrains } from './drain-plan.ts';
@@ -21,14 +21,14 @@ const retryMs = 1_000;
 const migrate = { Migrate: true, Reschedule: null, ForceReschedule: null, NoShutdownDelay: null };
 
 export class Drainer {
-  readonly #context: ServerContext;
+  readonly #context: CoreContext;
   readonly #tasks: TaskSet;
   readonly #draining = new Set<string>();
   #timer: Timer | undefined;
   #dirty = false;
   #running = false;
 
-  constructor(context: ServerContext, tasks: TaskSet) {
+  constructor(context: CoreContext, tasks: TaskSet) {
     this.#context = context;
     this.#tasks = tasks;
   }

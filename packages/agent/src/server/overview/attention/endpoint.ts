@@ -5,9 +5,9 @@
 import { Overview_Attention, type Requirement, requirementText } from '@serai/api';
 import type { StateSnapshot } from '#state';
 import type { Guard } from '../../authz/guard.ts';
-import type { ServerContext } from '../../context.ts';
 import { type Endpoint, endpoint } from '../../core/endpoint.ts';
 import { query } from '../../core/query.ts';
+import type { OverviewContext } from '../context.ts';
 import { JobBoard } from '../job-board.ts';
 import { attentionOf } from './attention.ts';
 import type { Concern } from './concern.ts';
@@ -37,7 +37,7 @@ const tables = [
   'pkiHolders',
 ] as const;
 
-export function attentionEndpoint(context: ServerContext): Endpoint {
+export function attentionEndpoint(context: OverviewContext): Endpoint {
   const board = new JobBoard(concernsOf, context);
   const reasons = new Reasons(context);
   const parts = otherParts(context);
@@ -91,7 +91,7 @@ function visibleJobs(
 }
 
 /** Those whose tables change seldom are worked out once for each state of them. */
-function otherParts(context: ServerContext): readonly Part[] {
+function otherParts(context: OverviewContext): readonly Part[] {
   return [
     { name: 'nodes', needs: 'node:read', concerns: kept((state) => nodeConcerns(state.nodes()), 'nodes') },
     {

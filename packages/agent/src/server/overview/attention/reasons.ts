@@ -5,7 +5,7 @@ import type { Job } from '@serai/api';
 import { atOnce } from '#base';
 import { findRoom, newFleet } from '#scheduler';
 import type { StateSnapshot } from '#state';
-import type { ServerContext } from '../../context.ts';
+import type { CoreContext } from '../../core/context.ts';
 import { changeText, whyText } from '../placement/words.ts';
 import type { DetailSource } from './concern.ts';
 
@@ -20,11 +20,11 @@ interface Reason {
 }
 
 export class Reasons {
-  readonly #context: Pick<ServerContext, 'clock' | 'random' | 'store'>;
+  readonly #context: Pick<CoreContext, 'clock' | 'random' | 'store'>;
   readonly #kept = new Map<string, { readonly job: Job; readonly atMs: number; readonly reason: Reason }>();
   #fleet = newFleet();
 
-  constructor(context: Pick<ServerContext, 'clock' | 'random' | 'store'>) {
+  constructor(context: Pick<CoreContext, 'clock' | 'random' | 'store'>) {
     this.#context = context;
     context.store.onCommit(({ reset }) => {
       if (reset) this.#fleet = newFleet();

@@ -10,9 +10,9 @@ import {
 } from '@serai/api';
 import { AppError } from '#base';
 import type { Guard } from '../../authz/guard.ts';
-import type { ServerContext } from '../../context.ts';
 import { type Args, type Endpoint, endpoint } from '../../core/endpoint.ts';
 import { metaAt } from '../../core/query.ts';
+import type { OverviewContext } from '../context.ts';
 import { changesOf } from './changes.ts';
 import { allCalls, ownCalls } from './recent.ts';
 
@@ -21,7 +21,7 @@ const usualMs = 24 * 3_600_000;
 /** Calls in one answer. */
 const maxCalls = 500;
 
-export function changesEndpoints(context: ServerContext): readonly Endpoint[] {
+export function changesEndpoints(context: OverviewContext): readonly Endpoint[] {
   const sinceOf = (ns: number): number => (ns > 0 ? ns / 1e6 : context.clock.nowMs() - usualMs);
   return [
     endpoint(Overview_ServerCalls, () => ({ Calls: ownCalls(context), ...metaAt(context.store.index) })),

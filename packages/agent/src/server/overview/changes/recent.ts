@@ -3,12 +3,12 @@
 
 import { make, Overview_ServerCalls, type RecentCall } from '@serai/api';
 import { type LoggedCall, objectText } from '#audit';
-import type { ServerContext } from '../../context.ts';
+import type { OverviewContext } from '../context.ts';
 
 /** For another server to say what it remembers. Milliseconds. */
 const askTimeoutMs = 3_000;
 
-export function ownCalls({ recentCalls, options }: ServerContext): RecentCall[] {
+export function ownCalls({ recentCalls, options }: OverviewContext): RecentCall[] {
   return (recentCalls?.() ?? []).map((call) => shown(call, options.name));
 }
 
@@ -37,7 +37,7 @@ export interface AllCalls {
 }
 
 export async function allCalls(
-  context: ServerContext,
+  context: OverviewContext,
   of: { readonly token: string; readonly signal: AbortSignal },
 ): Promise<AllCalls> {
   const args = make(Overview_ServerCalls.request, { Region: context.options.region, AuthToken: of.token });

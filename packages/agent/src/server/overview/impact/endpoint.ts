@@ -13,7 +13,7 @@ import { isSystemLike, isTerminal } from '#model';
 import { findMoves, type Move } from '#scheduler';
 import type { StateSnapshot } from '#state';
 import type { Guard } from '../../authz/guard.ts';
-import type { ServerContext } from '../../context.ts';
+import type { CoreContext } from '../../core/context.ts';
 import { type Args, type Endpoint, endpoint } from '../../core/endpoint.ts';
 import { metaAt, namespaceOf } from '../../core/query.ts';
 import { whyText } from '../placement/words.ts';
@@ -31,7 +31,7 @@ interface Question {
   readonly isWhole: boolean;
 }
 
-export function impactEndpoint(context: ServerContext): Endpoint {
+export function impactEndpoint(context: CoreContext): Endpoint {
   return endpoint(Overview_Impact, async (args, { guard }) => {
     if (!guard.has('node:read') && !guard.has('read-job', '*')) guard.demand({ on: 'management' });
     const state = context.store.snapshot();

@@ -3,7 +3,7 @@
 
 import { Job_LaunchTimes, Job_Overview } from '@serai/api';
 import { isPeriodicActive } from '#model';
-import type { ServerContext } from '../../context.ts';
+import type { CoreContext } from '../../core/context.ts';
 import { type Endpoint, endpoint } from '../../core/endpoint.ts';
 import { query } from '../../core/query.ts';
 import { JobBoard } from '../job-board.ts';
@@ -13,7 +13,7 @@ import { launchTimes, spanOf } from './launch-times.ts';
 
 const tables = ['jobs', 'allocs', 'evals', 'deployments', 'jobSummaries'] as const;
 
-export function jobOverviewEndpoints(context: ServerContext): readonly Endpoint[] {
+export function jobOverviewEndpoints(context: CoreContext): readonly Endpoint[] {
   const board = new JobBoard<JobFacts>(jobFacts, context);
   return [
     endpoint(Job_Overview, (args, rpc) =>

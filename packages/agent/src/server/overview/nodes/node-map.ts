@@ -4,11 +4,11 @@
 import { type Node, type NodeMap, nodeMapStates, Overview_NodeMap } from '@serai/api';
 import { nodeAvailableResources } from '#model';
 import type { StateSnapshot } from '#state';
-import type { ServerContext } from '../../context.ts';
+import type { CoreContext } from '../../core/context.ts';
 import { type Endpoint, endpoint } from '../../core/endpoint.ts';
 import { query, ReplyCache } from '../../core/query.ts';
 
-export function nodeMapEndpoint(context: ServerContext): Endpoint {
+export function nodeMapEndpoint(context: CoreContext): Endpoint {
   const cache = new ReplyCache(['nodes', 'allocs']);
   return endpoint(Overview_NodeMap, (args, rpc) =>
     query(context, { args, rpc }, (state, watch) => {

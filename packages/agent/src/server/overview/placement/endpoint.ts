@@ -4,7 +4,7 @@
 import { type GroupPlacement, Job_Placement } from '@serai/api';
 import { AppError, inTurns } from '#base';
 import { findRoom } from '#scheduler';
-import type { ServerContext } from '../../context.ts';
+import type { CoreContext } from '../../core/context.ts';
 import { type Endpoint, endpoint } from '../../core/endpoint.ts';
 import { metaAt, namespaceOf } from '../../core/query.ts';
 import { groupPlacement } from './group-placement.ts';
@@ -12,7 +12,7 @@ import { groupPlacement } from './group-placement.ts';
 /** Further allocations that one question may be about. */
 export const maxRoom = 1_000;
 
-export function placementEndpoint(context: ServerContext): Endpoint {
+export function placementEndpoint(context: CoreContext): Endpoint {
   return endpoint(Job_Placement, async (args, { guard }) => {
     if (args.More < 0 || args.More > maxRoom)
       throw new AppError('invalid', `more must be a number from 0 to ${maxRoom}`);

@@ -4,26 +4,23 @@
 import { Pki_Revoke, Pki_Rotate } from '@serai/api';
 import { AppError, Secret } from '#base';
 import { certificatesOf, holderOf, revokeHolder, revokeSerial, type Tx } from '#state';
-import type { ServerContext } from '../../context.ts';
 import { type Args, type Endpoint, endpoint, type Reply } from '../../core/endpoint.ts';
 import { type Stamp, stampFor } from '../../core/stamp.ts';
 import { changeNodeStatus } from '../../nodes/node-status.ts';
+import type { PkiContext } from '../context.ts';
 import { pkiOf } from './pki-of.ts';
 
 /** Characters of a reason that are kept. */
 const maxReason = 512;
 
-export function authorityEndpoints(context: ServerContext): readonly Endpoint[] {
+export function authorityEndpoints(context: PkiContext): readonly Endpoint[] {
   return [
     endpoint(Pki_Rotate, (args) => rotate(context, args)),
     endpoint(Pki_Revoke, (args) => revoke(context, args)),
   ];
 }
 
-async function rotate(
-  context: ServerContext,
-  args: Args<typeof Pki_Rotate>,
-): Promise<Reply<typeof Pki_Rotate>> {
+async function rotate(context: PkiContext, args: Args<typeof Pki_Rotate>): Promise<Reply<typeof Pki_Rotate>> {
   const { rotation } = pkiOf(context);
   const { CertificatePEM: certificate, KeyPEM: key } = args;
   const modes = [args.Finish, args.Request, certificate !== ''].filter(Boolean).length;
@@ -44,10 +41,7 @@ async function rotate(
   return { ActiveRootID: rootId, RequestPEM: '', Index: index };
 }
 
-async function revoke(
-  context: ServerContext,
-  args: Args<typeof Pki_Revoke>,
-): Promise<Reply<typeof Pki_Revoke>> {
+async function revoke(context: PkiContext, args: Args<typeof Pki_Revoke>): Promise<Reply<typeof Pki_Revoke>> {
   const pki = pkiOf(context);
   const { Serial, NodeID, Holder } = args;
   if ([Serial, NodeID, Holder].filter((each) => each !== '').length !== 1) {
@@ -87,7 +81,7 @@ async function revoke(
 
 /** Id of another server that has no certificate in use any more once these are revoked. */
 function serverOf(
-  { store, options }: ServerContext,
+  { store, options }: PkiContext,
   { holder, serial }: { readonly holder: string; readonly serial: string },
 ): string | undefined {
   const row = store

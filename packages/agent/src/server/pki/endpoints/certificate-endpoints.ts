@@ -14,9 +14,9 @@ import { AppError } from '#base';
 import { requestedKey } from '#pki';
 import type { RpcContext } from '#rpc';
 import { authorities, clusterOf, liveHolders, type PkiAuthorityRow } from '#state';
-import type { ServerContext } from '../../context.ts';
 import { type Args, type Endpoint, endpoint, type Reply } from '../../core/endpoint.ts';
 import { metaAt, query } from '../../core/query.ts';
+import type { PkiContext } from '../context.ts';
 import { noNames } from '../holder-names.ts';
 import { maxWaitingShown, waitingHolders } from '../rotation.ts';
 import { trustBundle, trustIndex } from '../trust-bundle.ts';
@@ -29,7 +29,7 @@ const labelPattern = /^[A-Za-z0-9_.-]{1,128}$/;
 
 /** Agents for themselves: whose certificate it is says the connection, so no argument has to. */
 
-export function certificateEndpoints(context: ServerContext): readonly Endpoint[] {
+export function certificateEndpoints(context: PkiContext): readonly Endpoint[] {
   return [
     endpoint(Pki_Renew, (args, rpc) => renew(context, args, rpc)),
     endpoint(Pki_IssueCli, (args, rpc) => issueCli(context, args, rpc)),
@@ -54,7 +54,7 @@ export function certificateEndpoints(context: ServerContext): readonly Endpoint[
 
 /** Who asks is what its certificate says; of the request only the key counts. */
 async function renew(
-  context: ServerContext,
+  context: PkiContext,
   args: Args<typeof Pki_Renew>,
   rpc: RpcContext,
 ): Promise<Reply<typeof Pki_Renew>> {
@@ -81,7 +81,7 @@ async function renew(
 }
 
 async function issueCli(
-  context: ServerContext,
+  context: PkiContext,
   args: Args<typeof Pki_IssueCli>,
   rpc: RpcContext,
 ): Promise<Reply<typeof Pki_IssueCli>> {
@@ -109,7 +109,7 @@ async function issueCli(
   return { Issued: issued, Index: index };
 }
 
-function status(context: ServerContext): Reply<typeof Pki_Status> {
+function status(context: PkiContext): Reply<typeof Pki_Status> {
   const { pki, store, clock } = context;
   const state = store.snapshot();
   const nowMs = clock.nowMs();

@@ -15,8 +15,8 @@ import {
   useJoinToken,
 } from '#state';
 import { serverAddresses } from '../../cluster/self.ts';
-import type { ServerContext } from '../../context.ts';
 import { type Args, type Endpoint, endpoint, type Reply } from '../../core/endpoint.ts';
+import type { PkiContext } from '../context.ts';
 import { pkiOf } from './pki-of.ts';
 
 /** A node id, or a server id. */
@@ -24,7 +24,7 @@ const idPattern = /^[0-9a-f]{8}-([0-9a-f]{4}-){3}[0-9a-f]{12}$/;
 const namePattern = /^[\x21-\x7e]{1,128}$/;
 const poolPattern = /^[A-Za-z0-9_-]{0,128}$/;
 
-export function joinEndpoints(context: ServerContext): readonly Endpoint[] {
+export function joinEndpoints(context: PkiContext): readonly Endpoint[] {
   return [
     endpoint(Join_Claim, (args, rpc) => limited(context, rpc, () => claim(context, args, rpc))),
     endpoint(Join_Rejoin, (args, rpc) => limited(context, rpc, () => rejoin(context, args, rpc))),
@@ -32,7 +32,7 @@ export function joinEndpoints(context: ServerContext): readonly Endpoint[] {
 }
 
 /** What fails counts against the address it came from. */
-async function limited<T>(context: ServerContext, rpc: RpcContext, work: () => Promise<T>): Promise<T> {
+async function limited<T>(context: PkiContext, rpc: RpcContext, work: () => Promise<T>): Promise<T> {
   if (!rpc.binding) throw new AppError('denied', 'only on the join channel');
   if (!context.joins.attempt(rpc.remoteAddress)) {
     context.metrics.incr('nomad.pki.join_refused');
@@ -50,7 +50,7 @@ async function limited<T>(context: ServerContext, rpc: RpcContext, work: () => P
 }
 
 async function claim(
-  context: ServerContext,
+  context: PkiContext,
   args: Args<typeof Join_Claim>,
   rpc: RpcContext,
 ): Promise<Reply<typeof Join_Claim>> {
@@ -146,7 +146,7 @@ function checkIdentity(
 }
 
 async function rejoin(
-  context: ServerContext,
+  context: PkiContext,
   args: Args<typeof Join_Rejoin>,
   rpc: RpcContext,
 ): Promise<Reply<typeof Join_Rejoin>> {
@@ -191,7 +191,7 @@ async function rejoin(
 const mayRejoin = ({ Role }: PkiHolder): boolean => Role === 'server' || Role === 'client';
 
 function logRejoin(
-  context: ServerContext,
+  context: PkiContext,
   of: { readonly args: Args<typeof Join_Rejoin>; readonly rpc: RpcContext; readonly reason: string },
 ): void {
   context.log.warn('machine may not come back', {
@@ -207,7 +207,7 @@ interface Refusal {
   readonly reason: string;
 }
 
-function logRefusal(context: ServerContext, { args, rpc, reason }: Refusal): void {
+function logRefusal(context: PkiContext, { args, rpc, reason }: Refusal): void {
   context.log.warn('join token refused', {
     token_id: args.TokenID.slice(0, 32),
     node_name: args.NodeName.slice(0, 128),
@@ -216,7 +216,7 @@ function logRefusal(context: ServerContext, { args, rpc, reason }: Refusal): voi
   });
 }
 
-function refused(context: ServerContext, refusal: Refusal): AppError {
+function refused(context: PkiContext, refusal: Refusal): AppError {
   logRefusal(context, refusal);
   return badToken();
 }

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: MPL-2.0
 import { AppError } from '#base';
-import type { ServerContext } from '../../context.ts';
+import type { PkiContext } from '../context.ts';
 import type { Pki } from '../pki.ts';
 
 /** @throws AppError `unsupported` where this server has no CA. */
-export function pkiOf(context: ServerContext): Pki {
+export function pkiOf(context: PkiContext): Pki {
   if (context.pki) return context.pki;
   throw new AppError(
     'unsupported',

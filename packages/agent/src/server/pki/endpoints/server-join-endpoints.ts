@@ -19,8 +19,8 @@ import { hasRole } from '#pki';
 import type { RpcContext } from '#rpc';
 import { clusterOf } from '#state';
 import { asCalled } from '../../cluster/pass-on.ts';
-import type { ServerContext } from '../../context.ts';
 import { type Args, type Endpoint, endpoint, type Reply, type ServerCall } from '../../core/endpoint.ts';
+import type { PkiContext } from '../context.ts';
 import { certificateEndpoints } from './certificate-endpoints.ts';
 import { joinEndpoints } from './join-endpoints.ts';
 
@@ -33,7 +33,7 @@ const forServers: Access = {
 };
 const _writesForServers: Access = { ...forServers, rate: 'write', audit: 'write' };
 
-export function serverJoinEndpoints(context: ServerContext): readonly Endpoint[] {
+export function serverJoinEndpoints(context: PkiContext): readonly Endpoint[] {
   const inner = [...certificateEndpoints(context), ...joinEndpoints(context)];
   const unpack = async (
     method: RpcMethod,
@@ -75,7 +75,7 @@ export function serverJoinEndpoints(context: ServerContext): readonly Endpoint[]
 async function holders({
   stateMembers,
   log,
-}: ServerContext): Promise<Reply<typeof ServerJoin_Welcome>['State']> {
+}: PkiContext): Promise<Reply<typeof ServerJoin_Welcome>['State']> {
   try {
     const members = (await stateMembers?.list()) ?? [];
     return members.length === 0
@@ -88,7 +88,7 @@ async function holders({
 }
 
 async function joinState(
-  context: ServerContext,
+  context: PkiContext,
   { Member: member }: Args<typeof ServerJoin_State>,
   rpc: ServerCall,
 ): Promise<Reply<typeof ServerJoin_State>> {
@@ -116,7 +116,7 @@ async function joinState(
 const peerAddress = /^(https:\/\/[^\s,=]{1,255}|unix:\/\/[^\s,=/]{1,255}:[1-9]\d{0,4})$/;
 
 /** Also where the table of peers lets everybody in: without names that are verified there is no proof. */
-function mustBeServer(context: ServerContext, { peer }: RpcContext): void {
+function mustBeServer(context: PkiContext, { peer }: RpcContext): void {
   const { options, store } = context;
   const clusterId = clusterOf(store.snapshot())?.ClusterID;
   // Two clusters may have been given the same CA.

@@ -13,9 +13,9 @@ import {
   rootPin,
 } from '#pki';
 import { createJoinTokenRow, deleteJoinToken, type JoinTokenRow } from '#state';
-import type { ServerContext } from '../../context.ts';
 import { type Args, type Endpoint, endpoint, type Reply } from '../../core/endpoint.ts';
 import { metaAt } from '../../core/query.ts';
+import type { PkiContext } from '../context.ts';
 import { pkiOf } from './pki-of.ts';
 
 /** Machines that one token may bring in. */
@@ -23,7 +23,7 @@ export const maxJoinTokenUses = 1_000;
 /** Characters of a pool's name or a pattern. */
 const maxTextLength = 128;
 
-export function tokenEndpoints(context: ServerContext): readonly Endpoint[] {
+export function tokenEndpoints(context: PkiContext): readonly Endpoint[] {
   return [
     endpoint(Pki_CreateJoinToken, (args) => create(context, args)),
     endpoint(Pki_ListJoinTokens, () => {
@@ -43,7 +43,7 @@ export function tokenEndpoints(context: ServerContext): readonly Endpoint[] {
 }
 
 async function create(
-  context: ServerContext,
+  context: PkiContext,
   args: Args<typeof Pki_CreateJoinToken>,
 ): Promise<Reply<typeof Pki_CreateJoinToken>> {
   const pki = pkiOf(context);

@@ -6,20 +6,20 @@ import type { Allocation, Node } from '@serai/api';
 import type { TaskSet } from '#base';
 import { type CsiClaimRow, isClientTerminal } from '#model';
 import { deleteCsiClaim, type RowChange, type StateSnapshot, upsertNodeEvents } from '#state';
-import type { ServerContext } from '../../context.ts';
+import type { VolumeContext } from '../context.ts';
 import { isOver, releaseClaim } from './claims.ts';
 
 /** Before storage that could not detach a volume is asked again. Milliseconds. */
 const retryMs = 30_000;
 
 export class CsiClaimWatcher {
-  readonly #context: ServerContext;
+  readonly #context: VolumeContext;
   readonly #tasks: TaskSet;
   #running = false;
   /** something changed while a round was under way */
   #again = false;
 
-  constructor(context: ServerContext, tasks: TaskSet) {
+  constructor(context: VolumeContext, tasks: TaskSet) {
     this.#context = context;
     this.#tasks = tasks;
   }

@@ -21,15 +21,15 @@ import {
 } from '#model';
 import { deleteCsiClaim, publishCsiClaim, putCsiClaim, type StateReader } from '#state';
 import { callNode } from '../../cluster/to-node.ts';
-import type { ServerContext } from '../../context.ts';
 import type { Args, Reply, ServerCall } from '../../core/endpoint.ts';
 import { metaAt, namespaceOf } from '../../core/query.ts';
+import type { VolumeContext } from '../context.ts';
 import { askController } from './controllers.ts';
 import { secretsOf } from './volume-writes.ts';
 
 /** The node learns the secrets of volumes that its own allocations ask for, and of no others. */
 export async function claimVolume(
-  context: ServerContext,
+  context: VolumeContext,
   args: Args<typeof CSIVolume_Claim>,
   { signal }: ServerCall,
 ): Promise<Reply<typeof CSIVolume_Claim>> {
@@ -90,7 +90,7 @@ export function attachesVolumes(state: StateReader, pluginId: string): boolean {
 }
 
 export async function unpublishVolume(
-  context: ServerContext,
+  context: VolumeContext,
   args: Args<typeof CSIVolume_Unpublish>,
   rpc: ServerCall,
 ): Promise<Reply<typeof CSIVolume_Unpublish>> {
@@ -142,7 +142,7 @@ export function isOver(state: StateReader, allocId: string): boolean {
  * `isUnmounted`: the node says so. @throws AppError when a step fails; it can be tried again.
  */
 export async function releaseClaim(
-  context: ServerContext,
+  context: VolumeContext,
   of: {
     readonly row: CsiVolumeRow;
     readonly claim: CsiClaimRow;
@@ -173,7 +173,7 @@ export async function releaseClaim(
 }
 
 async function unmountAt(
-  context: ServerContext,
+  context: VolumeContext,
   node: Node,
   of: { readonly row: CsiVolumeRow; readonly claim: CsiClaimRow; readonly signal: AbortSignal },
 ): Promise<void> {

@@ -6,8 +6,8 @@ import { AppError } from '#base';
 import { hasCsiController } from '#model';
 import { hasReason } from '#rpc';
 import { callNode } from '../../cluster/to-node.ts';
-import type { ServerContext } from '../../context.ts';
 import type { Args, Reply } from '../../core/endpoint.ts';
+import type { VolumeContext } from '../context.ts';
 
 /** Controllers that are asked when one can't be reached. */
 const maxControllers = 3;
@@ -20,7 +20,7 @@ export interface ControllerCall<M extends RpcMethod> {
 
 /** @throws AppError `unavailable` without a healthy controller; else what the plugin says */
 export async function askController<M extends RpcMethod>(
-  context: ServerContext,
+  context: VolumeContext,
   { from, to }: ControllerCall<M>,
   of: { readonly pluginId: string; readonly args: Partial<Args<M>>; readonly signal: AbortSignal },
 ): Promise<Reply<M>> {

@@ -23,16 +23,16 @@ import {
 } from '@serai/api';
 import { idToken, namespaceIdToken, paginate } from '#model';
 import { csiVolumeKey } from '#state';
-import type { ServerContext } from '../../context.ts';
 import { type Endpoint, endpoint } from '../../core/endpoint.ts';
 import { namespaceOf, query } from '../../core/query.ts';
+import type { VolumeContext } from '../context.ts';
 import { claimVolume, unpublishVolume } from './claims.ts';
 import { csiPlugins, withAllocations } from './plugins.ts';
 import { csiVolumeStub, shownCsiVolume } from './shown-volume.ts';
 import { createSnapshots, deleteSnapshots, listExternal, listSnapshots } from './snapshots.ts';
 import { createVolumes, deleteVolumes, deregisterVolumes, registerVolumes } from './volume-writes.ts';
 
-export function csiEndpoints(context: ServerContext): readonly Endpoint[] {
+export function csiEndpoints(context: VolumeContext): readonly Endpoint[] {
   return [
     endpoint(CSIVolume_Register, (args, rpc) => registerVolumes(context, args, rpc)),
     endpoint(CSIVolume_Create, (args, rpc) => createVolumes(context, args, rpc)),
@@ -50,7 +50,7 @@ export function csiEndpoints(context: ServerContext): readonly Endpoint[] {
   ];
 }
 
-function getEndpoint(context: ServerContext): Endpoint {
+function getEndpoint(context: VolumeContext): Endpoint {
   return endpoint(CSIVolume_Get, (args, rpc) =>
     query<{ readonly Volume: CSIVolume | null }>(context, { args, rpc }, (snapshot, watch) => {
       const namespace = namespaceOf(args);
@@ -67,7 +67,7 @@ function getEndpoint(context: ServerContext): Endpoint {
   );
 }
 
-function listEndpoint(context: ServerContext): Endpoint {
+function listEndpoint(context: VolumeContext): Endpoint {
   return endpoint(CSIVolume_List, (args, rpc) =>
     query(context, { args, rpc }, (snapshot, watch) => {
       watch.table('csiVolumes', 'csiClaims', 'nodes');
@@ -95,7 +95,7 @@ function listEndpoint(context: ServerContext): Endpoint {
   );
 }
 
-function pluginEndpoints(context: ServerContext): readonly Endpoint[] {
+function pluginEndpoints(context: VolumeContext): readonly Endpoint[] {
   return [
     endpoint(CSIPlugin_List, (args, rpc) =>
       query(context, { args, rpc }, (snapshot, watch) => {

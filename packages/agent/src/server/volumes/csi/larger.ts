@@ -6,7 +6,7 @@ import { type CSIPlugin, type CSIVolume, CSIVolumeClaim, csiCalls, make } from '
 import { AppError } from '#base';
 import type { CsiVolumeRow } from '#model';
 import { callNode } from '../../cluster/to-node.ts';
-import type { ServerContext } from '../../context.ts';
+import type { VolumeContext } from '../context.ts';
 import { askController } from './controllers.ts';
 import { csiPlugins } from './plugins.ts';
 
@@ -19,7 +19,7 @@ interface Wish {
 
 /** What it has afterwards. @throws AppError when it can't be had */
 export async function makeLarger(
-  context: ServerContext,
+  context: VolumeContext,
   {
     row,
     wanted,
@@ -69,7 +69,7 @@ function expandsBy(plugin: CSIPlugin | undefined): 'controller' | 'nodes' | 'nob
 }
 
 /** Where it is mounted now. It may be asked again. @throws AppError `unavailable` that names the nodes that could not */
-export async function tellNodes(context: ServerContext, { row, secrets, signal }: Wish): Promise<void> {
+export async function tellNodes(context: VolumeContext, { row, secrets, signal }: Wish): Promise<void> {
   const { ID, Namespace, NodeBytes = 0, Volume } = row;
   if (NodeBytes === 0) return;
   const state = context.store.snapshot();

@@ -10,9 +10,9 @@ import {
   csiCalls,
 } from '@serai/api';
 import { AppError } from '#base';
-import type { ServerContext } from '../../context.ts';
 import type { Args, Reply, ServerCall } from '../../core/endpoint.ts';
 import { metaAt, namespaceOf } from '../../core/query.ts';
+import type { VolumeContext } from '../context.ts';
 import { askController } from './controllers.ts';
 import { secretsOf } from './volume-writes.ts';
 
@@ -20,7 +20,7 @@ import { secretsOf } from './volume-writes.ts';
 const maxSnapshots = 100;
 
 export async function listExternal(
-  context: ServerContext,
+  context: VolumeContext,
   args: Args<typeof CSIVolume_ListExternal>,
   { signal }: ServerCall,
 ): Promise<Reply<typeof CSIVolume_ListExternal>> {
@@ -33,7 +33,7 @@ export async function listExternal(
 }
 
 export async function listSnapshots(
-  context: ServerContext,
+  context: VolumeContext,
   args: Args<typeof CSIVolume_ListSnapshots>,
   { signal }: ServerCall,
 ): Promise<Reply<typeof CSIVolume_ListSnapshots>> {
@@ -48,7 +48,7 @@ export async function listSnapshots(
 }
 
 export async function createSnapshots(
-  context: ServerContext,
+  context: VolumeContext,
   args: Args<typeof CSIVolume_CreateSnapshot>,
   { signal }: ServerCall,
 ): Promise<Reply<typeof CSIVolume_CreateSnapshot>> {
@@ -76,7 +76,7 @@ export async function createSnapshots(
 }
 
 export async function deleteSnapshots(
-  context: ServerContext,
+  context: VolumeContext,
   args: Args<typeof CSIVolume_DeleteSnapshot>,
   { signal }: ServerCall,
 ): Promise<Reply<typeof CSIVolume_DeleteSnapshot>> {

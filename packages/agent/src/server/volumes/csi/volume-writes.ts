@@ -14,10 +14,10 @@ import {
 import { AppError } from '#base';
 import { type CsiVolumeRow, formatErrors, validateCsiVolume } from '#model';
 import { deleteCsiVolume, putCsiVolume } from '#state';
-import type { ServerContext } from '../../context.ts';
 import type { Args, Reply, ServerCall } from '../../core/endpoint.ts';
 import { metaAt, namespaceOf } from '../../core/query.ts';
 import { csiSecretsPurpose } from '../../keyring/sealed-fields.ts';
+import type { VolumeContext } from '../context.ts';
 import { askController } from './controllers.ts';
 import { makeLarger, tellNodes } from './larger.ts';
 import { csiPlugins } from './plugins.ts';
@@ -28,13 +28,13 @@ const maxVolumes = 100;
 
 type Secrets = Readonly<Record<string, string>>;
 
-export function secretsOf(context: ServerContext, row: CsiVolumeRow): Secrets {
+export function secretsOf(context: VolumeContext, row: CsiVolumeRow): Secrets {
   if (row.SealedSecrets === '') return {};
   return JSON.parse(context.keyring.open(row.SealedSecrets, csiSecretsPurpose(row))) as Secrets;
 }
 
 export async function registerVolumes(
-  context: ServerContext,
+  context: VolumeContext,
   args: Args<typeof CSIVolume_Register>,
   rpc: ServerCall,
 ): Promise<Reply<typeof CSIVolume_Register>> {
@@ -48,7 +48,7 @@ export async function registerVolumes(
 }
 
 export async function createVolumes(
-  context: ServerContext,
+  context: VolumeContext,
   args: Args<typeof CSIVolume_Create>,
   rpc: ServerCall,
 ): Promise<Reply<typeof CSIVolume_Create>> {
@@ -72,7 +72,7 @@ interface Stored {
   readonly index: number;
 }
 
-async function create(context: ServerContext, volume: CSIVolume, { signal }: ServerCall): Promise<Stored> {
+async function create(context: VolumeContext, volume: CSIVolume, { signal }: ServerCall): Promise<Stored> {
   const answer = await askController(context, csiCalls.create, {
     pluginId: volume.PluginID,
     signal,
@@ -109,7 +109,7 @@ const madeOf = ({ ExternalID, Context, Topologies, SnapshotID, CloneID }: CSIVol
 
 /** It is known already, and may become larger. */
 async function change(
-  context: ServerContext,
+  context: VolumeContext,
   of: { readonly before: CsiVolumeRow; readonly volume: CSIVolume; readonly rpc: ServerCall },
 ): Promise<Stored> {
   const { before, volume } = of;
@@ -128,7 +128,7 @@ async function change(
 
 /** All of them, before anything is done. @throws AppError */
 function checked(
-  context: ServerContext,
+  context: VolumeContext,
   {
     args,
     rpc,
@@ -164,7 +164,7 @@ function checked(
 }
 
 /** A plugin with a controller knows whether the volume exists and can do what is asked of it. */
-async function validateAtPlugin(context: ServerContext, volume: CSIVolume, rpc: ServerCall): Promise<void> {
+async function validateAtPlugin(context: VolumeContext, volume: CSIVolume, rpc: ServerCall): Promise<void> {
   const plugin = csiPlugins(context.store.snapshot(), volume.PluginID).get(volume.PluginID);
   if (!plugin?.ControllerRequired) return;
   const before = context.store.snapshot().csiVolume(volume.Namespace, volume.ID);
@@ -182,7 +182,7 @@ async function validateAtPlugin(context: ServerContext, volume: CSIVolume, rpc: 
   });
 }
 
-async function store(context: ServerContext, volume: CSIVolume, nodeBytes = 0): Promise<Stored> {
+async function store(context: VolumeContext, volume: CSIVolume, nodeBytes = 0): Promise<Stored> {
   const { Namespace, ID, Secrets } = volume;
   const state = context.store.snapshot();
   const plugin = csiPlugins(state, volume.PluginID).get(volume.PluginID);
@@ -225,7 +225,7 @@ async function store(context: ServerContext, volume: CSIVolume, nodeBytes = 0): 
 }
 
 export async function deregisterVolumes(
-  context: ServerContext,
+  context: VolumeContext,
   args: Args<typeof CSIVolume_Deregister>,
 ): Promise<Reply<typeof CSIVolume_Deregister>> {
   const ids = idsOf(args);
@@ -237,7 +237,7 @@ export async function deregisterVolumes(
 }
 
 export async function deleteVolumes(
-  context: ServerContext,
+  context: VolumeContext,
   args: Args<typeof CSIVolume_Delete>,
   rpc: ServerCall,
 ): Promise<Reply<typeof CSIVolume_Delete>> {

@@ -12,8 +12,9 @@ import {
   upsertServiceRegistrations,
 } from '#state';
 import { mockAlloc, mockEval, mockJob, mockNode, mockRegistration, TestState } from '#testing';
-import { type Event, eventJson, eventsOf } from './event.ts';
+import type { Event } from './event.ts';
 import { typeOfOperation } from './event-type.ts';
+import { eventJson, eventsOf } from './events-of.ts';
 
 /** Events of one operation on this state. */
 function events(state: TestState, name: string, operation: (tx: Tx) => unknown): Event[] {

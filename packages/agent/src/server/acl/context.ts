@@ -1,0 +1,17 @@
+// SPDX-License-Identifier: MPL-2.0
+
+import type { Authority } from '../authz/authority.ts';
+import type { Refusals } from '../authz/refusals.ts';
+import type { RegionServers } from '../cluster/region-servers.ts';
+import type { ServerCalls } from '../cluster/server-calls.ts';
+import type { CoreContext } from '../core/context.ts';
+import type { Keyring } from '../keyring/keyring.ts';
+
+/** Dependencies of the ACL endpoints and ACL replication. */
+export interface AclContext extends CoreContext {
+  readonly authority: Authority;
+  readonly refusals: Refusals;
+  readonly servers: RegionServers;
+  readonly calls: ServerCalls;
+  readonly keyring: Keyring;
+}

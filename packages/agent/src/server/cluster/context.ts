@@ -1,0 +1,25 @@
+// SPDX-License-Identifier: MPL-2.0
+
+import type { AgentTlsStatus } from '@serai/api';
+import type { AgentInsight } from '#rpc';
+import type { CoreContext } from '../core/context.ts';
+import type { ServerGossip } from './gossip-view.ts';
+import type { Fitness } from './leadership/fitness.ts';
+import type { RegionServers } from './region-servers.ts';
+import type { ServerCalls } from './server-calls.ts';
+import type { StateMembers } from './state-members.ts';
+
+/** Dependencies of the code that tracks and calls other servers. */
+export interface ClusterContext extends CoreContext {
+  readonly servers: RegionServers;
+  readonly calls: ServerCalls;
+  readonly fitness: Fitness;
+  /** Members of the managed etcd; undefined for a single server or an external etcd. */
+  readonly stateMembers: StateMembers | undefined;
+  /** Undefined when this server does not gossip. */
+  readonly gossip: ServerGossip | undefined;
+  /** The agent's logs and profiles; undefined when it offers none. */
+  readonly insight: AgentInsight | undefined;
+  /** Reports the agent's certificates. */
+  readonly tlsStatus: ((signal: AbortSignal) => Promise<AgentTlsStatus>) | undefined;
+}

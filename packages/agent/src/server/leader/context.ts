@@ -1,0 +1,37 @@
+// SPDX-License-Identifier: MPL-2.0
+
+import type { CatalogAuthority } from '../catalog/acl/catalog-authority.ts';
+import type { SessionTimers } from '../catalog/session-timers.ts';
+import type { ServerGossip } from '../cluster/gossip-view.ts';
+import type { Fitness } from '../cluster/leadership/fitness.ts';
+import type { RegionServers } from '../cluster/region-servers.ts';
+import type { ServerCalls } from '../cluster/server-calls.ts';
+import type { StateMembers } from '../cluster/state-members.ts';
+import type { CoreContext } from '../core/context.ts';
+import type { CoreOptions } from '../core/options.ts';
+import type { BlockedEvals } from '../evals/blocked-evals.ts';
+import type { EvalBroker } from '../evals/eval-broker.ts';
+import type { Keyring } from '../keyring/keyring.ts';
+import type { HeartbeatOptions, Heartbeats } from '../nodes/heartbeats.ts';
+import type { VariableLocks } from '../variables/variable-locks.ts';
+import type { VaultClusters } from '../vault/vault-clusters.ts';
+
+/** Dependencies of the leader's duties. */
+export interface LeaderContext extends CoreContext {
+  readonly options: CoreOptions & { readonly heartbeat: HeartbeatOptions };
+  readonly catalogAuthority: CatalogAuthority;
+  readonly broker: EvalBroker;
+  readonly blocked: BlockedEvals;
+  readonly heartbeats: Heartbeats;
+  readonly locks: VariableLocks;
+  readonly sessions: SessionTimers;
+  readonly servers: RegionServers;
+  readonly calls: ServerCalls;
+  readonly fitness: Fitness;
+  /** Members of the managed etcd; undefined for a single server or an external etcd. */
+  readonly stateMembers: StateMembers | undefined;
+  /** Undefined when this server does not gossip. */
+  readonly gossip: ServerGossip | undefined;
+  readonly keyring: Keyring;
+  readonly vaults: VaultClusters;
+}

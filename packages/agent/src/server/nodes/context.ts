@@ -1,0 +1,22 @@
+// SPDX-License-Identifier: MPL-2.0
+
+import type { Authority } from '../authz/authority.ts';
+import type { RegionServers } from '../cluster/region-servers.ts';
+import type { ServerCalls } from '../cluster/server-calls.ts';
+import type { CoreContext } from '../core/context.ts';
+import type { CoreOptions } from '../core/options.ts';
+import type { Keyring } from '../keyring/keyring.ts';
+import type { Heartbeats } from './heartbeats.ts';
+import type { IntroductionOptions } from './options.ts';
+
+/** Dependencies of the node endpoints. */
+export interface NodeContext extends CoreContext {
+  readonly options: CoreOptions & { readonly introduction?: IntroductionOptions };
+  readonly authority: Authority;
+  readonly heartbeats: Heartbeats;
+  readonly servers: RegionServers;
+  readonly calls: ServerCalls;
+  readonly keyring: Keyring;
+  /** The built-in CA. Only its presence matters here: a node that it certified needs no introduction. */
+  readonly pki: object | undefined;
+}

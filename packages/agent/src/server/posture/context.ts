@@ -1,0 +1,20 @@
+// SPDX-License-Identifier: MPL-2.0
+
+import type { AgentFacts } from '@serai/api';
+import type { Authority } from '../authz/authority.ts';
+import type { CatalogAuthority } from '../catalog/acl/catalog-authority.ts';
+import type { RegionServers } from '../cluster/region-servers.ts';
+import type { ServerCalls } from '../cluster/server-calls.ts';
+import type { CoreContext } from '../core/context.ts';
+import type { VaultClusters } from '../vault/vault-clusters.ts';
+
+/** Dependencies of the posture endpoints. */
+export interface PostureContext extends CoreContext {
+  readonly authority: Authority;
+  readonly catalogAuthority: CatalogAuthority;
+  readonly servers: RegionServers;
+  readonly calls: ServerCalls;
+  readonly vaults: VaultClusters;
+  /** Reports the agent's configuration. */
+  readonly agentFacts: ((signal: AbortSignal) => Promise<AgentFacts>) | undefined;
+}

@@ -1,0 +1,13 @@
+// SPDX-License-Identifier: MPL-2.0
+
+import type { RegionServers } from '../cluster/region-servers.ts';
+import type { ServerCalls } from '../cluster/server-calls.ts';
+import type { CoreContext } from '../core/context.ts';
+import type { Keyring } from '../keyring/keyring.ts';
+
+/** Dependencies of the volume endpoints and the claim watcher. */
+export interface VolumeContext extends CoreContext {
+  readonly servers: RegionServers;
+  readonly calls: ServerCalls;
+  readonly keyring: Keyring;
+}

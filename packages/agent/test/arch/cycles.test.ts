@@ -1,0 +1,48 @@
+// SPDX-License-Identifier: MPL-2.0
+// Import cycles inside modules, type imports included: none in server/, and no new ones elsewhere.
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { cyclesOf, importGraph, partOf } from './cycles.ts';
+import { knownFileCycles, knownPartCycles } from './known-cycles.ts';
+import { parseImports, sources } from './sources.ts';
+
+const levels = [
+  { name: 'files', nodeOf: (path: string): string => path, known: knownFileCycles },
+  { name: 'parts', nodeOf: partOf, known: knownPartCycles },
+];
+
+for (const { name, nodeOf, known } of levels) {
+  test(`the ${name} of server/ form no cycle`, () => {
+    const files = sources().filter(({ module }) => module === 'server');
+    assert.ok(files.length > 0);
+    assert.deepEqual(cyclesOf(importGraph(files, nodeOf)), []);
+  });
+
+  test(`the ${name} of other modules form only the known cycles`, () => {
+    const files = sources().filter(({ module }) => module !== 'server');
+    const found = cyclesOf(importGraph(files, nodeOf));
+    const added = found.filter((cycle) => !known.some((old) => cycle.every((node) => old.includes(node))));
+    assert.deepEqual(added, [], 'a cycle is new or has grown: remove the import that closes it');
+    assert.deepEqual(found, known, 'a cycle has shrunk or is gone: update known-cycles.ts');
+  });
+}
+
+test('cyclesOf returns whole components, without the nodes that only lead to them', () => {
+  const edges = { a: 'bd', b: 'c', c: 'be', d: 'cf', e: 'c', f: 'd', g: 'ga' };
+  const graph = new Map(Object.entries(edges).map(([from, to]) => [from, new Set(to)]));
+  assert.deepEqual(cyclesOf(graph), [
+    ['b', 'c', 'e'],
+    ['d', 'f'],
+  ]);
+});
+
+test('a type import closes a cycle between parts whose files form none', () => {
+  const files = Object.entries({
+    'm/a/one.ts': "import { b } from '../b/one.ts';",
+    'm/b/one.ts': "import type { A } from '../a/two.ts';",
+    'm/a/two.ts': '',
+  }).map(([path, code]) => ({ path, isTest: false, imports: parseImports(code) }));
+  assert.deepEqual(cyclesOf(importGraph(files, partOf)), [['m/a', 'm/b']]);
+  assert.deepEqual(cyclesOf(importGraph(files, (path) => path)), []);
+});

@@ -1,0 +1,55 @@
+// SPDX-License-Identifier: MPL-2.0
+// The import cycles that remain outside server/, type imports included. These lists may only shrink.
+
+type Cycles = readonly (readonly string[])[];
+
+export const knownFileCycles: Cycles = [
+  ['cli/command-table.ts', 'cli/consul/table.ts'],
+  ['cli/commands/import/compose/files.ts', 'cli/commands/import/compose/service.ts'],
+  [
+    'client/consul/build-consul.ts',
+    'client/fingerprint/detectors/consul.ts',
+    'client/fingerprint/fingerprinter.ts',
+    'client/options.ts',
+  ],
+  ['http/doors.ts', 'http/request/rates.ts'],
+  [
+    'jobspec/decode/attribute-value.ts',
+    'jobspec/decode/block-spec.ts',
+    'jobspec/decode/decoder.ts',
+    'jobspec/decode/free-form.ts',
+  ],
+  [
+    'model/validate/service/check.ts',
+    'model/validate/service/connect.ts',
+    'model/validate/service/service.ts',
+  ],
+  ['network/machine.ts', 'network/namespaces.ts'],
+  ['scheduler/contract.ts', 'scheduler/fleet/fleet.ts'],
+  ['scheduler/reconcile/canaries.ts', 'scheduler/reconcile/group.ts', 'scheduler/reconcile/reconciler.ts'],
+];
+
+/** A part is a folder or a file directly below its module. */
+export const knownPartCycles: Cycles = [
+  ['agent/agent-tls.ts', 'agent/catalog', 'agent/insight', 'agent/options.ts', 'agent/reload'],
+  ['cli/command-table.ts', 'cli/commands', 'cli/completion', 'cli/consul'],
+  ['cli/command.ts', 'cli/common-flags.ts', 'cli/connection', 'cli/exec', 'cli/output'],
+  [
+    'client/consul',
+    'client/devices',
+    'client/fingerprint',
+    'client/identity',
+    'client/known-vaults.ts',
+    'client/node',
+    'client/options.ts',
+    'client/services',
+    'client/task-runner',
+    'client/templates',
+    'client/vault',
+    'client/volumes',
+  ],
+  ['hcl/eval', 'hcl/functions'],
+  ['http/doors.ts', 'http/request'],
+  ['network/machine.ts', 'network/namespaces.ts'],
+  ['scheduler/contract.ts', 'scheduler/fleet'],
+];

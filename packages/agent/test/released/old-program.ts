@@ -7,7 +7,10 @@ import { join } from 'node:path';
 import { root } from '../e2e/stage/program.ts';
 
 /** Commits that were released, by the version that they called themselves. */
-export const releasedCommits = { '0.1.0': '3f67de8377972d5f9d3673dfc7630ed5a968e294' } as const;
+export const releasedCommits = {
+  '0.1.0': '3f67de8377972d5f9d3673dfc7630ed5a968e294',
+  '0.2.0': '22ae7d283e1e4b9a8c802354b137a3c9c9d053e9',
+} as const;
 
 function run(command: string, args: readonly string[], cwd: string = root): void {
   const { status, stderr } = spawnSync(command, args, { cwd, encoding: 'utf8' });

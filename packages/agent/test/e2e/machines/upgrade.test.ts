@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// A cluster of the last release becomes one of this version, agent by agent, and goes back: each server works with clients of the
+// A cluster of an earlier release becomes one of this version, agent by agent, and goes back: each server works with clients of the
 // other version, and tasks keep their processes.
 
 import assert from 'node:assert/strict';
@@ -15,50 +15,54 @@ import { Truth } from './stage/truth.ts';
 /** Servers that start again are silent for a while; that is no reason to place tasks elsewhere. As long as without settings. */
 const patient = { heartbeatGrace: '2m', failoverMs: 300_000 } as const;
 
-test('a rolling upgrade from 0.1.0, and the way back', { skip: skipWithoutMachines() }, async (t) => {
-  const program = oldProgram('0.1.0');
-  const cluster = await Cluster.start(2, 3, { program, ...patient });
-  t.after(() => cluster.close());
-  const truth = new Truth(cluster);
-  await cluster.run('steady', jobText('steady', { type: 'system' }));
-  await truth.settled({ steady: 2 });
-  const pids = truth.pids();
+for (const version of ['0.1.0', '0.2.0'] as const)
+  test(`a rolling upgrade from ${version}, and the way back`, { skip: skipWithoutMachines() }, async (t) => {
+    const program = oldProgram(version);
+    const cluster = await Cluster.start(2, 3, { program, ...patient });
+    t.after(() => cluster.close());
+    const truth = new Truth(cluster);
+    await cluster.run('steady', jobText('steady', { type: 'system' }));
+    await truth.settled({ steady: 2 });
+    const pids = truth.pids();
 
-  const change = async (host: Host, to: string | undefined): Promise<void> => {
-    await host.stopAgent();
-    host.program = to;
-    await host.start();
-    assert.match(await host.ok('version'), to === undefined ? /Commit|Installed/ : /^Serai v0\.1\.0\n/);
-  };
-  /** What users do, in whatever mixture of versions. */
-  const works = async (name: string): Promise<void> => {
-    await cluster.leader(patienceMs);
-    await cluster.untilReady();
-    await eventually('a job is taken', patienceMs, async () => {
-      await cluster.run(name, jobText(name, { count: 2 }));
-      return true;
-    });
-    await truth.settled({ steady: 2, [name]: 2 });
-    const [alloc] = await truth.running(name);
-    assert.equal(await cluster.server.ok(`alloc exec ${alloc?.ID} /bin/echo heard`), 'heard\n');
-    await cluster.server.ok(`var put -force of/${name} key=${name}`);
-    assert.match(await cluster.server.ok(`var get of/${name}`), new RegExp(`"key": "${name}"`));
-    await cluster.server.ok(`job stop -purge -detach ${name}`);
-    await truth.settled({ steady: 2, [name]: 0 });
-    assert.deepEqual(truth.pids(), pids, 'tasks run on');
-  };
+    const change = async (host: Host, to: string | undefined): Promise<void> => {
+      await host.stopAgent();
+      host.program = to;
+      await host.start();
+      assert.match(
+        await host.ok('version'),
+        to === undefined ? /Commit|Installed/ : new RegExp(`^Serai v${version}\n`),
+      );
+    };
+    /** What users do, in whatever mixture of versions. */
+    const works = async (name: string): Promise<void> => {
+      await cluster.leader(patienceMs);
+      await cluster.untilReady();
+      await eventually('a job is taken', patienceMs, async () => {
+        await cluster.run(name, jobText(name, { count: 2 }));
+        return true;
+      });
+      await truth.settled({ steady: 2, [name]: 2 });
+      const [alloc] = await truth.running(name);
+      assert.equal(await cluster.server.ok(`alloc exec ${alloc?.ID} /bin/echo heard`), 'heard\n');
+      await cluster.server.ok(`var put -force of/${name} key=${name}`);
+      assert.match(await cluster.server.ok(`var get of/${name}`), new RegExp(`"key": "${name}"`));
+      await cluster.server.ok(`job stop -purge -detach ${name}`);
+      await truth.settled({ steady: 2, [name]: 0 });
+      assert.deepEqual(truth.pids(), pids, 'tasks run on');
+    };
 
-  try {
-    for (const host of cluster.servers) await change(host, undefined);
-    await works('new-servers');
-    for (const host of cluster.clients) await change(host, undefined);
-    await works('all-new');
-    for (const host of cluster.servers) await change(host, program);
-    await works('new-clients');
-    for (const host of cluster.clients) await change(host, program);
-    await works('all-old');
-  } catch (error) {
-    for (const host of cluster.hosts) t.diagnostic(`${host.name}:\n${host.output.slice(-6_000)}`);
-    throw error;
-  }
-});
+    try {
+      for (const host of cluster.servers) await change(host, undefined);
+      await works('new-servers');
+      for (const host of cluster.clients) await change(host, undefined);
+      await works('all-new');
+      for (const host of cluster.servers) await change(host, program);
+      await works('new-clients');
+      for (const host of cluster.clients) await change(host, program);
+      await works('all-old');
+    } catch (error) {
+      for (const host of cluster.hosts) t.diagnostic(`${host.name}:\n${host.output.slice(-6_000)}`);
+      throw error;
+    }
+  });

@@ -51,6 +51,18 @@ export function layoutOf(dataDir: string): Layout {
   };
 }
 
+/** The role of the agent whose state the directory holds; undefined if it holds none. */
+export function storedRole({ dataDir }: Layout): 'server' | 'client' | undefined {
+  const has = (path: string): boolean => existsSync(join(dataDir, path));
+  if (['server/node-id', 'server/state', 'server/etcd'].some(has)) return 'server';
+  // A client with a `state_dir` elsewhere leaves only the last two here.
+  const ofClient = ['client/client-id', 'client/pki/certificate.pem', 'alloc', 'protections.json'];
+  return ofClient.some(has) ? 'client' : undefined;
+}
+
+const hasAgent = (layout: Layout): boolean =>
+  existsSync(layout.configFile) || storedRole(layout) !== undefined;
+
 /** What was given, or the usual place: of the machine for root, of the user for others. */
 export function dataDirectory(
   given: string,
@@ -63,8 +75,8 @@ export function dataDirectory(
 }
 
 /**
- * The directory that "serai up" and "serai down" mean without -data-dir: of the agent that commands go to, where one of the two
- * wrote its configuration; else the usual place.
+ * The directory that "serai up" and "serai down" mean without -data-dir: of the agent that commands go to, if its
+ * configuration or state is on this machine; else the usual place.
  */
 export function ownDataDirectory(
   given: string,
@@ -72,7 +84,7 @@ export function ownDataDirectory(
   saved: string | undefined,
 ): string {
   const known = given === '' && saved ? layoutOf(saved) : undefined;
-  return dataDirectory(known && existsSync(known.configFile) ? known.dataDir : given, of);
+  return dataDirectory(known && hasAgent(known) ? known.dataDir : given, of);
 }
 
 /**
@@ -81,7 +93,7 @@ export function ownDataDirectory(
  */
 export function serviceUserDirectory(dataDir: string): string | undefined {
   const nested = join(dataDir, '.local', 'share', 'serai');
-  return dataDir === machineDirectory && existsSync(layoutOf(nested).configFile) ? nested : undefined;
+  return dataDir === machineDirectory && hasAgent(layoutOf(nested)) ? nested : undefined;
 }
 
 function usualDirectory({ env, isRoot }: { env: Environment; isRoot: boolean }): string {

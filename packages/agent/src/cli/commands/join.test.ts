@@ -103,6 +103,29 @@ test('a data directory with an agent is not joined again', async (t) => {
   assert.match(ui.err, /belongs to an agent already: "serai up -data-dir=/);
 });
 
+test('existing state without serai.hcl gets a new file only on request, and only for its role', async (t) => {
+  const cases = [
+    { state: 'server/node-id', fits: ['up'], other: ['join', `${token}@h`] },
+    { state: 'client/client-id', fits: ['join', `${token}@h`], other: ['up'] },
+  ];
+  for (const { state, fits, other } of cases) {
+    const data = await mkdtemp(join(tmpdir(), 'serai-join-'));
+    t.after(() => rm(data, { recursive: true, force: true, maxRetries: 10 }));
+    await mkdir(join(data, state, '..'));
+    await writeFile(join(data, state), 'id');
+    const flags = ['-systemd', `-data-dir=${data}`, '-bind=127.0.0.1'];
+    for (const argv of [fits, other, [...other, '-new-config']]) {
+      const { code, ui } = await run(t, [...argv, ...flags]);
+      assert.equal(code, 1);
+      assert.match(ui.err, new RegExp(`serai.hcl is missing.*serai ${fits[0]} -new-config`, 's'));
+      assert.equal((await readdir(data)).length, 1, 'nothing is written');
+    }
+    const { code, ui } = await run(t, [...fits, ...flags, '-new-config']);
+    assert.equal(code, 0, ui.err);
+    assert.ok((await readdir(data)).includes('serai.hcl'));
+  }
+});
+
 test('a client whose cluster has another CA by now comes back by a new token', async (t) => {
   const { data } = await run(t, [
     'join',

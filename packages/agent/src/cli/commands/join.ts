@@ -15,6 +15,7 @@ import { dataDirectory, type Layout, layoutOf } from '../cluster/layout.ts';
 import { dataDirFlag, hasRoomForCatalog, placeFlags, placeOf, startFlags } from '../cluster/place-flags.ts';
 import { saveAgentContext } from '../cluster/saved.ts';
 import { startAgent } from '../cluster/start-agent.ts';
+import { checkNewConfig, newConfigFlag } from '../cluster/stored-state.ts';
 import { summaryText } from '../cluster/summary.ts';
 import { systemdUnit } from '../cluster/systemd-unit.ts';
 import { type Command, type CommandContext, UsageError } from '../command.ts';
@@ -46,6 +47,7 @@ A client that was away while its cluster replaced the CA comes back by a new tok
     'no-client': { kind: 'bool', help: 'With -server: only a server, no tasks run on this machine.' },
     ...placeFlags,
     ...startFlags,
+    ...newConfigFlag,
   },
   run: async (context, flags, args) => {
     const [given, ...rest] = args;
@@ -59,6 +61,7 @@ A client that was away while its cluster replaced the CA comes back by a new tok
       await joinAgain(context, layout, target);
       return await start(context, flags, { layout, forget: async () => {} });
     }
+    await checkNewConfig(layout, flags, role === 'server' ? 'join -server' : 'join');
     const place = placeOf(flags, systemNetwork());
     const forget = await beginAttempt(layout);
     await makeDataDirectory(layout);

@@ -24,6 +24,7 @@ import {
 import { turnRawExecOff } from '../cluster/raw-exec-off.ts';
 import { saveAgentContext } from '../cluster/saved.ts';
 import { startAgent } from '../cluster/start-agent.ts';
+import { checkNewConfig, newConfigFlag } from '../cluster/stored-state.ts';
 import { nextSteps, summaryText } from '../cluster/summary.ts';
 import { systemdUnit } from '../cluster/systemd-unit.ts';
 import { type Command, type CommandContext, UsageError } from '../command.ts';
@@ -42,8 +43,10 @@ reach it (~/.config/serai, or the directory that SERAI_CONTEXT names), so that e
 
 The first run writes the flags to serai.hcl in the data directory; after that, edit the file. The exception is -raw-exec=false,
 which also disables the driver on an existing cluster. Later runs start the agent if it is stopped. Otherwise they report the
-settings it is running with, and the changes in serai.hcl that need a reload or a restart. Without -data-dir the command
-uses the agent of the saved context. "serai join-token create" makes a token for other machines; "serai down" stops the agent.`,
+settings it is running with, and the changes in its files that need a reload or a restart. Without -data-dir the command
+uses the agent of the saved context. "serai join-token create" makes a token for other machines; "serai down" stops the agent.
+
+If the data directory holds an agent's state but no serai.hcl, the command refuses to start unless -new-config is given.`,
   usesApi: false,
   flags: {
     ...dataDirFlag,
@@ -51,6 +54,7 @@ uses the agent of the saved context. "serai join-token create" makes a token for
     ...uiPortFlag,
     'no-client': { kind: 'bool', help: 'Only a server: no tasks run on this machine.' },
     ...startFlags,
+    ...newConfigFlag,
   },
   run: async (context, flags, args) => {
     if (args.length > 0) throw new UsageError('this command takes no arguments');
@@ -96,7 +100,7 @@ async function prepare(context: CommandContext, flags: Flags, layout: Layout): P
     // Only turning it off overrides the file: a flag left in a script must not undo an operator's hardening.
     const disablesRawExec = !flags.bool('raw-exec');
     if (disablesRawExec) await turnRawExecOff(context, layout);
-    const ignored = givenPlaceFlags(flags, ['no-client', 'ui-port'])
+    const ignored = givenPlaceFlags(flags, ['no-client', 'ui-port', 'new-config'])
       .filter((name) => name !== 'raw-exec' || !disablesRawExec)
       .map((name) => `-${name}`);
     if (ignored.length > 0) {
@@ -106,6 +110,7 @@ async function prepare(context: CommandContext, flags: Flags, layout: Layout): P
     }
     return async () => {};
   }
+  await checkNewConfig(layout, flags, 'up');
   const place = placeOf(flags, systemNetwork());
   const forget = await beginAttempt(layout);
   await makeDataDirectory(layout);

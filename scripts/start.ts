@@ -3,10 +3,15 @@
 // and its tasks. After a kill -9 of the agent the tasks go on; the next `npm start` takes them over.
 
 import { spawnSync } from 'node:child_process';
-import { readFileSync, rmSync } from 'node:fs';
+import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
+import {
+  contextDirectory,
+  contextFiles,
+  soundContext,
+} from '../packages/agent/src/cli/context/saved-context.ts';
 
 const root = dirname(dirname(fileURLToPath(import.meta.url)));
 const serai = join(root, 'serai');
@@ -17,6 +22,14 @@ const lookMs = 500;
 
 // What names another cluster would win over the one that is made here.
 const { NOMAD_ADDR: _address, NOMAD_TOKEN: _token, ...env } = process.env;
+
+const usualContext = contextDirectory(env);
+const usualFiles = usualContext ? Object.values(contextFiles).map((name) => join(usualContext, name)) : [];
+const ownsUsualContext = (): boolean => soundContext(process.env)?.dataDir === dataDir;
+// The credentials of another cluster stay where they are.
+const separateContext =
+  usualFiles.some((path) => existsSync(path)) && !ownsUsualContext() ? join(dataDir, 'context') : undefined;
+if (separateContext) env['SERAI_CONTEXT'] = separateContext;
 
 function show(...args: string[]): boolean {
   console.log(`\n$ ./serai ${args.join(' ').replaceAll(`${root}/`, '')}`);
@@ -58,8 +71,11 @@ function bestDriver(): string {
 if (!show('up', `-data-dir=${dataDir}`, '-bind=127.0.0.1', ...process.argv.slice(2))) process.exit(1);
 show('job', 'run', `-var=driver=${bestDriver()}`, job);
 show('job', 'status', 'hello');
+const setup = separateContext
+  ? ` (${usualContext} belongs to another cluster and is unchanged):\n  export SERAI_CONTEXT='${separateContext}'`
+  : ', without any variables:';
 console.log(`
-The agent stays up; Ctrl-C stops it and its tasks. In a second terminal, without any variables:
+The agent stays up; Ctrl-C stops it and its tasks. In a second terminal${setup}
   ./serai job status hello
   ./serai alloc logs -f -job hello
   ./serai job run examples/jobs/service.nomad.hcl`);
@@ -70,5 +86,6 @@ if ((await untilOver()) === 'ended') {
 }
 if (!show('down', '-stop-tasks', `-data-dir=${dataDir}`)) process.exit(1);
 // It has ended in order: the next start begins afresh.
+if (ownsUsualContext()) for (const path of usualFiles) rmSync(path, { force: true });
 rmSync(dataDir, { recursive: true, force: true });
 process.exit(0);

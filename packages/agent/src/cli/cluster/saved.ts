@@ -6,6 +6,7 @@ import { Secret } from '#base';
 import type { CommandContext } from '../command.ts';
 import { whileTrustChanges } from '../connection/changing-trust.ts';
 import { saveContext } from '../connection/renewal.ts';
+import { backUpContext } from '../context/replaced-context.ts';
 import { contextDirectory, soundContext } from '../context/saved-context.ts';
 import type { KnownAgent } from './known-agent.ts';
 import type { Layout } from './layout.ts';
@@ -52,6 +53,7 @@ export async function saveAgentContext(
   const token = found?.token;
   const { region, serverName } = agent;
   const wanted = { directory, address, region, serverName, dataDir: layout.dataDir };
+  const backup = await backUpContext(directory, { token, caFile: agent.files?.caCert ?? '' });
   await whileTrustChanges(context.clock, () =>
     saveContext({ ...wanted, ...(token === undefined ? {} : { token }) }),
   );
@@ -60,6 +62,8 @@ export async function saveAgentContext(
       `==> Commands now go to ${address}, no longer to ${before.address}; "serai up" with that agent's -data-dir turns them back.`,
     );
   }
+  if (backup !== undefined)
+    context.ui.warn(`==> The previous CLI context was replaced. To use its backup: SERAI_CONTEXT=${backup}`);
   return directory;
 }
 

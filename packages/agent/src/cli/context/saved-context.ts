@@ -9,6 +9,14 @@ import { AppError, makeDurableDirectory, Secret, writeFileAtomic } from '#base';
 /** Maximum size in bytes of context.json, which normally has a few hundred. A larger file is reported as damaged. */
 const maxContextBytes = 16_384;
 const contextFile = 'context.json';
+/** The files that saving a context overwrites. */
+export const contextFiles = {
+  ca: 'ca.pem',
+  certificate: 'cli.pem',
+  key: 'cli-key.pem',
+  token: 'token',
+  context: contextFile,
+} as const;
 const directoryMode = 0o700;
 /** Write permission of group and others. */
 const othersWrite = 0o022;
@@ -150,7 +158,7 @@ export async function writeContext(
 ): Promise<SavedContext> {
   const { directory } = context;
   await makeDurableDirectory(directory, directoryMode);
-  const names = { ca: 'ca.pem', certificate: 'cli.pem', key: 'cli-key.pem', token: 'token' } as const;
+  const names = contextFiles;
   if (context.token) await writeFileAtomic(join(directory, names.token), `${context.token.reveal()}\n`);
   await writeFileAtomic(join(directory, names.key), texts.key.reveal());
   await writeFileAtomic(join(directory, names.certificate), texts.certificate);

@@ -60,7 +60,10 @@ export function requireProtections(
 export function unusedDowngrades(options: ProtectedOptions): string[] {
   return activeProtections(options)
     .filter((key) => options.allowedDowngrades?.includes(key))
-    .map((key) => `allow_security_downgrade names ${key}, which is on: remove it from the list`);
+    .map((key) => {
+      const cause = options.tls.auto && tlsProtections.includes(key) ? 'tls.auto keeps on' : 'is on';
+      return `allow_security_downgrade names ${key}, which ${cause}: remove it from the list`;
+    });
 }
 
 function isOfCatalog(key: Protection): boolean {

@@ -42,6 +42,18 @@ test('a weaker setting beside tls.auto does not weaken it', () => {
   assert.equal(tls.tlsMinVersion, 'tls13');
 });
 
+test('a setting that tls.auto overrides is reported', () => {
+  const overridden = (keys: string): string[] =>
+    compile(`${server}tls {\n auto = true\n ${keys}\n}\n`).warnings.flatMap(
+      ({ detail }) => /^(\S+) = \S+ has no effect: tls\.auto/.exec(detail)?.[1] ?? [],
+    );
+  assert.deepEqual(overridden('verify_https_client = false\n tls_min_version = "tls10"'), [
+    'tls.verify_https_client',
+    'tls.tls_min_version',
+  ]);
+  assert.deepEqual(overridden('http = true'), []);
+});
+
 test("the guides' auto_encrypt blocks mean tls.auto on the agent's own side", () => {
   assert.equal(
     tlsOf('server {\n enabled = true\n auto_encrypt {\n allow_registration = true\n }\n}\n').auto,

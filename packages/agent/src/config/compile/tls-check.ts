@@ -44,12 +44,34 @@ export function effectiveTls(settings: AgentSettings, problems: Problems): Agent
     (server.enabled && server.autoEncrypt.allowRegistration) ||
     (client.enabled && client.autoEncrypt.tls);
   const files = tls.caFile !== '' || tls.certFile !== '' || tls.keyFile !== '';
-  if (!asked || !files) return asked ? automatic(tls) : tls;
+  if (!asked) return tls;
+  if (!files) {
+    warnOfOverrides(tls, problems);
+    return automatic(tls);
+  }
   problems.warning(
     'tls.ca_file',
     'the tls block names files, so they are used as they are and tls.auto (or auto_encrypt) has no effect; remove ca_file, cert_file and key_file to get certificates from the built-in CA',
   );
   return { ...tls, auto: false };
+}
+
+function warnOfOverrides(tls: AgentSettings['tls'], problems: Problems): void {
+  const forced = automatic(tls);
+  const keys = [
+    ['http', 'http'],
+    ['rpc', 'rpc'],
+    ['verify_server_hostname', 'verifyServerHostname'],
+    ['verify_https_client', 'verifyHttpsClient'],
+    ['tls_min_version', 'tlsMinVersion'],
+  ] as const;
+  for (const [key, name] of keys) {
+    if (!problems.isSet(`tls.${key}`) || tls[name] === forced[name]) continue;
+    problems.warning(
+      `tls.${key}`,
+      `tls.${key} = ${JSON.stringify(tls[name])} has no effect: tls.auto (or auto_encrypt) sets it to ${JSON.stringify(forced[name])}; remove the key, or use your own certificate files`,
+    );
+  }
 }
 
 /** Everything on: who asks for certificates wants them to be used and checked. */

@@ -10,6 +10,7 @@ export { giveNodeId } from './data-directory.ts';
 export { agentOptions } from './from-config.ts';
 export { giveMemoryBackAtRest } from './insight/memory-at-rest.ts';
 export * from './options.ts';
+export { checkDirectories } from './protections/directory-record.ts';
 export { type PendingChanges, pendingChanges } from './reload/reloadable.ts';
 export type { ConfigSource, LoadedConfig } from './reload/running-config.ts';
 export { checkStart, type StartCheck } from './start-check/start-check.ts';

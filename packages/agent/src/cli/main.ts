@@ -13,8 +13,15 @@ async function main(argv: readonly string[]): Promise<number> {
     process.stdout.write(found.map((line) => `${line}\n`).join(''));
     return 0;
   }
+  if (runsAgent(argv)) (await import('./cluster/reload-signal.ts')).deferReloadSignal();
   const { runCli } = await import('./run.ts');
   return runCli(argv);
+}
+
+/** Decided before the command's modules load, which takes long enough for a SIGHUP to arrive. */
+function runsAgent([first, ...rest]: readonly string[]): boolean {
+  if (first === 'up' || first === 'join') return rest.some((word) => /^--?foreground/.test(word));
+  return (first === 'consul' ? rest[0] : first) === 'agent';
 }
 
 process.exitCode = await main(process.argv.slice(2));

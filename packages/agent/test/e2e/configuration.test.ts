@@ -154,6 +154,10 @@ async function reportsPending(cluster: Cluster): Promise<void> {
 
   writeFileSync(cluster.file, original.replace(/^acl \{[^}]*\}/m, ''));
   assert.match(await cluster.reload(), /not reloaded.*was secured with acl\.enabled/);
+  const refused = await cluster.serai('up');
+  assert.equal(refused.code, 1);
+  assert.match(refused.stderr, /would be refused.*was secured with acl\.enabled/s);
+  assert.match((await cluster.serai('audit posture')).stdout, /turn off acl\.enabled.*would refuse/);
   writeFileSync(cluster.file, `${original}acll {}\n`);
   const broken = await cluster.serai('up');
   assert.equal(broken.code, 1);

@@ -71,6 +71,8 @@ export const AgentFacts = struct('AgentFacts', {
   PendingReload: list(str),
   /** Keys that differ from the running configuration and that only a restart applies. */
   PendingRestart: list(str),
+  /** Protections that the files turn off without consent, so the agent would refuse to reload or start. */
+  RefusedDowngrades: list(str),
   /** The value of `allow_security_downgrade`. */
   AllowedDowngrades: list(str),
 });

@@ -19,7 +19,12 @@ plugin "docker" {
   }
 }`;
     const options = agentOptions(testConfig(text), from);
-    const agent = { options, pending: { reload: [], restart: [] }, nodeId: '', clock: new VirtualClock() };
+    const agent = {
+      options,
+      pending: { reload: [], restart: [], refused: [] },
+      nodeId: '',
+      clock: new VirtualClock(),
+    };
     const { RawExec, Privileged, HostPaths } = await agentFacts(agent, make(AgentTlsStatus, {}));
     assert.deepEqual([RawExec, Privileged, HostPaths], Array(3).fill(value !== 'false'), value);
   }

@@ -8,7 +8,7 @@ import type { Clock } from '#base';
 import { nameFilter } from '#client';
 import { boolField, parseDockerPlugin } from '#drivers';
 import type { AgentOptions } from '../options.ts';
-import type { PendingChanges } from '../reload/reloadable.ts';
+import type { PendingConfig } from '../reload/running-config.ts';
 
 /** What tasks may have without anybody's saying so: the usual ones of containers. */
 const usualCapabilities = new Set(
@@ -28,7 +28,7 @@ export async function agentFacts(
     clock,
   }: {
     readonly options: AgentOptions;
-    readonly pending: PendingChanges | 'invalid';
+    readonly pending: PendingConfig | 'invalid';
     readonly nodeId: string;
     readonly clock: Clock;
   },
@@ -90,6 +90,7 @@ export async function agentFacts(
     ConfigInvalid: pending === 'invalid',
     PendingReload: pending === 'invalid' ? [] : [...pending.reload],
     PendingRestart: pending === 'invalid' ? [] : [...pending.restart],
+    RefusedDowngrades: pending === 'invalid' ? [] : [...pending.refused],
     AllowedDowngrades: [...(options.allowedDowngrades ?? [])],
   });
 }

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { AppError, makeDirectory, writeFileAtomic } from '#base';
 import { type Protection, protectionKeys } from '#config';
 import type { AgentOptions } from '../options.ts';
-import { activeProtections, requireProtections, tlsProtections } from './protections.ts';
+import { activeProtections, lostProtections, requireProtections, tlsProtections } from './protections.ts';
 
 const recordFile = 'protections.json';
 
@@ -15,10 +15,17 @@ const recordFile = 'protections.json';
  * drop a required one
  */
 export function checkDirectories(options: AgentOptions): void {
-  for (const directory of directoriesOf(options)) {
-    const required = readRecord(directory) ?? inferProtections(directory);
-    requireProtections(`the data directory "${directory}"`, required as readonly Protection[], options);
-  }
+  for (const directory of directoriesOf(options))
+    requireProtections(`the data directory "${directory}"`, requiredBy(directory), options);
+}
+
+/** The protections for whose absence `checkDirectories` would refuse these options. */
+export function refusedDowngrades(options: AgentOptions): Protection[] {
+  return lostProtections(directoriesOf(options).flatMap(requiredBy), options);
+}
+
+function requiredBy(directory: string): readonly Protection[] {
+  return (readRecord(directory) ?? inferProtections(directory)) as readonly Protection[];
 }
 
 /** Adds the protections that the agent now runs with to the records in its directories. */

@@ -4,6 +4,7 @@
 import type { AppError } from '#base';
 import type { CompiledConfig } from '#config';
 import type { AgentOptions } from '../options.ts';
+import { refusedDowngrades } from '../protections/directory-record.ts';
 import { type PendingChanges, pendingChanges, reloadedConfig } from './reloadable.ts';
 
 export interface LoadedConfig {
@@ -30,6 +31,11 @@ export interface ReloadPlan extends PendingChanges {
   readonly warnings: readonly string[];
   /** Marks `options` as running. */
   readonly commit: () => void;
+}
+
+export interface PendingConfig extends PendingChanges {
+  /** Protections that the files turn off without consent, so that a reload or a restart is refused. */
+  readonly refused: readonly string[];
 }
 
 export class RunningConfig {
@@ -75,10 +81,12 @@ export class RunningConfig {
   }
 
   /** How the files differ from what runs; `invalid` when they cannot be loaded. */
-  pending(): PendingChanges | 'invalid' {
-    if (!this.#source || !this.#config) return { reload: [], restart: [] };
+  pending(): PendingConfig | 'invalid' {
+    if (!this.#source || !this.#config) return { reload: [], restart: [], refused: [] };
     try {
-      return pendingChanges(this.#config, this.#source.read().config);
+      const { config } = this.#source.read();
+      const configured = this.#source.toOptions({ ...config, dataDir: this.#options.dataDir });
+      return { ...pendingChanges(this.#config, config), refused: refusedDowngrades(configured) };
     } catch {
       return 'invalid';
     }

@@ -6,12 +6,23 @@ import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { type AppError, readBuild, Secret, writeFileAtomic } from '#base';
-import type { CompiledConfig } from '#config';
+import type { AgentFlags, CompiledConfig } from '#config';
 import { type KnownProcess, runningProcess } from '../background/pid-file.ts';
 import { processIdentity } from '../background/process-identity.ts';
 import { type Layout, layoutOf } from './layout.ts';
 
+/** The arguments of `serai agent`, with which another process can load the same configuration. */
+export interface ConfigOrigin {
+  /** Absolute paths of `-config`. */
+  readonly paths: readonly string[];
+  /** The other flags, except those that hold secrets. */
+  readonly flags: AgentFlags;
+  /** Keys that flags set, so that no file changes them. */
+  readonly flagKeys: readonly string[];
+}
+
 export interface AgentStatus {
+  readonly origin?: ConfigOrigin | undefined;
   readonly process: KnownProcess;
   readonly version: string;
   /** Secrets are replaced by their digests. */
@@ -24,13 +35,15 @@ export interface AgentStatus {
 
 export class StatusFile {
   readonly #path: string;
+  readonly #origin: ConfigOrigin | undefined;
   readonly #onError: (error: unknown) => void;
   /** Read once, because an upgrade replaces the file while the agent runs. */
   readonly #version = readBuild().version;
   #reloads = 0;
 
   /** A failed write is only reported: a full disk must not keep the agent from running. */
-  constructor(dataDir: string, onError: (error: unknown) => void) {
+  constructor(dataDir: string, origin: ConfigOrigin | undefined, onError: (error: unknown) => void) {
+    this.#origin = origin;
     this.#path = layoutOf(dataDir).statusFile;
     this.#onError = onError;
   }
@@ -52,6 +65,7 @@ export class StatusFile {
     const status: AgentStatus = {
       process: { pid: process.pid, identity: processIdentity(process.pid) ?? '' },
       version: this.#version,
+      origin: this.#origin,
       config,
       reloads: this.#reloads,
       reloadError,

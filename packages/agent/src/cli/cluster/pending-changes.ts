@@ -1,41 +1,64 @@
 // SPDX-License-Identifier: MPL-2.0
-// Tells the operator how serai.hcl differs from what the running agent uses.
+// Tells the operator how the configuration files differ from what the running agent uses.
 
 import { AppError } from '#base';
-import { type CompiledConfig, changedKeys, customizedKeys, environmentKeys } from '#config';
+import {
+  type CompiledConfig,
+  changedKeys,
+  compileConfig,
+  customizedKeys,
+  environmentKeys,
+  loadConfig,
+  systemNetwork,
+} from '#config';
 import type { CommandContext } from '../command.ts';
 import { type AgentStatus, withDigests } from './agent-status.ts';
-import { readAgent } from './known-agent.ts';
+import { testLeafTtlMs } from './known-agent.ts';
 import type { Layout } from './layout.ts';
+import { thisProgram } from './run-agent.ts';
 
-/** Returns false if the file has errors. */
+/** Returns false if the agent would not start with its files. */
 export async function reportPendingChanges(
   { ui, env }: CommandContext,
   layout: Layout,
-  { config: running, process }: AgentStatus,
+  { config: running, process, origin }: AgentStatus,
 ): Promise<boolean> {
-  if (!runsOwnFile(running, layout)) return true;
-  let file: CompiledConfig;
-  try {
-    // The agent may have another environment than this shell, so only the file is compared.
-    const { SERAI_TEST_MIN_LEAF_TTL } = env;
-    file = withDigests(readAgent(layout, { SERAI_TEST_MIN_LEAF_TTL }).config);
-  } catch (error) {
+  const isOwnFile = runsOwnFile(running, layout);
+  if (!origin && !isOwnFile) return true;
+  const { paths = [layout.configFile], flags = {}, flagKeys = [] } = origin ?? {};
+  const where = paths.join(', ');
+  const fail = (what: string, error: unknown): false => {
     const { message } = AppError.from(error);
-    ui.error(`==> ${layout.configFile} has errors; the agent keeps its running configuration:\n${message}`);
+    ui.error(`==> ${where} ${what}; the agent keeps its running configuration:\n${message}`);
     return false;
+  };
+  let loaded: CompiledConfig;
+  try {
+    // The agent may have another environment than this shell, so only the files are compared.
+    const options = { network: systemNetwork(), minLeafTtlMs: testLeafTtlMs(env) };
+    loaded = compileConfig(loadConfig({ paths, flags, environment: {} }), options).config;
+  } catch (error) {
+    return fail('has errors', error);
   }
+  const file = withDigests(loaded);
   if (changedKeys(running, file).length === 0) return true;
-  const { pendingChanges } = await import('#agent');
+  const { agentOptions, checkDirectories, pendingChanges } = await import('#agent');
+  try {
+    checkDirectories(agentOptions({ ...loaded, dataDir: layout.dataDir }, thisProgram));
+  } catch (error) {
+    return fail('would be refused by a reload or a restart', error);
+  }
   const { reload, restart } = pendingChanges(running, file);
   const written = customizedKeys(file);
   const report = (all: readonly string[], how: string): void => {
-    const keys = all.filter((key) => !environmentKeys.includes(key) || written.includes(key));
-    if (keys.length > 0)
-      ui.warn(`==> Changed in ${layout.configFile} but not in effect: ${keys.join(', ')}. ${how}`);
+    const keys = all
+      .filter((key) => !flagKeys.includes(key))
+      .filter((key) => !environmentKeys.includes(key) || written.includes(key));
+    if (keys.length > 0) ui.warn(`==> Changed in ${where} but not in effect: ${keys.join(', ')}. ${how}`);
   };
+  const byHand = isOwnFile ? '"serai down" and "serai up"' : 'run its "serai agent" command again';
   report(reload, `Reload the agent: kill -HUP ${process.pid}`);
-  report(restart, 'Restart the agent: "serai down" and "serai up", or "systemctl restart serai"');
+  report(restart, `Restart the agent: ${byHand}, or "systemctl restart serai"`);
   return true;
 }
 

@@ -8,8 +8,9 @@ import type { CompiledConfig } from '#config';
 import type { CommandContext } from '../command.ts';
 import type { FlagSpecs } from '../flags.ts';
 import { nomadVersion } from '../version.ts';
-import { StatusFile } from './agent-status.ts';
+import { type ConfigOrigin, StatusFile } from './agent-status.ts';
 import { withoutBootstrapWarning } from './known-agent.ts';
+import { onReloadSignal } from './reload-signal.ts';
 
 export const downgradeFlag: FlagSpecs = {
   'allow-security-downgrade': {
@@ -25,6 +26,7 @@ type AgentEnd = 'interrupted' | 'tasks' | 'alone' | 'left' | StartReason;
 export interface AgentRun {
   /** the configuration as it is now */
   readonly readAgain: () => LoadedConfig;
+  readonly origin?: ConfigOrigin;
   /** called when the API answers */
   readonly onStarted?: () => Promise<void>;
   /** PUT /v1/agent/leave ends it */
@@ -95,7 +97,7 @@ async function oneAgent(context: CommandContext, config: CompiledConfig, run: Ag
   Buffer.poolSize = 8 * 1024;
   const left = Promise.withResolvers<AgentEnd>();
   const leave = run.endsByApi ? (): void => left.resolve('left') : undefined;
-  const status = new StatusFile(options.dataDir, (error) =>
+  const status = new StatusFile(options.dataDir, run.origin, (error) =>
     agent.log.warn('running configuration not saved: "serai up" cannot report it', { error }),
   );
   const source: ConfigSource = {
@@ -169,7 +171,7 @@ function watchProcess(agent: Agent): WatchedProcess {
   };
   process.prependOnceListener('SIGINT', remember);
   process.prependOnceListener('SIGTERM', remember);
-  process.on('SIGHUP', reload);
+  const stopReloading = onReloadSignal(reload);
   process.on('SIGUSR2', end);
   process.on('uncaughtException', onBug);
   return {
@@ -178,7 +180,7 @@ function watchProcess(agent: Agent): WatchedProcess {
     forget: () => {
       process.off('SIGINT', remember);
       process.off('SIGTERM', remember);
-      process.off('SIGHUP', reload);
+      stopReloading();
       process.off('SIGUSR2', end);
       process.off('uncaughtException', onBug);
     },

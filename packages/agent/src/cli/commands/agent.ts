@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: MPL-2.0
 
+import { resolve } from 'node:path';
 import type { LoadedConfig } from '#agent';
 import { type AgentFlags, compileConfig, configFlags, loadConfig, systemNetwork } from '#config';
+import type { ConfigOrigin } from '../cluster/agent-status.ts';
 import { testLeafTtlMs, warningText } from '../cluster/known-agent.ts';
 import { layoutOf } from '../cluster/layout.ts';
 import { downgradeFlag, runAgent } from '../cluster/run-agent.ts';
@@ -75,9 +77,18 @@ Data that was served with ACLs or TLS is not opened without them, unless -allow-
       if (config.tls.auto && config.server.enabled && !byUp)
         context.ui.output(`==> For commands on this machine: ${contextCommand(given)}\n`);
     };
-    return runAgent(context, config, { readAgain: read, onStarted });
+    return runAgent(context, config, { readAgain: read, onStarted, origin: originOf(context, given) });
   },
 };
+
+function originOf({ cwd }: CommandContext, given: Flags): ConfigOrigin {
+  const flags = Object.entries(flagValues(given));
+  return {
+    paths: given.list('config').map((path) => resolve(cwd, path)),
+    flags: Object.fromEntries(flags.filter(([name]) => !/token|encrypt|auth/.test(name))),
+    flagKeys: Object.entries(configFlags).flatMap(([name, key]) => (given.has(name) ? [key] : [])),
+  };
+}
 
 /** The configuration of an agent that is started with these options. */
 export function readConfig({ env }: CommandContext, given: Flags): ReturnType<typeof compileConfig> {

@@ -30,12 +30,17 @@ const newest = (agents: readonly AgentFacts[]): string =>
     .toSorted((a, b) => a.localeCompare(b, 'en', { numeric: true }))
     .at(-1) ?? '';
 
-function pendingChanges({ Name, ConfigInvalid, PendingReload, PendingRestart }: AgentFacts): Weakness[] {
+function pendingChanges(agent: AgentFacts): Weakness[] {
+  const { Name, ConfigInvalid, PendingReload, PendingRestart, RefusedDowngrades } = agent;
   const where = `agent ${Name}`;
   const changed = (keys: readonly string[] | null, fix: string): Weakness[] =>
     keys?.length ? [{ where, what: `changed but not in effect: ${keys.join(', ')}`, fix }] : [];
   if (ConfigInvalid)
     return [{ where, what: 'its configuration files have errors', fix: 'serai config validate <path>' }];
+  if (RefusedDowngrades?.length) {
+    const what = `its files turn off ${RefusedDowngrades.join(', ')}, so it would refuse to reload or restart`;
+    return [{ where, what, fix: 'restore the settings, or list them in allow_security_downgrade' }];
+  }
   return [
     ...changed(PendingReload, 'send the agent SIGHUP'),
     ...changed(PendingRestart, 'restart the agent'),

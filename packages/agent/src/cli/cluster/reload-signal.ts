@@ -1,0 +1,28 @@
+// SPDX-License-Identifier: MPL-2.0
+// SIGHUP for an agent's process. Node's default is to exit, so the signal is held while no agent can reload.
+
+const state: { isPending: boolean; reload: (() => void) | undefined } = {
+  isPending: false,
+  reload: undefined,
+};
+
+function onSignal(): void {
+  if (state.reload) state.reload();
+  else state.isPending = true;
+}
+
+/** Holds SIGHUP from now on, for the life of the process. */
+export function deferReloadSignal(): void {
+  if (!process.listeners('SIGHUP').includes(onSignal)) process.on('SIGHUP', onSignal);
+}
+
+/** Calls `reload` for each SIGHUP, and at once if one was held. The returned function resumes holding. */
+export function onReloadSignal(reload: () => void): () => void {
+  deferReloadSignal();
+  state.reload = reload;
+  if (state.isPending) reload();
+  state.isPending = false;
+  return () => {
+    state.reload = undefined;
+  };
+}

@@ -178,6 +178,8 @@ export interface ExitResult {
   readonly oomKilled: boolean;
   /** why the result could not be told; the task then counts as failed */
   readonly error?: string;
+  /** Why some of the task's output is missing from its log files. It does not make the task fail. */
+  readonly logError?: string;
 }
 
 export interface TerminalSize {

@@ -160,6 +160,8 @@ export class TaskLoop {
     process.markEnded();
     launch.processEnded();
     await stop.settle();
+    if (exit.logError !== undefined)
+      machine.tell(taskEvents.driver(`Some output of the task is missing from its logs: ${exit.logError}`));
     machine.tell(taskEvents.terminated({ ...exit, message: exit.error ?? '' }));
     if (exit.oomKilled) metrics.incr('nomad.client.allocs.oom_killed', 1, this.#labels);
     await process.clear();

@@ -88,13 +88,12 @@ export class RunningTask {
 
   /** To a container that ran before this agent. */
   async attach(): Promise<void> {
-    await this.#logs?.prepare();
-    this.#logs?.start();
+    await this.#logs?.resume();
     this.#follow();
     await this.#deps.watch.look(this.containerId);
   }
 
-  /** Resolves when it has ended and all it wrote is in the log files. Rejects only when aborted. */
+  /** Resolves when it has ended and its output is in the log files, or known to be lost. Rejects only when aborted. */
   async wait(signal?: AbortSignal): Promise<ExitResult> {
     signal?.throwIfAborted();
     const aborted = Promise.withResolvers<never>();
@@ -167,9 +166,15 @@ export class RunningTask {
   #follow(): void {
     void this.#deps.watch.add(this.containerId).then(async ({ exitCode, oomKilled, error }) => {
       this.#hasEnded = true;
-      await this.#logs?.finish();
+      const logError = await this.#logs?.finish();
       // the daemon does not tell a death by signal from an exit with the same code
-      this.#gone.resolve({ exitCode, signal: 0, oomKilled, ...(error === undefined ? {} : { error }) });
+      this.#gone.resolve({
+        exitCode,
+        signal: 0,
+        oomKilled,
+        ...(error === undefined ? {} : { error }),
+        ...(logError === undefined ? {} : { logError }),
+      });
     });
   }
 

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: MPL-2.0
 
 import assert from 'node:assert/strict';
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { PassThrough, Readable } from 'node:stream';
 import { test } from 'node:test';
 import { LogConfig, make } from '@serai/api';
-import { nullLogger } from '#base';
+import { type Clock, nullLogger } from '#base';
 import { VirtualClock } from '#testing';
 import type { TaskPaths } from '../../contract.ts';
 import type { EngineClient } from '../engine/engine-client.ts';
@@ -45,4 +45,30 @@ for (const [name, sent] of Object.entries({ nothing: [], 'a part': [first], all:
     followed.end(Buffer.concat(sent));
     await finished;
     assert.equal(readFileSync(join(directory, 'web.stdout.0'), 'utf8'), 'first\nlast');
+  });
+
+for (const when of ['while it is collected', 'while no agent runs'])
+  test(`a task that replaces its log directory ${when} still ends, with the reason`, async (t) => {
+    const directory = mkdtempSync(join(tmpdir(), 'serai-output-'));
+    t.after(() => rmSync(directory, { recursive: true }));
+    const logDir = join(directory, 'alloc', 'logs');
+    mkdirSync(logDir, { recursive: true });
+    const paths = { logDir, stateDir: directory } as TaskPaths;
+    const logs = make(LogConfig, { MaxFiles: 1, MaxFileSizeMB: 1 });
+    const engine = { open: async () => Readable.from([first]) } as unknown as EngineClient;
+    const after = (_ms: number, run: () => void) => {
+      const immediate = setImmediate(run);
+      return { cancel: () => clearImmediate(immediate) };
+    };
+    const collector = new LogCollector(
+      { containerId: 'c', tty: false, task: { taskName: 'web', paths, logs } },
+      { engine, clock: { after } as unknown as Clock, log: nullLogger },
+    );
+    const isCollected = when === 'while it is collected';
+    if (isCollected) await collector.prepare();
+    renameSync(logDir, `${logDir}2`);
+    symlinkSync('/nowhere', logDir);
+    if (isCollected) collector.start();
+    else await collector.resume();
+    assert.match((await collector.finish()) ?? '', /logs/);
   });

@@ -19,6 +19,11 @@ import { TerminalLines } from './terminal-lines.ts';
 const noteMs = 1_000;
 /** Between two attempts to reach a daemon that went away, in milliseconds. */
 const reconnectMs = 500;
+/**
+ * Maximum number of failed attempts to copy the remaining output of a container that has exited. After that, the output
+ * is dropped and the exit is reported.
+ */
+const maxFinalLogAttempts = 10;
 const megabyte = 1024 * 1024;
 
 /** What is in the files for good, and where the next piece begins. */
@@ -58,6 +63,8 @@ export class LogCollector {
   /** resolved when the container has ended: the end of its output is the end */
   readonly #last = Promise.withResolvers<void>();
   #isLast = false;
+  /** Why output was lost, if any was. */
+  #failure: string | undefined;
 
   constructor(
     source: LogSource,
@@ -87,22 +94,34 @@ export class LogCollector {
     if (!note) await this.#writeNote();
   }
 
+  /** Continues for a container that is already running. A failure loses its output, but not the container. */
+  async resume(): Promise<void> {
+    try {
+      await this.prepare();
+      this.start();
+    } catch (error) {
+      this.#fail(error);
+      this.#begun.resolve();
+    }
+  }
+
   /** Once the container runs. */
   start(): void {
     this.#running ??= this.#run().catch((error: unknown) => {
-      if (!this.#stop.signal.aborted) this.#log.error('output of a container is lost', { error });
+      if (!this.#stop.signal.aborted) this.#fail(error);
     });
     this.#begun.resolve();
   }
 
-  /** The container has ended: resolves when all its output is in the files. */
-  async finish(): Promise<void> {
+  /** Copies the remaining output of a container that has exited. Never rejects; returns why output was lost, if any was. */
+  async finish(): Promise<string | undefined> {
     this.#isLast = true;
     this.#last.resolve();
     // a short container may have ended before its start was answered
     await this.#begun.promise;
     await this.#running;
     await this.#close();
+    return this.#failure;
   }
 
   /** Nobody wants the rest. */
@@ -116,11 +135,18 @@ export class LogCollector {
   async #close(): Promise<void> {
     this.#noteNow();
     await this.#noting;
-    for (const file of Object.values(this.#files)) await file.close();
+    for (const file of Object.values(this.#files))
+      await file.close().catch((error: unknown) => this.#fail(error));
+  }
+
+  #fail(error: unknown): void {
+    this.#failure ??= AppError.from(error).message;
+    this.#log.error('output of a container is lost', { error });
   }
 
   async #run(): Promise<void> {
     const { signal } = this.#stop;
+    let finalAttempts = 0;
     while (!signal.aborted) {
       try {
         // a stream that was open while the container ended may lack the last pieces, although the daemon has them
@@ -134,7 +160,8 @@ export class LogCollector {
         signal.throwIfAborted();
         if (isCode(error, 'unsupported')) return await this.#sayUnreadable();
         if (isCode(error, 'not-found')) return;
-        // the daemon went away, or the disk is full
+        // The daemon went away, the disk is full, or the task has replaced the log directory.
+        if (this.#isLast && ++finalAttempts >= maxFinalLogAttempts) throw error;
         this.#log.debug('output of a container was interrupted', { reason: AppError.from(error).message });
         await this.#pause();
       }

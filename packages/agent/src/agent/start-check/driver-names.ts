@@ -12,9 +12,19 @@ const lookalikes: readonly string[] = ['exec2'];
 const restrictions: readonly string[] = [
   'driver.allowlist',
   'driver.denylist',
+  'user.allowlist',
   'user.denylist',
   'env.denylist',
 ];
+/** The other keys of `client.options` that have an effect. */
+const otherOptions: readonly string[] = [
+  'user.checked_drivers',
+  'fingerprint.allowlist',
+  'fingerprint.denylist',
+  'fingerprint.network.disallow_link_local',
+  'disk_pressure.evict',
+];
+const knownOptions = [...restrictions, ...otherOptions];
 
 /**
  * Returns warnings about unknown plugins and options; configurations written for Nomad may contain them.
@@ -24,7 +34,7 @@ export function checkDriverNames({ drivers, client }: Pick<AgentOptions, 'driver
   if (!client) return [];
   // A warning, because the map also carries options of other plugins.
   const misspelledKeys = Object.keys(client.options).flatMap((key) => {
-    const meant = restrictions.includes(key) ? undefined : nearest(key, restrictions);
+    const meant = knownOptions.includes(key) ? undefined : nearest(key, knownOptions);
     return meant === undefined ? [] : [`client.options "${key}" has no effect; did you mean "${meant}"?`];
   });
   for (const name of (client.options['driver.denylist'] ?? '').split(','))

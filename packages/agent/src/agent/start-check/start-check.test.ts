@@ -17,6 +17,8 @@ test('a typo that would leave a driver on is an error; plugins of Nomad are a wa
     ['plugin "exec" { config { enabeld = false } }', /enabeld/, /^$/],
     ['client { options = { "driver.denylist" = "java, dokcer" } }', /did you mean "docker"/, /^$/],
     ['client { options = { "driver.deny_list" = "docker" } }', /^$/, /did you mean "driver\.denylist"/],
+    ['client { options = { "user.allowlist" = "app", "disk_pressure.evict" = "false" } }', /^$/, /^$/],
+    ['client { options = { "user.allow_list" = "app" } }', /^$/, /did you mean "user\.allowlist"/],
     ['plugin "nomad-driver-podman" {}\nplugin "exec2" {}', /^$/, /podman" has no effect.*exec2" has no/],
     ['acl { enabled = true }\nallow_security_downgrade = ["acl.enabled"]', /^$/, /which is on/],
   ] as const) {

@@ -16,6 +16,8 @@ export interface SandboxRequest {
   readonly setting: string;
   /** `setting` is a complete block of the agent's configuration, not a key of the plugin's `config`. */
   readonly isAgentSetting?: boolean;
+  /** Replaces the suggestion of `setting` where that alone would not make the task run. */
+  readonly advice?: string | undefined;
   readonly isAllowed: (attributes: Readonly<Record<string, string>>) => boolean;
 }
 
@@ -41,10 +43,22 @@ function userRequests(driver: string, user: string): SandboxRequest[] {
     {
       asked: `user = ${JSON.stringify(shown(user))}`,
       setting: settingForUser(shown(user)),
+      advice: adviceForUser(driver, shown(user)),
       isAgentSetting: true,
       isAllowed: (attributes) => !optionDenyingUser(publishedUserPolicy(driver, attributes), user),
     },
   ];
+}
+
+/** Clients look the whole value up in /etc/passwd, so an allowlist entry does not help a group or an unknown uid. */
+function adviceForUser(driver: string, user: string): string | undefined {
+  if (user.includes(':'))
+    return `driver ${driver} does not support user:group; name only an account, and the task gets that account's groups`;
+  if (!/^[1-9]\d*$/.test(user)) return undefined;
+  return (
+    `remove user to run as nobody, or have the operator create an account with uid ${user} in the node's /etc/passwd ` +
+    `and allow it with ${settingForUser(user)}`
+  );
 }
 
 function capabilityRequests(driver: string, added: readonly string[]): SandboxRequest[] {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { sandboxRequests } from './sandbox-requests.ts';
 import {
   allowsRoot,
   optionDenyingUser,
@@ -48,4 +49,11 @@ test('servers decide as the client does, and leave the decision to a client that
       assert.equal(optionDenyingUser(published, user), optionDenyingUser(exec(options), user));
     }
   assert.equal(allowsRoot(publishedUserPolicy('exec', {})), true);
+});
+
+test('a denial suggests the allowlist alone only where that is enough', () => {
+  const advice = (User: string) => sandboxRequests({ Driver: 'exec', Config: {}, User })[0]?.advice;
+  assert.match(advice('nobody:shadow') ?? '', /does not support user:group/);
+  assert.match(advice('12345') ?? '', /create an account with uid 12345 .*"user.allowlist" = "12345"/);
+  for (const user of ['daemon', 'root', '0']) assert.equal(advice(user), undefined);
 });

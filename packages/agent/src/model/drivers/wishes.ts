@@ -16,6 +16,8 @@ export interface DriverWish {
   readonly setting: string;
   /** `setting` is a complete block of the agent's configuration instead. */
   readonly isAgentSetting?: boolean;
+  /** Replaces the suggestion of `setting` where that alone would not make the task run. */
+  readonly advice?: string | undefined;
   /** what clients say that allow it */
   readonly isAllowed: (attributes: Attributes) => boolean;
 }

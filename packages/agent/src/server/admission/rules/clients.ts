@@ -48,13 +48,12 @@ function lookFor(task: Task, { job, state }: { readonly job: Job; readonly state
   }
   const name = JSON.stringify(task.Name);
   if (denied) {
-    const { asked, driver, setting, isAgentSetting } = denied.wish;
+    const { asked, driver, setting, isAgentSetting, advice } = denied.wish;
     const block = isAgentSetting ? setting : `plugin ${JSON.stringify(driver)} { config { ${setting} } }`;
     const node = JSON.stringify(denied.node.Name);
+    const fix = advice ?? `its operator can allow it on node ${node}, for one, with ${block}`;
     return {
-      errors: [
-        `task ${name} asks for ${asked}, which no client allows; its operator can allow it on node ${node}, for one, with ${block}`,
-      ],
+      errors: [`task ${name} asks for ${asked}, which no client allows; ${fix}`],
     };
   }
   if (others.length === 0) return {};

@@ -9,6 +9,11 @@ import {
   NamespaceNodePoolConfiguration,
   NetworkResource,
   NodePool,
+  Port,
+  Service,
+  ServiceCheck,
+  type Task,
+  type TaskGroup,
 } from '@serai/api';
 import { mockJob, mockTask, mockTaskGroup } from '#testing';
 import {
@@ -139,6 +144,66 @@ describe('a job in a namespace', () => {
       1,
     );
   });
+
+  for (const rule of [{ EnabledNetworkModes: ['bridge'] }, { DisabledNetworkModes: ['host'] }])
+    describe(`with ${JSON.stringify(rule)}`, () => {
+      const bridge = [
+        make(NetworkResource, { Mode: 'bridge', DynamicPorts: [make(Port, { Label: 'http' })] }),
+      ];
+      const errorsOf = (
+        task: Partial<Task>,
+        group: Partial<TaskGroup> = {},
+        rules: object = rule,
+      ): string => {
+        const Tasks = [mockTask({ Driver: 'exec', Services: [], ...task })];
+        const TaskGroups = [mockTaskGroup({ Networks: [], Services: [], Tasks, ...group })];
+        return checkJobInNamespace(mockJob({ TaskGroups }), capable(rules)).join('\n');
+      };
+
+      test('needs a group network for tasks that would run on the host network', () => {
+        for (const Driver of ['exec', 'java', 'qemu', 'raw_exec']) {
+          assert.match(errorsOf({ Driver }), /would run on it; add a network block/);
+          assert.equal(errorsOf({ Driver }, { Networks: bridge }), '');
+          assert.equal(errorsOf({ Driver }, {}, { DisabledNetworkModes: ['bridge'] }), '');
+        }
+        const resources = mockTask().Resources;
+        assert.match(
+          errorsOf({ Resources: resources && { ...resources, Networks: bridge } }),
+          /would run on it/,
+        );
+      });
+
+      test('cannot reach the host network through Docker or a variable', () => {
+        const variable = `\${meta.mode}`;
+        const docker = (Config: Task['Config']): string => errorsOf({ Driver: 'docker', Config });
+        for (const mode of ['host', variable, 'container:other', ['host']])
+          assert.match(docker({ network_mode: mode }), /network_mode/);
+        assert.match(docker({ [variable]: 'host' }), /network_mode/);
+        for (const config of [{}, { network_mode: 'bridge' }, { network_mode: 'none' }])
+          assert.equal(docker(config), '');
+        assert.match(
+          errorsOf({}, { Networks: [make(NetworkResource, { Mode: variable })] }),
+          /without variables/,
+        );
+      });
+
+      test('has checks that probe only its own allocation', () => {
+        const cases: [Partial<Service>, Partial<ServiceCheck>, RegExp][] = [
+          [{}, {}, /^$/],
+          [{ Address: '192.0.2.1' }, {}, /would probe the address "192.0.2.1"/],
+          [{ Address: '192.0.2.1' }, { AddressMode: 'alloc', PortLabel: '80' }, /^$/],
+          [{ Address: '192.0.2.1' }, { Type: 'script' }, /^$/],
+          [{ PortLabel: '4646' }, {}, /would probe port "4646" of the host/],
+          [{}, { AddressMode: 'host', PortLabel: '22' }, /would probe port "22" of the host/],
+        ];
+        for (const [service, check, expected] of cases) {
+          const Checks = [make(ServiceCheck, { Type: 'http', ...check })];
+          const Services = [make(Service, { Name: 'web', PortLabel: 'http', Checks, ...service })];
+          assert.match(errorsOf({}, { Networks: bridge, Services }), expected);
+          assert.match(errorsOf({ Services }, { Networks: bridge }), expected);
+        }
+      });
+    });
 
   test('goes to allowed pools; "*" stands for any text', () => {
     const allowed = pools({ Allowed: ['gpu-*-big', 'arm'] });

@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: MPL-2.0
 // Validates namespaces and node pools, and checks jobs against their namespace's restrictions.
 
-import type { Job, Namespace, NodePool } from '@serai/api';
+import type { Job, Namespace, NodePool, TaskGroup } from '@serai/api';
 import { matchesGlob } from '#base';
 import { ErrorList, quote } from './error-list.ts';
+import { hostNetworkUses } from './namespace-networks.ts';
+import { isInterpolated } from './path.ts';
 
 /**
  * Maximum length in characters of the description of an object such as a namespace, node pool or ACL policy. Longer
@@ -76,12 +78,36 @@ export function checkJobInNamespace(job: Job, namespace: Namespace): readonly st
   if (!capabilities) return errors;
   const groups = job.TaskGroups ?? [];
   const drivers = groups.flatMap((group) => (group.Tasks ?? []).map((task) => task.Driver));
-  const modes = groups.flatMap((group) => (group.Networks ?? []).map((network) => network.Mode || 'host'));
   const badDrivers = refused(drivers, capabilities.EnabledTaskDrivers, capabilities.DisabledTaskDrivers);
-  const badModes = refused(modes, capabilities.EnabledNetworkModes, capabilities.DisabledNetworkModes);
   if (badDrivers.length > 0) errors.push(notAllowed('task driver', badDrivers, namespace.Name));
-  if (badModes.length > 0) errors.push(notAllowed('group network mode', badModes, namespace.Name));
-  return errors;
+  return [...errors, ...checkNetworks(groups, namespace)];
+}
+
+function checkNetworks(
+  groups: readonly TaskGroup[],
+  { Name: name, Capabilities: rules }: Namespace,
+): string[] {
+  const [enabled, disabled] = [rules?.EnabledNetworkModes ?? null, rules?.DisabledNetworkModes ?? null];
+  if (!listed(enabled) && !listed(disabled)) return [];
+  const modes = groups.flatMap((group) => (group.Networks ?? []).map((network) => network.Mode || 'host'));
+  const badModes = refused(
+    modes.filter((mode) => !isInterpolated(mode)),
+    enabled,
+    disabled,
+  );
+  const errors = badModes.length > 0 ? [notAllowed('group network mode', badModes, name)] : [];
+  for (const mode of new Set(modes.filter(isInterpolated)))
+    errors.push(
+      `group network mode ${quote(mode)} is not allowed in namespace ${quote(name)}, which restricts network ` +
+        'modes; write the mode without variables',
+    );
+  if (refused(['host'], enabled, disabled).length === 0) return errors;
+  const denial = `the host's network is not allowed in namespace ${quote(name)}`;
+  return errors.concat(
+    groups.flatMap((group) =>
+      hostNetworkUses(group).map((use) => `group ${quote(group.Name)}: ${denial}, and ${use}`),
+    ),
+  );
 }
 
 function notAllowed(what: string, names: readonly string[], namespace: string): string {

@@ -238,6 +238,7 @@ export class Client {
         log: this.#log.child('alloc_watcher'),
         onForgotten: () => registration.forgotten(),
         onRewound: () => {
+          registration.nodeChanged({ isAwaited: true });
           allocs.rewind();
           services.repeat();
         },

@@ -13,8 +13,8 @@ import { devRetryMs, retryBackoffMs, retryMs, spread } from '../node/retry.ts';
  * it.
  */
 const maxQueryTimeNs = 300_000_000_000;
-/** A server that has nothing new answers no earlier, in milliseconds; Nomad's wait at most for the time above. */
-const shortestWaitMs = 60_000;
+/** Without a change or a restore, a server holds the query at least this long, in milliseconds: almost the time above. */
+const shortestWaitMs = 299_000;
 /**
  * Timeout in milliseconds for a client's blocking query for allocations, covering the server's wait and jitter. After
  * it, the call is treated as lost.

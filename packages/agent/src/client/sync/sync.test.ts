@@ -216,6 +216,10 @@ test('servers that are back at an earlier state are told everything again', asyn
   server.restore([{ ...alloc, AllocModifyIndex: index }], index);
   await clock.advance(1);
   assert.equal(rewound(), 2, 'the same index');
+  await clock.advance(200_000);
+  server.restore([{ ...alloc, AllocModifyIndex: index }], index);
+  await clock.advance(1);
+  assert.equal(rewound(), 3, 'the same index, late in a blocking query');
 });
 
 test('a restored state with a newer index is known by its older allocations, once', async (t) => {

@@ -3,7 +3,7 @@
 
 import { type Job, Job_Dispatch, Periodic_Force } from '@serai/api';
 import { AppError } from '#base';
-import { isPeriodic, isPeriodicActive } from '#model';
+import { formatErrors, isPeriodic, isPeriodicActive } from '#model';
 import { type Tx, upsertJob } from '#state';
 import { admitCopy } from '../../admission/admission.ts';
 import { checkRegistrationAllowed } from '../../admission/requests.ts';
@@ -16,7 +16,7 @@ import type { JobContext } from '../context.ts';
 import { submitterOf } from '../job-rights.ts';
 import { dispatchedChild } from './child-job.ts';
 import { checkDispatch, dispatchable } from './dispatch-check.ts';
-import { launchChild } from './periodic-launch.ts';
+import { launchChild, launchErrors } from './periodic-launch.ts';
 import { wholeSecond } from './periodic-schedule.ts';
 
 export function launchEndpoints(context: JobContext): readonly Endpoint[] {
@@ -109,6 +109,8 @@ async function force(
     if (!job) throw refused('job not found', 'not-found');
     if (!isPeriodic(job)) throw refused("can't force launch non-periodic job");
     if (!isPeriodicActive(job)) throw notLaunched(job);
+    const errors = launchErrors(tx, job);
+    if (errors.length > 0) throw refused(formatErrors(errors));
     const now = stamp();
     return launchChild(tx, job, { atMs: wholeSecond(now.nowMs), stamp: now, trackedVersions });
   });

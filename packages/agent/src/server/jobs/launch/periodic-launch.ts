@@ -2,7 +2,7 @@
 // Operations that launch a child of a periodic job: the child, its evaluation and the memory of the launch are one write.
 
 import type { Evaluation, Job } from '@serai/api';
-import { isPeriodicActive } from '#model';
+import { checkJobInNamespace, isPeriodicActive } from '#model';
 import { jobKey, recordPeriodicLaunch, type Tx, upsertEvals, upsertJob } from '#state';
 import type { Stamp } from '../../core/stamp.ts';
 import { jobEvaluation } from '../../evals/evaluations.ts';
@@ -29,11 +29,17 @@ export function launchChild(
   return tx.evaluation(evaluation.ID) ?? evaluation;
 }
 
+/** Why the job's namespace does not allow a launch. Its rules may have changed since the job was registered. */
+export function launchErrors(tx: Tx, job: Job): readonly string[] {
+  const namespace = tx.namespace(job.Namespace);
+  return namespace ? checkJobInNamespace(job, namespace) : [];
+}
+
 /** Launches or skips what is due now of this job. */
 export function launchDue(
   tx: Tx,
   of: { readonly namespace: string; readonly id: string; readonly stamp: Stamp } & LaunchOptions,
-): LaunchDecision {
+): LaunchDecision | { readonly kind: 'denied'; readonly errors: readonly string[] } {
   const job = tx.job(of.namespace, of.id);
   if (!job || !isPeriodicActive(job)) return { kind: 'never' };
   const decision = decideLaunch(job, {
@@ -41,7 +47,14 @@ export function launchDue(
     nowMs: of.stamp.nowMs,
     hasLiveChild: () => hasLiveChild(tx, job),
   });
-  if (decision.kind === 'launch') launchChild(tx, job, { ...of, atMs: decision.atMs });
+  if (decision.kind === 'launch') {
+    const errors = launchErrors(tx, job);
+    if (errors.length > 0) {
+      recordPeriodicLaunch(tx, job, new Date(decision.atMs).toISOString());
+      return { kind: 'denied', errors };
+    }
+    launchChild(tx, job, { ...of, atMs: decision.atMs });
+  }
   if (decision.kind === 'skip') recordPeriodicLaunch(tx, job, new Date(decision.atMs).toISOString());
   return decision;
 }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 import assert from 'node:assert/strict';
 import { describe, type TestContext, test } from 'node:test';
-import { type Job, make, PeriodicConfig } from '@serai/api';
+import { type Job, make, Namespace, NamespaceCapabilities, PeriodicConfig } from '@serai/api';
 import { LogHub, nullMetrics, systemRandom, TaskSet } from '#base';
 import {
   deleteJob,
@@ -139,6 +139,24 @@ function cron(spec: string, fields: Partial<PeriodicConfig> = {}): PeriodicConfi
 }
 
 describe('periodic dispatcher', () => {
+  test('skips launches while the namespace disables a driver of the job', async (t) => {
+    const h = await harness(t);
+    await h.register({ Periodic: cron('*/10 * * * *') });
+    const driver = mockBatchJob().TaskGroups?.[0]?.Tasks?.[0]?.Driver ?? '';
+    const disable = (DisabledTaskDrivers: string[]) => {
+      const Capabilities = make(NamespaceCapabilities, { DisabledTaskDrivers });
+      const namespace = make(Namespace, { Name: 'default', Capabilities });
+      return h.writes.write('namespace', (tx) => tx.put('namespaces', namespace));
+    };
+    await disable([driver]);
+    await h.clock.advance(10 * minute);
+    assert.deepEqual([h.launches(), h.next()], [[], '00:20:00']);
+    assert.ok(h.logged.includes('periodic launch skipped: the namespace does not allow the job'));
+    await disable([]);
+    await h.clock.advance(10 * minute);
+    assert.deepEqual(h.launches(), ['00:20:00']);
+  });
+
   test('launches a child each time the job is due', async (t) => {
     const h = await harness(t);
     await h.register({ Periodic: cron('*/10 * * * *') });

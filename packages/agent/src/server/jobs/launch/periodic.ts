@@ -158,6 +158,10 @@ export class PeriodicDispatcher {
         launchDue(tx, { namespace, id, stamp: stamp(), trackedVersions: options.jobTrackedVersions }),
       );
       if (result.kind === 'launch') log.debug('periodic job launched', { namespace, job_id: id });
+      if (result.kind === 'denied') {
+        const fields = { namespace, job_id: id, error: result.errors.join('; ') };
+        log.warn('periodic launch skipped: the namespace does not allow the job', fields);
+      }
       if (result.kind === 'skip') {
         log.info('periodic launch skipped: an earlier one still runs', { namespace, job_id: id });
       }

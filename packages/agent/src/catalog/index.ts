@@ -21,6 +21,7 @@ export * from './rights/demand.ts';
 export * from './rights/identities.ts';
 export { KnownRights } from './rights/known-rights.ts';
 export * from './rights/parse-rules.ts';
+export * from './rights/privileges.ts';
 export * from './rights/rule.ts';
 export { rpcSource } from './rpc-source.ts';
 export type * from './source.ts';

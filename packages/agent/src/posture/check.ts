@@ -56,10 +56,8 @@ export interface ClusterFacts {
 
 /** The catalog's access control in a region that has ACLs. */
 export interface CatalogFacts {
-  /** The catalog's own ACLs are enabled and deny by default. */
-  readonly deniesByDefault: boolean;
-  /** Requests without a token may write something or read the gossip key. */
-  readonly anonymousIsPrivileged: boolean;
+  /** Writes and sensitive reads of the anonymous token, such as `key:write`. */
+  readonly anonymousPrivileges: readonly string[];
   /** Present if the catalog was bootstrapped without authentication. `accessorId`: its token, if that still exists. */
   readonly openBootstrap?: { readonly accessorId: string | undefined } | undefined;
   /** Other catalog tokens that may write ACLs or read the gossip key. */

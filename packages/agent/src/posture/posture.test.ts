@@ -106,7 +106,7 @@ const inOrder: ClusterFacts = {
 
 const agents = (fields: Partial<AgentFacts>): Partial<ClusterFacts> => ({ agents: [agent(fields)] });
 const catalog = (fields: Partial<CatalogFacts>): Partial<ClusterFacts> => ({
-  catalog: { deniesByDefault: true, anonymousIsPrivileged: false, privilegedTokens: [], ...fields },
+  catalog: { anonymousPrivileges: [], privilegedTokens: [], ...fields },
 });
 const byHand = (fields: Partial<AgentTlsStatus>): Partial<ClusterFacts> =>
   agents({ TLS: tls({ Auto: false, ...fields }) });
@@ -220,7 +220,7 @@ const faults: Readonly<Record<string, Partial<ClusterFacts>>> = {
   },
   'catalog-bootstrap': catalog({ openBootstrap: { accessorId: undefined } }),
   'catalog-management-token': catalog({ privilegedTokens: [{ accessorId: 'c3a1b2d4', description: '' }] }),
-  'catalog-anonymous': catalog({ anonymousIsPrivileged: true }),
+  'catalog-anonymous': catalog({ anonymousPrivileges: ['key:write'] }),
   'vault-role': { identityVaults: [{ name: 'default', address: 'https://vault.example.com' }] },
   'job-secrets': task({ Env: { DB_PASSWORD: 'hunter2' } }),
   'job-privileged': config({ privileged: 'true' }),
@@ -254,6 +254,26 @@ test('every check finds its fault, and says where, why and what to do', () => {
     for (const text of [finding.Where, finding.What, finding.Why, finding.Fix])
       assert.ok(text.length > 3, id);
   }
+});
+
+test('every agent that opens the catalog to requests without a token is reported', () => {
+  const { Findings } = postureReport({
+    ...inOrder,
+    ...catalog({}),
+    agents: [
+      agent(),
+      agent({ Name: 'open', CatalogOpen: true }),
+      agent({ Name: 'client', Server: false, CatalogDefaultPrivileges: ['key:write'] }),
+    ],
+  });
+  assert.deepEqual(
+    Findings?.filter(({ Check }) => Check === 'catalog-anonymous').map((each) => [each.Where, each.Severity]),
+    [
+      ['agent open', 'high'],
+      ['agent client', 'high'],
+    ],
+  );
+  assert.ok(!found(agents({ ACL: false, CatalogOpen: true })).includes('catalog-anonymous'));
 });
 
 test('images with a version, a port in their name or a digest are exact', () => {

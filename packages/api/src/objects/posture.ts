@@ -39,6 +39,10 @@ export const AgentFacts = struct('AgentFacts', {
   TLSMinVersion: str,
   TLSUpgradeMode: bool,
   ACL: bool,
+  /** This server's catalog has ACLs disabled, or allows by default. */
+  CatalogOpen: bool,
+  /** Writes and sensitive reads of the agent's default catalog token: `key:write`, `keyring:read`, `management`. */
+  CatalogDefaultPrivileges: list(str),
   TokenMaxTTL: duration,
   TokenSecretsReadable: bool,
   Audit: bool,

@@ -33,6 +33,7 @@ import { type RunningCatalog, startCatalogAgent } from '../catalog/catalog-agent
 import { loadServerId, prepareDataDirectory } from '../data-directory.ts';
 import { poolDoor } from '../gossip/pool-door.ts';
 import { agentFacts } from '../insight/agent-facts.ts';
+import { defaultTokenPrivileges } from '../insight/default-token.ts';
 import { LogFile } from '../log-file.ts';
 import { jobParser } from '../parse-job.ts';
 import { checkDirectories, recordProtections } from '../protections/directory-record.ts';
@@ -75,6 +76,8 @@ export interface RunningAgent {
 interface Late {
   server?: Server;
   remote?: ServersCaller;
+  rpc?: RpcCaller;
+  authenticator?: ClientAuthenticator;
   client?: Client;
   drivers?: DriverRegistry;
   catalog?: RunningCatalog;
@@ -115,6 +118,7 @@ export async function buildAgent(
     : await startRemoteServers(base, { tls, reverse, onRetired: () => late.client?.announce() });
   if (remote) late.remote = remote;
   const rpc = remote ?? localCaller(base, must(side, 'server').server, reverse);
+  late.rpc = rpc;
   const client = await startClient(base, { rpc, reverse, tls, late });
   if (client) late.client = client;
   const nodeSecret = (signal: AbortSignal): Promise<string> => must(client, 'client').secret(signal);
@@ -141,7 +145,7 @@ export async function buildAgent(
       tlsStatus,
     }),
     parseJob: jobParser({ ...base, region: options.region }),
-    authenticator: withMovedDisks(authenticatorOf(base, rpc, side?.server), client),
+    authenticator: withMovedDisks(authenticatorOf(base, rpc, late), client),
     checkTask: new TaskTokens(options.region, { rpc, clock }).check,
     ...requestAuditing(audit, side?.server),
     clock,
@@ -184,6 +188,13 @@ function selfReports(
         options: { ...base.config.options, tls: tls.options },
         pending: base.config.pending(),
         nodeId: late.client?.nodeId ?? '',
+        learnedAcl: late.authenticator?.enabled === true,
+        defaultPrivileges: late.rpc
+          ? await defaultTokenPrivileges(
+              { region: options.region, token: late.catalog?.defaultToken() ?? '' },
+              { rpc: late.rpc, signal },
+            )
+          : [],
         clock,
       },
       await tlsStatus(signal),
@@ -360,11 +371,12 @@ function portsOf({ http, server }: Late): AgentPort[] {
 function authenticatorOf(
   { options, hub, clock, lifecycle }: AgentBase,
   rpc: RpcCaller,
-  server: Server | undefined,
+  late: Late,
 ): Authenticator {
-  if (server) return new ServerAuthenticator(server);
+  if (late.server) return new ServerAuthenticator(late.server);
   const { region, acl } = options;
   const authenticator = new ClientAuthenticator({ region, ...acl }, { rpc, clock });
+  late.authenticator = authenticator;
   const tasks = new TaskSet(hub.logger('agent'));
   tasks.run('learn of ACLs', (signal) => authenticator.learn(signal));
   lifecycle.onStop('authenticator', () => tasks.stop());

@@ -129,6 +129,11 @@ export class ClientAuthenticator implements Authenticator {
     this.#enabled = options.enabled;
   }
 
+  /** Whether ACLs are enforced here, because of this agent's configuration or its servers'. */
+  get enabled(): boolean {
+    return this.#enabled;
+  }
+
   /** Asks the servers whether the region has ACLs: then they count here, whatever the files of this agent say. */
   async learn(signal: AbortSignal): Promise<void> {
     const { rpc, clock } = this.#deps;

@@ -26,11 +26,17 @@ export async function agentFacts(
     pending,
     nodeId,
     clock,
+    learnedAcl = false,
+    defaultPrivileges = [],
   }: {
     readonly options: AgentOptions;
     readonly pending: PendingConfig | 'invalid';
     readonly nodeId: string;
     readonly clock: Clock;
+    /** A client enforces ACLs if its servers do, whatever its own configuration says. */
+    readonly learnedAcl?: boolean;
+    /** Writes and sensitive reads of the default catalog token. */
+    readonly defaultPrivileges?: readonly string[];
   },
   tls: AgentTlsStatus,
 ): Promise<AgentFacts> {
@@ -55,7 +61,11 @@ export async function agentFacts(
     RPCServerNames: options.tls.verifyServerHostname,
     TLSMinVersion: options.tls.minVersion,
     TLSUpgradeMode: options.tls.rpcUpgradeMode,
-    ACL: server ? server.acl.enabled : options.acl.enabled,
+    ACL: server ? server.acl.enabled : options.acl.enabled || learnedAcl,
+    CatalogOpen:
+      server?.catalog === true &&
+      (server.catalogAcl?.enabled === false || server.catalogAcl?.allowByDefault === true),
+    CatalogDefaultPrivileges: [...defaultPrivileges],
     TokenMaxTTL: (server?.acl.maxTokenTtlMs ?? 0) * 1e6,
     TokenSecretsReadable: server?.acl.readableSecrets === true,
     Audit: audit !== null,

@@ -5,7 +5,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { join } from 'node:path';
-import { ApiClient, routes } from '@serai/api';
+import { ApiClient, ApiError, routes } from '@serai/api';
 import { AppError } from '#base';
 import { agentTransport } from '../connection/agent-transport.ts';
 import type { KnownAgent } from './known-agent.ts';
@@ -14,6 +14,8 @@ export interface Readiness {
   /** '' : the agent is no client */
   readonly nodeId: string;
   readonly nodeName: string;
+  /** The servers enforce ACLs although this client's configuration does not enable them. */
+  readonly inheritsAcl?: boolean;
 }
 
 /** @throws AppError that says what is missing */
@@ -28,9 +30,23 @@ export async function askReadiness(agent: KnownAgent): Promise<Readiness> {
     const { config } = agent;
     const modes = await client.value(routes.agent.health, {});
     if (config.client.enabled && !modes.client?.ok) throw notYet('the node is not ready');
-    return { nodeId: config.client.enabled ? nodeIdOf(agent) : '', nodeName: config.name || hostname() };
+    return {
+      nodeId: config.client.enabled ? nodeIdOf(agent) : '',
+      nodeName: config.name || hostname(),
+      inheritsAcl: !config.server.enabled && !config.acl.enabled && (await serversHaveAcls(client)),
+    };
   } finally {
     transport.close();
+  }
+}
+
+/** Without a token, listing tokens is denied if the servers have ACLs, and is a bad request if they don't. */
+async function serversHaveAcls(client: ApiClient): Promise<boolean> {
+  try {
+    await client.value(routes.aclTokens.list, {});
+    return true;
+  } catch (error) {
+    return error instanceof ApiError && error.status === 403;
   }
 }
 

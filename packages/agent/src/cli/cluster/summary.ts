@@ -18,7 +18,7 @@ export interface SummaryFacts {
 
 export function summaryText({ agent, layout, running, context }: SummaryFacts): string {
   const { config } = agent;
-  const { nodeId, nodeName } = running.readiness;
+  const { nodeId, nodeName, inheritsAcl = false } = running.readiness;
   const roles = [config.server.enabled ? 'server' : '', config.client.enabled ? 'client' : ''].filter(
     Boolean,
   );
@@ -37,7 +37,7 @@ export function summaryText({ agent, layout, running, context }: SummaryFacts): 
     ...(config.server.enabled
       ? ([['Gossip', 'encrypted; with its key servers find each other']] as [string, string][])
       : []),
-    ['Access control', accessControl(config.acl.enabled, context)],
+    ['Access control', accessControl(config.acl.enabled || inheritsAcl, context)],
     ['Audit log', config.audit.enabled ? 'on: serai audit search' : 'OFF'],
     ['Data', `${layout.dataDir} (keys and state for their owner only)`],
     ['Configuration', config.files.join(', ') || 'command-line flags'],

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Checks for ways in which a tenant or a local user gets more access than its policies grant.
 
-import type { Check, ClusterFacts, Weakness } from '../check.ts';
+import { type Check, type ClusterFacts, ofAgents, type Weakness } from '../check.ts';
 
 /** Names that a finding lists before it counts the rest. */
 const namesShown = 3;
@@ -35,6 +35,34 @@ function openBootstrap({ catalog, region }: ClusterFacts): Weakness[] {
     },
   ];
 }
+
+/** Each server applies its own settings, so one open server opens the catalog. Without ACLs, `acl-off` reports it. */
+const openServers = ofAgents(
+  ({ ACL, CatalogOpen }) => ACL && CatalogOpen,
+  () => ({
+    what: 'its catalog allows requests without a token, on all agents while this server is the leader',
+    fix: 'set catalog { acl { enabled = true, default_policy = "deny" } } and restart the agent, then: serai operator gossip keyring rotate',
+  }),
+);
+
+function privilegedAnonymous({ catalog, region }: ClusterFacts): Weakness[] {
+  if (!catalog?.anonymousPrivileges.length) return [];
+  return [
+    {
+      where: `catalog of region ${region}`,
+      what: `its anonymous token grants ${someNames(catalog.anonymousPrivileges)} to requests without a token`,
+      fix: 'serai consul acl token update -id 00000000-0000-0000-0000-000000000002 -policy-name <policy that only reads nodes and services>',
+    },
+  ];
+}
+
+const privilegedDefaults = ofAgents(
+  ({ CatalogDefaultPrivileges }) => (CatalogDefaultPrivileges?.length ?? 0) > 0,
+  ({ CatalogDefaultPrivileges }) => ({
+    what: `its default catalog token grants ${someNames(CatalogDefaultPrivileges ?? [])} to requests without a token`,
+    fix: 'on that agent: serai consul acl set-agent-token default <token that only reads nodes and services>; if its configuration sets catalog.acl.tokens.default, replace that too',
+  }),
+);
 
 export const vaultRoleCheck: Check = {
   id: 'vault-role',
@@ -89,25 +117,7 @@ export const tenantChecks: readonly Check[] = [
     severity: 'high',
     title: 'Changing the catalog requires a token',
     why: "every local user and every task on the host's network can reach the catalog's port",
-    find: ({ catalog, region }) => {
-      const where = `catalog of region ${region}`;
-      if (catalog && !catalog.deniesByDefault)
-        return [
-          {
-            where,
-            what: 'it allows requests without a token',
-            fix: 'catalog { acl { enabled = true, default_policy = "deny" } }',
-          },
-        ];
-      if (!catalog?.anonymousIsPrivileged) return [];
-      return [
-        {
-          where,
-          what: 'its anonymous token may write, or read the gossip key',
-          fix: 'serai consul acl token update -id 00000000-0000-0000-0000-000000000002 -policy-name <read-only policy>',
-        },
-      ];
-    },
+    find: (facts) => [...openServers(facts), ...privilegedAnonymous(facts), ...privilegedDefaults(facts)],
   },
   vaultRoleCheck,
 ];

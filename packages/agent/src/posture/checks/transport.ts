@@ -75,7 +75,10 @@ export const transportChecks: readonly Check[] = [
     why: 'plain connections are still taken',
     find: ofAgents(
       ({ TLSUpgradeMode }) => TLSUpgradeMode,
-      () => ({ what: 'rpc_upgrade_mode is on', fix: migrate }),
+      () => ({
+        what: 'rpc_upgrade_mode is on',
+        fix: 'once all agents use TLS, remove rpc_upgrade_mode from its tls block if it is there, and reload the agent (SIGHUP)',
+      }),
     ),
   },
   {

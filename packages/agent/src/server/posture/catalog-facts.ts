@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // The state of the catalog's access control, for the posture checks.
 
-import { allows } from '#catalog';
+import { allows, privilegesOf } from '#catalog';
 import type { CatalogFacts } from '#posture';
 import {
   type CatalogTokenRow,
@@ -14,7 +14,7 @@ import { anonymousId } from '../catalog/acl/built-in.ts';
 import type { CatalogAuthority } from '../catalog/acl/catalog-authority.ts';
 
 export function catalogFacts(state: StateReader, authority: CatalogAuthority, nowMs: number): CatalogFacts {
-  const { enabled, allowByDefault, initialManagement } = authority.options;
+  const { allowByDefault, initialManagement } = authority.options;
   const tokens = [...state.list('catalogTokens')].filter((token) => !isCatalogTokenExpired(token, nowMs));
   const isPrivileged = (token: CatalogTokenRow): boolean => {
     const { authorizer } = authority.ofToken(state, token);
@@ -29,14 +29,8 @@ export function catalogFacts(state: StateReader, authority: CatalogAuthority, no
     initialManagement !== null && first?.SecretHash === secretHash(initialManagement.reveal());
   const isOpen = bootstrap !== undefined && !bootstrap.Authorized && !isConfigured;
   const anonymous = tokens.find(({ AccessorID }) => AccessorID === anonymousId);
-  const anonymousRules = anonymous
-    ? authority.ofToken(state, anonymous).rights.flatMap(({ rules }) => rules)
-    : [];
   return {
-    deniesByDefault: enabled && !allowByDefault,
-    anonymousIsPrivileged: anonymousRules.some(
-      ({ on, level }) => level === 'write' || (on === 'keyring' && level !== 'deny'),
-    ),
+    anonymousPrivileges: anonymous ? privilegesOf(authority.ofToken(state, anonymous).rights) : [],
     openBootstrap: isOpen ? { accessorId: first?.AccessorID } : undefined,
     privilegedTokens: tokens
       .filter((token) => token !== anonymous && !(isOpen && token === first) && isPrivileged(token))

@@ -111,7 +111,12 @@ test('the state is saved, checked and restored', async (t) => {
   assert.match(await agent.ok('operator snapshot inspect state.snap'), /^jobs +1 /m);
   await agent.ok('job stop -purge -detach trap');
   assert.match(await agent.ok('job status'), /No running jobs/);
+  await agent.ok('node meta apply since=snapshot');
+  const hasMeta = async () =>
+    /^since += snapshot$/m.test(await agent.ok('node status -self -verbose')) || undefined;
+  await eventually('the node record has the new metadata', patienceMs, hasMeta);
   assert.match(await agent.ok('operator snapshot restore state.snap'), /Snapshot Restored/);
+  await eventually('the node has registered again', patienceMs, hasMeta);
   assert.match(await agent.ok('job status'), /^trap +service/m);
   const again = await agent.serai('operator snapshot restore agent.hcl');
   assert.equal(again.code, 1);

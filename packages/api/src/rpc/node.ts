@@ -119,7 +119,13 @@ export const Node_UpdateAlloc = method('Node.UpdateAlloc', repeatable(clientOnly
 /** Blocking query for a node's allocations. Allocs maps each allocation ID to its AllocModifyIndex. */
 export const Node_GetClientAllocs = method('Node.GetClientAllocs', clientOnly('list'), {
   request: NodeSpecificRequest,
-  reply: struct('NodeClientAllocsResponse', { Allocs: map(uint), MigrateTokens: map(str), ...queryMeta }),
+  reply: struct('NodeClientAllocsResponse', {
+    Allocs: map(uint),
+    MigrateTokens: map(str),
+    /** A snapshot has replaced the state since MinQueryIndex. Not in Nomad. */
+    Restored: opt(bool),
+    ...queryMeta,
+  }),
   actsFor: ({ NodeID }) => [NodeID],
 });
 /**

@@ -111,7 +111,8 @@ export class AllocWatcher {
     const rewound = reply.Index < this.#index;
     // An answer before its time without news: a restore to the very state that was known here.
     const early = this.#deps.clock.monotonicMs() - askedMs < shortestWaitMs;
-    if (rewound || (reply.Index === this.#index && this.#index > 0 && early)) this.#deps.onRewound();
+    const unchanged = reply.Index === this.#index && this.#index > 0;
+    if (reply.Restored || rewound || (unchanged && early)) this.#deps.onRewound();
     if (reply.Index > 0 && reply.Index === this.#index) return true;
     const listed = new Map(Object.entries(reply.Allocs ?? {}));
     // A restored state may have a newer index than what was known here, with older allocations in it.

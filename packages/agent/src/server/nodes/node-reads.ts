@@ -177,6 +177,7 @@ function clientAllocsEndpoint(context: CoreContext): Endpoint {
           return {
             Allocs: recordFor(rpc, assigned.listOf(node.ID)),
             MigrateTokens: migrateTokens(snapshot, node, assigned.heirsOf(node.ID)),
+            ...(assigned.isRestoredSince(args.MinQueryIndex) && { Restored: true }),
           };
         },
       };

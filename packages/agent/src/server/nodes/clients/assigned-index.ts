@@ -23,11 +23,14 @@ export class AssignedIndex {
   /** … and which of them take over the disk of a predecessor */
   readonly #heirs = new Map<string, Set<string>>();
   #since: number | undefined;
+  /** Index at which this server last loaded a snapshot; 0: not since it started. */
+  #restoredIndex = 0;
 
   constructor(dependencies: { readonly store: StateStore }) {
     this.#store = dependencies.store;
     this.#store.onCommit(({ index, changes, reset }) => {
       if (reset) {
+        this.#restoredIndex = index;
         this.#changed.clear();
         this.#removed.clear();
         this.#lists.clear();
@@ -105,6 +108,11 @@ export class AssignedIndex {
     this.#removed.delete(nodeId);
     this.#lists.delete(nodeId);
     this.#heirs.delete(nodeId);
+  }
+
+  /** Whether a snapshot has replaced the state that a client saw at this index. */
+  isRestoredSince(index: number): boolean {
+    return index > 0 && this.#restoredIndex > index;
   }
 }
 

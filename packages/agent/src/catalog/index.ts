@@ -23,5 +23,6 @@ export { KnownRights } from './rights/known-rights.ts';
 export * from './rights/parse-rules.ts';
 export * from './rights/privileges.ts';
 export * from './rights/rule.ts';
+export * from './rights/sensitive-routes.ts';
 export { rpcSource } from './rpc-source.ts';
 export type * from './source.ts';

@@ -40,6 +40,8 @@ export interface CatalogAgentParts {
   readonly nodeId: () => string;
   /** by which the servers know this agent; '' : it has none */
   readonly ownToken: () => Promise<string>;
+  /** Whether the region's own ACLs are enabled. */
+  readonly regionHasAcls: () => boolean;
 }
 
 export interface RunningCatalog extends CatalogAgent {
@@ -48,7 +50,7 @@ export interface RunningCatalog extends CatalogAgent {
 }
 
 export async function startCatalogAgent(
-  { options, hub, clock, random, lifecycle, rpc, nodeId, ownToken }: CatalogAgentParts,
+  { options, hub, clock, random, lifecycle, rpc, nodeId, ownToken, regionHasAcls }: CatalogAgentParts,
   catalog: CatalogOptions,
 ): Promise<RunningCatalog> {
   const directory = join(options.dataDir, 'catalog');
@@ -98,6 +100,7 @@ export async function startCatalogAgent(
   await offer(catalog.offers);
   const known = new KnownRights({ region, downPolicy: catalog.downPolicy }, { rpc, clock });
   const recovery = recoveryRights(node);
+  const isRecovery = (token: string): boolean => token !== '' && token === tokens.get('agent_recovery');
   return {
     local,
     isServer: options.server !== null,
@@ -111,8 +114,11 @@ export async function startCatalogAgent(
     },
     defaultToken: () => tokens.get('default'),
     setToken: (kind, token) => tokens.set(kind, token),
-    rights: async (token) =>
-      token !== '' && token === tokens.get('agent_recovery') ? recovery : await known.of(token),
+    rights: async (token) => (isRecovery(token) ? recovery : await known.of(token)),
+    explicitRights: async (token) => {
+      if (!regionHasAcls()) return undefined;
+      return isRecovery(token) ? recovery : await known.explicitOf(token);
+    },
   };
 }
 

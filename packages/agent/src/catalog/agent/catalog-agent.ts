@@ -17,4 +17,6 @@ export interface CatalogAgent {
   readonly setToken: (kind: string, token: string) => Promise<void>;
   /** of a token, for what this agent answers by itself. Rejects with an AppError for one that nobody has. */
   readonly rights: (token: string) => Promise<Authorizer>;
+  /** What a token's own policies grant, without any default. Undefined in a region without ACLs, where defaults apply. */
+  readonly explicitRights: (token: string) => Promise<Authorizer | undefined>;
 }

@@ -7,8 +7,8 @@ import { type Authorizer, allows, type Level } from './authorizer.ts';
 /** A catalog permission, such as `service:write`. */
 export type Right = `${Exclude<keyof Authorizer, 'accessorId'>}:${Exclude<Level, 'deny'>}`;
 
-/** Who shows no token is this one. */
-const anonymousId = '00000000-0000-0000-0000-000000000002';
+/** Accessor ID of the token that applies to requests without one. */
+export const anonymousId = '00000000-0000-0000-0000-000000000002';
 
 /** Whether an authorizer grants a catalog permission. `name` is the resource's name, if it has one. */
 export function hasRight(rights: Authorizer, right: Right, name = ''): boolean {

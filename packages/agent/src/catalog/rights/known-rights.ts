@@ -7,6 +7,7 @@ import { AppError, type Clock } from '#base';
 import type { RpcCaller } from '#rpc';
 import { type Authorizer, allowAll, denyAll } from './authorizer.ts';
 import { compileRights } from './compile-rights.ts';
+import { anonymousId } from './demand.ts';
 import type { Rights } from './rule.ts';
 
 /** Maximum age in milliseconds of a token's cached catalog permissions. After it, the servers are queried again. */
@@ -27,6 +28,8 @@ export interface KnownRightsOptions {
 
 interface Known {
   readonly authorizer: Authorizer;
+  /** Without the default policy. */
+  readonly explicit: Authorizer;
   readonly atMs: number;
 }
 
@@ -50,9 +53,9 @@ export class KnownRights {
     const known = this.#known.get(token);
     if (known && nowMs - known.atMs < maxAgeMs) return known.authorizer;
     try {
-      const authorizer = await this.#ask(token);
+      const { authorizer, explicit } = await this.#ask(token);
       this.#known.delete(token);
-      this.#known.set(token, { authorizer, atMs: nowMs });
+      this.#known.set(token, { authorizer, explicit, atMs: nowMs });
       const oldest = this.#known.size > maxKnownRights ? this.#known.keys().next().value : undefined;
       if (oldest !== undefined) this.#known.delete(oldest);
       return authorizer;
@@ -67,7 +70,14 @@ export class KnownRights {
     }
   }
 
-  async #ask(token: string): Promise<Authorizer> {
+  /** Like `of`, but the default policy, the anonymous token and disabled catalog ACLs grant nothing. */
+  async explicitOf(token: string): Promise<Authorizer> {
+    if (token === '' || token === 'anonymous') return { ...denyAll, accessorId: anonymousId };
+    await this.of(token);
+    return this.#known.get(token)?.explicit ?? denyAll;
+  }
+
+  async #ask(token: string): Promise<Omit<Known, 'atMs'>> {
     const options = {
       Region: this.#options.region,
       Namespace: '',
@@ -81,9 +91,12 @@ export class KnownRights {
       { ...options, ...rest, AuthToken: token },
       { signal: AbortSignal.timeout(callTimeoutMs) },
     );
-    if (!reply.Enabled || reply.Management) return allowAll;
+    if (reply.Management) return { authorizer: allowAll, explicit: allowAll };
+    if (!reply.Enabled) return { authorizer: allowAll, explicit: denyAll };
     const rights = (Array.isArray(reply.Rights) ? reply.Rights : []) as readonly Rights[];
     const compiled = compileRights(rights, reply.DefaultPolicy === 'allow' ? mayAllButAcl : denyAll);
-    return { ...compiled, accessorId: reply.AccessorID };
+    const authorizer = { ...compiled, accessorId: reply.AccessorID };
+    if (reply.DefaultPolicy !== 'allow') return { authorizer, explicit: authorizer };
+    return { authorizer, explicit: { ...compileRights(rights), accessorId: reply.AccessorID } };
   }
 }

@@ -18,7 +18,11 @@ export interface CatalogAgentUnderTest {
 }
 
 /** @param secret of a token that may do everything; left out: there are no ACLs */
-export async function catalogAgent(t: TestContext, secret?: string): Promise<CatalogAgentUnderTest> {
+export async function catalogAgent(
+  t: TestContext,
+  secret?: string,
+  { regionAcls = false, allowByDefault = false } = {},
+): Promise<CatalogAgentUnderTest> {
   const directory = mkdtempSync(join(tmpdir(), 'catalog-'));
   // It writes once more when it ends.
   t.after(async () => {
@@ -33,9 +37,10 @@ export async function catalogAgent(t: TestContext, secret?: string): Promise<Cat
     server: testServerOptions({
       name: 'box',
       catalog: true,
+      acl: { ...testServerOptions({}).acl, enabled: regionAcls },
       catalogAcl: {
         enabled: token !== null,
-        allowByDefault: false,
+        allowByDefault,
         datacenter: 'dc1',
         initialManagement: token,
         resetFile: join(directory, 'reset'),

@@ -4,6 +4,7 @@
 
 import type { HttpMethod, Route } from '@serai/api';
 import { AppError } from '#base';
+import { demand, type Right, sensitiveRight } from '#catalog';
 import type { Call, Entry } from '../../request/call.ts';
 import type { Outcome } from '../../response/outcome.ts';
 import { agentOf } from './ask.ts';
@@ -57,16 +58,26 @@ function entries(
       audit: reads ? 'read' : 'write',
     },
   };
+  const right = sensitiveRight(path, !reads);
   const checked: Handle = (call) => {
     agentOf(call).admit({ path, writes: !reads, from: call.head.remoteAddress });
     checkPath(call);
-    return handle(call);
+    return right ? demandExplicit(call, right).then(() => handle(call)) : handle(call);
   };
   const bare = /^(.*\/):\w+$/.exec(path)?.[1];
   const all = [{ route, handle: checked }];
   return bare === undefined
     ? all
     : [...all, { route: { ...route, name: `${route.name}.none`, path: bare }, handle: checked }];
+}
+
+/** In a region with ACLs, requires the permission of the token that the request itself presents. */
+async function demandExplicit(call: Call, right: Right): Promise<void> {
+  // Every token may read itself.
+  if (right === 'acl:read' && nameIn(call, 'accessor') === 'self') return;
+  const agent = agentOf(call);
+  const rights = await agent.explicitRights(call.token);
+  if (rights) demand(rights, right, right.startsWith('agent:') ? agent.local.options.node : '');
 }
 
 /** A name with what can't be printed is a mistake: nobody would find it again. */

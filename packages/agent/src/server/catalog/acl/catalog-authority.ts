@@ -125,6 +125,12 @@ export class CatalogAuthority {
     );
   }
 
+  /** Whether the token is a management token of the region. Without ACLs in the region, every caller counts as one. */
+  managesRegion(token: string): boolean {
+    const { authority } = this.#deps;
+    return !authority.enabled || managesRegion(authority, token);
+  }
+
   /** For the agent of this server, which has no node of its own. */
   agentToken(node: string): string {
     return this.#deps.keyring.seal(node, agentPurpose);

@@ -83,7 +83,7 @@ export function catalogAclEndpoints(context: CatalogContext): readonly Endpoint[
       const caller = enabled ? catalogAuthority.resolve(AuthToken) : undefined;
       return {
         Enabled: enabled,
-        Management: caller?.management ?? true,
+        Management: caller?.management ?? catalogAuthority.managesRegion(AuthToken),
         DefaultPolicy: allowByDefault ? 'allow' : 'deny',
         Rights: caller?.rights ?? [],
         AccessorID: caller?.accessorId ?? '',

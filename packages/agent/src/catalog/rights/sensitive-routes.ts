@@ -1,0 +1,18 @@
+// SPDX-License-Identifier: MPL-2.0
+// The routes of Consul's API that, in a region with ACLs, no default policy and no default token grants.
+
+import type { Right } from './demand.ts';
+
+const sensitiveRoutes: readonly (readonly [path: RegExp, read: Right, write: Right])[] = [
+  [/^\/v1\/operator\/keyring$/, 'keyring:read', 'keyring:write'],
+  [/^\/v1\/snapshot$/, 'acl:write', 'acl:write'],
+  [/^\/v1\/acl\/(token|polic|role|auth-method|binding-rule)/, 'acl:read', 'acl:write'],
+  [/^\/v1\/agent\/(monitor|join|leave|reload|token)\b/, 'agent:read', 'agent:write'],
+  [/^\/v1\/agent\/force-leave\//, 'operator:write', 'operator:write'],
+];
+
+/** Returns the permission that the request's own token needs for a route, or undefined if the route is not sensitive. */
+export function sensitiveRight(path: string, writes: boolean): Right | undefined {
+  const found = sensitiveRoutes.find(([pattern]) => pattern.test(path));
+  return found?.[writes ? 2 : 1];
+}

@@ -85,3 +85,10 @@ export const maxPipelinedRequests = 256;
  * never wait.
  */
 export const maxLargeJobRequests = 1;
+/** Size in bytes of a job's versions above which a response with them counts as large. */
+export const largeHistoryBytes = 2 * 1024 * 1024;
+/**
+ * Maximum number of responses with a large job history that one listener encodes and sends concurrently. Further
+ * requests get a 429.
+ */
+export const maxLargeResponses = 1;

@@ -20,6 +20,7 @@ export * from './drivers/task-users.ts';
 export * from './drivers/wishes.ts';
 export * from './equality.ts';
 export * from './job-changed.ts';
+export * from './job-footprint.ts';
 export * from './job-input.ts';
 export * from './job-size.ts';
 export * from './job-status.ts';

@@ -2,7 +2,7 @@
 // The resources that an allocation uses and that a node offers, in one comparable form. Ports and devices are not
 // quantities and are counted elsewhere.
 
-import type { AllocatedResources, AllocatedTaskResources, Allocation, Node } from '@serai/api';
+import type { AllocatedResources, AllocatedTaskResources, Allocation, Node, Task } from '@serai/api';
 
 /** Resource quantities in a comparable form: CPU in MHz, memory and disk in MiB, and cores by ID. */
 export interface ComparableResources {
@@ -52,8 +52,8 @@ function unionOfCores(a: readonly number[], b: readonly number[]): readonly numb
 /** When a task runs. Poststart tasks run beside the main tasks; a poststop sidecar is refused by validation. */
 type Phase = 'sidecar' | 'prestart' | 'main' | 'poststop';
 
-function phaseOf(resources: AllocatedResources, task: string): Phase {
-  const lifecycle = resources.TaskLifecycles?.[task];
+/** Returns the phase in which a task with this lifecycle uses its resources. */
+export function lifecyclePhase(lifecycle: Task['Lifecycle'] | undefined): Phase {
   if (!lifecycle) return 'main';
   if (lifecycle.Hook === 'prestart') return lifecycle.Sidecar ? 'sidecar' : 'prestart';
   return lifecycle.Hook === 'poststop' ? 'poststop' : 'main';
@@ -83,7 +83,7 @@ export function allocatedResourcesTotal(
   if (only) return { ...taskResources(only), diskMb: resources.Shared.DiskMB };
   const phases = { sidecar: noResources, prestart: noResources, main: noResources, poststop: noResources };
   for (const [name, task] of Object.entries(resources.Tasks ?? {})) {
-    const phase = phaseOf(resources, name);
+    const phase = lifecyclePhase(resources.TaskLifecycles?.[name]);
     phases[phase] = addResources(phases[phase], taskResources(task));
   }
   const peak = maxResources(maxResources(phases.prestart, phases.main), phases.poststop);

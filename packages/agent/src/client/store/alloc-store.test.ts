@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
 import assert from 'node:assert/strict';
+import { randomUUID } from 'node:crypto';
 import { copyFileSync, readdirSync } from 'node:fs';
 import { mkdtemp, readdir, readFile, rm, stat, utimes, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -9,7 +10,7 @@ import { AllocNetworkStatus, make, TaskState } from '@serai/api';
 import fc from 'fast-check';
 import { nullLogger } from '#base';
 import { bareSetup } from '#drivers';
-import { mockAlloc } from '#testing';
+import { mockAlloc, mockJob } from '#testing';
 import { type AllocRecord, decodeRecord, decodeStoredRecord, encodeRecord } from './alloc-record.ts';
 import { AllocStore } from './alloc-store.ts';
 
@@ -211,4 +212,17 @@ test('any damage to a record is found out', () => {
     { numRuns: 300 },
   );
   for (const bad of ['', 'x', '{}', '\0\0\0', text.slice(1)]) assert.throws(() => decodeRecord(bad));
+});
+
+test('all allocations of a large job are saved, and share one copy of it when loaded', async (t) => {
+  const { stateDir, store } = await open(t);
+  const Job = mockJob({ Meta: { text: 'x'.repeat(600_000) } });
+  const records = Array.from({ length: 10 }, () =>
+    record({ alloc: { ...mockAlloc(), ID: randomUUID(), Job } }),
+  );
+  await Promise.all([...records, ...records].map((each) => store.save(each)));
+  await store.settled();
+  const loaded = await new AllocStore({ stateDir }, { log: nullLogger }).load();
+  assert.equal(loaded.records.length, 10);
+  assert.equal(new Set(loaded.records.map(({ alloc }) => alloc.Job)).size, 1);
 });

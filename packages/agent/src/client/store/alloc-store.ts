@@ -7,7 +7,10 @@
 
 import { open, readdir, rename, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { AppError, isShortage, type Logger, makeDurableDirectory, writeFileAtomic } from '#base';
+import { isDeepStrictEqual } from 'node:util';
+import type { Job } from '@serai/api';
+import { AppError, isShortage, type Logger, makeDurableDirectory, Semaphore, writeFileAtomic } from '#base';
+import { jobBytes } from '#model';
 import { type AllocRecord, decodeStoredRecord, encodeRecord, type StoredRecord } from './alloc-record.ts';
 
 /**
@@ -15,6 +18,10 @@ import { type AllocRecord, decodeStoredRecord, encodeRecord, type StoredRecord }
  * rejected.
  */
 const maxRecordBytes = 64 * 1024 * 1024;
+/** Records with a larger job take turns, so that only a few are in memory as text. */
+const largeJobBytes = 512 * 1024;
+const largeWritesAtOnce = 4;
+const neverAborted = new AbortController().signal;
 const fileName = /^([0-9a-f-]{36})\.json$/;
 const noteName = /^([0-9a-f-]{36})\.(\d+)\.note$/;
 
@@ -43,6 +50,7 @@ export class AllocStore {
   readonly #log: Logger;
   readonly #writers = new Map<string, Writer>();
   readonly #settling = new Map<string, Settling>();
+  readonly #largeWrites = new Semaphore(largeWritesAtOnce);
   /** The highest sequence number loaded or written. */
   #sequence = 0;
 
@@ -56,6 +64,7 @@ export class AllocStore {
     await makeDurableDirectory(this.#dir, 0o700);
     await this.#takeNotes();
     const records: AllocRecord[] = [];
+    const jobs = new Map<string, Job>();
     const corrupt: { allocId: string; error: AppError }[] = [];
     for (const name of (await readdir(this.#dir)).sort()) {
       const path = join(this.#dir, name);
@@ -67,7 +76,7 @@ export class AllocStore {
         this.#sequence = Math.max(this.#sequence, sequence);
         if (record.alloc.ID !== allocId)
           throw new AppError('invalid', `it holds allocation "${record.alloc.ID}"`);
-        records.push(record);
+        records.push(withSharedJob(record, jobs));
       } catch (cause) {
         // nothing is wrong with the file, and what it tells of may still run
         if (isShortage(cause)) throw cannotRead(path, cause);
@@ -104,16 +113,30 @@ export class AllocStore {
   async #write(id: string, writer: Writer): Promise<void> {
     try {
       for (let record = writer.next; record && !writer.removed; record = writer.next) {
-        writer.next = undefined;
-        const sequence = ++this.#sequence;
-        const text = encodeRecord(record, sequence);
-        const note = join(this.#dir, `${id}.${sequence}.note`);
-        await writeFile(note, text, { mode: 0o600 });
-        this.#settle(id, note, text);
+        const { Job: job } = record.alloc;
+        const isLarge = job && jobBytes(job) > largeJobBytes;
+        const release = isLarge ? await this.#largeWrites.acquire(neverAborted) : undefined;
+        try {
+          await this.#writeNote(id, writer);
+        } finally {
+          // The text stays in memory until it is durable.
+          if (release) void Promise.resolve(this.#settling.get(id)?.running).then(release);
+        }
       }
     } finally {
       if (!writer.removed) this.#writers.delete(id);
     }
+  }
+
+  async #writeNote(id: string, writer: Writer): Promise<void> {
+    const record = writer.next;
+    if (!record || writer.removed) return;
+    writer.next = undefined;
+    const sequence = ++this.#sequence;
+    const text = encodeRecord(record, sequence);
+    const note = join(this.#dir, `${id}.${sequence}.note`);
+    await writeFile(note, text, { mode: 0o600 });
+    this.#settle(id, note, text);
   }
 
   /** Resolves when all that was saved would also be there after a power failure. */
@@ -178,6 +201,17 @@ export class AllocStore {
       this.#writers.delete(allocId);
     }
   }
+}
+
+/** Replaces a record's job with an equal one that is already loaded, so that its allocations share one copy. */
+function withSharedJob(record: AllocRecord, jobs: Map<string, Job>): AllocRecord {
+  const { Job: job } = record.alloc;
+  if (!job) return record;
+  const key = JSON.stringify([job.Namespace, job.ID, job.ModifyIndex]);
+  const known = jobs.get(key);
+  if (known && isDeepStrictEqual(known, job)) return { ...record, alloc: { ...record.alloc, Job: known } };
+  jobs.set(key, job);
+  return record;
 }
 
 function cannotRead(path: string, cause: unknown): AppError {

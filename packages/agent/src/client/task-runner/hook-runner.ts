@@ -18,13 +18,14 @@ export class HookRunner {
 
   /** In order. @throws AppError with the name of the hook. */
   async prestart(context: TaskContext): Promise<TaskSetup> {
-    let setup: TaskSetup = { ...bareSetup, env: ownEnv(context) };
+    const own = ownEnv(context);
+    let setup: TaskSetup = { ...bareSetup, env: own };
     for (const hook of this.#hooks) {
       if (!hook.prestart) continue;
       context.signal.throwIfAborted();
       try {
         const added = await hook.prestart(context, setup);
-        if (added.env) context.redact(addedValues(context, added.env));
+        if (added.env) context.redact(valuesNotIn(own, added.env));
         setup = {
           ...setup,
           ...added,
@@ -78,10 +79,14 @@ export async function setupFromJob(context: TaskContext): Promise<TaskSetup> {
 
 /** The values in `env` that don't come from the job or the allocation: tokens and the output of templates. */
 export function addedValues(context: TaskContext, env: TaskSetup['env']): readonly string[] {
-  const entries = Object.entries(env);
-  if (entries.length === 0) return [];
-  const own = new Set(Object.values(ownEnv(context)));
-  return entries.map(([, value]) => value).filter((value) => !own.has(value));
+  return valuesNotIn(ownEnv(context), env);
+}
+
+function valuesNotIn(own: TaskSetup['env'], env: TaskSetup['env']): readonly string[] {
+  const values = Object.values(env);
+  if (values.length === 0) return [];
+  const known = new Set(Object.values(own));
+  return values.filter((value) => !known.has(value));
 }
 
 function ownEnv(context: TaskContext): TaskSetup['env'] {

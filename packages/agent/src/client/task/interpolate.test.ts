@@ -2,13 +2,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import {
-  indexedName,
-  interpolate,
-  interpolateConfig,
-  interpolateValue,
-  maxInterpolatedLength,
-} from './interpolate.ts';
+import { maxInterpolatedLength } from '#model';
+import { indexedName, interpolate, interpolateConfig, interpolateValue } from './interpolate.ts';
 
 const lookup = (name: string): string | undefined =>
   new Map([

@@ -2,15 +2,10 @@
 // `${...}` at run time. What is unknown stays as it is written, as in Nomad.
 
 import { AppError } from '#base';
+import { maxInterpolatedLength } from '#model';
 
 /** Resolves the name between `${` and `}`. Returns undefined if it is unknown. */
 export type Lookup = (name: string) => string | undefined;
-
-/**
- * Maximum number of characters that interpolation may add to a task's meta, env, driver configuration or services. More
- * fail the task.
- */
-export const maxInterpolatedLength = 256 * 1024;
 
 /** Returns a lookup that throws an AppError once the values it has returned add up to `maxInterpolatedLength`. */
 export function limitedLookup(lookup: Lookup): Lookup {

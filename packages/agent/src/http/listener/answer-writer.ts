@@ -4,7 +4,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { AppError, type Clock, inTurns } from '#base';
 import type { Dialect, PlainAnswer } from '../dialects/dialect.ts';
-import { lingerMs, streamStallMs } from '../limits.ts';
+import { lingerMs, maxLargeResponses, streamStallMs } from '../limits.ts';
 import { sessionCookie } from '../request/session-cookie.ts';
 import { Compressor, chooseEncoding } from '../response/compression.ts';
 import { EncodedBodies } from '../response/encoded-bodies.ts';
@@ -37,6 +37,7 @@ export class AnswerWriter {
   readonly #fixed: readonly string[];
   readonly #bodies: EncodedBodies;
   readonly #compressor = new Compressor();
+  readonly #sendingLarge = new Set<ServerResponse>();
 
   constructor(
     options: { readonly responseHeaders: Readonly<Record<string, string>> },
@@ -56,6 +57,7 @@ export class AnswerWriter {
   async write(pair: Pair, outcome: Outcome, pretty: string | null): Promise<void> {
     switch (outcome.kind) {
       case 'json': {
+        if (outcome.large) this.#admitLarge(pair);
         const form = pretty !== null && pretty !== '0' ? 'pretty' : 'plain';
         const { warnings = [] } = outcome;
         const value = warnings.length > 0 ? this.#dialect.warned(outcome.value, warnings) : outcome.value;
@@ -98,6 +100,23 @@ export class AnswerWriter {
         return await writeStream(pair.response, outcome.source, { headers, clock: this.#clock });
       }
     }
+  }
+
+  /** Counts a response as large until it is sent or its connection closes. @throws AppError `limit` */
+  #admitLarge({ request: { socket }, response }: Pair): void {
+    if (socket.destroyed) throw new AppError('canceled', 'the caller is gone');
+    if (this.#sendingLarge.size >= maxLargeResponses)
+      throw new AppError('limit', 'another large response is being sent: try again later', {
+        context: { retryAfterSeconds: 1 },
+      });
+    const release = (): void => {
+      this.#sendingLarge.delete(response);
+      socket.off('close', release);
+    };
+    this.#sendingLarge.add(response);
+    response.once('close', release);
+    // A pipelined response that still waits for its turn does not emit `close`.
+    socket.once('close', release);
   }
 
   #session({ request }: Pair, { session }: { readonly session?: SessionChange }): readonly string[] {

@@ -7,8 +7,8 @@ import { IncomingMessage, ServerResponse } from 'node:http';
 import { connect, type Socket } from 'node:net';
 import { Duplex } from 'node:stream';
 import { type TestContext, test } from 'node:test';
-import { Job_Validate, Status_Leader, zero } from '@serai/api';
-import { testHttp, until, VirtualClock } from '#testing';
+import { Job_GetJobVersions, Job_Validate, Status_Leader, zero } from '@serai/api';
+import { mockJob, testHttp, until, VirtualClock } from '#testing';
 import { maxJsonContainers, maxPipelinedRequests } from '../limits.ts';
 import { acceptWebSocket } from '../websocket/upgrade.ts';
 
@@ -34,6 +34,22 @@ test('a pipelined request is not served until the previous response has been rea
   assert.equal(rpc.calls.length, 1);
   socket.resume();
   await until(() => rpc.calls.length === 20);
+});
+
+test('a large job history is sent to one client at a time, and small ones do not wait', async (t) => {
+  const { port, rpc, ask } = await testHttp(t);
+  // Larger than the kernel's socket buffers.
+  const large = mockJob({ Meta: { a: 'x'.repeat(24_000_000) } });
+  rpc.on(Job_GetJobVersions, ({ JobID }) => ({
+    ...zero(Job_GetJobVersions.reply),
+    Versions: [JobID === 'large' ? large : mockJob()],
+  }));
+  const socket = send(t, port, 'GET /v1/job/large/versions HTTP/1.1\r\nHost: localhost\r\n\r\n');
+  await once(socket, 'readable');
+  assert.equal((await ask('GET /v1/job/large/versions')).status, 429);
+  assert.equal((await ask('GET /v1/job/small/versions')).status, 200);
+  socket.destroy();
+  await until(async () => (await ask('GET /v1/job/large/versions')).status === 200);
 });
 
 test('a connection with too many pipelined requests is closed', async (t) => {

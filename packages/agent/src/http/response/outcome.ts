@@ -29,6 +29,8 @@ export type Outcome =
       readonly headers?: Readonly<Record<string, string>>;
       /** The value comes from state as it is: it never changes, and the next reader may get the same object. */
       readonly shared?: boolean;
+      /** The body is large enough to count against `maxLargeResponses`. */
+      readonly large?: boolean;
       /** what its reader should know besides */
       readonly warnings?: readonly string[];
       readonly session?: SessionChange;

@@ -33,7 +33,8 @@ import {
   type WriteRequest,
 } from '@serai/api';
 import { AppError, inTurns } from '#base';
-import { canonicalizeSubmitted } from '#model';
+import { canonicalizeSubmitted, jobBytes } from '#model';
+import { largeHistoryBytes } from '../limits.ts';
 import { keyProblemsOf } from '../request/body.ts';
 import type { Call, HandlersOf } from '../request/call.ts';
 import { json, type Meta, type Outcome } from '../response/outcome.ts';
@@ -121,7 +122,8 @@ export const jobHandlers: HandlersOf<typeof routes.jobs> = {
     };
     const reply = await call.services.rpc.call(Job_GetJobVersions, args, call);
     if (!reply.Versions?.length) throw notFound(reply, 'job versions not found');
-    return json(reply, reply);
+    const large = reply.Versions.reduce((sum, job) => sum + jobBytes(job), 0) > largeHistoryBytes;
+    return { kind: 'json', value: reply, meta: reply, large };
   },
 
   actions: async (call) => {

@@ -3,6 +3,7 @@
 
 import type { AdmissionRule } from './rule.ts';
 import { clients } from './rules/clients.ts';
+import { dispatchFootprint, footprint } from './rules/footprint.ts';
 import { identity } from './rules/identity.ts';
 import { keptKind } from './rules/kept-kind.ts';
 import { multiregion } from './rules/multiregion.ts';
@@ -18,6 +19,8 @@ import { vault } from './rules/vault.ts';
 export const admissionRules: readonly AdmissionRule[] = [
   totalCount,
   specification,
+  footprint,
+  dispatchFootprint,
   keptKind,
   namespace,
   nodePool,

@@ -19,7 +19,7 @@ import {
   Job as JobSchema,
 } from '@serai/api';
 import { AppError } from '#base';
-import { diffJobs, namespaceIdToken, paginate, sortedPage, withChildren } from '#model';
+import { namespaceIdToken, paginate, sortedPage, withChildren } from '#model';
 import { jobKey, type StateSnapshot } from '#state';
 import type { CoreContext } from '../core/context.ts';
 import { type Args, type Endpoint, endpoint } from '../core/endpoint.ts';
@@ -27,6 +27,7 @@ import { namespaceOf, query, ReplyCache, totalOf } from '../core/query.ts';
 import { allocListStub } from '../lists/alloc-stub.ts';
 import { lastingJobStub } from '../lists/job-stubs.ts';
 import { jobKeyOf, jobOrders } from '../lists/orders.ts';
+import { checkHistorySize, VersionDiffs } from './version-diffs.ts';
 
 export function jobReadEndpoints(context: CoreContext): readonly Endpoint[] {
   return [...jobLists(context), ...single(context), ...children(context)];
@@ -87,6 +88,7 @@ export function listJobs(
 }
 
 function single(context: CoreContext): readonly Endpoint[] {
+  const diffs = new VersionDiffs();
   return [
     endpoint(Job_GetJob, (args, rpc) =>
       query(context, { args, rpc }, (snapshot, watch) => {
@@ -116,20 +118,23 @@ function single(context: CoreContext): readonly Endpoint[] {
         };
       }),
     ),
-    endpoint(Job_GetJobVersions, (args, rpc) =>
-      query(context, { args, rpc }, (snapshot, watch) => {
+    endpoint(Job_GetJobVersions, async (args, rpc) => {
+      const reply = await query(context, { args, rpc }, (snapshot, watch) => {
         const namespace = namespaceOf(args);
         watch.row('jobs', jobKey(namespace, args.JobID)).table('jobVersions');
         const versions = snapshot.jobVersions(namespace, args.JobID);
-        const diffs = args.Diffs ? versionDiffs(versions, base(versions, args)) : null;
         // An older version may have become stable, or (the job was purged) none be left.
         const index = Math.max(
           versions[0]?.ModifyIndex ?? snapshot.tableIndex('jobs'),
           snapshot.tableIndex('jobVersions'),
         );
-        return { index, value: { Versions: versions.length > 0 ? versions : null, Diffs: diffs } };
-      }),
-    ),
+        return { index, value: { Versions: versions.length > 0 ? versions : null } };
+      });
+      const versions = reply.Versions ?? [];
+      checkHistorySize(versions);
+      const Diffs = args.Diffs ? await diffs.compute(versions, base(versions, args), rpc.signal) : null;
+      return { ...reply, Diffs };
+    }),
     endpoint(Job_GetJobSubmission, (args, rpc) =>
       query(context, { args, rpc }, (snapshot, watch) => {
         watch.table('jobSubmissions');
@@ -154,16 +159,6 @@ function base(versions: readonly Job[], args: Args<typeof Job_GetJobVersions>): 
   if (found || versions.length === 0) return found;
   const what = tag === '' ? `version ${number}` : `version with the tag ${JSON.stringify(tag)}`;
   throw new AppError('not-found', `job ${JSON.stringify(args.JobID)} has no ${what}`);
-}
-
-function versionDiffs(versions: readonly Job[], to: Job | undefined): ReturnType<typeof diffJobs>[] {
-  if (to) return versions.map((job) => diffJobs(to, job, true));
-  const diffs: ReturnType<typeof diffJobs>[] = [];
-  for (const [i, job] of versions.entries()) {
-    const older = versions[i + 1];
-    if (older) diffs.push(diffJobs(older, job, true));
-  }
-  return diffs;
 }
 
 function children(context: CoreContext): readonly Endpoint[] {

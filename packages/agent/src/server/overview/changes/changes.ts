@@ -3,7 +3,7 @@
 // remember of their calls, which also know who it was.
 
 import type { Change, Job, JobDiff, RecentCall } from '@serai/api';
-import { diffJobs } from '#model';
+import { diffJobs, jobBytes } from '#model';
 import type { StateReader } from '#state';
 
 /** Changes that are shown. */
@@ -12,6 +12,8 @@ export const maxChanges = 300;
 const sameMomentMs = 5_000;
 /** Fields that a version is described by. */
 const maxFields = 3;
+/** Versions of more bytes are listed without their changed fields. */
+const describedBytes = 256 * 1024;
 
 export interface ChangesWanted {
   readonly sinceMs: number;
@@ -78,6 +80,7 @@ function versionText(state: StateReader, job: Job): string {
   if (job.Version === 0) return `${name}: new`;
   const before = state.jobVersion(job.Namespace, job.ID, job.Version - 1);
   if (!before || before.CreateIndex !== job.CreateIndex) return name;
+  if (Math.max(jobBytes(before), jobBytes(job)) > describedBytes) return name;
   const fields = changedFields(diffJobs(before, job));
   const more = fields.length > maxFields ? ` and ${fields.length - maxFields} more` : '';
   return fields.length === 0 ? name : `${name}: ${fields.slice(0, maxFields).join(', ')}${more}`;

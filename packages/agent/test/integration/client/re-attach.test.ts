@@ -3,7 +3,7 @@
 // exactly what happened in between.
 
 import assert from 'node:assert/strict';
-import { readdir, readFile, rm, writeFile } from 'node:fs/promises';
+import { readFile, readdir, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import type { Allocation } from '@serai/api';
@@ -128,8 +128,10 @@ test('a process that no note and no server leads to is ended, one with a corrupt
     pids.set(alloc.ID, Number(/^pid (\d+)$/m.exec(await untilLogged(agent.dir, alloc.ID))?.[1]));
   }
   await agent.kill();
-  await rm(join(agent.dir, 'client', 'allocs', `${lost.ID}.json`));
-  await writeFile(join(agent.dir, 'client', 'allocs', `${damaged.ID}.json`), 'garbage');
+  // Records that were not durable yet when the agent died would repair the damage.
+  const records = join(agent.dir, 'client', 'allocs');
+  for (const name of await readdir(records)) await rm(join(records, name));
+  await writeFile(join(records, `${damaged.ID}.json`), 'garbage');
   agent.forget(lost.ID);
   agent.reports.length = 0;
   await agent.start();

@@ -118,7 +118,8 @@ test('what can not be executed is explained', async (t) => {
     ['/no/such/program', /^command "\/no\/such\/program" was not found$/],
     [taskDir, /was not found$/],
     ['/etc/passwd', /is not executable: make it so with chmod \+x$/],
-    [file('plain', 'x', 0o644), /web\/plain" is not executable/],
+    // A file that the task brings is made executable, so it gets as far as exec.
+    [file('plain', 'x', 0o644), /not a program for this machine/],
     [
       file('no-interpreter', '#!/no/such/interpreter\n'),
       /the interpreter or loader it names does not exist$/,

@@ -11,6 +11,17 @@ export const maxTokenLength = 16_384;
 /** Clocks of one cluster may differ by this much. Seconds. */
 const leewaySeconds = 30;
 
+/** Maximum number of verified workload identity tokens remembered per key. The oldest is verified again on its next use. */
+const maxVerifiedTokens = 10_000;
+
+type Claims = Readonly<Record<string, unknown>>;
+
+/**
+ * Claims of the tokens whose signature a key has verified. Each blocking query of a task is authorized again after
+ * every change, and a signature check costs a hundred times as much as the rest.
+ */
+const verifiedTokens = new WeakMap<PublicSigningKey, Map<string, Claims>>();
+
 const encoded = (value: object): string => Buffer.from(JSON.stringify(value)).toString('base64url');
 
 export function signToken(claims: object, by: SigningKey): string {
@@ -46,16 +57,26 @@ export function verifyToken(token: string, rules: TokenRules): Verified {
 }
 
 /** Verifies a JWT's signature, audience and expiry. Returns its claims, or the reason for rejection as a string. */
-export function openToken(token: string, rules: TokenRules): Readonly<Record<string, unknown>> | string {
+export function openToken(token: string, rules: TokenRules): Claims | string {
   if (!looksLikeToken(token)) return 'it is no token';
-  const [head = '', body = '', signature = ''] = token.split('.');
-  const header = parsed(head);
-  const claims = parsed(body);
-  if (!header || !claims) return 'it is not readable';
+  const header = parsed(token.slice(0, token.indexOf('.')));
+  if (!header) return 'it is not readable';
   const keyId = header['kid'];
   const key = typeof keyId === 'string' ? rules.key(keyId) : undefined;
   if (!key) return 'its key is unknown';
   if (header['alg'] !== key.algorithm) return 'its algorithm is not that of its key';
+  const claims = signedClaims(token, key);
+  return typeof claims === 'string' ? claims : (wrongClaim(claims, rules) ?? claims);
+}
+
+/** Returns the claims if `key` signed the token, or else the reason for rejection. */
+function signedClaims(token: string, key: PublicSigningKey): Claims | string {
+  const verified = verifiedTokens.get(key) ?? new Map<string, Claims>();
+  const known = verified.get(token);
+  if (known) return known;
+  const [head = '', body = '', signature = ''] = token.split('.');
+  const claims = parsed(body);
+  if (!claims) return 'it is not readable';
   const genuine = verify(
     key.algorithm === 'RS256' ? 'sha256' : null,
     Buffer.from(`${head}.${body}`),
@@ -63,10 +84,12 @@ export function openToken(token: string, rules: TokenRules): Readonly<Record<str
     Buffer.from(signature, 'base64url'),
   );
   if (!genuine) return 'its signature is wrong';
-  return wrongClaim(claims, rules) ?? claims;
+  if (verified.size >= maxVerifiedTokens) verified.delete(verified.keys().next().value ?? '');
+  verifiedTokens.set(key, verified.set(token, claims));
+  return claims;
 }
 
-function wrongClaim(claims: Readonly<Record<string, unknown>>, rules: TokenRules): string | undefined {
+function wrongClaim(claims: Claims, rules: TokenRules): string | undefined {
   const nowSeconds = rules.nowMs / 1000;
   const { exp, nbf, aud } = claims;
   if (exp !== undefined && !(typeof exp === 'number' && exp + leewaySeconds > nowSeconds))

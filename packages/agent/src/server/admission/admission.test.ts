@@ -16,7 +16,7 @@ import {
   SchedulerConfiguration,
 } from '@serai/api';
 import { setSchedulerConfig, upsertNamespaces, upsertNodePools } from '#state';
-import { mockBatchJob, mockJob, mockTask, mockTaskGroup, TestCluster } from '#testing';
+import { mockBatchJob, mockJob, mockTask, mockTaskGroup, mockUpdate, TestCluster } from '#testing';
 import { admitSpecification, checkJob } from './admission.ts';
 import { checkEvalPriority, withServerFields } from './requests.ts';
 
@@ -208,4 +208,7 @@ test('a job that is only checked learns of the limit of its counts', async (t) =
   const { server } = await TestCluster.start(t, { options: { jobMaxCount: 1 } });
   const { errors } = await checkJob(server.context, mockJob({ TaskGroups: [mockTaskGroup({ Count: 2 })] }));
   assert.deepEqual(errors, ['total count was greater than configured job_max_count: 2 > 1']);
+  const group = mockTaskGroup({ Count: 1, Update: mockUpdate({ Canary: 2 ** 31 - 1 }) });
+  const canaries = await checkJob(server.context, mockJob({ TaskGroups: [group] }));
+  assert.match(canaries.errors.join(), /^total canary count was greater .* 2147483647 > 1$/);
 });

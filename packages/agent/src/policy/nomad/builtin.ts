@@ -20,13 +20,13 @@ const eachTask = (condition: string): string => `main = rule {
 export const builtinPolicies: Readonly<Record<string, BuiltinPolicy>> = {
   'no-privileged': {
     description: 'No container may have the rights of its machine',
-    text: `# privileged containers are as good as root on their machine; drivers take the text "true" as well
-${eachTask('string(task.config.privileged else false) not matches "(?i)^(true|t|1)$"')}`,
+    text: `# privileged containers are as good as root on their machine; drivers also take a string, which may be a variable
+${eachTask('string(task.config.privileged else false) matches "(?i)^(false|f|0|)$"')}`,
   },
   'image-digests': {
     description: 'Images are named by their digest, so that nobody can exchange them',
     text: `# name@sha256:… is one image for ever, a tag is not
-${eachTask('(task.config.image else "@sha256:") contains "@sha256:"')}`,
+${eachTask('task.config.image is not defined or task.config.image matches "@sha256:[0-9a-f]{64}$"')}`,
   },
   'image-registries': {
     description: 'Images come from the registries that are listed',
@@ -37,13 +37,19 @@ param registries default ["docker.io"]
 # a name without a registry is one of docker.io
 registry_of = func(image) {
   parts = strings.split(image, "/")
+  # a variable is only resolved on the node, and could name any registry
+  if parts[0] contains "\${" {
+    return "unknown"
+  }
   if length(parts) > 1 and (parts[0] matches "[.:]" or parts[0] is "localhost") {
     return parts[0]
   }
   return "docker.io"
 }
 
-${eachTask('task.config.image is not defined or registry_of(task.config.image) in registries')}`,
+# an image that is loaded from an archive comes from no registry
+${eachTask(`task.config.image is not defined or
+        (registry_of(task.config.image) in registries and (task.config.load else "") is "")`)}`,
   },
   'no-plain-secrets': {
     description: 'Secrets are not written into the env block of a job',

@@ -166,13 +166,26 @@ test('the policies that come with the program: what they refuse, and what not', 
   const digest = `web@sha256:${'0'.repeat(64)}`;
   const cases: Readonly<Record<string, readonly [refused: readonly Job[], fine: readonly Job[]]>> = {
     'no-privileged': [
-      [docker({ privileged: true }), docker({ privileged: 'true' })],
-      [docker({}), task({})],
+      [
+        docker({ privileged: true }),
+        docker({ privileged: 'true' }),
+        docker({ privileged: '${NOMAD_META_p}' }),
+      ],
+      [docker({}), docker({ privileged: false }), task({})],
     ],
-    'image-digests': [[image('web:1')], [image(digest), task({})]],
+    'image-digests': [
+      [image('web:1'), image('web${env["@sha256:"]}')],
+      [image(digest), task({})],
+    ],
     'image-registries': [
-      [image('ghcr.io/a/web:1'), image('localhost:5000/web')],
-      [image('web:1'), image('a/web'), task({})],
+      [
+        image('ghcr.io/a/web:1'),
+        image('localhost:5000/web'),
+        image('${NOMAD_META_i}'),
+        image('web:${NOMAD_META_i}'),
+        docker({ image: 'web:1', load: 'web.tar' }),
+      ],
+      [image('web:1'), image('a/web:${NOMAD_META_i}'), image('a/web'), task({})],
     ],
     'no-plain-secrets': [
       [task({ Env: { DB_PASSWORD: 'x' } }), task({ Env: { apiKey: 'x' } })],

@@ -9,10 +9,13 @@ import type { NeighbourAllocs } from './alloc-runner/alloc-hook.ts';
 import { AllocRunner } from './alloc-runner/alloc-runner.ts';
 import type { AllocRunnerDependencies, AllocRunnerOptions } from './alloc-runner/alloc-runner-options.ts';
 import type { AllocRecord } from './store/alloc-record.ts';
+import { checkAllocRoot } from './store/alloc-root.ts';
 import type { AllocStore } from './store/alloc-store.ts';
 import { allocUpdateOf } from './sync/alloc-update.ts';
 import type { AllocChanges } from './sync/alloc-watcher.ts';
 import type { ReadDisk } from './task/disk-reader.ts';
+
+type AllocsOptions = Omit<AllocRunnerOptions, 'alloc' | 'record'> & { readonly stateDir: string };
 
 export interface AllocsDependencies
   extends Omit<AllocRunnerDependencies, 'neighbours' | 'onUpdate' | 'store'> {
@@ -28,7 +31,7 @@ export interface AllocsDependencies
 }
 
 export class Allocs implements NeighbourAllocs {
-  readonly #options: Omit<AllocRunnerOptions, 'alloc' | 'record'>;
+  readonly #options: AllocsOptions;
   readonly #deps: AllocsDependencies;
   readonly #runners = new Map<string, AllocRunner>();
   /** being destroyed; still on disk */
@@ -39,7 +42,7 @@ export class Allocs implements NeighbourAllocs {
   readonly #diskTokens = new Map<string, string>();
   #stopped = false;
 
-  constructor(options: Omit<AllocRunnerOptions, 'alloc' | 'record'>, dependencies: AllocsDependencies) {
+  constructor(options: AllocsOptions, dependencies: AllocsDependencies) {
     this.#options = options;
     this.#deps = dependencies;
   }
@@ -61,6 +64,7 @@ export class Allocs implements NeighbourAllocs {
   /** Goes on with what ran before the client was restarted, and tells the servers how it stands. */
   async restore(): Promise<void> {
     const { records } = await this.#deps.store.load();
+    await checkAllocRoot(this.#options, records);
     for (const record of records) {
       const runner = this.#add(record.alloc, record);
       runner.start();

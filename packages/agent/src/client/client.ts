@@ -340,7 +340,7 @@ export class Client {
     const { networks } = this.#network;
     const node = (): Node => this.node;
     return new Allocs(
-      { region, allocDir, maxKillTimeoutMs, taskStateDir: this.#taskStateDir },
+      { region, allocDir, stateDir, maxKillTimeoutMs, taskStateDir: this.#taskStateDir },
       {
         clock,
         random,

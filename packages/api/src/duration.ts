@@ -28,7 +28,7 @@ export function parseDuration(text: string): number | undefined {
   if (!match) return undefined;
   const rest = match[2] ?? '';
   if (rest === '0') return 0;
-  const part = /(\d+\.?\d*|\.\d+)(ns|us|µs|μs|ms|s|m|h)/y;
+  const part = /(\d+(?:\.\d*)?|\.\d+)(ns|us|µs|μs|ms|s|m|h)/y;
   let total = 0;
   while (part.lastIndex < rest.length) {
     const piece = part.exec(rest);

@@ -34,5 +34,5 @@ function significant(text: string): string {
   return text
     .replace(/[eE].*$/, '')
     .replace(/[-.]/g, '')
-    .replace(/^0+|0+$/g, '');
+    .replace(/^0+|(?<!0)0+$/g, '');
 }

@@ -94,7 +94,7 @@ export function parseVersionConstraint(text: string, flavor: VersionFlavor): Ver
 }
 
 function parseTerm(text: string, flavor: VersionFlavor): Term {
-  const match = /^(=|!=|>=|<=|~>|>|<)?\s*(.*)$/.exec(text);
+  const match = /^(=|!=|>=|<=|~>|>|<)?\s*(.*)$/s.exec(text);
   const version = parseVersion(match?.[2] ?? '', flavor);
   const operator = (match?.[1] ?? '=') as Operator;
   if (!version)

@@ -59,7 +59,7 @@ export function findChecksum(list: string, fileName: string): KnownHash | undefi
     .filter((line) => line !== '' && !line.startsWith('#'));
   for (const line of lines) {
     const bsd = /^(\w+)\s*\((.+)\)\s*=\s*([0-9a-f]+)$/i.exec(line);
-    const gnu = /^([0-9a-f]+)\s+\*?(.+)$/i.exec(line);
+    const gnu = /^([0-9a-f]+)\s+\*?(.+)$/is.exec(line);
     const name = bsd?.[2] ?? gnu?.[2];
     if (name?.split('/').at(-1) !== fileName) continue;
     const found = bsd ? knownHash(bsd[3] ?? '', bsd[1]?.toLowerCase()) : knownHash(gnu?.[1] ?? '', undefined);

@@ -86,7 +86,9 @@ function repository(text: string): string {
 function splitFolder(address: string): [string, string] {
   const start = address.indexOf('://') + 3;
   const at = start < 3 ? -1 : address.indexOf('//', start);
-  return at < 0 ? [address, ''] : [address.slice(0, at), address.slice(at + 2).replace(/^\/+|\/+$/g, '')];
+  return at < 0
+    ? [address, '']
+    : [address.slice(0, at), address.slice(at + 2).replace(/^\/+|(?<!\/)\/+$/g, '')];
 }
 
 function splitOnce(text: string, by: string): [string, string] {

@@ -157,10 +157,10 @@ const units: Readonly<Record<string, number>> = {
 function parseGoDuration(value: string): bigint {
   const invalid = (): ArgumentError =>
     new ArgumentError(1, `${JSON.stringify(value.slice(0, 64))} is not a valid duration, e.g. 1h30m`);
-  const match = /^([+-]?)((?:(?:\d+\.?\d*|\.\d+)(?:ns|us|µs|μs|ms|s|m|h))+|0)$/.exec(value);
+  const match = /^([+-]?)((?:(?:\d+(?:\.\d*)?|\.\d+)(?:ns|us|µs|μs|ms|s|m|h))+|0)$/.exec(value);
   if (!match || value.length > 64) throw invalid();
   let total = 0;
-  for (const [, amount, unit] of (match[2] ?? '').matchAll(/(\d+\.?\d*|\.\d+)(ns|us|µs|μs|ms|s|m|h)/g)) {
+  for (const [, amount, unit] of (match[2] ?? '').matchAll(/(\d+(?:\.\d*)?|\.\d+)(ns|us|µs|μs|ms|s|m|h)/g)) {
     total += Number(amount) * (units[unit ?? ''] ?? 0);
   }
   if (total >= 2 ** 63) throw invalid();

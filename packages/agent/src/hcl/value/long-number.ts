@@ -154,7 +154,7 @@ function roundedOff(digits: bigint, count: number): bigint {
 /** No zeros at the end, so that equal numbers look alike. */
 function trimmed(value: LongNumber): LongNumber {
   if (value.digits === 0n) return new LongNumber(0n, 0);
-  const zeros = /0*$/.exec(String(value.digits))?.[0].length ?? 0;
+  const zeros = /(?<!0)0*$/.exec(String(value.digits))?.[0].length ?? 0;
   if (zeros === 0) return value;
   return new LongNumber(value.digits / 10n ** BigInt(zeros), value.exponent + zeros);
 }

@@ -15,7 +15,7 @@ import {
 
 export type HclNumber = number | LongNumber;
 
-const decimal = /^[+-]?(?:\d+\.?\d*|\.\d+)(?:[eE][+-]?\d+)?$/;
+const decimal = /^[+-]?(?:\d+(?:\.\d*)?|\.\d+)(?:[eE][+-]?\d+)?$/;
 
 /** Characters up to which a double always holds the digits. */
 const shortText = 15;

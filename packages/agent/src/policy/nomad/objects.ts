@@ -10,7 +10,7 @@ import { ListValue, type MapKey, MapValue, type Value } from '../value/value.ts'
 export function fieldName(name: string): string {
   return name
     .replace(/([a-z0-9])([A-Z])/g, '$1_$2')
-    .replace(/([A-Z]+)([A-Z][a-z])/g, '$1_$2')
+    .replace(/([A-Z])([A-Z][a-z])/g, '$1_$2')
     .toLowerCase();
 }
 

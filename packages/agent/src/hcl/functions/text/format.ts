@@ -190,7 +190,7 @@ function formatLong(verb: Verb, value: LongNumber): string {
     kind === 'f'
       ? fixedText(size, places ?? 6)
       : plain
-        ? fixedText(size, Math.max(0, (precision ?? 153) - exponent)).replace(/\.?0+$/, '')
+        ? fixedText(size, Math.max(0, (precision ?? 153) - exponent)).replace(/\.?(?<!0)0+$/, '')
         : exponentText(size, precision);
   return signOf(verb, value.digits < 0n) + (verb.verb === kind ? text : text.toUpperCase());
 }

@@ -9,7 +9,7 @@ import { countGraphemes, splitGraphemes } from './graphemes.ts';
 import { regexReplace } from './regex.ts';
 
 export const stringFunctions: readonly FunctionSpec[] = [
-  define('chomp', [text('str')], (args) => args.text(0).replace(/[\r\n]+$/, '')),
+  define('chomp', [text('str')], (args) => args.text(0).replace(/(?<![\r\n])[\r\n]+$/, '')),
   define('indent', [number('spaces'), text('str')], (args, { budget }) =>
     indent(args.number(0), args.text(1), budget),
   ),

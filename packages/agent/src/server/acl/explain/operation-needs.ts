@@ -15,7 +15,7 @@ export type Need =
   | undefined;
 
 const requirements = new Map(allRoutes.map((route) => [operationName(route.name), needsOf(route)]));
-const pattern = /^([a-z-]+\.[a-z-]+)(?:\s+(.*))?$/;
+const pattern = /^([a-z-]+\.[a-z-]+)(?:\s+(.*))?$/s;
 const named = /\b(node[ _]pool|namespace|variable)\s+(?:"([^"]*)"|(\S+))/g;
 
 /** What the text says that the operation is about. */
@@ -40,7 +40,7 @@ export function operationNeeds(
     of.set(kind.replace(' ', '_'), quoted ?? plain ?? '');
     return '';
   });
-  if (!/^\s*(on|of|\s)*$/.test(left))
+  if (!/^(?:on|of|\s)*$/.test(left))
     throw new AppError(
       'invalid',
       `${JSON.stringify(left.trim())} after ${operation} is no object of a policy`,

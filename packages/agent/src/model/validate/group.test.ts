@@ -98,6 +98,11 @@ test('reschedule policies', () => {
     { ReschedulePolicy: { ...limited, Attempts: 20, DelayFunction: 'fibonacci' } },
     'can only make 8 attempts',
   );
+  const endless = { ...limited, Attempts: 2 ** 31 - 1, Interval: 2_500_000 * hour, Delay: 5 * second };
+  check(
+    { ReschedulePolicy: { ...endless, MaxDelay: 5 * second, DelayFunction: 'exponential' } },
+    'can only make 1800000000 attempts',
+  );
   check({ ReschedulePolicy: { Attempts: 1 } }, 'System jobs should not have a reschedule policy', 'system');
   check({ ReschedulePolicy: { Attempts: 1 } }, 'System jobs should not have a reschedule policy', 'sysbatch');
 });

@@ -67,18 +67,25 @@ export function validateReschedule(errors: ErrorList, policy: ReschedulePolicy):
 
 /** The attempts with their growing delays have to fit into the interval. */
 function validateRescheduleFits(errors: ErrorList, policy: ReschedulePolicy): void {
-  if (policy.Interval < minRescheduleInterval) return;
+  if (policy.Interval < minRescheduleInterval || policy.Delay <= 0) return;
   let total = 0;
   let previous = 0;
   let delay = policy.Delay;
   let fits = 0;
+  let repeats = 0;
   while (fits < policy.Attempts && total + delay <= policy.Interval) {
+    // The same delay three times in a row no longer grows, so the remaining attempts need no loop.
+    if (repeats >= 2) {
+      fits += Math.floor((policy.Interval - total) / delay);
+      break;
+    }
     total += delay;
     fits += 1;
     const next = nextDelay(policy.DelayFunction, { previous, delay });
     previous = delay;
     delay =
       policy.MaxDelay > 0 && policy.DelayFunction !== 'constant' ? Math.min(next, policy.MaxDelay) : next;
+    repeats = delay === previous ? repeats + 1 : 0;
   }
   errors.addIf(
     fits < policy.Attempts,

@@ -121,6 +121,10 @@ async function takeOverAll(cluster: NomadCluster): Promise<void> {
     return pids.length === 11 ? pids : undefined;
   });
 
+  await eventually('our server has a leader', patienceMs, () =>
+    cluster.run('serai', ports.own, 'node', 'status').code === 0 ? true : undefined,
+  );
+
   await test('new servers take over, and no task notices', async () => {
     const addresses = [`-address=http://127.0.0.1:${ports.old}`, `-to=http://127.0.0.1:${ports.own}`];
     const { code, output } = cluster.run(

@@ -37,3 +37,8 @@ test('where any value may stand such a number is a text, elsewhere the nearest n
     /Name: cannot use number 175928847299117063 as string/,
   );
 });
+
+test('lone surrogates become U+FFFD in keys and values; pairs and escaped backslashes stay', () => {
+  const json = String.raw`{"k\uD800": ["a\ud800", "\udc00\ud83d\ude00", "\\ud800", "\\\ud800"]}`;
+  assert.deepEqual(parseExactJson(json), { 'k\ufffd': ['a\ufffd', '\ufffd😀', '\\ud800', '\\\ufffd'] });
+});

@@ -19,7 +19,18 @@ export class ExactNumber {
 /** Few texts hold that many digits in a row; only these are read the slower way. */
 const longDigits = /\d[\d.]{15}/;
 
-export function parseExactJson(text: string): unknown {
+/** Any escape sequence. A surrogate pair counts as one; the group holds a surrogate without its partner. */
+const escapeSequence = /\\(?:ud[89ab][0-9a-f]{2}\\ud[c-f][0-9a-f]{2}|(ud[89a-f][0-9a-f]{2})|.)/gi;
+
+/** Replaces lone surrogates with U+FFFD, as Go does. UTF-8 can't hold them, so a stored name would read back differently. */
+function withoutLoneSurrogates(json: string): string {
+  if (!/\\ud[89a-f]/i.test(json)) return json;
+  return json.replace(escapeSequence, (whole, lone?: string) => (lone === undefined ? whole : '\\ufffd'));
+}
+
+/** Parses JSON from a user. Long numbers become `ExactNumber`s, and every string is well-formed Unicode. */
+export function parseExactJson(json: string): unknown {
+  const text = withoutLoneSurrogates(json);
   return longDigits.test(text) ? JSON.parse(text, keepDigits) : JSON.parse(text);
 }
 

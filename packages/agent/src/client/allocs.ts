@@ -179,6 +179,12 @@ export class Allocs implements NeighbourAllocs {
     return this.#runners.has(allocId);
   }
 
+  /** Whether a task that is not dead holds a handle with this driver task ID. True before its recovery, too. */
+  isRecorded(allocId: string, taskId: string): boolean {
+    const tasks = [...(this.#runners.get(allocId)?.tasks.values() ?? [])];
+    return tasks.some(({ record }) => record.driverTask?.id === taskId && record.state.State !== 'dead');
+  }
+
   async untilTerminal(allocId: string, signal: AbortSignal): Promise<void> {
     await this.#runners.get(allocId)?.untilOver(signal);
   }

@@ -7,7 +7,7 @@ import { readdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { AppError } from '#base';
-import { ClientBench, fakeAlloc, fakeTask, restartPolicy } from '#testing';
+import { ClientBench, FakeDriver, fakeAlloc, fakeTask, restartPolicy } from '#testing';
 import { volumePeriodMs } from './volumes/host-volumes.ts';
 
 const second = 1_000_000_000;
@@ -37,6 +37,33 @@ test('an agent that ends leaves its tasks alone; the next one takes them over', 
   assert.equal(bench.tasks.of('web').stopped, undefined);
   bench.tasks.exit('web', 0, { signal: 0 });
   await bench.until(() => bench.events(alloc.ID, 'web').includes('Terminated'));
+});
+
+test('a driver that sweeps before recovery is told which tasks to keep', async (t) => {
+  const bench = await ClientBench.create(t);
+  const alloc = fakeAlloc([fakeTask('web')]);
+  bench.server.put(alloc);
+  await bench.untilStatus(alloc.ID, 'running');
+  const { id } = bench.tasks.of('web').request;
+  const swept = Promise.withResolvers<void>();
+  const { recover } = FakeDriver.prototype;
+  t.mock.method(
+    FakeDriver.prototype,
+    'recover',
+    async function (this: FakeDriver, ...args: Parameters<typeof recover>) {
+      await swept.promise;
+      return await recover.apply(this, args);
+    },
+  );
+  let kept: unknown;
+  t.mock.method(FakeDriver.prototype, 'sweep', async (...[, isRecorded]: Parameters<FakeDriver['sweep']>) => {
+    kept = [isRecorded?.(alloc.ID, id), isRecorded?.(alloc.ID, 'lost'), isRecorded?.('unknown', id)];
+    swept.resolve();
+    return 0;
+  });
+  await bench.restart();
+  await bench.until(() => kept !== undefined);
+  assert.deepEqual(kept, [true, false, false]);
 });
 
 test('what ended while no agent ran is known with its exit code', async (t) => {

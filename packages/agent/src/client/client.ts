@@ -392,13 +392,13 @@ export class Client {
     if (this.#swept) return;
     this.#swept = true;
     const isKnown = (allocId: string): boolean => allocs.isLocal(allocId);
+    const isRecorded = (allocId: string, taskId: string): boolean => allocs.isRecorded(allocId, taskId);
     this.#work.run('orphans', async () => {
       await this.#orphans.sweep(this.#taskStateDir, isKnown);
       await this.#network.networks?.sweep((allocId) => isKnown(allocId) && !allocs.get(allocId).isOver);
       const { drivers } = this.#deps;
-      await Promise.all(
-        drivers.names.filter(this.#driverAllowed).map((name) => drivers.get(name).sweep?.(isKnown)),
-      );
+      const names = drivers.names.filter(this.#driverAllowed);
+      await Promise.all(names.map((name) => drivers.get(name).sweep?.(isKnown, isRecorded)));
     });
   }
 

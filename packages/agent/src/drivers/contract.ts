@@ -269,7 +269,11 @@ export interface TaskDriver {
   /**
    * Called once the servers have said what belongs to this node: removes what this node has made before for others, and
    * may ask again as long as the agent runs. Returns how many tasks that were. Left out: the supervisor finds all that
-   * this driver starts.
+   * this driver starts. Recovery may still be under way: a task for which `isRecorded` is true must be kept, even if
+   * `recover` has not been called for it yet.
    */
-  sweep?(isKnown: (allocId: string) => boolean): Promise<number>;
+  sweep?(isKnown: (allocId: string) => boolean, isRecorded?: IsRecorded): Promise<number>;
 }
+
+/** Whether the client holds a handle for this driver task ID, so that the task runs or may still be recovered. */
+export type IsRecorded = (allocId: string, taskId: string) => boolean;

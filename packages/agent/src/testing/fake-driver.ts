@@ -139,6 +139,9 @@ export class FakeDriver implements TaskDriver {
     this.#known.add(taskId);
     return this.tasks.byId.get(taskId)?.exit === undefined;
   }
+  async sweep(..._view: Parameters<NonNullable<TaskDriver['sweep']>>): Promise<number> {
+    return 0;
+  }
   wait(taskId: string, signal: AbortSignal): Promise<ExitResult> {
     const task = this.#get(taskId);
     return new Promise((resolve, reject) => {

@@ -11,6 +11,7 @@ import type {
   DriverNetwork,
   ExecSession,
   ExitResult,
+  IsRecorded,
   StartContext,
   StartedTask,
   TaskDriver,
@@ -223,8 +224,8 @@ export class DockerDriver implements TaskDriver {
     this.#tasks.delete(taskId);
   }
 
-  async sweep(isKnown: (allocId: string) => boolean): Promise<number> {
-    return await this.#sweeper.start(isKnown);
+  async sweep(isKnown: (allocId: string) => boolean, isRecorded: IsRecorded = () => false): Promise<number> {
+    return await this.#sweeper.start({ isKnown, isRecorded });
   }
 
   async #launch(task: TaskStart, image: UsedImage): Promise<RunningTask> {

@@ -184,6 +184,7 @@ test('containers that are swept: of unknown allocations, and old ones that no ta
   const place = {
     isKnown: (id: string) => id === 'known',
     isOurs: (id: string) => id === 'ours',
+    isRecorded: (allocId: string, taskId: string) => allocId === 'known' && taskId === 'recovering',
     nowMs: 1_000_000,
     graceMs: 300_000,
     keepsEnded: false,
@@ -199,6 +200,7 @@ test('containers that are swept: of unknown allocations, and old ones that no ta
   assert.equal(isDangling(of('other'), place), true);
   assert.equal(isDangling(of('known'), place), false);
   assert.equal(isDangling(of('known', 'ours'), place), false);
+  assert.equal(isDangling(of('known', 'recovering'), place), false, 'old, but not recovered yet');
   assert.equal(isDangling(of('known', 'lost'), place), true);
   assert.equal(isDangling(of('known', 'lost', 900), place), false);
   assert.equal(isDangling(of('other', 'lost', 0, 'exited'), { ...place, keepsEnded: true }), false);

@@ -3,6 +3,7 @@
 // when the allocation ended while the agent was down.
 
 import { AppError, type Clock, type Logger } from '#base';
+import type { IsRecorded } from '../../contract.ts';
 import type { DockerPluginConfig } from '../config/plugin-config.ts';
 import type { EngineClient } from '../engine/engine-client.ts';
 import type { ContainerSummary } from '../engine/objects.ts';
@@ -19,8 +20,13 @@ export interface SweeperDependencies {
   readonly isOurs: (taskId: string) => boolean;
 }
 
-export interface SweepPlace {
+/** What the client knows, including tasks that the driver has not recovered yet. */
+interface ClientView {
   readonly isKnown: (allocId: string) => boolean;
+  readonly isRecorded: IsRecorded;
+}
+
+export interface SweepPlace extends ClientView {
   readonly isOurs: (taskId: string) => boolean;
   readonly nowMs: number;
   /** a container of a known allocation may just be in the making, in milliseconds */
@@ -36,7 +42,7 @@ export function isDangling({ Labels, State, Created }: ContainerSummary, place: 
   if (place.keepsEnded && State === 'exited') return false;
   if (!place.isKnown(allocId)) return true;
   // what holds a network lasts as long as its allocation
-  if (taskId === undefined || place.isOurs(taskId)) return false;
+  if (taskId === undefined || place.isOurs(taskId) || place.isRecorded(allocId, taskId)) return false;
   return place.nowMs - Created * 1000 > place.graceMs;
 }
 
@@ -51,16 +57,16 @@ export class Sweeper {
   }
 
   /** Now, and again in the period that the operator has set. Returns how many tasks it ended now. */
-  async start(isKnown: SweepPlace['isKnown']): Promise<number> {
+  async start(client: ClientView): Promise<number> {
     const { enabled, period } = this.#gc.dangling_containers;
     if (!enabled) return 0;
     this.#timer?.cancel();
-    const again = (): void => void this.#sweep(isKnown);
+    const again = (): void => void this.#sweep(client);
     if (period > 0) this.#timer = this.#deps.clock.every(period, again, { unref: true });
-    return await this.#sweep(isKnown);
+    return await this.#sweep(client);
   }
 
-  async #sweep(isKnown: SweepPlace['isKnown']): Promise<number> {
+  async #sweep(client: ClientView): Promise<number> {
     const { engine, containers, clock, log, nodeId, isOurs } = this.#deps;
     const { dry_run: isDry, creation_grace: graceMs } = this.#gc.dangling_containers;
     let tasks = 0;
@@ -70,7 +76,7 @@ export class Sweeper {
         what: 'listing the containers of this node',
         query: { all: true, filters },
       });
-      const place = { isKnown, isOurs, nowMs: clock.nowMs(), graceMs, keepsEnded: !this.#gc.container };
+      const place = { ...client, isOurs, nowMs: clock.nowMs(), graceMs, keepsEnded: !this.#gc.container };
       for (const container of all.filter((each) => isDangling(each, place))) {
         const of = { container: container.Names?.[0] ?? container.Id, dry_run: isDry };
         log.warn('removing a container that no task leads to', of);

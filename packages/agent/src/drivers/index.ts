@@ -22,6 +22,7 @@ export { adoptedContainer } from './docker/docker-handle.ts';
 export * from './driver-factory.ts';
 export * from './driver-registry.ts';
 export { ExecDriver, execDriver } from './exec/exec-driver.ts';
+export { defaultPidsLimit as defaultIsolatedPidsLimit } from './isolated/isolation-config.ts';
 export { JavaDriver, javaDriver } from './java/java-driver.ts';
 export * from './mock/mock-driver.ts';
 export * from './qemu/qemu-driver.ts';

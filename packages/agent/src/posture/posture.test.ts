@@ -211,6 +211,7 @@ const faults: Readonly<Record<string, Partial<ClusterFacts>>> = {
   'sandbox-host-namespaces': driverNode('exec', { 'host_namespaces.default': 'true' }),
   'qemu-sandbox': driverNode('qemu', { sandbox: 'false' }),
   'qemu-args': driverNode('qemu', { args_allowlist: '*' }),
+  'sandbox-defaults': agents({ ChangedSandboxSettings: ['docker pids_limit = -1'] }),
   'templates-confined': agents({ TemplatesEverywhere: true }),
   'template-functions': agents({ TemplateFunctions: true }),
   'artifacts-confined': agents({ ArtifactsUnconfined: true }),

@@ -62,6 +62,8 @@ export const AgentFacts = struct('AgentFacts', {
   TemplatesEverywhere: bool,
   TemplateFunctions: bool,
   ArtifactsUnconfined: bool,
+  /** Sandbox settings of the client that differ from their defaults: `docker pids_limit = -1`. */
+  ChangedSandboxSettings: list(str),
   /** vaults that are asked without TLS, or whose certificate nobody looks at */
   OpenVaults: list(str),
   /** servers have tokens of tasks made by a token of their own */

@@ -9,6 +9,7 @@ import { nameFilter } from '#client';
 import { boolField, parseDockerPlugin } from '#drivers';
 import type { AgentOptions } from '../options.ts';
 import type { PendingConfig } from '../reload/running-config.ts';
+import { changedSandboxSettings } from './sandbox-settings.ts';
 
 /** What tasks may have without anybody's saying so: the usual ones of containers. */
 const usualCapabilities = new Set(
@@ -88,6 +89,7 @@ export async function agentFacts(
     TemplateFunctions:
       client !== null && dangerousTemplateFunctions.some((name) => !client.templates.denied.includes(name)),
     ArtifactsUnconfined: client !== null && !options.artifacts.isolated,
+    ChangedSandboxSettings: changedSandboxSettings(options),
     OpenVaults: openVaults(options),
     VaultToken: server?.vaults?.some(({ way }) => way.kind === 'token') === true,
     Volumes: Object.entries(client?.hostVolumes ?? {}).map(([Name, { path, readOnly }]) => ({

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
-// Node settings that weaken the sandbox of exec, java and qemu tasks, read from the attributes that nodes publish.
+// Node settings that weaken the sandbox of tasks, read from node attributes and agent facts.
 
-import type { Check, Weakness } from '../check.ts';
+import { type Check, ofAgents, type Weakness } from '../check.ts';
 
 /** Looks at each driver of each node. `attribute` reads `driver.<driver>.<name>`. */
 function ofDrivers(
@@ -88,6 +88,20 @@ export const sandboxChecks: readonly Check[] = [
           fix: 'remove args_allowlist from plugin "qemu"',
           ...(attribute('sandbox') === 'true' ? {} : { severity: 'high' as const }),
         },
+    ),
+  },
+  {
+    id: 'sandbox-defaults',
+    severity: 'low',
+    title: 'Clients keep the default limits on what tasks reach and consume',
+    why: 'the threat model assumes the defaults; other values can expose host networks, files and resources to jobs',
+    // Node attributes cover few of these settings, and do not distinguish them from allow_privileged.
+    find: ofAgents(
+      ({ ChangedSandboxSettings }) => Boolean(ChangedSandboxSettings?.length),
+      ({ ChangedSandboxSettings }) => ({
+        what: `not the default: ${ChangedSandboxSettings?.join('; ')}`,
+        fix: "remove the settings that no job needs from the agent's configuration",
+      }),
     ),
   },
 ];

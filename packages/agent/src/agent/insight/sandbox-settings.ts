@@ -1,0 +1,38 @@
+// SPDX-License-Identifier: MPL-2.0
+// Client settings that widen what tasks may reach or consume, compared with their defaults.
+
+import { defaultIsolatedPidsLimit, intField, parseDockerPlugin, stringListField } from '#drivers';
+import type { AgentOptions } from '../options.ts';
+
+type Setting = readonly [name: string, value: unknown, fallback: unknown];
+
+const dockerKeys = [
+  'allow_host_network',
+  'allow_networks',
+  'allow_log_drivers',
+  'allow_sysctls',
+  'allow_memory_hard_limit',
+  'pids_limit',
+] as const;
+
+/** Returns the sandbox settings that differ from their defaults, each as `name = value`. */
+export function changedSandboxSettings({ client, drivers, artifacts }: AgentOptions): string[] {
+  if (!client) return [];
+  const docker = parseDockerPlugin(drivers.plugins['docker'] ?? {});
+  const dockerDefaults = parseDockerPlugin({});
+  const pidsLimit = intField({ min: 0, max: Number.MAX_SAFE_INTEGER, fallback: defaultIsolatedPidsLimit });
+  const settings: readonly Setting[] = [
+    ...dockerKeys.map((key): Setting => [`docker ${key}`, docker[key], dockerDefaults[key]]),
+    ...['exec', 'java'].map((name): Setting => {
+      const value = drivers.plugins[name]?.['pids_limit'] ?? defaultIsolatedPidsLimit;
+      return [`${name} pids_limit`, pidsLimit.read(value), defaultIsolatedPidsLimit];
+    }),
+    ['qemu image_paths', stringListField().read(drivers.plugins['qemu']?.['image_paths'] ?? []), []],
+    ['client disk_pressure.evict', client.options['disk_pressure.evict'] !== 'false', true],
+    ['artifact filesystem_isolation_extra_paths', artifacts.extraPaths, []],
+    ['client chroot_env', drivers.chroot, {}],
+  ];
+  return settings
+    .filter(([, value, fallback]) => JSON.stringify(value ?? fallback) !== JSON.stringify(fallback))
+    .map(([name, value]) => `${name} = ${JSON.stringify(value)}`);
+}

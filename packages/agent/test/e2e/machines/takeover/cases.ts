@@ -177,6 +177,8 @@ async function takeOverAll(cluster: NomadCluster): Promise<void> {
     assert.ok(existsSync(join(directory, 't/alloc/logs')), 'it has what its group shares');
     const beside = (): string =>
       cluster.run('serai', ports.own, 'alloc', 'exec', id, '/bin/id', '-un').output;
+    // The agent recovers its tasks while it registers.
+    await eventually('it is recovered', patienceMs, () => !beside().includes('is not running') || undefined);
     assert.match(beside(), /taken over from Nomad.+serai alloc restart"$/m);
     const restarted = cluster.run('serai', ports.own, 'alloc', 'restart', id);
     assert.equal(restarted.code, 0, restarted.output);

@@ -76,7 +76,7 @@ const jobFile = (id: string, script: string): string => `job "${id}" {
       unlimited = false
     }
     update {
-      min_healthy_time  = "100ms"
+      min_healthy_time  = "2s"
       progress_deadline = "0s"
     }
     task "t" {

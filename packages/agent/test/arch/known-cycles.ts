@@ -31,7 +31,7 @@ export const knownFileCycles: Cycles = [
 
 /** A part is a folder or a file directly below its module. */
 export const knownPartCycles: Cycles = [
-  ['agent/agent-tls.ts', 'agent/catalog', 'agent/insight', 'agent/options.ts', 'agent/reload'],
+  ['agent/agent-tls.ts', 'agent/catalog', 'agent/insight', 'agent/options.ts'],
   ['cli/command-table.ts', 'cli/commands', 'cli/completion', 'cli/consul'],
   ['cli/command.ts', 'cli/common-flags.ts', 'cli/connection', 'cli/exec', 'cli/output'],
   [

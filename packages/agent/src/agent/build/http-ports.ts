@@ -10,8 +10,8 @@ import {
   nomadApi,
 } from '#http';
 import { CatalogAuthenticator } from '../callers/catalog-authenticator.ts';
+import { MovableListener } from '../movable-listener.ts';
 import type { AgentOptions } from '../options.ts';
-import { MovableListener } from '../reload/movable-listener.ts';
 import type { AgentBase } from './agent-base.ts';
 
 export interface HttpPort {

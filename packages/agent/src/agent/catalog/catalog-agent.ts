@@ -19,8 +19,8 @@ import {
 } from '#catalog';
 import { runProgram } from '#network';
 import type { RpcCaller } from '#rpc';
+import { MovableListener } from '../movable-listener.ts';
 import type { AgentOptions } from '../options.ts';
-import { MovableListener } from '../reload/movable-listener.ts';
 import type { CatalogOptions } from './catalog-options.ts';
 
 /** As the user wrote it, or by the shell that he named. */

@@ -8,7 +8,7 @@ import type { Clock } from '#base';
 import { nameFilter } from '#client';
 import { boolField, parseDockerPlugin } from '#drivers';
 import type { AgentOptions } from '../options.ts';
-import type { PendingConfig } from '../reload/running-config.ts';
+import type { PendingConfig } from '../pending-config.ts';
 import { changedSandboxSettings } from './sandbox-settings.ts';
 
 /** What tasks may have without anybody's saying so: the usual ones of containers. */

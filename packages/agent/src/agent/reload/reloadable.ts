@@ -3,13 +3,7 @@
 
 import { type CompiledConfig, changedKeys } from '#config';
 import { reloadedPluginConfig } from '#drivers';
-
-export interface PendingChanges {
-  /** Changed keys that a reload applies. */
-  readonly reload: readonly string[];
-  /** Changed keys that only a restart applies. */
-  readonly restart: readonly string[];
-}
+import type { PendingChanges } from '../pending-config.ts';
 
 export function pendingChanges(running: CompiledConfig, next: CompiledConfig): PendingChanges {
   const reloaded = reloadedConfig(running, next);

@@ -4,8 +4,9 @@
 import type { AppError } from '#base';
 import type { CompiledConfig } from '#config';
 import type { AgentOptions } from '../options.ts';
+import type { PendingChanges, PendingConfig } from '../pending-config.ts';
 import { refusedDowngrades } from '../protections/directory-record.ts';
-import { type PendingChanges, pendingChanges, reloadedConfig } from './reloadable.ts';
+import { pendingChanges, reloadedConfig } from './reloadable.ts';
 
 export interface LoadedConfig {
   readonly config: CompiledConfig;
@@ -31,11 +32,6 @@ export interface ReloadPlan extends PendingChanges {
   readonly warnings: readonly string[];
   /** Marks `options` as running. */
   readonly commit: () => void;
-}
-
-export interface PendingConfig extends PendingChanges {
-  /** Protections that the files turn off without consent, so that a reload or a restart is refused. */
-  readonly refused: readonly string[];
 }
 
 export class RunningConfig {

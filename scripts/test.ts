@@ -123,9 +123,9 @@ const selected = phases
   .filter(({ name }) => options.phase?.includes(name) ?? true)
   .map((phase) => ({
     phase,
-    files: globSync([...phase.globs])
-      .filter((file) => paths.length === 0 || paths.some((path) => selects(path, file)))
-      .sort(),
+    files: [...new Set(phase.globs.flatMap((glob) => globSync(glob).sort()))].filter(
+      (file) => paths.length === 0 || paths.some((path) => selects(path, file)),
+    ),
   }))
   .filter(({ files }) => files.length > 0);
 const unmatched = paths.find((path) => !selected.some(({ files }) => files.some((f) => selects(path, f))));

@@ -6,6 +6,7 @@ import { matchesGlob, normalize } from 'node:path';
 /** A group of test files that run together. Phases run one after another. */
 export interface Phase {
   readonly name: string;
+  /** Files start in the order of these globs. Long ones come first, so that none runs alone at the end. */
   readonly globs: readonly string[];
   /** Number of test processes that run at once. */
   readonly concurrency: number;
@@ -44,14 +45,14 @@ export const phases: readonly Phase[] = [
   },
   {
     name: 'integration',
-    globs: [`${tests}/integration/**/*.test.ts`, `${tests}/sim/**/*.test.ts`],
+    globs: [`${tests}/sim/**/*.test.ts`, `${tests}/integration/**/*.test.ts`],
     concurrency: 2,
     filesPerProcess: 1,
     needsPrograms: true,
   },
   {
     name: 'end to end',
-    globs: [`${tests}/e2e/*.test.ts`],
+    globs: [`${tests}/e2e/web-ui.test.ts`, `${tests}/e2e/*.test.ts`],
     concurrency: 2,
     filesPerProcess: 1,
     needsPrograms: true,
@@ -59,7 +60,7 @@ export const phases: readonly Phase[] = [
   // Clusters in network namespaces. They mostly wait, so more of them run than there are cores.
   {
     name: 'several machines',
-    globs: [`${tests}/e2e/machines/*.test.ts`],
+    globs: [`${tests}/e2e/machines/{upgrade,year}.test.ts`, `${tests}/e2e/machines/*.test.ts`],
     concurrency: 3,
     filesPerProcess: 1,
     needsPrograms: true,

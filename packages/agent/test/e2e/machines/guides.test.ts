@@ -146,12 +146,10 @@ test('the guide with openssl, step by step', {
   const server = await guide.agent('server.hcl');
   const client = await guide.agent('client.hcl');
 
-  await t.test('names of the company are taken, and the log says the exact ones', () => {
-    assert.match(server.stdout, /not for \\"server\.global\.nomad\\" but for the domain nomad\.example\.com/);
-    assert.match(
-      client.stdout,
-      /not for \\"client\.global\.nomad\\".* but for the domain nomad\.example\.com/,
-    );
+  await t.test('names of the company are taken, and the log says the exact ones', async () => {
+    // The log follows the banner that `agent` waits for.
+    await server.until(/not for \\"server\.global\.nomad\\" but for the domain nomad\.example\.com/);
+    await client.until(/not for \\"client\.global\.nomad\\".* but for the domain nomad\.example\.com/);
   });
 
   await t.test('the client registers, and its HTTPS port answers with -tls-skip-verify', async () => {

@@ -14,6 +14,11 @@ interface Step {
 }
 
 const steps: readonly Step[] = [
+  {
+    name: 'all tests, with full repetition counts',
+    args: ['scripts/test.ts'],
+    env: { SERAI_TEST_FULL: '1' },
+  },
   { name: 'fuzz tests', args: ['scripts/fuzz.ts', '--requests', '300000'] },
   {
     name: 'packages on fresh machines',

@@ -1,23 +1,24 @@
 // SPDX-License-Identifier: MPL-2.0
 // `npm test`: bundle, types, lint, then every test. With arguments it runs only the tests that they select.
 
-import { spawnSync } from 'node:child_process';
-import { createWriteStream, globSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs';
+import { execFile } from 'node:child_process';
+import { createWriteStream, mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { dirname, join, relative, resolve } from 'node:path';
-import { PassThrough } from 'node:stream';
+import { PassThrough, Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { run } from 'node:test';
-import { lcov, spec } from 'node:test/reporters';
+import { lcov, spec, type TestEvent } from 'node:test/reporters';
 import { parseArgs } from 'node:util';
 import { coverageTable } from './test/coverage.ts';
-import { writeEntries } from './test/entries.ts';
-import { type Phase, phases, selects } from './test/phases.ts';
+import { writeEntry } from './test/entries.ts';
+import { batches, filesByPhase, type Phase, phaseNames, selects } from './test/phases.ts';
+import { type Job, runJobs } from './test/pool.ts';
 import { installPrograms } from './test-programs.ts';
 
 const usage = `Usage: npm test -- [options] [file | directory | glob]...
 
   --test-name-pattern REGEX  run only the tests whose names match
-  --phase NAME               run only this phase: ${phases.map(({ name }) => name).join(', ')}
+  --phase NAME               run only this phase: ${phaseNames.join(', ')}
   --coverage                 print line coverage per module and write .cache/coverage/PHASE.lcov
   --no-install               don't install missing system packages and peers (or SERAI_TEST_INSTALL=0)`;
 
@@ -25,6 +26,8 @@ const usage = `Usage: npm test -- [options] [file | directory | glob]...
 const testTimeoutMs = 600_000;
 /** Number of lines of a failure's message that are repeated at the end. */
 const maxRepeatedLines = 20;
+/** Number of jobs whose durations are listed at the end. */
+const maxListedDurations = 15;
 
 const root = dirname(import.meta.dirname);
 const { values: options, positionals } = parseArgs({
@@ -52,7 +55,7 @@ if (!options.coverage) process.env['NODE_COMPILE_CACHE'] ??= join(root, '.cache/
 const totals = { passed: 0, failed: 0, skipped: 0 };
 /** Failures are repeated at the end, which is all that many readers of a long log see. */
 const failures: string[] = [];
-const durations: string[] = [];
+const durations: { name: string; seconds: number }[] = [];
 
 function noteFailure(name: string, error: unknown): void {
   const text = error instanceof Error ? (error.stack ?? error.message) : String(error);
@@ -60,22 +63,28 @@ function noteFailure(name: string, error: unknown): void {
 }
 
 async function timed(name: string, work: () => Promise<void> | void): Promise<void> {
-  console.log(`\n# ${name}`);
   const start = performance.now();
   await work();
-  durations.push(`${name}: ${Math.round((performance.now() - start) / 1000)} s`);
+  durations.push({ name, seconds: Math.round((performance.now() - start) / 1000) });
 }
 
-function runScript(script: string): void {
-  const result = spawnSync(process.execPath, [script], { stdio: 'inherit' });
-  totals[result.status === 0 ? 'passed' : 'failed'] += 1;
-  if (result.status !== 0) noteFailure(script, `exited with ${result.signal ?? result.status}; see above`);
+function runScript(script: string): Promise<void> {
+  return new Promise((done) => {
+    execFile(process.execPath, [script], { maxBuffer: Number.POSITIVE_INFINITY }, (error, stdout, stderr) => {
+      console.log(`${error ? '✖' : '✔'} ${script}\n${stdout}${stderr}`.trimEnd());
+      totals[error ? 'failed' : 'passed'] += 1;
+      if (error) noteFailure(script, `exited with ${error.signal ?? error.code}\n${stdout}${stderr}`);
+      done();
+    });
+  });
 }
 
-async function runPhase(phase: Phase, entries: readonly string[]): Promise<void> {
+/** Starts a test process for each entry point and counts the results. */
+function startTests(entries: readonly string[]): AsyncIterable<TestEvent> {
   const events = run({
     files: entries,
-    concurrency: phase.concurrency,
+    concurrency: 2,
+    execArgv: ['--import', import.meta.resolve('./test/resolve.ts')],
     timeout: testTimeoutMs,
     ...(namePatterns && { testNamePatterns: namePatterns }),
     coverage: options.coverage,
@@ -92,24 +101,39 @@ async function runPhase(phase: Phase, entries: readonly string[]): Promise<void>
     totals.failed += 1;
     noteFailure(name, error.cause ?? error);
   });
-  const toSpec = new PassThrough({ objectMode: true });
-  const reports = [pipeline(toSpec, new spec(), process.stdout, { end: false })];
-  const toLcov = new PassThrough({ objectMode: true });
-  if (options.coverage) {
-    mkdirSync('.cache/coverage', { recursive: true });
-    const file = `.cache/coverage/${phase.name.replaceAll(' ', '-')}.lcov`;
-    reports.push(pipeline(toLcov, lcov(), createWriteStream(file)));
+  return events;
+}
+
+const report = new PassThrough({ objectMode: true });
+const reported = pipeline(report, new spec(), process.stdout, { end: false });
+
+/** Whether an event is a line of the summary that Node prints after each run. This script prints one for all runs. */
+const isSummary = (event: TestEvent): boolean =>
+  event.type === 'test:summary' ||
+  (event.type === 'test:diagnostic' &&
+    /^(tests|suites|pass|fail|cancelled|skipped|todo|duration_ms) [\d.]+$/.test(event.data.message));
+
+/** @param live report each test as it ends; otherwise all at the end, so that the output of jobs is not interleaved */
+async function runProcess(entry: string, live: boolean): Promise<void> {
+  const held: TestEvent[] = [];
+  for await (const event of startTests([entry])) {
+    if (isSummary(event)) continue;
+    if (live) report.write(event);
+    else held.push(event);
   }
-  for await (const event of events) {
-    if (event.type !== 'test:coverage') toSpec.write(event);
-    else {
-      toLcov.write(event);
+  for (const event of held) report.write(event);
+}
+
+/** Node merges coverage only within one run, so a phase is one run here. */
+async function runWithCoverage(phase: Phase, entries: readonly string[]): Promise<void> {
+  mkdirSync('.cache/coverage', { recursive: true });
+  for await (const event of startTests(entries)) {
+    if (event.type === 'test:coverage') {
+      const file = `.cache/coverage/${phase.name.replaceAll(' ', '-')}.lcov`;
+      await pipeline(Readable.from([event]), lcov(), createWriteStream(file));
       console.log(coverageTable(event.data.summary.files));
-    }
+    } else if (!isSummary(event)) report.write(event);
   }
-  toSpec.end();
-  toLcov.end();
-  await Promise.all(reports);
 }
 
 function fail(message: string): never {
@@ -117,15 +141,13 @@ function fail(message: string): never {
   process.exit(1);
 }
 
-const unknownPhase = options.phase?.find((name) => !phases.some((phase) => phase.name === name));
+const unknownPhase = options.phase?.find((name) => !phaseNames.includes(name));
 if (unknownPhase !== undefined) fail(`there is no phase "${unknownPhase}"`);
-const selected = phases
-  .filter(({ name }) => options.phase?.includes(name) ?? true)
-  .map((phase) => ({
+const selected = filesByPhase()
+  .filter(({ phase }) => options.phase?.includes(phase.name) ?? true)
+  .map(({ phase, files }) => ({
     phase,
-    files: [...new Set(phase.globs.flatMap((glob) => globSync(glob).sort()))].filter(
-      (file) => paths.length === 0 || paths.some((path) => selects(path, file)),
-    ),
+    files: files.filter((file) => paths.length === 0 || paths.some((path) => selects(path, file))),
   }))
   .filter(({ files }) => files.length > 0);
 const unmatched = paths.find((path) => !selected.some(({ files }) => files.some((f) => selects(path, f))));
@@ -135,21 +157,43 @@ const isWholeSuite = paths.length === 0 && !namePatterns && !options.phase;
 const needsPrograms = selected.some(({ phase }) => phase.needsPrograms);
 // End-to-end tests run the bundle, which must not be older than the sources.
 if (needsPrograms) await timed('bundle', () => runScript('scripts/bundle.mjs'));
-if (isWholeSuite) await timed('types, lint and format', () => runScript('scripts/check.ts'));
 if (needsPrograms && options.install) await timed('system packages and peers', () => installPrograms(root));
 
 const passedBefore = totals.passed;
 mkdirSync('.cache', { recursive: true });
 const entryDirectory = mkdtempSync(join(root, '.cache/test-entries-'));
-for (const { phase, files } of selected) {
-  const entries = writeEntries(files, phase.filesPerProcess, entryDirectory);
-  await timed(`${phase.name}, ${files.length} files`, () => runPhase(phase, entries));
+const processes = selected.flatMap(({ phase, files }) =>
+  batches(files, phase.filesPerProcess).map((batch) => ({
+    phase,
+    name: batch.length === 1 ? `${batch[0]}` : `${batch[0]} and ${batch.length - 1} more`,
+    entry: writeEntry(batch, entryDirectory),
+  })),
+);
+const jobs: Job[] = [];
+if (isWholeSuite)
+  jobs.push({
+    kind: 'compute',
+    run: () => timed('types, lint and format', () => runScript('scripts/check.ts')),
+  });
+if (options.coverage) {
+  for (const [phase, own] of Map.groupBy(processes, ({ phase }) => phase)) {
+    const entries = own.map(({ entry }) => entry);
+    await timed(phase.name, () => runWithCoverage(phase, entries));
+  }
+} else {
+  for (const { phase, name, entry } of processes)
+    jobs.push({ kind: phase.kind, run: () => timed(name, () => runProcess(entry, processes.length === 1)) });
 }
+await runJobs(jobs);
+report.end();
+await reported;
 rmSync(entryDirectory, { recursive: true });
 if (totals.passed === passedBefore && totals.failed + totals.skipped === 0)
   fail('no test has a matching name');
 
-console.log(`\n# durations\n${durations.join('\n')}`);
+console.log(`\n# longest jobs, of ${Math.round(process.uptime())} s in all`);
+for (const { name, seconds } of durations.sort((a, b) => b.seconds - a.seconds).slice(0, maxListedDurations))
+  console.log(`${name}: ${seconds} s`);
 if (failures.length > 0) console.log(`\n# what failed\n${failures.join('\n')}`);
 console.log(`\n${totals.passed} passed, ${totals.failed} failed, ${totals.skipped} skipped`);
 process.exit(totals.failed > 0 ? 1 : 0);

@@ -3,7 +3,6 @@
 
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
-import { batches } from './phases.ts';
 
 const textOf = (file: string): string => (existsSync(file) ? readFileSync(file, 'utf8') : '');
 
@@ -15,20 +14,18 @@ function hasProperties(file: string): boolean {
   return [file, ...imported].some((path) => textOf(path).includes("'fast-check'"));
 }
 
-/** Writes one entry point per process into `directory` and returns their paths. A file that needs none is its own. */
-export function writeEntries(files: readonly string[], filesPerProcess: number, directory: string): string[] {
+/** Writes the entry point of a process that runs `files` into `directory`, and returns its path. A file that needs none is its own. */
+export function writeEntry(files: readonly string[], directory: string): string {
   const sibling = (name: string): string => JSON.stringify(import.meta.resolve(`./${name}`));
-  return batches(files, filesPerProcess).map((batch) => {
-    const [first = ''] = batch;
-    const seeded = batch.some(hasProperties);
-    if (batch.length === 1 && !seeded) return resolve(first);
-    const entry = join(directory, `${first.replaceAll('/', '-')}.mjs`);
-    const lines = [
-      ...(seeded ? [`import ${sibling('seed.ts')};`] : []),
-      `import { runInThisProcess } from ${sibling('shared-process.ts')};`,
-      `await runInThisProcess(${JSON.stringify(batch)});`,
-    ];
-    writeFileSync(entry, lines.join('\n'));
-    return entry;
-  });
+  const [first = ''] = files;
+  const seeded = files.some(hasProperties);
+  if (files.length === 1 && !seeded) return resolve(first);
+  const entry = join(directory, `${first.replaceAll('/', '-')}.mjs`);
+  const lines = [
+    ...(seeded ? [`import ${sibling('seed.ts')};`] : []),
+    `import { runInThisProcess } from ${sibling('shared-process.ts')};`,
+    `await runInThisProcess(${JSON.stringify(files)});`,
+  ];
+  writeFileSync(entry, lines.join('\n'));
+  return entry;
 }

@@ -1,71 +1,94 @@
 // SPDX-License-Identifier: MPL-2.0
 // The phases of `npm test`, and which of their files a command line selects.
 
+import { globSync } from 'node:fs';
 import { matchesGlob, normalize } from 'node:path';
+import type { JobKind } from './pool.ts';
 
-/** A group of test files that run together. Phases run one after another. */
+/** A group of test files with similar needs. All phases share one pool of workers. */
 export interface Phase {
   readonly name: string;
   /** Files start in the order of these globs. Long ones come first, so that none runs alone at the end. */
   readonly globs: readonly string[];
-  /** Number of test processes that run at once. */
-  readonly concurrency: number;
-  /**
-   * Number of files that share one process. Loading the sources takes longer than most unit tests, so they share;
-   * suites that start agents or enter namespaces get a process per file.
-   */
+  readonly kind: JobKind;
+  /** Number of files that share one process. Loading the sources takes longer than most test files. */
   readonly filesPerProcess: number;
-  /** Whether the tests run system packages and peers, such as Docker or Vault. */
+  /** Whether the tests run the bundle, system packages or peers, such as Docker or Vault. */
   readonly needsPrograms: boolean;
 }
 
 const tests = 'packages/agent/test';
 
-export const phases: readonly Phase[] = [
+/** In the order in which they start. A file belongs to the first phase that lists it. */
+const phases: readonly Phase[] = [
   {
-    name: 'architecture',
-    globs: [`${tests}/arch/**/*.test.ts`],
-    concurrency: 2,
-    filesPerProcess: 6,
-    needsPrograms: false,
-  },
-  {
-    name: 'unit',
-    globs: ['packages/*/src/**/*.test.ts', `${tests}/golden/**/*.test.ts`],
-    concurrency: 2,
-    filesPerProcess: 40,
-    needsPrograms: false,
-  },
-  {
-    name: 'conformance and fuzz',
-    globs: [`${tests}/conformance/**/*.test.ts`, `${tests}/fuzz/**/*.test.ts`],
-    concurrency: 2,
-    filesPerProcess: 1,
-    needsPrograms: false,
-  },
-  {
-    name: 'integration',
-    globs: [`${tests}/sim/**/*.test.ts`, `${tests}/integration/**/*.test.ts`],
-    concurrency: 2,
+    name: 'several machines',
+    globs: [`${tests}/e2e/machines/{pages,upgrade,year}.test.ts`, `${tests}/e2e/machines/*.test.ts`],
+    kind: 'waiting',
     filesPerProcess: 1,
     needsPrograms: true,
   },
   {
     name: 'end to end',
-    globs: [`${tests}/e2e/web-ui.test.ts`, `${tests}/e2e/*.test.ts`],
-    concurrency: 2,
+    globs: [
+      `${tests}/e2e/web-ui.test.ts`,
+      `${tests}/conformance/{csi,drivers}/*.test.ts`,
+      `${tests}/integration/{docker,network}/*.test.ts`,
+      `${tests}/e2e/*.test.ts`,
+    ],
+    kind: 'waiting',
+    // Some of these files run themselves again inside namespaces, so they can't share a process.
     filesPerProcess: 1,
     needsPrograms: true,
   },
-  // Clusters in network namespaces. They mostly wait, so more of them run than there are cores.
   {
-    name: 'several machines',
-    globs: [`${tests}/e2e/machines/{upgrade,year}.test.ts`, `${tests}/e2e/machines/*.test.ts`],
-    concurrency: 3,
-    filesPerProcess: 1,
+    name: 'integration',
+    globs: [`${tests}/integration/{engine,client}/*.test.ts`, `${tests}/integration/**/*.test.ts`],
+    kind: 'waiting',
+    filesPerProcess: 5,
     needsPrograms: true,
+  },
+  {
+    name: 'architecture',
+    globs: [`${tests}/arch/**/*.test.ts`],
+    kind: 'compute',
+    filesPerProcess: 20,
+    needsPrograms: false,
+  },
+  {
+    name: 'unit',
+    globs: [`${tests}/golden/**/*.test.ts`, 'packages/*/src/**/*.test.ts'],
+    kind: 'compute',
+    filesPerProcess: 80,
+    needsPrograms: false,
+  },
+  {
+    name: 'simulation',
+    globs: [`${tests}/sim/**/*.test.ts`],
+    kind: 'compute',
+    filesPerProcess: 1,
+    needsPrograms: false,
+  },
+  {
+    name: 'conformance and fuzz',
+    globs: [`${tests}/conformance/**/*.test.ts`, `${tests}/fuzz/**/*.test.ts`],
+    kind: 'compute',
+    filesPerProcess: 10,
+    needsPrograms: false,
   },
 ];
+
+export const phaseNames: readonly string[] = phases.map(({ name }) => name);
+
+/** Returns every phase with its test files, relative to the working directory. */
+export function filesByPhase(): { phase: Phase; files: string[] }[] {
+  let taken = new Set<string>();
+  return phases.map((phase) => {
+    const files = new Set(phase.globs.flatMap((glob) => globSync(glob).sort())).difference(taken);
+    taken = taken.union(files);
+    return { phase, files: [...files] };
+  });
+}
 
 /** Whether a command-line argument (a file, a directory or a glob) selects a file. Both are relative to the repository. */
 export function selects(argument: string, file: string): boolean {

@@ -28,6 +28,7 @@ export * from './mock-node.ts';
 export * from './mock-service.ts';
 export * from './pki-server.ts';
 export * from './register-history.ts';
+export * from './repetitions.ts';
 export * from './scheduler-harness.ts';
 export * from './server-group.ts';
 export * from './shared-engines.ts';

@@ -39,7 +39,8 @@ export function oldProgram(version: keyof typeof releasedCommits): string {
     renameSync(fresh, kept);
   } catch (error) {
     rmSync(fresh, { recursive: true, force: true });
-    throw error;
+    // Another test process may have finished the same build first.
+    if (!existsSync(kept)) throw error;
   }
   return join(kept, 'serai');
 }

@@ -3,6 +3,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { repetitions } from '#testing';
 import { optionsFor, type SimOverrides } from './options.ts';
 import { report } from './report.ts';
 import { simulate } from './simulation.ts';
@@ -16,7 +17,8 @@ async function holds(seed: number, overrides: SimOverrides): Promise<void> {
   assert.equal(result.violations.length, 0, `seed ${seed}\n${report(options, result)}`);
 }
 
-for (let seed = 101; seed <= 120; seed++) {
+const lastSeed = 100 + repetitions({ quick: 4, full: 20 });
+for (let seed = 101; seed <= lastSeed; seed++) {
   // Each tenth has hundreds of clients: one is enough here.
   const overrides = seed === 110 ? { ...short, nodes: 30, jobs: 8 } : short;
   test(`seed ${seed} comes to rest with everything in its place`, () => holds(seed, overrides));

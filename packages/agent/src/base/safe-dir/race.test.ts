@@ -8,6 +8,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { Worker } from 'node:worker_threads';
 import { SafeDir } from '#base';
+import { repetitions } from '#testing';
 
 /** Swaps `<root>/d` between a directory and a link to outside, and `<root>/d/f` between a file and a link. */
 const racer = `
@@ -32,8 +33,8 @@ while (Atomics.load(flag, 0) === 0) {
 }
 `;
 
-/** Rounds of every call: some thousand system calls against as many swaps. */
-const rounds = 150;
+/** Rounds of every call; each makes dozens of system calls against as many swaps. */
+const rounds = repetitions({ quick: 30, full: 150 });
 
 test('a racing task never makes a call leave the root', async (t) => {
   const base = mkdtempSync(join(tmpdir(), 'serai-race-'));

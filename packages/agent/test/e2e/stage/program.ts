@@ -117,6 +117,10 @@ export async function runProgram(args: readonly string[], options: RunOptions): 
 /** Ends `eventually` at once: what is waited for can no longer happen. */
 export class Stop extends Error {}
 
+/** Bounds of the pause between two attempts of `eventually`, in milliseconds. */
+const minPauseMs = 50;
+const maxPauseMs = 1_000;
+
 /** Asks again until there is an answer. */
 export async function eventually<T>(
   what: string,
@@ -126,6 +130,7 @@ export async function eventually<T>(
   const deadline = performance.now() + timeoutMs;
   let last: unknown;
   while (performance.now() < deadline) {
+    const start = performance.now();
     try {
       const found = await look();
       if (found !== undefined) return found;
@@ -133,7 +138,8 @@ export async function eventually<T>(
       if (error instanceof Stop) throw error;
       last = error;
     }
-    await sleep(50);
+    // An attempt that starts the CLI is expensive: back to back, such attempts would keep a core busy.
+    await sleep(Math.min(maxPauseMs, Math.max(minPauseMs, 2 * (performance.now() - start))));
   }
   throw new Error(
     `not within ${timeoutMs} ms: ${what}${last instanceof Error ? `; last: ${last.message}` : ''}`,

@@ -5,11 +5,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { seededRandom } from '#base';
+import { repetitions } from '#testing';
 import { AgentUnderFuzz, type FuzzAnswer } from './endpoints/agent-under-fuzz.ts';
 import { type FuzzRequest, type KnownIds, nextRoute, requestFor } from './endpoints/request.ts';
 
 const seed = Number(process.env['SERAI_FUZZ_SEED'] ?? 42);
-const requests = Number(process.env['SERAI_FUZZ_REQUESTS'] ?? 10_000);
+const requests = Number(process.env['SERAI_FUZZ_REQUESTS'] ?? repetitions({ quick: 2_500, full: 10_000 }));
 /** Requests that are under way at the same time. */
 const lanes = 8;
 /** Known ids are looked up anew after so many requests. */

@@ -8,10 +8,10 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import type { Allocation } from '@serai/api';
 import { seededRandom } from '#base';
-import { mockAlloc, mockBatchJob, mockJob, mockTask, mockTaskGroup } from '#testing';
+import { mockAlloc, mockBatchJob, mockJob, mockTask, mockTaskGroup, repetitions } from '#testing';
 import { AgentUnderTest } from './agent-under-test.ts';
 
-const kills = 20;
+const kills = repetitions({ quick: 6, full: 20 });
 /** Longest time between two kills. */
 const maxLifeMs = 250;
 const second = 1_000_000_000;
@@ -66,7 +66,7 @@ function sleep(ms: number): Promise<void> {
   return new Promise((resolve) => setTimeout(resolve, ms));
 }
 
-test('tasks outlive twenty kills of the agent: same pid, right exit codes, no gap in the log', async (t) => {
+test(`tasks outlive ${kills} kills of the agent: same pid, right exit codes, no gap in the log`, async (t) => {
   const random = seededRandom('re-attach');
   const agent = await AgentUnderTest.create(t);
   await agent.start();

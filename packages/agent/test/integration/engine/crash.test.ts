@@ -11,9 +11,10 @@ import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { nullLogger, type Random, seededRandom } from '#base';
 import { EmbeddedEngine } from '#engine';
+import { repetitions } from '#testing';
 import { ExpectedRows } from '../../fixtures/engine/commit-plan.ts';
 
-const kills = 60;
+const kills = repetitions({ quick: 12, full: 60 });
 const maxAcknowledged = 150;
 const program = fileURLToPath(new URL('../../fixtures/engine/commit-loop.ts', import.meta.url));
 

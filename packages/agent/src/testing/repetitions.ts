@@ -1,0 +1,9 @@
+// SPDX-License-Identifier: MPL-2.0
+
+/**
+ * Returns how often a test repeats something (rounds, seeds, generated inputs): `quick` in `npm test`, and `full` with
+ * SERAI_TEST_FULL=1, which `npm run nightly` sets. `quick` must be enough to reach every branch of the test.
+ */
+export function repetitions(counts: { readonly quick: number; readonly full: number }): number {
+  return process.env['SERAI_TEST_FULL'] === '1' ? counts.full : counts.quick;
+}

@@ -2,7 +2,6 @@
 // The composition root: builds the server, the client and the HTTP API from the compiled configuration and runs them.
 // It may know the other modules, but must not contain their domain logic.
 
-export { type AdoptedTask, holdTasks } from '#supervisor';
 export { Agent } from './agent.ts';
 export { noTls, type TlsOptions } from './agent-tls.ts';
 export type { StartReason } from './build/build-agent.ts';

@@ -15,7 +15,7 @@ import type {
 } from '@serai/api';
 import type { Auditor } from '#audit';
 import type { Clock, Labels, Logger, Metrics, MetricsSnapshot } from '#base';
-import type { CatalogAgent } from '#catalog';
+import type { CatalogAgent } from '#consul';
 import type { PeerIdentity, TlsStore } from '#pki';
 import type { AgentInsight, RpcCaller } from '#rpc';
 import type { RateOptions } from './request/rates.ts';

@@ -20,7 +20,7 @@ import {
 } from '@serai/api';
 import { noAuditor } from '#audit';
 import { nullLogger, nullMetrics, systemClock, systemRandom } from '#base';
-import { allowAll, LocalCatalog } from '#catalog';
+import { allowAll, LocalCatalog } from '#consul';
 import { EmbeddedEngine } from '#engine';
 import { consulApi, HttpServer, openAuthenticator } from '#http';
 import { registerInCatalog } from '#state';

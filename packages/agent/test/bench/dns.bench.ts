@@ -7,10 +7,10 @@ import { readFileSync } from 'node:fs';
 import { text } from 'node:stream/consumers';
 import { fileURLToPath } from 'node:url';
 import { nullLogger, systemClock, systemRandom } from '#base';
-import { DnsServer, defaultDnsSettings } from '#catalog';
+import { DnsServer, defaultDnsSettings } from '#consul';
 import { freePorts } from '#testing';
-import { MemoryCatalog } from '../../src/catalog/dns/fixture.ts';
-import { encodeQuery } from '../../src/catalog/dns/wire/encode.ts';
+import { MemoryCatalog } from '../../src/consul/dns/fixture.ts';
+import { encodeQuery } from '../../src/consul/dns/wire/encode.ts';
 
 const seconds = 3;
 const addresses = ['10.0.0.1', '10.0.0.2', '10.0.0.3'];

@@ -2,7 +2,7 @@
 // What rules for jobs cost: 100 Sentinel policies, asked about a job of 100 tasks as its registration asks them.
 
 import { Job, make } from '@serai/api';
-import { Policy, submissionGlobals } from '#policy';
+import { Policy, submissionGlobals } from '#sentinel';
 import { mockTask, mockTaskGroup } from '#testing';
 
 const policyCount = 100;

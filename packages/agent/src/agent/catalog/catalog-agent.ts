@@ -16,7 +16,7 @@ import {
   type Rule,
   type RunProgram,
   rpcSource,
-} from '#catalog';
+} from '#consul';
 import { runProgram } from '#network';
 import type { RpcCaller } from '#rpc';
 import { MovableListener } from '../movable-listener.ts';

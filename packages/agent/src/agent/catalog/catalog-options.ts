@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: MPL-2.0
 // Converts the `catalog` block into options for the catalog's components.
 
+import { type CompiledConfig, isUnspecified, splitHostPort } from '#config';
 import {
   type ConfiguredTokens,
   type DnsServerOptions,
   type HttpAccessOptions,
   type Offers,
   offersOf,
-} from '#catalog';
-import { type CompiledConfig, isUnspecified, splitHostPort } from '#config';
+} from '#consul';
 import { dnsOptions } from './dns-options.ts';
 import { type Address, listeners, loopback } from './listeners.ts';
 

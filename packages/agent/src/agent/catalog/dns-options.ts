@@ -3,8 +3,8 @@
 
 import { parseDuration } from '@serai/api';
 import { AppError } from '#base';
-import type { DnsServerOptions, DnsSettings } from '#catalog';
 import type { CompiledConfig } from '#config';
+import type { DnsServerOptions, DnsSettings } from '#consul';
 import { listeners } from './listeners.ts';
 
 export function dnsOptions(config: CompiledConfig): DnsServerOptions {

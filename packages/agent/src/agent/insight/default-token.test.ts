@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { parseRules, privilegesOf } from '#catalog';
+import { parseRules, privilegesOf } from '#consul';
 import { aclCluster } from '#testing';
 import { defaultTokenPrivileges } from './default-token.ts';
 

@@ -3,7 +3,7 @@
 
 import { CatalogACL_Rights, make } from '@serai/api';
 import { AppError } from '#base';
-import { privilegesOf, type Rights } from '#catalog';
+import { privilegesOf, type Rights } from '#consul';
 import type { RpcCaller } from '#rpc';
 
 /** Asks a server for the token's writes and sensitive reads. An unknown token has none. */

@@ -3,7 +3,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { AppError, splitSafePath } from '#base';
+import { AppError } from '../errors.ts';
+import { splitSafePath } from './index.ts';
 
 test('slashes and dots that mean nothing are dropped', () => {
   assert.deepEqual(splitSafePath(''), []);

@@ -6,7 +6,8 @@ import { mkdirSync, mkdtempSync, readdirSync, rmSync, symlinkSync, writeFileSync
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { AppError, SafeDir } from '#base';
+import { AppError } from '../errors.ts';
+import { SafeDir } from './index.ts';
 
 function makeRoot(t: TestContext): { root: string; outside: string; dir: SafeDir } {
   const base = mkdtempSync(join(tmpdir(), 'serai-remove-'));

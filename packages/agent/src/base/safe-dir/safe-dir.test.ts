@@ -15,7 +15,8 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { AppError, type ErrorCode, SafeDir } from '#base';
+import { AppError, type ErrorCode } from '../errors.ts';
+import { SafeDir } from './index.ts';
 
 interface Fixture {
   readonly base: string;

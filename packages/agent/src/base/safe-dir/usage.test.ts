@@ -6,7 +6,7 @@ import { linkSync, mkdirSync, mkdtempSync, truncateSync, writeFileSync } from 'n
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { SafeDir } from '#base';
+import { SafeDir } from './index.ts';
 
 const megabyte = Buffer.alloc(1_000_000, 1);
 

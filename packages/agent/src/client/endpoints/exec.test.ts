@@ -5,9 +5,9 @@ import { userInfo } from 'node:os';
 import { type TestContext, test } from 'node:test';
 import { Allocations_Exec, make, type StreamErrWrapper, TaskAction } from '@serai/api';
 import { nullLogger } from '#base';
-import type { ClientOptions } from '#client';
 import { LocalCaller, type RpcStream } from '#rpc';
 import { ClientBench, type FakeExec, fakeAlloc, fakeTask } from '#testing';
+import type { ClientOptions } from '../options.ts';
 import { maxExecSessions } from './exec.ts';
 import { maxExecFrameBytes } from './exec-session.ts';
 

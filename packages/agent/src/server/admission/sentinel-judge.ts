@@ -3,7 +3,7 @@
 
 import type { Job, SentinelPolicy } from '@serai/api';
 import { AppError, type Slices } from '#base';
-import { nomadImport, Policy, type PolicyInput, reportLines, submissionGlobals } from '#policy';
+import { nomadImport, Policy, type PolicyInput, reportLines, submissionGlobals } from '#sentinel';
 import type { StateReader } from '#state';
 import type { Findings, Submitter } from './rule.ts';
 

@@ -16,10 +16,10 @@ import {
 } from '@serai/api';
 import { AppError } from '#base';
 import { frameError, type RpcStream } from '#rpc';
-import { noAcls } from '#server';
 import { deleteAclTokens, secretHash, type Tx, upsertAclTokens } from '#state';
 import { mockJob, TestCluster } from '#testing';
 import { pipe } from '../cluster/pipe.ts';
+import { noAcls } from '../core/options.ts';
 
 async function setUp(t: TestContext, more: Partial<ACLToken> = {}) {
   const cluster = await TestCluster.start(t, { options: { acl: { ...noAcls, enabled: true } } });

@@ -3,7 +3,7 @@
 
 import { Coordinate_List, Coordinate_Update, UserEvent_Fire, UserEvent_List } from '@serai/api';
 import { AppError } from '#base';
-import { allows, demand } from '#catalog';
+import { allows, demand } from '#consul';
 import { addUserEvent, catalogNodeKey, putCoordinate } from '#state';
 import { type Endpoint, endpoint } from '../core/endpoint.ts';
 import { query } from '../core/query.ts';

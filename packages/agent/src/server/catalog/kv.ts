@@ -3,7 +3,7 @@
 
 import { KVS_Apply, KVS_ListKeys, KVS_Read, type KvPair } from '@serai/api';
 import { AppError } from '#base';
-import { allows, demand } from '#catalog';
+import { allows, demand } from '#consul';
 import {
   checkAndDeleteKey,
   checkAndSetKey,

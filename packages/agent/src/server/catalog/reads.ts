@@ -10,7 +10,7 @@ import {
   type CatalogCheck,
   type CatalogNode,
 } from '@serai/api';
-import { type Authorizer, allows } from '#catalog';
+import { type Authorizer, allows } from '#consul';
 import { catalogNodeKey, type StateReader, serviceIndexOf, type WatchSet } from '#state';
 import { type Args, type Endpoint, endpoint } from '../core/endpoint.ts';
 import { query } from '../core/query.ts';

@@ -3,7 +3,7 @@
 // agents can take registrations with the tokens of their users.
 
 import type { Catalog_Register, CatalogNode } from '@serai/api';
-import { type Authorizer, demand } from '#catalog';
+import { type Authorizer, demand } from '#consul';
 import { equalObjects } from '#model';
 import { catalogKey, catalogNodeKey, type StateReader } from '#state';
 import type { Args } from '../core/endpoint.ts';

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Who calls, in Consul's terms.
 
-import type { Authorizer } from '#catalog';
+import type { Authorizer } from '#consul';
 import { type Endpoint, endpoint } from '../core/endpoint.ts';
 import type { CatalogContext } from './context.ts';
 

@@ -3,7 +3,7 @@
 
 import { type CatalogSession, parseDuration, Session_Apply, Session_List, Session_Renew } from '@serai/api';
 import { AppError } from '#base';
-import { allows, demand } from '#catalog';
+import { allows, demand } from '#consul';
 import { catalogNodeKey, createSession, endSession } from '#state';
 import { type Endpoint, endpoint } from '../core/endpoint.ts';
 import { query } from '../core/query.ts';

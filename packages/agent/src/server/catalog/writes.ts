@@ -3,7 +3,7 @@
 
 import { Catalog_Deregister, Catalog_Register, Txn_Apply, type TxnOp, type TxnResult } from '@serai/api';
 import { AppError } from '#base';
-import { type Authorizer, allows, demand, hasRight, type Right, refusal } from '#catalog';
+import { type Authorizer, allows, demand, hasRight, type Right, refusal } from '#consul';
 import {
   catalogKey,
   kept,

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // The state of the catalog's access control, for the posture checks.
 
-import { allows, privilegesOf } from '#catalog';
+import { allows, privilegesOf } from '#consul';
 import type { CatalogFacts } from '#posture';
 import {
   type CatalogTokenRow,

@@ -21,7 +21,7 @@ import {
   SentinelPolicy,
   VolumeRequest,
 } from '@serai/api';
-import { builtinPolicies } from '#policy';
+import { builtinPolicies } from '#sentinel';
 import { mockBatchJob, mockJob, mockTask, mockTaskGroup, TestCluster } from '#testing';
 
 const guide = `import "nomad"

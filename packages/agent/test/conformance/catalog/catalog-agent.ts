@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import type { TestContext } from 'node:test';
 import { Agent } from '#agent';
 import { Secret } from '#base';
-import { defaultDnsSettings } from '#catalog';
+import { defaultDnsSettings } from '#consul';
 import { freePorts } from '#testing';
 import { testAgentOptions, testServerOptions } from '../../../src/testing/agent-options.ts';
 

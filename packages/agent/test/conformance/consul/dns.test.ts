@@ -8,9 +8,9 @@ import { connect } from 'node:net';
 import { type TestContext, test } from 'node:test';
 import { promisify } from 'node:util';
 import { nullLogger, systemClock, systemRandom } from '#base';
-import { DnsServer, type DnsServerOptions, defaultDnsSettings } from '#catalog';
-import { MemoryCatalog, type OneInstance } from '../../../src/catalog/dns/fixture.ts';
-import { encodeQuery } from '../../../src/catalog/dns/wire/encode.ts';
+import { DnsServer, type DnsServerOptions, defaultDnsSettings } from '#consul';
+import { MemoryCatalog, type OneInstance } from '../../../src/consul/dns/fixture.ts';
+import { encodeQuery } from '../../../src/consul/dns/wire/encode.ts';
 
 const dig = '/usr/bin/dig';
 const skip = !existsSync(dig) && 'dig is not installed here';

@@ -4,10 +4,10 @@
 import assert from 'node:assert/strict';
 import fc from 'fast-check';
 import { nullLogger, seededRandom, systemClock } from '#base';
-import { defaultDnsSettings } from '#catalog';
-import { MemoryCatalog } from '../../../src/catalog/dns/fixture.ts';
-import { Responder } from '../../../src/catalog/dns/respond.ts';
-import { encodeQuery } from '../../../src/catalog/dns/wire/encode.ts';
+import { defaultDnsSettings } from '#consul';
+import { MemoryCatalog } from '../../../src/consul/dns/fixture.ts';
+import { Responder } from '../../../src/consul/dns/respond.ts';
+import { encodeQuery } from '../../../src/consul/dns/wire/encode.ts';
 
 const burst = fc.record({
   instances: fc.constantFrom(1, 100, 1_000),

@@ -3,7 +3,7 @@
 
 import assert from 'node:assert/strict';
 import fc from 'fast-check';
-import { maxPolicyOutput, Policy, reportLines } from '#policy';
+import { maxPolicyOutput, Policy, reportLines } from '#sentinel';
 
 const imports = [
   'base64',

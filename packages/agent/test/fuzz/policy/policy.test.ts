@@ -5,7 +5,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import { AppError } from '#base';
-import { fromJson, Policy } from '#policy';
+import { fromJson, Policy } from '#sentinel';
 
 const pieces = [
   ...[

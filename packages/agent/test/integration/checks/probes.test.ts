@@ -11,10 +11,10 @@ import { type TestContext, test } from 'node:test';
 import type { TLSSocket } from 'node:tls';
 import { make, type ServiceCheck } from '@serai/api';
 import { systemClock, systemRandom } from '#base';
-import { CheckDefinition } from '#catalog';
+import { CheckDefinition } from '#consul';
 import { mockCheck, TestCa, until } from '#testing';
-import { runCheck } from '../../../src/catalog/agent/check-runner.ts';
 import { probe } from '../../../src/client/checks/probe.ts';
+import { runCheck } from '../../../src/consul/agent/check-runner.ts';
 
 const second = 1_000_000_000;
 const { certificatePem: cert, keyPem: key } = await (await TestCa.create()).issue({ role: 'server' });

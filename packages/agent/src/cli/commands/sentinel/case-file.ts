@@ -4,7 +4,7 @@
 import { systemRandom } from '#base';
 import type { Value as HclValue } from '#hcl';
 import { Body, Diagnostics, isObject, LongNumber, parseHcl, Scope, schemaOf, standardFunctions } from '#hcl';
-import { fromJson, type Value } from '#policy';
+import { fromJson, type Value } from '#sentinel';
 
 export interface PolicyCase {
   /** path of a job file, as it was written */

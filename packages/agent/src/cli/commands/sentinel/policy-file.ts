@@ -2,7 +2,7 @@
 // Where the text of a policy comes from, and what is said of it before it goes anywhere.
 
 import { AppError } from '#base';
-import { builtinPolicies, nomadImport, Policy, tasksHint } from '#policy';
+import { builtinPolicies, nomadImport, Policy, tasksHint } from '#sentinel';
 import type { CommandContext } from '../../command.ts';
 import { readDocument } from '../../common-flags.ts';
 

@@ -16,7 +16,7 @@ import {
   showValue,
   submissionGlobals,
   type Value,
-} from '#policy';
+} from '#sentinel';
 import type { Command, CommandContext } from '../../command.ts';
 import { jobFileFlags, readDocument } from '../../common-flags.ts';
 import type { Flags } from '../../flags.ts';

@@ -44,7 +44,7 @@ Exits with 0 when it is allowed, with 2 when it is not.`,
     const [access = '', resource = '', name, ...rest] = args;
     if (resource === '' || rest.length > 0)
       throw new UsageError('Say what to do and with what, such as "write key traefik/acme"');
-    const { namedResources } = await import('#catalog');
+    const { namedResources } = await import('#consul');
     if (name === undefined && namedResources.some((each) => each === resource))
       throw new UsageError(`Say which ${resource}: "${access} ${resource} <name>"`);
     const query = { access, resource, name, accessor: await accessorOf(call) };

@@ -30,7 +30,7 @@ const placeFlags: FlagSpecs = {
 /** The rules, after saying what in them matches something else than it seems to. */
 async function rulesOf({ context, flags }: ConsulCall): Promise<string> {
   const rules = await given(context, flags.text('rules'));
-  const { parseRules } = await import('#catalog');
+  const { parseRules } = await import('#consul');
   try {
     for (const warning of parseRules(rules, 'rules').warnings) context.ui.warn(`==> WARNING: ${warning}`);
   } catch {

@@ -21,7 +21,7 @@ that is key_prefix "app" now. Everything else in the text stays as it is.`,
 
 /** @throws AppError `invalid` for what are no rules */
 export async function translate(text: string): Promise<string> {
-  const { namedResources, parseRules } = await import('#catalog');
+  const { namedResources, parseRules } = await import('#consul');
   const { Diagnostics, parseHcl } = await import('#hcl');
   parseRules(text, 'rules');
   const { body } = parseHcl({ name: 'rules', text }, { diagnostics: new Diagnostics(), dialect: 'hcl1' });

@@ -4,7 +4,6 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { offersOf } from '#catalog';
 import {
   type CompiledConfig,
   type ConsulConfig,
@@ -12,6 +11,7 @@ import {
   loadConsulConfig,
   systemNetwork,
 } from '#config';
+import { offersOf } from '#consul';
 import { testLeafTtlMs, warningText } from '../../cluster/known-agent.ts';
 import { downgradeFlag, runAgent } from '../../cluster/run-agent.ts';
 import { type Command, type CommandContext, UsageError } from '../../command.ts';

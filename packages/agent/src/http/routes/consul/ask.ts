@@ -10,7 +10,7 @@ import {
   type WriteRequest,
 } from '@serai/api';
 import { AppError, must } from '#base';
-import type { CatalogAgent } from '#catalog';
+import type { CatalogAgent } from '#consul';
 import type { Call } from '../../request/call.ts';
 import type { Outcome } from '../../response/outcome.ts';
 import { answerCache, type CacheWish, cacheWishOf } from './answer-cache.ts';

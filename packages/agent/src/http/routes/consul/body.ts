@@ -3,7 +3,7 @@
 
 import { any, decode, type Schema, type Static } from '@serai/api';
 import { AppError } from '#base';
-import { decodeStrict } from '#catalog';
+import { decodeStrict } from '#consul';
 import type { Call } from '../../request/call.ts';
 import { maxValueBytes } from './entry.ts';
 

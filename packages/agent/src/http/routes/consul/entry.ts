@@ -4,7 +4,7 @@
 
 import type { HttpMethod, Route } from '@serai/api';
 import { AppError } from '#base';
-import { demand, type Right, sensitiveRight } from '#catalog';
+import { demand, type Right, sensitiveRight } from '#consul';
 import type { Call, Entry } from '../../request/call.ts';
 import type { Outcome } from '../../response/outcome.ts';
 import { agentOf } from './ask.ts';

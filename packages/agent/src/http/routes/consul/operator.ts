@@ -22,7 +22,7 @@ import {
   uint,
 } from '@serai/api';
 import { AppError } from '#base';
-import { demand } from '#catalog';
+import { demand } from '#consul';
 import type { Call, Entry } from '../../request/call.ts';
 import type { Outcome } from '../../response/outcome.ts';
 import { operatorHandlers } from '../operator.ts';

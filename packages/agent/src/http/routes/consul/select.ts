@@ -3,7 +3,7 @@
 
 import { type CatalogNode, Coordinate_List, make, type Schema } from '@serai/api';
 import { AppError } from '#base';
-import { byDistance } from '#catalog';
+import { byDistance } from '#consul';
 import { compileFilter } from '#model';
 import type { Call } from '../../request/call.ts';
 import { agentOf, readArgs } from './ask.ts';

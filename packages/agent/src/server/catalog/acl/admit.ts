@@ -12,7 +12,7 @@ import {
 } from '@serai/api';
 import { parseNameTemplate } from '#acl';
 import { AppError } from '#base';
-import { parseRules } from '#catalog';
+import { parseRules } from '#consul';
 import { compileFilter } from '#model';
 import { catalogGrant, catalogGrantByName, type StateReader } from '#state';
 import { builtInPolicy, policyById, policyByName } from './built-in.ts';

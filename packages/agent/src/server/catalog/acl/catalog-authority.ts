@@ -14,7 +14,7 @@ import {
   parseRules,
   type Rights,
   serviceIdentity,
-} from '#catalog';
+} from '#consul';
 import type { Sealer } from '#secrets';
 import {
   type CatalogTokenRow,

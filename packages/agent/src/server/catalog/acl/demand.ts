@@ -2,7 +2,7 @@
 // Access control is itself guarded by the right `acl`.
 
 import { AppError } from '#base';
-import { demand, type Level } from '#catalog';
+import { demand, type Level } from '#consul';
 import type { CatalogAuthority } from './catalog-authority.ts';
 
 export interface RightsContext {

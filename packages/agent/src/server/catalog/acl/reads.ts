@@ -10,7 +10,7 @@ import {
   type RequestOf,
 } from '@serai/api';
 import { AppError } from '#base';
-import { allows, type Level, namedResources, type Resource, wholeResources } from '#catalog';
+import { allows, type Level, namedResources, type Resource, wholeResources } from '#consul';
 import {
   type CatalogTokenRow,
   catalogGrant,

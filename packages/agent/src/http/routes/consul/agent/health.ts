@@ -2,7 +2,7 @@
 // /v1/agent/health/…: the health of this agent's services, also reflected in the status code for load balancers.
 
 import type { CatalogService } from '@serai/api';
-import { allows, demand, type LocalCatalog, worstOf } from '#catalog';
+import { allows, demand, type LocalCatalog, worstOf } from '#consul';
 import type { Call, Entry } from '../../../request/call.ts';
 import type { Outcome } from '../../../response/outcome.ts';
 import { agentOf } from '../ask.ts';

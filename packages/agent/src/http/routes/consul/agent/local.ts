@@ -4,7 +4,7 @@
 import { createHash } from 'node:crypto';
 import { CatalogCheck, CatalogService, parseDuration, str, struct } from '@serai/api';
 import { AppError } from '#base';
-import { type Authorizer, allows, CheckDefinition, demand, type Level, ServiceDefinition } from '#catalog';
+import { type Authorizer, allows, CheckDefinition, demand, type Level, ServiceDefinition } from '#consul';
 import type { Call, Entry } from '../../../request/call.ts';
 import type { Outcome } from '../../../response/outcome.ts';
 import { agentOf, done, json, tokenOf } from '../ask.ts';

@@ -8,7 +8,7 @@ import {
   type CatalogNode,
 } from '@serai/api';
 import { AppError } from '#base';
-import { allows, demand } from '#catalog';
+import { allows, demand } from '#consul';
 import { logLevelOf } from '#rpc';
 import type { AgentPool } from '../../../doors.ts';
 import { metricsSummary } from '../../../metrics/json-summary.ts';

@@ -4,7 +4,7 @@
 import type { CatalogInstance, CatalogNode } from '@serai/api';
 import { AppError, parseIp, type Random } from '#base';
 import { hasReason } from '#rpc';
-import type { Answer, CatalogSource, ReadOptions } from '../source.ts';
+import type { Answer, CatalogSource, ReadOptions } from '../catalog/source.ts';
 import { type Lookup, lookupOf } from './lookup.ts';
 import {
   addressesOf,

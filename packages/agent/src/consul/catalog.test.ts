@@ -4,10 +4,10 @@ import { test } from 'node:test';
 import { Coordinate, make, PreparedQuery, str, struct } from '@serai/api';
 import fc from 'fast-check';
 import { AppError } from '#base';
-import { byDistance, distance } from './distance.ts';
-import { decodeStrict } from './input/decode.ts';
-import { ServiceDefinition } from './input/definitions.ts';
-import { checkTemplate, renderQuery } from './query-template.ts';
+import { byDistance, distance } from './catalog/distance.ts';
+import { decodeStrict } from './catalog/input/decode.ts';
+import { ServiceDefinition } from './catalog/input/definitions.ts';
+import { checkTemplate, renderQuery } from './catalog/query-template.ts';
 
 const bytes = (value: unknown): Buffer => Buffer.from(JSON.stringify(value));
 

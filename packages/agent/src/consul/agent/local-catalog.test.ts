@@ -9,7 +9,7 @@ import { type TestContext, test } from 'node:test';
 import { Catalog_Deregister, Catalog_Register, make } from '@serai/api';
 import { AppError, nullLogger, seededRandom } from '#base';
 import { advanceUntil, FakeRpc, VirtualClock } from '#testing';
-import { CheckDefinition, ServiceDefinition } from '../input/definitions.ts';
+import { CheckDefinition, ServiceDefinition } from '../catalog/input/definitions.ts';
 import { LocalCatalog, minReapAfterMs, reapMs } from './local-catalog.ts';
 
 const second = 1e9;

@@ -3,7 +3,7 @@
 // a busy machine's logs can look up thousands of addresses.
 
 import { type Clock, formatIp, parseIp } from '#base';
-import type { CatalogSource, ReadOptions } from '../source.ts';
+import type { CatalogSource, ReadOptions } from '../catalog/source.ts';
 
 /** Maximum age in milliseconds of the reverse DNS lookup table. An older table is rebuilt. */
 export const maxReverseAgeMs = 5_000;

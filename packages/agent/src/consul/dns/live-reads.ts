@@ -4,7 +4,7 @@
 
 import type { Clock, Logger } from '#base';
 import { TaskSet } from '#base';
-import type { Answer, CatalogSource, InstanceQuery, QueryCall, ReadOptions } from '../source.ts';
+import type { Answer, CatalogSource, InstanceQuery, QueryCall, ReadOptions } from '../catalog/source.ts';
 
 /** Reads of the same thing, each within `idleMs` of the one before, after which it is followed. */
 const hotReads = 8;

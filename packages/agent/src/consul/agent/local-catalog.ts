@@ -12,9 +12,9 @@ import {
   kindOf,
   namedChecks,
   serviceOf,
-} from '../input/check-rules.ts';
-import { CheckDefinition, type ServiceDefinition } from '../input/definitions.ts';
-import type { Offers } from '../input/offers.ts';
+} from '../catalog/input/check-rules.ts';
+import { CheckDefinition, type ServiceDefinition } from '../catalog/input/definitions.ts';
+import type { Offers } from '../catalog/input/offers.ts';
 import { type AgentIdentity, CatalogSync, type CatalogSyncDependencies } from './catalog-sync.ts';
 import { type RunnerDependencies, runCheck } from './check-runner.ts';
 import { LocalStore } from './local-store.ts';

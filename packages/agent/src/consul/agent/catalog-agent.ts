@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // The agent interface that the Consul-compatible HTTP API needs.
 
-import type { Authorizer } from '../rights/authorizer.ts';
+import type { Authorizer } from '../acl/authorizer.ts';
 import type { Asked } from './http-access.ts';
 import type { LocalCatalog } from './local-catalog.ts';
 

@@ -18,8 +18,8 @@ import {
   type SocketTarget,
   scriptOutcome,
 } from '#checks';
-import { argsOf, kindOf } from '../input/check-rules.ts';
-import type { CheckDefinition } from '../input/definitions.ts';
+import { argsOf, kindOf } from '../catalog/input/check-rules.ts';
+import type { CheckDefinition } from '../catalog/input/definitions.ts';
 
 /** Timeout of a network probe whose check sets none, in milliseconds. */
 const defaultTimeoutMs = 10_000;

@@ -2,7 +2,7 @@
 // Turns a DNS query packet into a response packet. Malformed input gets a short error or no response.
 
 import { type Clock, type Logger, type Random, RateLimiter, TurnBudget } from '#base';
-import type { CatalogSource } from '../source.ts';
+import type { CatalogSource } from '../catalog/source.ts';
 import { answerQuestion } from './answer.ts';
 import { emptyAnswer, encodeFitting, plainUdpBytes, type Way } from './fit.ts';
 import { LiveReads } from './live-reads.ts';

@@ -10,7 +10,7 @@ import {
   type PreparedQueryResult,
 } from '@serai/api';
 import { AppError } from '#base';
-import type { Answer, CatalogSource, InstanceQuery } from '../source.ts';
+import type { Answer, CatalogSource, InstanceQuery } from '../catalog/source.ts';
 
 export interface OneInstance {
   readonly node: string;

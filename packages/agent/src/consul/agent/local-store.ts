@@ -4,7 +4,7 @@
 
 import { readFile } from 'node:fs/promises';
 import { AppError, writeFileAtomic } from '#base';
-import type { CheckDefinition, ServiceDefinition } from '../input/definitions.ts';
+import type { CheckDefinition, ServiceDefinition } from '../catalog/input/definitions.ts';
 
 export interface StoredCheck {
   readonly definition: CheckDefinition;

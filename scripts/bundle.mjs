@@ -184,7 +184,7 @@ async function bundle(outdir) {
 
   const native = join(root, 'packages/agent/src/supervisor/native');
   if (existsSync(native)) await cp(native, join(outdir, 'native'), { recursive: true });
-  await cp(join(root, 'packages/agent/src/artifact/wall.sh'), join(outdir, 'wall.sh'));
+  await cp(join(root, 'packages/agent/src/artifact/sandbox.sh'), join(outdir, 'sandbox.sh'));
 
   const pages = await bundleUi(join(outdir, 'ui'));
   await writeParts(outdir, [

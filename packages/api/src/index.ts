@@ -38,7 +38,7 @@ export * from './objects/stats.ts';
 export * from './objects/tls-status.ts';
 export * from './objects/variable.ts';
 export * from './objects/volume.ts';
-export * from './rights/index.ts';
+export * from './permissions/index.ts';
 export * from './routes/index.ts';
 export * from './rpc/index.ts';
 export * from './schema.ts';

@@ -6,8 +6,8 @@ import type { Clock, MetricsRegistry, MetricsSnapshot } from '#base';
 import type { Client } from '#client';
 import type { AgentInfo, AgentPool } from '#http';
 import type { AgentInsight, ServersCaller } from '#rpc';
+import { RuntimeMetrics } from '#runtime';
 import { type Server, selfMember } from '#server';
-import { RuntimeMetrics } from './insight/runtime-metrics.ts';
 import type { AgentOptions } from './options.ts';
 import type { RunningConfig } from './reload/running-config.ts';
 

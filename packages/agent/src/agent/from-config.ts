@@ -7,6 +7,7 @@ import { hostname, tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { make, SchedulerConfiguration } from '@serai/api';
 import { AppError, type LogLevel, programFiles, type Random } from '#base';
+import { heldPaths, type TlsOptions, tlsRules } from '#certs';
 import { type CompiledConfig, splitHostPort } from '#config';
 import type { HttpOptions, RateOptions } from '#http';
 import type { YamuxLimits } from '#rpc';
@@ -16,14 +17,12 @@ import {
   type IntroductionOptions,
   type ServerOptions,
 } from '#server';
-import { type TlsOptions, tlsRules } from './agent-tls.ts';
 import { auditOptions } from './audit-trail.ts';
 import { catalogOptions } from './catalog/catalog-options.ts';
 import { artifactOptions } from './client-options/artifact-options.ts';
 import { clientOptions } from './client-options/client-options.ts';
 import { clientConsul } from './client-options/consul-options.ts';
 import { gossipSettings } from './gossip/settings.ts';
-import { heldPaths } from './holder/held-files.ts';
 import { keyringOptions } from './keyring/keyring-options.ts';
 import type { AgentOptions } from './options.ts';
 import { plainObject } from './plain-value.ts';

@@ -2,12 +2,11 @@
 // The composition root: builds the server, the client and the HTTP API from the compiled configuration and runs them.
 // It may know the other modules, but must not contain their domain logic.
 
+export { type AdoptedTask, holdTasks } from '#supervisor';
 export { Agent } from './agent.ts';
-export { noTls, type TlsOptions } from './agent-tls.ts';
 export type { StartReason } from './build/build-agent.ts';
 export { giveNodeId } from './data-directory.ts';
 export { agentOptions } from './from-config.ts';
-export { giveMemoryBackAtRest } from './insight/memory-at-rest.ts';
 export * from './options.ts';
 export type { PendingChanges } from './pending-config.ts';
 export { checkDirectories } from './protections/directory-record.ts';
@@ -22,11 +21,3 @@ export { managedOptions } from './state/state-engine.ts';
 export { type FoundTask, NomadClientTakeover } from './takeover/nomad-client.ts';
 export { type HeldTask, NomadReturn } from './takeover/return.ts';
 export { endLeftTasks } from './task-drivers.ts';
-export { vaultOf } from './vault/vault-environment.ts';
-export {
-  identitySetup,
-  type SetupStep,
-  tokenSetup,
-  unsafeVaultRoles,
-  type VaultSetup,
-} from './vault/vault-setup.ts';

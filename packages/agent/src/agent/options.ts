@@ -2,13 +2,13 @@
 // Everything an agent needs to know, in the terms of its parts. Made from the compiled configuration by from-config.ts.
 
 import type { LogLevel } from '#base';
+import type { TlsOptions } from '#certs';
 import type { ClientConsulOptions, ClientOptions } from '#client';
 import type { DriverRegistryOptions } from '#drivers';
 import type { EngineOptions } from '#engine';
 import type { HttpOptions } from '#http';
 import type { YamuxLimits } from '#rpc';
 import type { ServerOptions } from '#server';
-import type { TlsOptions } from './agent-tls.ts';
 import type { AuditOptions } from './audit-trail.ts';
 import type { CatalogOptions } from './catalog/catalog-options.ts';
 import type { ArtifactOptions } from './client-options/artifact-options.ts';

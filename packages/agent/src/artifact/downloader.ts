@@ -9,9 +9,9 @@ import { fileURLToPath } from 'node:url';
 import { AppError, type Clock, programFiles, type Random } from '#base';
 import type { Session, Supervisor } from '#supervisor';
 import type { FetchLimits, FetchOrder, FetchReport } from './protocol.ts';
+import { unwalled, type WallOptions, walled } from './sandbox.ts';
 import { parseSource } from './source/artifact-source.ts';
 import { shown } from './source/detect.ts';
-import { unwalled, type WallOptions, walled } from './wall.ts';
 
 export interface DownloaderOptions {
   /** the agent's own */

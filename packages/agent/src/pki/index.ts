@@ -3,10 +3,10 @@
 // Must not know about RPC, HTTP or the cluster state: other modules decide where things are stored and who may request
 // a certificate.
 
-export * from './authority/authority.ts';
-export * from './authority/certificate-request.ts';
-export * from './authority/renewal.ts';
-export * from './authority/signing.ts';
+export * from './ca/ca.ts';
+export * from './ca/certificate-request.ts';
+export * from './ca/renewal.ts';
+export * from './ca/signing.ts';
 export * from './files/certificates.ts';
 export * from './files/pem.ts';
 export * from './files/state-peer.ts';

@@ -6,8 +6,8 @@
 export * from './caller.ts';
 export * from './context.ts';
 export { deadline } from './deadline.ts';
-export * from './insight/agent-insight.ts';
-export { monitorFrames } from './insight/monitor-frames.ts';
+export * from './diagnostics/agent-diagnostics.ts';
+export { monitorFrames } from './diagnostics/monitor-frames.ts';
 export { defaultMessageLimits, defaultRpcPort, type MessageLimits, tlsSelector } from './limits.ts';
 export * from './local/local-caller.ts';
 export * from './node-connections.ts';

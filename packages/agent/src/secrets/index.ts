@@ -9,7 +9,6 @@ export * from './identity/token.ts';
 export * from './key-ring.ts';
 export * from './root-key.ts';
 export { dataKeyBytes } from './sealed-text.ts';
-export * from './vault/index.ts';
 export type * from './wrapping/key-wrapper.ts';
 export { type WrappingOptions, wrappingSource } from './wrapping/options.ts';
 export * from './wrapping/private-file.ts';

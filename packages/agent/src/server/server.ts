@@ -17,8 +17,8 @@ import {
 } from '#rpc';
 import type { Introduction } from '#secrets';
 import { StateStore, WriteLoop } from '#state';
-import { Authority } from './authz/authority.ts';
 import { type AgentRequest, authorize } from './authz/authorize.ts';
+import { Authority } from './authz/authorizer.ts';
 import { type Caller, nobody } from './authz/caller.ts';
 import { Holds } from './authz/holds.ts';
 import { Refusals } from './authz/refusals.ts';

@@ -2,7 +2,8 @@
 // Options of an agent for tests: server and client in one, every port free, everything below one directory.
 
 import { join } from 'node:path';
-import { type AgentOptions, noTls } from '#agent';
+import type { AgentOptions } from '#agent';
+import { noTls } from '#certs';
 import { clientDefaults } from '#client';
 import { defaultEvalBrokerOptions, noAcls, type ServerOptions } from '#server';
 import { testKeyring } from './memory-server.ts';

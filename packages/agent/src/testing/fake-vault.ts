@@ -3,7 +3,7 @@
 // test/conformance/vault.
 
 import { AppError, type Clock, Secret } from '#base';
-import type { VaultAnswer, VaultAuth, VaultCall, VaultCaller } from '#secrets';
+import type { VaultAnswer, VaultAuth, VaultCall, VaultCaller } from '#vault';
 
 interface FakeToken {
   readonly accessor: string;

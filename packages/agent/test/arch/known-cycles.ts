@@ -5,7 +5,6 @@ type Cycles = readonly (readonly string[])[];
 
 export const knownFileCycles: Cycles = [
   ['cli/command-table.ts', 'cli/consul/table.ts'],
-  ['cli/commands/import/compose/files.ts', 'cli/commands/import/compose/service.ts'],
   [
     'client/consul/build-consul.ts',
     'client/fingerprint/detectors/consul.ts',
@@ -19,6 +18,7 @@ export const knownFileCycles: Cycles = [
     'jobspec/decode/decoder.ts',
     'jobspec/decode/free-form.ts',
   ],
+  ['migrate/compose/files.ts', 'migrate/compose/service.ts'],
   [
     'model/validate/service/check.ts',
     'model/validate/service/connect.ts',
@@ -31,7 +31,7 @@ export const knownFileCycles: Cycles = [
 
 /** A part is a folder or a file directly below its module. */
 export const knownPartCycles: Cycles = [
-  ['agent/agent-tls.ts', 'agent/catalog', 'agent/insight', 'agent/options.ts'],
+  ['agent/catalog', 'agent/options.ts'],
   ['cli/command-table.ts', 'cli/commands', 'cli/completion', 'cli/consul'],
   ['cli/command.ts', 'cli/common-flags.ts', 'cli/connection', 'cli/exec', 'cli/output'],
   [

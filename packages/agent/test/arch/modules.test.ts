@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { dynamicOnly, moduleTable, processModules } from './module-table.ts';
+import { dynamicOnly, layers, moduleTable, processModules } from './module-table.ts';
 import { parseImports, resolveRelative, root, type Source, sources } from './sources.ts';
 
 /** Fewer would mean that the scan looked in the wrong place. */
@@ -64,6 +64,14 @@ test('modules import only what the table allows', () => {
     }
   }
   assert.deepEqual(wrong, []);
+});
+
+test('a module may import only modules that are listed before it', () => {
+  const order = Object.keys(moduleTable);
+  const upward = order.flatMap((name, position) =>
+    (moduleTable[name] ?? []).filter((to) => order.indexOf(to) >= position).map((to) => `${name} → ${to}`),
+  );
+  assert.deepEqual(upward, []);
 });
 
 test('another module is reached only through its index', () => {
@@ -144,6 +152,10 @@ test('ARCHITECTURE.md shows the same table', () => {
   for (const row of page.matchAll(/^\| `(\w+)` \|[^|]*\|([^|]*)\|$/gm)) {
     const names = [...(row[2] ?? '').matchAll(/`([^`]+)`/g)].map((m) => m[1] ?? '');
     shown.set(row[1] ?? '', names);
+  }
+  for (const [layer, modules] of Object.entries(layers)) {
+    const box = `<b>${layer}</b><br>${Object.keys(modules).join(' · ')}"`;
+    assert.ok(page.includes(box), `the diagram lacks ${box}`);
   }
   for (const [module, allowed] of Object.entries(moduleTable)) {
     assert.deepEqual(

@@ -38,7 +38,7 @@ test('the scan sees the web UI', () => assert.ok(product.length > 30, `scanned $
 
 /** Each layer may import those before it, and itself. */
 const layers: readonly (readonly string[])[] = [
-  ['texts'],
+  ['strings'],
   ['design'],
   ['live'],
   ['app'],
@@ -129,7 +129,7 @@ test('banned things stay out', () => {
   assert.deepEqual(wrong, []);
 });
 
-test('words stand in texts, and those that count know one from many', () => {
+test('UI strings are defined in strings/, and counts have a singular and a plural', () => {
   const elsewhere = product
     .filter(({ path }) => path.endsWith('.tsx') && !path.startsWith('pages/design/'))
     .flatMap(({ path, code }) =>
@@ -141,7 +141,7 @@ test('words stand in texts, and those that count know one from many', () => {
     );
   assert.deepEqual(elsewhere, []);
   const onlyMany = product
-    .filter(({ path }) => path.startsWith('texts/'))
+    .filter(({ path }) => path.startsWith('strings/'))
     .flatMap(({ path, code }) =>
       [...code.matchAll(/\$\{(?:count|all|total)(?:\.toLocaleString\([^)]*\))?\} [a-z ]*[a-z]s\b/g)].map(
         ([words]) => `${path}: ${words}`,

@@ -8,7 +8,7 @@ import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { Secret } from '#base';
-import { lookUpSelf } from '#secrets';
+import { lookUpSelf } from '#vault';
 import { peerProgram } from './stage/peers.ts';
 import { processesOf } from './stage/processes.ts';
 import { eventually, patienceMs, runProgram } from './stage/program.ts';

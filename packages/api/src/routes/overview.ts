@@ -7,7 +7,7 @@ import { NodeMap } from '../objects/fleet-map.ts';
 import { Impact } from '../objects/impact.ts';
 import { JobLaunchTimes, JobOverviewPage } from '../objects/job-overview.ts';
 import { GroupPlacement } from '../objects/placement.ts';
-import { allOf, anyOf } from '../rights/requirement.ts';
+import { allOf, anyOf } from '../permissions/requirement.ts';
 import { FileSystem_Logs } from '../rpc/file-system.ts';
 import {
   Job_LaunchTimes,

@@ -2,7 +2,7 @@
 // What a route declares about itself. A missing field does not compile: who may call it, how large its body may be and
 // how it is recorded are part of the declaration, not of a handler.
 
-import { anyOf, type Requirement } from '../rights/requirement.ts';
+import { anyOf, type Requirement } from '../permissions/requirement.ts';
 import type { RpcMethod, StreamMethod } from '../rpc/method.ts';
 import type { Input, Schema } from '../schema.ts';
 import type { QuerySpec } from './query.ts';

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { requirementText } from '../rights/requirement.ts';
+import { requirementText } from '../permissions/requirement.ts';
 import { zero } from '../schema.ts';
 import type { BodyOf, ParamsOf, QueryOf, ResponseOf } from './index.ts';
 import { needsOf } from './route.ts';

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // RPCs with which an agent has the servers authorize its callers, and RPCs that explain ACL decisions. Not in Nomad.
 
-import { open, readsShared } from '../rights/access.ts';
+import { open, readsShared } from '../permissions/access.ts';
 import { any, bool, int, list, ptr, type Static, str, struct, time } from '../schema.ts';
 import { method, queryMeta, queryOptions } from './method.ts';
 

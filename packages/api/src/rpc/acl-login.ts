@@ -8,7 +8,7 @@ import {
   ACLBindingRuleListStub,
   ACLToken,
 } from '../objects/acl.ts';
-import { managesAll, open, openWrites, readsShared } from '../rights/access.ts';
+import { managesAll, open, openWrites, readsShared } from '../permissions/access.ts';
 import { list, ptr, str, struct } from '../schema.ts';
 import {
   GenericRequest,

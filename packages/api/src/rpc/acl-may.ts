@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // ACL.May and ACL.Who: check many actions at once, such as all buttons of a page, and list who may perform an action.
 
-import { open, readsShared } from '../rights/access.ts';
+import { open, readsShared } from '../permissions/access.ts';
 import { bool, int, list, ptr, type Static, str, struct, time } from '../schema.ts';
 import { ACLExplanation } from './access.ts';
 import { method, queryMeta, queryOptions } from './method.ts';

@@ -4,7 +4,7 @@
 
 import { ACLAuthMethod, ACLBindingRule, ACLPolicy, ACLToken } from '../objects/acl.ts';
 import { Namespace } from '../objects/node.ts';
-import { open, reads, readsShared } from '../rights/access.ts';
+import { open, reads, readsShared } from '../permissions/access.ts';
 import { bytes, list, map, ptr, str, struct } from '../schema.ts';
 import { GenericRequest, method, queryMeta, queryOptions } from './method.ts';
 

@@ -2,7 +2,7 @@
 // Replicates ACLs from the authoritative region. Not in Nomad, whose servers need token secrets to recognize a token,
 // while Serai's need only their hashes.
 
-import { readsShared } from '../rights/access.ts';
+import { readsShared } from '../permissions/access.ts';
 import { str, struct } from '../schema.ts';
 import { GenericRequest, method, queryMeta } from './method.ts';
 

@@ -2,7 +2,7 @@
 // ACL.* RPCs for web UI sessions. Not in Nomad.
 
 import { UISession } from '../objects/acl-session.ts';
-import { readsShared, writes } from '../rights/access.ts';
+import { readsShared, writes } from '../permissions/access.ts';
 import { list, ptr, str, struct } from '../schema.ts';
 import { GenericRequest, GenericResponse, method, queryMeta, writeMeta, writeRequest } from './method.ts';
 

@@ -9,7 +9,15 @@ import {
   ACLTokenListStub,
   OneTimeToken,
 } from '../objects/acl.ts';
-import { manages, managesAll, open, openWrites, readsHeld, readsShared, writes } from '../rights/access.ts';
+import {
+  manages,
+  managesAll,
+  open,
+  openWrites,
+  readsHeld,
+  readsShared,
+  writes,
+} from '../permissions/access.ts';
 import { bool, list, map, opt, ptr, str, struct, uint } from '../schema.ts';
 import {
   GenericRequest,

@@ -2,7 +2,7 @@
 // AgentTls.*: certificates of one agent. A server passes the call on to the client, or to the server, that is meant.
 
 import { AgentTlsStatus } from '../objects/tls-status.ts';
-import { readsShared, toNode } from '../rights/access.ts';
+import { readsShared, toNode } from '../permissions/access.ts';
 import { ptr, str, struct } from '../schema.ts';
 import { method } from './method.ts';
 import { NodeSpecificRequest } from './node.ts';

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Agent.*: an agent's logs, profiles and host data.
 
-import { here, readsShared, writes } from '../rights/access.ts';
+import { here, readsShared, writes } from '../permissions/access.ts';
 import { bool, bytes, int, list, map, ptr, type Static, str, struct } from '../schema.ts';
 import { method, queryOptions, streamMethod } from './method.ts';
 import { StreamErrWrapper } from './stream-frames.ts';

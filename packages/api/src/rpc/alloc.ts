@@ -10,7 +10,7 @@ import {
   readsWithClients,
   writes,
   writesFromServers,
-} from '../rights/access.ts';
+} from '../permissions/access.ts';
 import { bool, list, map, ptr, type Static, str, struct } from '../schema.ts';
 import {
   GenericResponse,

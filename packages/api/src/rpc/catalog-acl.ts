@@ -10,7 +10,7 @@ import {
   CatalogRole,
   CatalogToken,
 } from '../objects/catalog-acl.ts';
-import { open, openWrites } from '../rights/access.ts';
+import { open, openWrites } from '../permissions/access.ts';
 import { any, bool, int, list, ptr, str, struct, time } from '../schema.ts';
 import { method, queryMeta, queryOptions, writeMeta, writeRequest } from './method.ts';
 

@@ -15,7 +15,7 @@ import {
   UserEvent,
 } from '../objects/catalog.ts';
 import { TxnError, TxnOp, TxnResult } from '../objects/catalog-txn.ts';
-import { open, openWrites } from '../rights/access.ts';
+import { open, openWrites } from '../permissions/access.ts';
 import { bool, int, list, map, ptr, str, struct } from '../schema.ts';
 import { GenericRequest, method, queryMeta, queryOptions, writeMeta, writeRequest } from './method.ts';
 

@@ -4,7 +4,7 @@
 
 import { CheckQueryResults } from '../objects/service.ts';
 import { AllocResourceUsage, HostStats } from '../objects/stats.ts';
-import { onNode, readsObject, readsShared, toNode, writes } from '../rights/access.ts';
+import { onNode, readsObject, readsShared, toNode, writes } from '../permissions/access.ts';
 import { bool, list, ptr, str, struct } from '../schema.ts';
 import { AllocSpecificRequest } from './alloc.ts';
 import { GenericResponse, method, queryMeta, queryOptions, streamMethod } from './method.ts';

@@ -10,7 +10,7 @@ import {
   CSIVolumeExternalStub,
 } from '../objects/csi-volume.ts';
 import { CSIMountOptions } from '../objects/job.ts';
-import { onNode, toNode, writesBetweenServers } from '../rights/access.ts';
+import { onNode, toNode, writesBetweenServers } from '../permissions/access.ts';
 import { bool, int, list, map, ptr, type Schema, str, struct } from '../schema.ts';
 import { CSIVolumeClaim } from './csi-volume.ts';
 import { method, queryOptions } from './method.ts';

@@ -3,8 +3,16 @@
 
 import { CSIPlugin, CSIPluginListStub } from '../objects/csi-plugin.ts';
 import { CSISnapshot, CSIVolListStub, CSIVolume, CSIVolumeExternalStub } from '../objects/csi-volume.ts';
-import { clientOnly, lists, reads, readsShared, readsWithClients, toNode, writes } from '../rights/access.ts';
-import { allOf, anyOf } from '../rights/requirement.ts';
+import {
+  clientOnly,
+  lists,
+  reads,
+  readsShared,
+  readsWithClients,
+  toNode,
+  writes,
+} from '../permissions/access.ts';
+import { allOf, anyOf } from '../permissions/requirement.ts';
 import { bool, int, list, map, ptr, str, struct } from '../schema.ts';
 import { GenericRequest, GenericResponse, method, queryMeta, queryOptions, writeRequest } from './method.ts';
 

@@ -2,7 +2,7 @@
 // Deployment.*: progress of rolling updates.
 
 import { Deployment } from '../objects/deployment.ts';
-import { lists, readsObject, writes } from '../rights/access.ts';
+import { lists, readsObject, writes } from '../permissions/access.ts';
 import { bool, list, ptr, type Static, str, struct, uint } from '../schema.ts';
 import { AllocListResponse } from './alloc.ts';
 import { GenericRequest, method, queryMeta, queryOptions, writeMeta, writeRequest } from './method.ts';

@@ -3,7 +3,7 @@
 
 import { AllocListStub } from '../objects/allocation.ts';
 import { Evaluation } from '../objects/evaluation.ts';
-import { lists, manages, readsObject } from '../rights/access.ts';
+import { lists, manages, readsObject } from '../permissions/access.ts';
 import { bool, int, list, ptr, str, struct } from '../schema.ts';
 import {
   GenericRequest,

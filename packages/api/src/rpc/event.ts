@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
 // Event.*: what changes in the state, as it changes.
 
-import { readsObject } from '../rights/access.ts';
-import { anyOf } from '../rights/requirement.ts';
+import { readsObject } from '../permissions/access.ts';
+import { anyOf } from '../permissions/requirement.ts';
 import { int, list, map, ptr, type Static, str, struct } from '../schema.ts';
 import { queryOptions, rawBytes, streamMethod } from './method.ts';
 import { RpcErrorFrame } from './stream-frames.ts';

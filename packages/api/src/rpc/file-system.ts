@@ -2,8 +2,8 @@
 // FileSystem.*: files and logs of an allocation. Server and client serve them under the same name.
 
 import { AllocFileInfo } from '../objects/stats.ts';
-import { readsObject, readsWithClients, toNode } from '../rights/access.ts';
-import { anyOf } from '../rights/requirement.ts';
+import { readsObject, readsWithClients, toNode } from '../permissions/access.ts';
+import { anyOf } from '../permissions/requirement.ts';
 import { bool, int, list, ptr, str, struct } from '../schema.ts';
 import { method, queryMeta, queryOptions, streamMethod } from './method.ts';
 import { StreamErrWrapper } from './stream-frames.ts';

@@ -2,8 +2,8 @@
 // HostVolume.*: dynamic host volumes. ClientHostVolume.*: the operations that the node performs for them.
 
 import { HostVolume, HostVolumeStub, TaskGroupHostVolumeClaim } from '../objects/volume.ts';
-import { lists, reads, toNode, writes, writesBetweenServers } from '../rights/access.ts';
-import { anyOf } from '../rights/requirement.ts';
+import { lists, reads, toNode, writes, writesBetweenServers } from '../permissions/access.ts';
+import { anyOf } from '../permissions/requirement.ts';
 import { bool, int, list, map, ptr, str, struct } from '../schema.ts';
 import { GenericResponse, method, queryMeta, queryOptions, writeRequest } from './method.ts';
 

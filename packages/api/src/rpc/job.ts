@@ -6,8 +6,8 @@ import { Deployment } from '../objects/deployment.ts';
 import { JobDiff, JobPlanResult } from '../objects/diff.ts';
 import { Evaluation } from '../objects/evaluation.ts';
 import { Job, JobAction, JobListStub, JobSubmission, JobSummary, JobVersionTag } from '../objects/job.ts';
-import { lists, reads, writes, writesFromServers } from '../rights/access.ts';
-import { allOf } from '../rights/requirement.ts';
+import { lists, reads, writes, writesFromServers } from '../permissions/access.ts';
+import { allOf } from '../permissions/requirement.ts';
 import { bool, bytes, int, list, map, ptr, type Static, str, struct, uint } from '../schema.ts';
 import { DeploymentListResponse } from './deployment.ts';
 import {

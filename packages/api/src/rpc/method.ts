@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // How an RPC method is declared, and the fields that nearly all requests and replies share.
 
-import type { Access } from '../rights/access.ts';
+import type { Access } from '../permissions/access.ts';
 import { bool, duration, int, opt, type Schema, type Static, str, struct, uint } from '../schema.ts';
 
 /**

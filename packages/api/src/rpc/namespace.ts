@@ -2,8 +2,8 @@
 // Namespace.* and NodePool.*: RPCs for namespaces and node pools.
 
 import { Namespace, NodePool } from '../objects/node.ts';
-import { lists, managesAll, reads, readsShared, readsWithClients, writes } from '../rights/access.ts';
-import { allOf } from '../rights/requirement.ts';
+import { lists, managesAll, reads, readsShared, readsWithClients, writes } from '../permissions/access.ts';
+import { allOf } from '../permissions/requirement.ts';
 import { list, ptr, str, struct } from '../schema.ts';
 import { JobListResponse, JobStubFields } from './job.ts';
 import { GenericRequest, GenericResponse, method, queryMeta, queryOptions, writeRequest } from './method.ts';

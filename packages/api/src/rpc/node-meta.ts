@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // NodeMeta.*: metadata of a node that is set while it runs. A server passes the calls on to the client.
 
-import { readsShared, toNode, writes } from '../rights/access.ts';
+import { readsShared, toNode, writes } from '../permissions/access.ts';
 import { map, ptr, str, struct } from '../schema.ts';
 import { method, queryOptions } from './method.ts';
 import { NodeSpecificRequest } from './node.ts';

@@ -14,7 +14,7 @@ import {
   readsWithClients,
   repeatable,
   writes,
-} from '../rights/access.ts';
+} from '../permissions/access.ts';
 import { bool, duration, int, list, map, opt, ptr, type Static, str, struct, uint } from '../schema.ts';
 import {
   GenericResponse,

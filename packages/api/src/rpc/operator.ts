@@ -4,7 +4,7 @@
 import { AutopilotConfig, OperatorHealthReply } from '../objects/autopilot.ts';
 import { ImportReport } from '../objects/import.ts';
 import { SchedulerConfiguration } from '../objects/node.ts';
-import { manages, reads, readsShared, rescues, writes } from '../rights/access.ts';
+import { manages, reads, readsShared, rescues, writes } from '../permissions/access.ts';
 import { bool, int, list, opt, ptr, str, struct } from '../schema.ts';
 import {
   GenericRequest,

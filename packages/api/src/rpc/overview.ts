@@ -7,7 +7,7 @@ import { NodeMap } from '../objects/fleet-map.ts';
 import { Impact } from '../objects/impact.ts';
 import { JobLaunchTimes, JobOverviewPage } from '../objects/job-overview.ts';
 import { GroupPlacement } from '../objects/placement.ts';
-import { betweenServers, here, lists, reads, readsShared } from '../rights/access.ts';
+import { betweenServers, here, lists, reads, readsShared } from '../permissions/access.ts';
 import { int, list, ptr, str, struct, uint } from '../schema.ts';
 import { GenericRequest, method, queryMeta, queryOptions } from './method.ts';
 

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
 // Periodic.*: jobs that are launched by the clock.
 
-import { writes } from '../rights/access.ts';
-import { anyOf } from '../rights/requirement.ts';
+import { writes } from '../permissions/access.ts';
+import { anyOf } from '../permissions/requirement.ts';
 import { type Static, str, struct, uint } from '../schema.ts';
 import { method, writeMeta, writeRequest } from './method.ts';
 

@@ -3,7 +3,7 @@
 // channel of the RPC port only (TLS without a client certificate, after a selector byte of its own).
 
 import { JoinTokenStub, PkiAuthority, PkiCertificate, TrustBundle } from '../objects/pki.ts';
-import { clientOnly, manages, openWrites, readsShared, readsWithClients } from '../rights/access.ts';
+import { clientOnly, manages, openWrites, readsShared, readsWithClients } from '../permissions/access.ts';
 import { bool, duration, int, list, map, ptr, str, struct } from '../schema.ts';
 import {
   GenericRequest,

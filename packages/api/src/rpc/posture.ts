@@ -2,7 +2,7 @@
 // Posture.*: a cluster's security findings.
 
 import { AgentFacts, PostureReport } from '../objects/posture.ts';
-import { readsShared, toNode } from '../rights/access.ts';
+import { readsShared, toNode } from '../permissions/access.ts';
 import { ptr, str, struct } from '../schema.ts';
 import { GenericRequest, method, queryMeta } from './method.ts';
 import { NodeSpecificRequest } from './node.ts';

@@ -2,8 +2,8 @@
 // Quota.*: limits of namespaces, and what is used of them.
 
 import { QuotaSpec, QuotaUsage } from '../objects/quota.ts';
-import { readsShared, writes } from '../rights/access.ts';
-import { anyOf } from '../rights/requirement.ts';
+import { readsShared, writes } from '../permissions/access.ts';
+import { anyOf } from '../permissions/requirement.ts';
 import { list, ptr, str, struct } from '../schema.ts';
 import { GenericRequest, GenericResponse, method, queryMeta, queryOptions, writeRequest } from './method.ts';
 

@@ -3,8 +3,8 @@
 
 import { ScalingPolicy } from '../objects/job.ts';
 import { JobScaleStatus, ScalingPolicyListStub } from '../objects/scaling.ts';
-import { lists, reads, readsObject, writes } from '../rights/access.ts';
-import { allOf, anyOf } from '../rights/requirement.ts';
+import { lists, reads, readsObject, writes } from '../permissions/access.ts';
+import { allOf, anyOf } from '../permissions/requirement.ts';
 import { any, bool, int, list, map, ptr, str, struct } from '../schema.ts';
 import { JobRegisterResponse } from './job.ts';
 import { method, queryMeta, queryOptions, writeRequest } from './method.ts';

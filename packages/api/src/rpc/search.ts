@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Search.*: finding objects by the beginning of their id, or by a part of their name.
 
-import { readsShared } from '../rights/access.ts';
+import { readsShared } from '../permissions/access.ts';
 import { bool, list, map, opt, type Static, str, struct } from '../schema.ts';
 import { method, queryMeta, queryOptions } from './method.ts';
 

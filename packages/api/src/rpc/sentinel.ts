@@ -2,7 +2,7 @@
 // Sentinel.*: policies that jobs must pass.
 
 import { SentinelPolicy } from '../objects/sentinel.ts';
-import { readsShared, writes } from '../rights/access.ts';
+import { readsShared, writes } from '../permissions/access.ts';
 import { list, ptr, str, struct } from '../schema.ts';
 import { GenericRequest, GenericResponse, method, queryMeta, queryOptions, writeRequest } from './method.ts';
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // ServerJoin.*: RPCs between a region's servers, which require a server certificate. Not in Nomad.
 
-import { betweenServers, here, writesBetweenServers } from '../rights/access.ts';
+import { betweenServers, here, writesBetweenServers } from '../permissions/access.ts';
 import { list, ptr, str, struct } from '../schema.ts';
 import { GenericRequest, method, writeMeta, writeRequest } from './method.ts';
 import { Join_Claim, Join_Rejoin, Pki_Renew } from './pki.ts';

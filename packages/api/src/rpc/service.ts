@@ -11,7 +11,7 @@ import {
   readsWithTasks,
   writes,
   writesFromServers,
-} from '../rights/access.ts';
+} from '../permissions/access.ts';
 import { list, str, struct } from '../schema.ts';
 import { AllocSpecificRequest } from './alloc.ts';
 import { method, queryMeta, queryOptions, writeMeta, writeRequest } from './method.ts';

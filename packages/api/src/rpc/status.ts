@@ -2,7 +2,7 @@
 // Status.* and Region.*: the leader, peers and known regions.
 
 import { AgentMember } from '../objects/stats.ts';
-import { here, itself, open, readsShared, rescues } from '../rights/access.ts';
+import { here, itself, open, readsShared, rescues } from '../permissions/access.ts';
 import { bool, int, list, map, type Static, str, struct, time, uint } from '../schema.ts';
 import { GenericRequest, method, queryMeta, queryOptions } from './method.ts';
 

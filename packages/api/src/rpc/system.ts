@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // System.*: upkeep on demand.
 
-import { manages } from '../rights/access.ts';
+import { manages } from '../permissions/access.ts';
 import { GenericRequest, GenericResponse, method } from './method.ts';
 
 export const System_GarbageCollect = method(

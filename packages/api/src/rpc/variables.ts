@@ -2,7 +2,7 @@
 // Variables.* and Keyring.*: encrypted key-value data, and the keys behind it.
 
 import { RootKeyMeta, Variable, VariableMetadata } from '../objects/variable.ts';
-import { clientOnly, lists, manages, open, reads, readsShared, writes } from '../rights/access.ts';
+import { clientOnly, lists, manages, open, reads, readsShared, writes } from '../permissions/access.ts';
 import { any, bool, duration, list, map, ptr, str, struct, time } from '../schema.ts';
 import {
   GenericRequest,

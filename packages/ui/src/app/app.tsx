@@ -5,7 +5,7 @@ import type { ComponentType, JSX } from 'preact';
 import { useEffect, useErrorBoundary, useMemo, useState } from 'preact/hooks';
 import { Button, Dialog, Empty, LinkButton, Loading } from '../design/index.ts';
 import { Live, LiveContext } from '../live/index.ts';
-import { signInTexts, frameTexts as texts } from '../texts/frame.ts';
+import { signInTexts, frameTexts as texts } from '../strings/frame.ts';
 import { address, region, to, useAddress } from './address.ts';
 import { FrameContext, useTitle } from './context.ts';
 import { FrameView } from './frame.tsx';

@@ -3,7 +3,7 @@
 
 import { createContext } from 'preact';
 import { useContext, useEffect } from 'preact/hooks';
-import { frameTexts } from '../texts/frame.ts';
+import { frameTexts } from '../strings/frame.ts';
 import type { Who } from './session/session.ts';
 
 export interface Frame {

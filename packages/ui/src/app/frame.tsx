@@ -6,7 +6,7 @@ import type { ComponentChildren, JSX } from 'preact';
 import { useEffect, useMemo, useState } from 'preact/hooks';
 import { Icon, Messages, Notice, nowMs, Select, Shape, Time, type Tone } from '../design/index.ts';
 import { useLive, useStreamState } from '../live/index.ts';
-import { frameTexts as texts } from '../texts/frame.ts';
+import { frameTexts as texts } from '../strings/frame.ts';
 import { go, region, to, useAddress } from './address.ts';
 import { KeyHelp } from './key-help.tsx';
 import { moveInRows, type Shortcuts, useArrival, useShortcuts } from './keyboard.ts';

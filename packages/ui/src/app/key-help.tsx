@@ -3,7 +3,7 @@
 
 import type { JSX } from 'preact';
 import { Dialog } from '../design/index.ts';
-import { frameTexts as texts } from '../texts/frame.ts';
+import { frameTexts as texts } from '../strings/frame.ts';
 import type { PageEntry } from './page.ts';
 
 export function KeyHelp(props: {

@@ -3,7 +3,7 @@
 
 import { routes } from '@serai/api';
 import { useLive } from '../live/index.ts';
-import { mayTexts as texts } from '../texts/frame.ts';
+import { mayTexts as texts } from '../strings/frame.ts';
 
 export interface May {
   /** Why not, and who can grant it; undefined: go ahead, or it is not known yet. */

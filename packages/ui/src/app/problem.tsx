@@ -4,8 +4,8 @@
 import { ApiError } from '@serai/api';
 import type { JSX } from 'preact';
 import { Button, Empty, Notice } from '../design/index.ts';
-import { designTexts } from '../texts/design.ts';
-import { problemTexts as texts } from '../texts/problems.ts';
+import { designTexts } from '../strings/design.ts';
+import { problemTexts as texts } from '../strings/problems.ts';
 
 export interface Problem {
   readonly title: string;

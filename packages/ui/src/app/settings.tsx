@@ -3,7 +3,7 @@
 
 import type { JSX } from 'preact';
 import { Button, Dialog, prefer, Segments, usePreference } from '../design/index.ts';
-import { frameTexts as texts } from '../texts/frame.ts';
+import { frameTexts as texts } from '../strings/frame.ts';
 
 export function SettingsDialog(props: {
   readonly onClose: () => void;

@@ -3,7 +3,7 @@
 
 import type { ComponentChildren, JSX } from 'preact';
 import { useState } from 'preact/hooks';
-import { designTexts as texts } from '../texts/design.ts';
+import { designTexts as texts } from '../strings/design.ts';
 import { Icon, type IconName } from './icon.tsx';
 
 interface Looks {

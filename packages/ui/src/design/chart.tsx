@@ -2,7 +2,7 @@
 // Small pictures of numbers, as SVG: a line over time, a bar of parts, a meter.
 
 import type { JSX } from 'preact';
-import { designTexts as texts } from '../texts/design.ts';
+import { designTexts as texts } from '../strings/design.ts';
 import { Shape, type Tone } from './badge.tsx';
 import { countText } from './format.ts';
 

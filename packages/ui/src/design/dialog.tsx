@@ -3,7 +3,7 @@
 
 import type { ComponentChildren, JSX } from 'preact';
 import { useId, useLayoutEffect, useRef, useState } from 'preact/hooks';
-import { designTexts as texts } from '../texts/design.ts';
+import { designTexts as texts } from '../strings/design.ts';
 import { Button } from './button.tsx';
 import { Notice } from './notice.tsx';
 

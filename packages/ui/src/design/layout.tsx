@@ -3,7 +3,7 @@
 
 import type { ComponentChildren, JSX } from 'preact';
 import { useLayoutEffect, useRef } from 'preact/hooks';
-import { designTexts as texts } from '../texts/design.ts';
+import { designTexts as texts } from '../strings/design.ts';
 
 export interface Crumb {
   readonly text: string;

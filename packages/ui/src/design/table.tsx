@@ -3,7 +3,7 @@
 
 import type { ComponentChildren, HTMLAttributes, JSX } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
-import { designTexts as texts } from '../texts/design.ts';
+import { designTexts as texts } from '../strings/design.ts';
 import { Button } from './button.tsx';
 import { Icon } from './icon.tsx';
 import { holdOrder } from './steady.ts';

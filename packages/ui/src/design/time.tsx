@@ -2,7 +2,7 @@
 // A moment: its age, and exactly on focus, touch or under the pointer.
 
 import type { JSX } from 'preact';
-import { designTexts as texts } from '../texts/design.ts';
+import { designTexts as texts } from '../strings/design.ts';
 import { useNow } from './clock.ts';
 import { exactText, spanText } from './format.ts';
 import { usePreference } from './preferences.ts';

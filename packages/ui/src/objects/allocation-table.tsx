@@ -5,7 +5,7 @@ import type { AllocListStub } from '@serai/api';
 import type { ComponentChildren, JSX } from 'preact';
 import { pageOf } from '../app/index.ts';
 import { Badge, type Column, nanosecondsOf, type Sort, Table, Time } from '../design/index.ts';
-import { allocationTexts as texts } from '../texts/objects.ts';
+import { allocationTexts as texts } from '../strings/objects.ts';
 import { allocationState, lastEnd } from './state.ts';
 
 interface AllocationTableProps {

@@ -5,7 +5,7 @@ import type { Change } from '@serai/api';
 import type { JSX } from 'preact';
 import { pageOf } from '../app/index.ts';
 import { Shape, Time, type Tone, timeOf } from '../design/index.ts';
-import { changeTexts as texts } from '../texts/objects.ts';
+import { changeTexts as texts } from '../strings/objects.ts';
 
 const tones: Readonly<Record<string, Tone>> = { job: 'busy', scaling: 'busy', node: 'off', variable: 'warn' };
 

@@ -2,7 +2,7 @@
 // A job's diff as lines that people read. Pure.
 
 import type { FieldDiff, JobDiff, ObjectDiff } from '@serai/api';
-import { diffTexts as texts } from '../texts/objects.ts';
+import { diffTexts as texts } from '../strings/objects.ts';
 
 export type Change = 'Added' | 'Deleted' | 'Edited' | 'None';
 

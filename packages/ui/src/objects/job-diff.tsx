@@ -3,7 +3,7 @@
 
 import type { JobDiff } from '@serai/api';
 import type { JSX } from 'preact';
-import { diffTexts as texts } from '../texts/objects.ts';
+import { diffTexts as texts } from '../strings/objects.ts';
 import { type Change, type DiffLine, diffLines } from './diff-lines.ts';
 
 const signs: Readonly<Record<Change, string>> = { Added: '+', Deleted: '−', Edited: '~', None: ' ' };

@@ -3,7 +3,7 @@
 
 import type { AllocListStub, JobOverview, NodeListStub } from '@serai/api';
 import type { Part, Tone } from '../design/index.ts';
-import { allocationTexts, jobStateTexts, stateTexts as texts } from '../texts/objects.ts';
+import { allocationTexts, jobStateTexts, stateTexts as texts } from '../strings/objects.ts';
 
 export interface State {
   readonly tone: Tone;

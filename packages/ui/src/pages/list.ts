@@ -2,7 +2,7 @@
 // Every page of the UI. A path that fits several entries belongs to the first.
 
 import type { PageEntry } from '../app/index.ts';
-import { pageTitles } from '../texts/pages.ts';
+import { pageTitles } from '../strings/pages.ts';
 import * as home from './home/home.tsx';
 
 export const pages: readonly PageEntry[] = [

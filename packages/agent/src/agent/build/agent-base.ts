@@ -12,10 +12,10 @@ import {
   systemRandom,
 } from '#base';
 import type { AgentInsight } from '#rpc';
+import { Profiles } from '#runtime';
 import type { Server } from '#server';
-import { agentClock } from '../insight/agent-clock.ts';
-import { makeInsight } from '../insight/insight.ts';
-import { Profiles } from '../insight/profiles.ts';
+import { agentClock } from '../diagnostics/agent-clock.ts';
+import { makeInsight } from '../diagnostics/diagnostics.ts';
 import type { AgentOptions } from '../options.ts';
 import type { RunningConfig } from '../reload/running-config.ts';
 

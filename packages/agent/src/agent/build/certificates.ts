@@ -3,10 +3,9 @@
 
 import { join } from 'node:path';
 import type { Logger } from '#base';
+import { AgentCertificate, AgentTls } from '#certs';
 import { nodeIdOf } from '#client';
-import { AgentTls } from '../agent-tls.ts';
 import { loadServerId } from '../data-directory.ts';
-import { AgentCertificate } from '../holder/agent-certificate.ts';
 import { findsState } from '../servers/finds-state.ts';
 import type { AgentBase } from './agent-base.ts';
 

@@ -3,11 +3,11 @@
 
 import type { AuditLog } from '#audit';
 import { AppError, type Logger } from '#base';
+import type { AgentTls } from '#certs';
 import type { Client } from '#client';
 import type { DriverRegistry } from '#drivers';
 import type { ReloadOverrides } from '#http';
 import type { Server } from '#server';
-import type { AgentTls } from '../agent-tls.ts';
 import type { RunningCatalog } from '../catalog/catalog-agent.ts';
 import type { AgentOptions } from '../options.ts';
 import { checkDirectories, recordProtections } from '../protections/directory-record.ts';

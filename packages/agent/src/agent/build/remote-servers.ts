@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
 // How an agent without a server reaches the servers.
 
+import type { AgentTls } from '#certs';
 import { ConnectionPool, clientPool, type Router, ServersCaller, secureDial } from '#rpc';
-import type { AgentTls } from '../agent-tls.ts';
 import type { AgentBase } from './agent-base.ts';
 
 export async function startRemoteServers(

@@ -8,6 +8,7 @@ import { join } from 'node:path';
 import type { AgentFacts, AgentTlsStatus } from '@serai/api';
 import type { Auditor, LoggedCall } from '#audit';
 import { AppError, type Clock, type Lifecycle, type Logger, type Metrics, type Random } from '#base';
+import type { AgentTls } from '#certs';
 import {
   carriedUrl,
   checkPeerPort,
@@ -22,7 +23,6 @@ import {
 import type { TlsMaterial } from '#pki';
 import type { AgentInsight, RpcCaller } from '#rpc';
 import { Server, ServerCalls, type ServerDependencies, type ServerOptions, type StateMembers } from '#server';
-import type { AgentTls } from '../agent-tls.ts';
 import { type AgentGossip, startGossip } from '../gossip/agent-gossip.ts';
 import { MembersFile, membersFile } from '../gossip/known-members.ts';
 import type { GossipSettings } from '../gossip/settings.ts';

@@ -4,7 +4,7 @@
 import { accessSync, constants, existsSync, statSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { AppError, type Clock, nullLogger, nullMetrics } from '#base';
-import { AgentTls } from '../agent-tls.ts';
+import { AgentTls } from '#certs';
 import type { AgentOptions } from '../options.ts';
 import { checkDirectories } from '../protections/directory-record.ts';
 import { unusedDowngrades } from '../protections/protections.ts';

@@ -6,8 +6,8 @@ import { join, resolve } from 'node:path';
 import { AppError, Secret } from '#base';
 import type { ClientVaultOptions } from '#client';
 import type { CompiledConfig } from '#config';
-import type { VaultServer } from '#secrets';
 import type { VaultClusterOptions, VaultWay } from '#server';
+import type { VaultServer } from '#vault';
 
 type VaultBlock = CompiledConfig['vault'];
 

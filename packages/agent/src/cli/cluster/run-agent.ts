@@ -77,7 +77,8 @@ export const thisProgram = {
 const heldMs = 5_000;
 
 async function oneAgent(context: CommandContext, config: CompiledConfig, run: AgentRun): Promise<AgentEnd> {
-  const { Agent, agentOptions, checkStart, giveMemoryBackAtRest } = await import('#agent');
+  const { Agent, agentOptions, checkStart } = await import('#agent');
+  const { giveMemoryBackAtRest } = await import('#runtime');
   const options = agentOptions(config, thisProgram);
   const { errors, warnings } = await checkStart(options, systemClock);
   for (const warning of warnings) context.ui.warn(`==> WARNING: ${warning}`);

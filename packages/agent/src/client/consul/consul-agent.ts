@@ -2,7 +2,7 @@
 // Calls to the Consul agent of this machine.
 
 import { AppError, type Clock, type Secret } from '#base';
-import { type VaultServer, VaultTransport } from '#secrets';
+import { type VaultServer, VaultTransport } from '#vault';
 
 export interface ClientConsulOptions {
   readonly server: VaultServer;

@@ -2,7 +2,7 @@
 // Builds the client's Vault integration.
 
 import { AppError } from '#base';
-import { type VaultCaller, VaultClient, type VaultServer } from '#secrets';
+import { type VaultCaller, VaultClient, type VaultServer } from '#vault';
 import { deviceFingerprinters } from '../devices/fingerprinter.ts';
 import { fingerprinters } from '../fingerprint/detectors/list.ts';
 import { vaultFingerprinter } from '../fingerprint/detectors/vault.ts';

@@ -6,7 +6,7 @@ import { createHash } from 'node:crypto';
 import { readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { writeFileAtomic } from '#base';
-import type { VaultAnswer } from '#secrets';
+import type { VaultAnswer } from '#vault';
 
 export interface LeaseRecord {
   /** without `auth` and `wrap`: those are not leased */

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Decides how long a Vault response stays valid and when a template reads it again. Pure.
 
-import type { VaultAnswer } from '#secrets';
+import type { VaultAnswer } from '#vault';
 
 /** Parts of a lease between which a secret is read again that can't be renewed. */
 const readFrom = 0.85;

@@ -3,7 +3,7 @@
 // templates may omit.
 
 import { AppError, type Secret } from '#base';
-import { textOf, type VaultCaller } from '#secrets';
+import { textOf, type VaultCaller } from '#vault';
 
 export interface Mount {
   /** `secret/` */

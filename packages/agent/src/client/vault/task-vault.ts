@@ -4,7 +4,7 @@
 
 import type { Vault } from '@serai/api';
 import { AppError, type Clock, type Logger, type Metrics, type Random, type Secret, type Timer } from '#base';
-import { isVaultRefusal, renewSelf, revokeSelf, type VaultAuth, type VaultCaller } from '#secrets';
+import { isVaultRefusal, renewSelf, revokeSelf, type VaultAuth, type VaultCaller } from '#vault';
 import { taskEvents } from '../task/task-events.ts';
 import type { TaskContext, TaskRun } from '../task-runner/task-hook.ts';
 import { isFresh, nextStep, retryAfterMs } from './token-life.ts';

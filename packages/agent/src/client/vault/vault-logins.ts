@@ -5,7 +5,8 @@
 import { make, Node_DeriveVaultToken, type Vault } from '@serai/api';
 import { AppError, Secret } from '#base';
 import type { RpcCaller } from '#rpc';
-import { identitiesOf, loginByJwt, unwrapAuth, type VaultAuth, type VaultCaller } from '#secrets';
+import { identitiesOf } from '#secrets';
+import { loginByJwt, unwrapAuth, type VaultAuth, type VaultCaller } from '#vault';
 import type { IdentitySigner } from '../identity/identity-signer.ts';
 import type { KnownVaults } from '../known-vaults.ts';
 import type { ClientVaultOptions } from '../options.ts';

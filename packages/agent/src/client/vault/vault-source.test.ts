@@ -4,9 +4,9 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { AppError, nullLogger, seededRandom } from '#base';
-import type { VaultAnswer } from '#secrets';
 import type { Dependency, VaultSecret } from '#template';
 import { FakeVault, VirtualClock } from '#testing';
+import type { VaultAnswer } from '#vault';
 import type { LeaseRecord, LeaseRecords } from './lease-records.ts';
 import { certificateMs, readAgainMs } from './secret-life.ts';
 import { doubledPath, fullPath, type Mount } from './secret-path.ts';

@@ -3,8 +3,8 @@
 
 import { X509Certificate } from 'node:crypto';
 import { AppError, type Clock, type Logger, type Random, shellWord } from '#base';
-import { isVaultRefusal, textOf, textsOf, type VaultAnswer, type VaultCall } from '#secrets';
 import type { Dependency, Reading, TemplateSource, VaultCertificate, VaultSecret } from '#template';
+import { isVaultRefusal, textOf, textsOf, type VaultAnswer, type VaultCall } from '#vault';
 import type { LeaseRecords } from './lease-records.ts';
 import { certificateMs, readAgainMs, type SecretWait } from './secret-life.ts';
 import { doubledPath, fullPath, type Mount, mountOf } from './secret-path.ts';

@@ -6,8 +6,8 @@ import { test } from 'node:test';
 import fc from 'fast-check';
 import { AppError, systemClock, systemRandom } from '#base';
 import { TestCa } from '#testing';
-import { createIntermediate, createRoot, issueLeaf } from '../authority/authority.ts';
-import { keyPem, newKey, signCertificate } from '../authority/signing.ts';
+import { createIntermediate, createRoot, issueLeaf } from '../ca/ca.ts';
+import { keyPem, newKey, signCertificate } from '../ca/signing.ts';
 import { type MaterialChecks, readTlsTexts, type TlsTexts, tlsMaterial } from './tls-material.ts';
 
 const ca = await TestCa.create();

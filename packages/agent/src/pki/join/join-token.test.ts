@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { test } from 'node:test';
 import { Secret, systemRandom } from '#base';
-import { newKey } from '../authority/signing.ts';
+import { newKey } from '../ca/signing.ts';
 import {
   createJoinToken,
   formatJoinToken,

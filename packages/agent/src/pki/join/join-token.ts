@@ -5,7 +5,7 @@
 
 import { createHash, timingSafeEqual } from 'node:crypto';
 import { AppError, type Random, Secret } from '#base';
-import { base32 } from '../authority/authority.ts';
+import { base32 } from '../ca/ca.ts';
 
 export type JoinRole = 'server' | 'client';
 

@@ -4,8 +4,8 @@ import assert from 'node:assert/strict';
 import { X509Certificate } from 'node:crypto';
 import { test } from 'node:test';
 import { systemClock, systemRandom } from '#base';
-import { createIntermediate, createRoot, crossSign, issueLeaf, rootPin } from '../authority/authority.ts';
-import { type Issuer, newKey } from '../authority/signing.ts';
+import { createIntermediate, createRoot, crossSign, issueLeaf, rootPin } from '../ca/ca.ts';
+import { type Issuer, newKey } from '../ca/signing.ts';
 import { pinnedRoot } from './pinned-chain.ts';
 
 const dependencies = { clock: systemClock, random: systemRandom };

@@ -4,7 +4,7 @@
 
 import type { X509Certificate } from 'node:crypto';
 import { AppError } from '#base';
-import { rootPin } from '../authority/authority.ts';
+import { rootPin } from '../ca/ca.ts';
 import { readCertificates } from '../files/certificates.ts';
 import { oneLine } from '../names/peer-identity.ts';
 import type { JoinToken } from './join-token.ts';

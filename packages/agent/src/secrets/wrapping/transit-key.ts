@@ -2,7 +2,7 @@
 // The sealing key stays in Vault's or OpenBao's transit engine: root keys go there to be wrapped and unwrapped.
 
 import { AppError, type Clock, type Logger, type Random, type Secret } from '#base';
-import { renewSelf, VaultClient, type VaultServer } from '../vault/index.ts';
+import { renewSelf, VaultClient, type VaultServer } from '#vault';
 import type { KeyWrapper, Wrapping, WrappingSource } from './key-wrapper.ts';
 
 export interface TransitOptions extends VaultServer {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
 
-import type { Authority } from '../authz/authority.ts';
+import type { Authority } from '../authz/authorizer.ts';
 import type { Refusals } from '../authz/refusals.ts';
 import type { RegionServers } from '../cluster/region-servers.ts';
 import type { ServerCalls } from '../cluster/server-calls.ts';

@@ -6,7 +6,7 @@ import type { Requirement, RpcMethod } from '@serai/api';
 import { type Action, describeAction, type NamespaceCapability } from '#acl';
 import { AppError, type Logger } from '#base';
 import type { RpcContext } from '#rpc';
-import type { Authority } from './authority.ts';
+import type { Authority } from './authorizer.ts';
 import type { Caller } from './caller.ts';
 import { permissionDenied, type Refusals } from './refusals.ts';
 import { missing, needsHandler, rightsUsed } from './requirement.ts';

@@ -3,7 +3,7 @@
 // when its token expires, and ends at once when it would be refused now.
 
 import { AppError, type Clock, type Timer } from '#base';
-import type { Authority } from './authority.ts';
+import type { Authority } from './authorizer.ts';
 import type { Guard } from './guard.ts';
 
 /** Longest timer in milliseconds; a token that expires later is looked at again then. */

@@ -3,7 +3,7 @@
 
 import { managementAcl } from '#acl';
 import { type AclTokenRow, rolesOf, type StateReader } from '#state';
-import type { Identities } from './authority.ts';
+import type { Identities } from './authorizer.ts';
 import { type Caller, nobody } from './caller.ts';
 import { PolicyRights } from './policy-rights.ts';
 

@@ -23,7 +23,7 @@ import {
   type WorkloadClaims,
 } from '#secrets';
 import { rootKeys, type StateReader } from '#state';
-import type { WorkloadIdentity as ProvenWorkload } from '../authz/authority.ts';
+import type { WorkloadIdentity as ProvenWorkload } from '../authz/authorizer.ts';
 import { operatorClaims } from '../vault/job-vault.ts';
 import type { KeyringContext } from './context.ts';
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 
 import type { AgentFacts } from '@serai/api';
-import type { Authority } from '../authz/authority.ts';
+import type { Authority } from '../authz/authorizer.ts';
 import type { CatalogAuthority } from '../catalog/acl/catalog-authority.ts';
 import type { RegionServers } from '../cluster/region-servers.ts';
 import type { ServerCalls } from '../cluster/server-calls.ts';

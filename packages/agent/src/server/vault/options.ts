@@ -2,7 +2,7 @@
 // What a server knows of the vaults that tasks get secrets from.
 
 import type { Secret } from '#base';
-import type { VaultServer } from '#secrets';
+import type { VaultServer } from '#vault';
 
 /** The identity by which tasks log in. Its name is `vault_<cluster>`. */
 export interface VaultIdentity {

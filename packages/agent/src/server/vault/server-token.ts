@@ -2,7 +2,7 @@
 // Whether a server's own token can make tokens for tasks: asked before the first one is needed.
 
 import { AppError, type Secret } from '#base';
-import { capabilitiesOf, isVaultRefusal, lookUpSelf, type VaultCaller, type VaultTokenFacts } from '#secrets';
+import { capabilitiesOf, isVaultRefusal, lookUpSelf, type VaultCaller, type VaultTokenFacts } from '#vault';
 
 export interface CheckedToken {
   /** '' : a root token makes tokens without one */

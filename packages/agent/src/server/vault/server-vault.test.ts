@@ -3,8 +3,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { AppError, nullLogger, nullMetrics, Secret, seededRandom } from '#base';
-import type { VaultCaller } from '#secrets';
 import { FakeVault, VirtualClock } from '#testing';
+import type { VaultCaller } from '#vault';
 import type { TokenWay } from './options.ts';
 import { checkServerToken } from './server-token.ts';
 import { renewBackoffMs, ServerVault } from './server-vault.ts';

@@ -25,7 +25,7 @@ import {
   type VaultCall,
   type VaultCaller,
   type VaultTokenFacts,
-} from '#secrets';
+} from '#vault';
 import type { TokenWay } from './options.ts';
 import { type CheckedToken, checkServerToken } from './server-token.ts';
 

@@ -2,7 +2,7 @@
 // All vaults that a server knows, by the name of their block. They can be replaced while it runs.
 
 import { AppError, type Clock, type Logger, type Metrics, type Random } from '#base';
-import { type VaultAnswer, type VaultCall, type VaultCaller, VaultClient, type VaultServer } from '#secrets';
+import { type VaultAnswer, type VaultCall, type VaultCaller, VaultClient, type VaultServer } from '#vault';
 import type { VaultClusterOptions } from './options.ts';
 import { ServerVault } from './server-vault.ts';
 

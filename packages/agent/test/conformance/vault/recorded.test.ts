@@ -6,9 +6,9 @@ import { generateKeyPairSync } from 'node:crypto';
 import { createServer, type IncomingMessage } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { type TestContext, test } from 'node:test';
-import { identitySetup, type VaultSetup } from '#agent';
 import { AppError, Secret, systemClock, systemRandom } from '#base';
 import {
+  identitySetup,
   lookUpSelf,
   renewSelf,
   unwrapAuth,
@@ -16,8 +16,9 @@ import {
   type VaultCall,
   type VaultCaller,
   VaultClient,
+  type VaultSetup,
   vaultStatus,
-} from '#secrets';
+} from '#vault';
 
 interface Recorded {
   readonly status: number;

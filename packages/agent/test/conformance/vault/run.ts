@@ -3,7 +3,7 @@
 // in VAULT_PROGRAM.
 
 import { systemClock, systemRandom } from '#base';
-import { vaultOf } from '../../../src/agent/vault/vault-environment.ts';
+import { vaultOf } from '../../../src/vault/vault-environment.ts';
 import { VaultProgram } from '../../e2e/stage/vault-program.ts';
 import { vaultSuite } from './vault-suite.ts';
 

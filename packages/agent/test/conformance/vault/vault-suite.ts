@@ -17,7 +17,7 @@ import {
   unwrapAuth,
   type VaultCaller,
   vaultStatus,
-} from '#secrets';
+} from '#vault';
 import { fullPath, mountOf } from '../../../src/client/vault/secret-path.ts';
 import { certificateCase } from './certificate-case.ts';
 

@@ -4,8 +4,8 @@
 import assert from 'node:assert/strict';
 import fc from 'fast-check';
 import { AppError } from '#base';
-import { maxExpandedSize, readCompose } from '../../../src/cli/commands/import/compose/document.ts';
-import { parseEnvFile } from '../../../src/cli/commands/import/compose/env-file.ts';
+import { maxExpandedSize, readCompose } from '../../../src/migrate/compose/document.ts';
+import { parseEnvFile } from '../../../src/migrate/compose/env-file.ts';
 
 const shape = fc.record({
   /** how each anchor repeats the previous one */

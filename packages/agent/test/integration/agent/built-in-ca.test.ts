@@ -8,11 +8,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { type AgentTlsStatus, make, Pki_CreateJoinToken } from '@serai/api';
-import { Agent, type AgentOptions, noTls, type TlsOptions } from '#agent';
+import { Agent, type AgentOptions } from '#agent';
 import { must } from '#base';
+import { noTls, type TlsOptions } from '#certs';
 import { until } from '#testing';
-import { tlsRules } from '../../../src/agent/agent-tls.ts';
-import { heldPaths } from '../../../src/agent/holder/held-files.ts';
+import { tlsRules } from '../../../src/certs/agent-tls.ts';
+import { heldPaths } from '../../../src/certs/manager/certificate-files.ts';
 import { testAgentOptions, testServerOptions } from '../../../src/testing/agent-options.ts';
 
 const lifeMs = 60_000;

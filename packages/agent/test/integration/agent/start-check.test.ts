@@ -5,9 +5,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { Secret, systemClock } from '#base';
-import { noTls } from '../../../src/agent/agent-tls.ts';
 import type { AgentOptions } from '../../../src/agent/options.ts';
 import { checkStart, type StartCheck } from '../../../src/agent/start-check/start-check.ts';
+import { noTls } from '../../../src/certs/agent-tls.ts';
 import { testAgentOptions } from '../../../src/testing/agent-options.ts';
 
 type Check = (overrides: Partial<AgentOptions>) => Promise<StartCheck>;

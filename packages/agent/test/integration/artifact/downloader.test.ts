@@ -8,7 +8,7 @@ import { type TestContext, test } from 'node:test';
 import { nullLogger, systemClock, systemRandom } from '#base';
 import { Supervisor } from '#supervisor';
 import { Downloader, type DownloaderOptions, type DownloadPlace } from '../../../src/artifact/index.ts';
-import { walled } from '../../../src/artifact/wall.ts';
+import { walled } from '../../../src/artifact/sandbox.ts';
 import { makeFolder, makeRepository, openSite } from './site.ts';
 
 const isRoot = process.getuid?.() === 0;

@@ -5,7 +5,7 @@ import { type ApiClient, routes } from '@serai/api';
 import type { JSX } from 'preact';
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { Icon } from '../../design/index.ts';
-import { frameTexts as texts } from '../../texts/frame.ts';
+import { frameTexts as texts } from '../../strings/frame.ts';
 import { pageOf, to } from '../address.ts';
 import type { PageEntry } from '../page.ts';
 import { client } from '../session/session.ts';

@@ -2,7 +2,7 @@
 // Who is signed in. The browser has a cookie that no script can read; here is nothing that anybody could steal.
 
 import { ApiClient, ApiError, routes, uiHeader } from '@serai/api';
-import { signInTexts as texts } from '../../texts/frame.ts';
+import { signInTexts as texts } from '../../strings/frame.ts';
 import { apiRoot, region } from '../address.ts';
 import { forgetEarly } from './early.ts';
 import { fetchTransport } from './fetch-transport.ts';

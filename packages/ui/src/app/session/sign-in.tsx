@@ -5,7 +5,7 @@ import { type ACLAuthMethodStub, ApiError, routes } from '@serai/api';
 import type { JSX } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import { Button, CopyButton, Field, Notice } from '../../design/index.ts';
-import { signInTexts as texts } from '../../texts/frame.ts';
+import { signInTexts as texts } from '../../strings/frame.ts';
 import { problemText } from '../problem.tsx';
 import { client, leaveForProvider, signIn, type Who } from './session.ts';
 

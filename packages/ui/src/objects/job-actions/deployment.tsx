@@ -5,7 +5,7 @@ import { type Deployment, routes } from '@serai/api';
 import type { JSX } from 'preact';
 import { client, useActor } from '../../app/index.ts';
 import { Confirm } from '../../design/index.ts';
-import { actionTexts as texts } from '../../texts/objects.ts';
+import { actionTexts as texts } from '../../strings/objects.ts';
 
 interface DeploymentProps {
   readonly deployment: Deployment;

@@ -6,7 +6,7 @@ import type { JSX } from 'preact';
 import { ProblemNotice } from '../../app/index.ts';
 import { Loading, Notice } from '../../design/index.ts';
 import { useLive } from '../../live/index.ts';
-import { actionTexts as texts } from '../../texts/objects.ts';
+import { actionTexts as texts } from '../../strings/objects.ts';
 import type { JobTarget } from './target.ts';
 
 export function StopImpact({ job }: { readonly job: JobTarget }): JSX.Element {

@@ -7,7 +7,7 @@ import { useEffect, useRef, useState } from 'preact/hooks';
 import { client, useActor } from '../../app/index.ts';
 import { Confirm } from '../../design/index.ts';
 import { useLive } from '../../live/index.ts';
-import { actionTexts as texts } from '../../texts/objects.ts';
+import { actionTexts as texts } from '../../strings/objects.ts';
 import { type JobTarget, ofJob } from './target.ts';
 
 /** Milliseconds between two looks at a restarted allocation. */

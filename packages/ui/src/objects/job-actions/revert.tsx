@@ -6,7 +6,7 @@ import type { JSX } from 'preact';
 import { client, ProblemNotice, useActor } from '../../app/index.ts';
 import { Confirm, Loading } from '../../design/index.ts';
 import { useLive } from '../../live/index.ts';
-import { actionTexts as texts } from '../../texts/objects.ts';
+import { actionTexts as texts } from '../../strings/objects.ts';
 import { JobDiffView } from '../job-diff.tsx';
 import { type JobTarget, ofJob } from './target.ts';
 

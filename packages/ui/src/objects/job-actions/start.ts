@@ -3,7 +3,7 @@
 
 import { ApiError, type JobSubmission, routes } from '@serai/api';
 import { client } from '../../app/index.ts';
-import { actionTexts as texts } from '../../texts/objects.ts';
+import { actionTexts as texts } from '../../strings/objects.ts';
 import { type JobTarget, ofJob } from './target.ts';
 
 /** With its newest version that was not stopped, and the source text of it. */

@@ -6,7 +6,7 @@ import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import { client, useActor } from '../../app/index.ts';
 import { Check, Confirm } from '../../design/index.ts';
-import { actionTexts as texts } from '../../texts/objects.ts';
+import { actionTexts as texts } from '../../strings/objects.ts';
 import { StopImpact } from './impact.tsx';
 import { type JobTarget, ofJob } from './target.ts';
 

@@ -4,7 +4,7 @@
 import type { JSX } from 'preact';
 import { type PageProps, to, useFrame, useTitle } from '../../app/index.ts';
 import { Empty, PageHead, Tabs } from '../../design/index.ts';
-import { accessTexts as texts } from '../../texts/security.ts';
+import { accessTexts as texts } from '../../strings/security.ts';
 import { Policies } from './policies/policies.tsx';
 import { Roles } from './roles.tsx';
 import { Sessions } from './sessions.tsx';

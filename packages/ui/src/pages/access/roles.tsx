@@ -7,7 +7,7 @@ import { useState } from 'preact/hooks';
 import { client, ProblemNotice, to, useActor, useMay } from '../../app/index.ts';
 import { Button, Check, Confirm, Empty, Field, Loading, Table } from '../../design/index.ts';
 import { useLive } from '../../live/index.ts';
-import { accessTexts as texts } from '../../texts/security.ts';
+import { accessTexts as texts } from '../../strings/security.ts';
 
 export function Roles(): JSX.Element {
   const { value, error, again } = useLive(routes.aclRoles.list, {});

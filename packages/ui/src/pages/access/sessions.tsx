@@ -7,7 +7,7 @@ import { client, ProblemNotice, useActor } from '../../app/index.ts';
 import { Button, Empty, Loading, Table, Time, timeOf } from '../../design/index.ts';
 import { useLive } from '../../live/index.ts';
 import { shortId } from '../../objects/index.ts';
-import { sessionTexts as texts } from '../../texts/security.ts';
+import { sessionTexts as texts } from '../../strings/security.ts';
 
 export function Sessions(): JSX.Element {
   const { value, error, again } = useLive(routes.sessions.list, {}, { everyMs: 10_000 });

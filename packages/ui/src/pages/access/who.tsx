@@ -8,7 +8,7 @@ import { ProblemNotice, setQuery, to } from '../../app/index.ts';
 import { Button, Empty, Field, Loading, Section, Table, Time, timeOf } from '../../design/index.ts';
 import { useLive } from '../../live/index.ts';
 import { shortId } from '../../objects/index.ts';
-import { accessTexts, whoTexts as texts } from '../../texts/security.ts';
+import { accessTexts, whoTexts as texts } from '../../strings/security.ts';
 
 export function Who({ query }: { readonly query: URLSearchParams }): JSX.Element {
   const asked = query.get('action') ?? '';

@@ -5,7 +5,7 @@ import { type Allocation, type CheckQueryResult, routes } from '@serai/api';
 import type { JSX } from 'preact';
 import { Badge, type Column, Section, Table, Time, type Tone } from '../../design/index.ts';
 import { useLive } from '../../live/index.ts';
-import { listTexts, serviceTexts as texts } from '../../texts/lists.ts';
+import { listTexts, serviceTexts as texts } from '../../strings/lists.ts';
 
 const everyMs = 5000;
 const tones: Readonly<Record<string, Tone>> = { success: 'good', failure: 'bad', pending: 'busy' };

@@ -4,7 +4,7 @@
 import type { Allocation, TaskEvent } from '@serai/api';
 import type { JSX } from 'preact';
 import { Empty, nanosecondsOf, Shape, Time, type Tone } from '../../design/index.ts';
-import { allocationPageTexts as texts } from '../../texts/allocations.ts';
+import { allocationPageTexts as texts } from '../../strings/allocations.ts';
 
 interface Happening {
   readonly task: string;

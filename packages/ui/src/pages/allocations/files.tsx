@@ -7,7 +7,7 @@ import { useEffect, useState } from 'preact/hooks';
 import { apiLink, client, type PageProps, ProblemNotice, pageOf } from '../../app/index.ts';
 import { bytesText, type Column, Empty, Loading, Notice, Table, Time, timeOf } from '../../design/index.ts';
 import { useLive } from '../../live/index.ts';
-import { allocationPageTexts } from '../../texts/allocations.ts';
+import { allocationPageTexts } from '../../strings/allocations.ts';
 import { AllocationFrame } from './frame.tsx';
 
 const texts = allocationPageTexts.files;

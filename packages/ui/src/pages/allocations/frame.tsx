@@ -8,7 +8,7 @@ import { client, GuardedButton, ProblemNotice, pageOf, to, useActor, useTitle } 
 import { Badge, Confirm, CopyButton, Loading, PageHead, Tabs } from '../../design/index.ts';
 import { useLive } from '../../live/index.ts';
 import { allocationState } from '../../objects/index.ts';
-import { allocationPageTexts as texts } from '../../texts/allocations.ts';
+import { allocationPageTexts as texts } from '../../strings/allocations.ts';
 
 type View = keyof typeof texts.views;
 

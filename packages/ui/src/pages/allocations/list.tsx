@@ -7,8 +7,8 @@ import { type PageProps, pageOf } from '../../app/index.ts';
 import { Badge, type Column, nanosecondsOf, Time } from '../../design/index.ts';
 import { useLive } from '../../live/index.ts';
 import { allocationState, lastEnd } from '../../objects/index.ts';
-import { listTexts } from '../../texts/lists.ts';
-import { stateTexts, allocationTexts as texts } from '../../texts/objects.ts';
+import { listTexts } from '../../strings/lists.ts';
+import { stateTexts, allocationTexts as texts } from '../../strings/objects.ts';
 import { chosenOf, ListPage } from '../../widgets/lists/index.ts';
 
 const columns: readonly Column<AllocListStub>[] = [

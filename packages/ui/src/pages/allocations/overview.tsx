@@ -5,7 +5,7 @@ import type { Allocation } from '@serai/api';
 import type { JSX } from 'preact';
 import { type PageProps, pageOf } from '../../app/index.ts';
 import { type Column, type Fact, Facts, nanosecondsOf, Section, Table, Time } from '../../design/index.ts';
-import { allocationPageTexts as texts } from '../../texts/allocations.ts';
+import { allocationPageTexts as texts } from '../../strings/allocations.ts';
 import { LastLines } from '../../widgets/logs/index.ts';
 import { Checks } from './checks.tsx';
 import { Events } from './events.tsx';

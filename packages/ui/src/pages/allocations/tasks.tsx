@@ -19,7 +19,7 @@ import {
   timeOf,
 } from '../../design/index.ts';
 import { useLive } from '../../live/index.ts';
-import { allocationPageTexts as texts } from '../../texts/allocations.ts';
+import { allocationPageTexts as texts } from '../../strings/allocations.ts';
 import { endText } from './events.tsx';
 import { isOver } from './frame.tsx';
 

@@ -6,7 +6,7 @@ import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import { type PageProps, setQuery } from '../../app/index.ts';
 import { Button, Empty, Field, Select } from '../../design/index.ts';
-import { terminalTexts as texts } from '../../texts/logs.ts';
+import { terminalTexts as texts } from '../../strings/logs.ts';
 import { Terminal } from '../../widgets/terminal/index.ts';
 import { AllocationFrame } from './frame.tsx';
 

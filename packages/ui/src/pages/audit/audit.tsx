@@ -22,7 +22,7 @@ import {
 } from '../../design/index.ts';
 import { useLive } from '../../live/index.ts';
 import { shortId } from '../../objects/index.ts';
-import { auditTexts as texts } from '../../texts/security.ts';
+import { auditTexts as texts } from '../../strings/security.ts';
 
 /** What each preset asks for. */
 const presets: Readonly<Record<string, (call: RecentCall) => boolean>> = {

@@ -8,7 +8,7 @@ import { type PageProps, ProblemNotice, setQuery, useTitle } from '../../app/ind
 import { Empty, Loading, nowMs, PageHead, Select } from '../../design/index.ts';
 import { useLive } from '../../live/index.ts';
 import { ChangeLine, changeKey } from '../../objects/index.ts';
-import { changeTexts as texts } from '../../texts/security.ts';
+import { changeTexts as texts } from '../../strings/security.ts';
 
 const hoursOf: Readonly<Record<string, number>> = { '1h': 1, '24h': 24, '168h': 168 };
 

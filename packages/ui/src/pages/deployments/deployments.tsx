@@ -7,8 +7,8 @@ import { type PageProps, pageOf } from '../../app/index.ts';
 import { Badge, type Column } from '../../design/index.ts';
 import { useLive } from '../../live/index.ts';
 import { deploymentState } from '../../objects/index.ts';
-import { listTexts, deploymentTexts as texts } from '../../texts/lists.ts';
-import { stateTexts } from '../../texts/objects.ts';
+import { listTexts, deploymentTexts as texts } from '../../strings/lists.ts';
+import { stateTexts } from '../../strings/objects.ts';
 import { chosenOf, ListPage } from '../../widgets/lists/index.ts';
 
 function healthOf({ TaskGroups }: Deployment): string {

@@ -28,7 +28,7 @@ import {
   Time,
   type Tone,
 } from '../../design/index.ts';
-import { pageTitles } from '../../texts/pages.ts';
+import { pageTitles } from '../../strings/pages.ts';
 import { Editor } from '../../widgets/editor/index.ts';
 
 const tones: readonly Tone[] = ['good', 'busy', 'warn', 'bad', 'off'];

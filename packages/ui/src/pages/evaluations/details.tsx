@@ -6,7 +6,7 @@ import type { JSX } from 'preact';
 import { ProblemNotice, pageOf } from '../../app/index.ts';
 import { Facts, Loading, Notice, nanosecondsOf, Section, Time, timeOf } from '../../design/index.ts';
 import { useLive } from '../../live/index.ts';
-import { listTexts, evaluationTexts as texts } from '../../texts/lists.ts';
+import { listTexts, evaluationTexts as texts } from '../../strings/lists.ts';
 
 export function EvaluationDetails({ id }: { readonly id: string }): JSX.Element {
   const { value, error, again } = useLive(routes.evaluations.get, {

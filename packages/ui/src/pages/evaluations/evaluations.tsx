@@ -6,7 +6,7 @@ import type { JSX } from 'preact';
 import { type PageProps, pageOf, to } from '../../app/index.ts';
 import { Badge, type Column, nanosecondsOf, Time, type Tone } from '../../design/index.ts';
 import { useLive } from '../../live/index.ts';
-import { listTexts, evaluationTexts as texts } from '../../texts/lists.ts';
+import { listTexts, evaluationTexts as texts } from '../../strings/lists.ts';
 import { chosenOf, ListPage } from '../../widgets/lists/index.ts';
 import { EvaluationDetails } from './details.tsx';
 

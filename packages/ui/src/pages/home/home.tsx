@@ -19,7 +19,7 @@ import {
 } from '../../design/index.ts';
 import { useLive } from '../../live/index.ts';
 import { ChangeLine, changeKey, jobState } from '../../objects/index.ts';
-import { homeTexts as texts } from '../../texts/home.ts';
+import { homeTexts as texts } from '../../strings/home.ts';
 import { Item } from './item.tsx';
 
 const hourMs = 3_600_000;

@@ -8,8 +8,8 @@ import { GuardedButton, pageOf, to, useActor } from '../../app/index.ts';
 import { CopyButton, LinkButton, Shape, sentence, Time, type Tone, timeOf } from '../../design/index.ts';
 import { useLive } from '../../live/index.ts';
 import { PromoteDeployment, placeAgain, RevertJob } from '../../objects/index.ts';
-import { homeTexts as texts } from '../../texts/home.ts';
-import { actionTexts } from '../../texts/objects.ts';
+import { homeTexts as texts } from '../../strings/home.ts';
+import { actionTexts } from '../../strings/objects.ts';
 
 const tones: Readonly<Record<string, Tone>> = { high: 'bad', medium: 'warn', low: 'busy' };
 

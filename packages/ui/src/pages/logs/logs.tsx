@@ -6,8 +6,8 @@ import type { JSX } from 'preact';
 import { type PageProps, pageOf, to, useTitle } from '../../app/index.ts';
 import { PageHead } from '../../design/index.ts';
 import { useLive } from '../../live/index.ts';
-import { allocationPageTexts } from '../../texts/allocations.ts';
-import { logTexts as texts } from '../../texts/logs.ts';
+import { allocationPageTexts } from '../../strings/allocations.ts';
+import { logTexts as texts } from '../../strings/logs.ts';
 import { LogViewer } from '../../widgets/logs/index.ts';
 
 export function Page({ query }: PageProps): JSX.Element {

@@ -23,7 +23,7 @@ import {
 } from '../../design/index.ts';
 import { useLive } from '../../live/index.ts';
 import { shortId } from '../../objects/index.ts';
-import { certificateTexts as texts } from '../../texts/security.ts';
+import { certificateTexts as texts } from '../../strings/security.ts';
 import { namesOf, newestOfEach } from './holders.ts';
 
 /** Agents renew long before: in the last quarter of its life a certificate was forgotten. */

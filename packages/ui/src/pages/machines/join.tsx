@@ -20,8 +20,8 @@ import {
   timeOf,
 } from '../../design/index.ts';
 import { useLive } from '../../live/index.ts';
-import { nodeTexts } from '../../texts/nodes.ts';
-import { joinTexts as texts } from '../../texts/security.ts';
+import { nodeTexts } from '../../strings/nodes.ts';
+import { joinTexts as texts } from '../../strings/security.ts';
 
 type Role = keyof typeof texts.roles;
 

@@ -16,7 +16,7 @@ import {
   timeOf,
 } from '../../design/index.ts';
 import { useLive } from '../../live/index.ts';
-import { postureTexts as texts } from '../../texts/security.ts';
+import { postureTexts as texts } from '../../strings/security.ts';
 
 const tones: Readonly<Record<string, Tone>> = { high: 'bad', medium: 'warn', low: 'busy' };
 /** Places of one finding that are told at first. */

@@ -16,7 +16,7 @@ import {
   timeOf,
 } from '../../design/index.ts';
 import { useLive } from '../../live/index.ts';
-import { serverTexts as texts } from '../../texts/nodes.ts';
+import { serverTexts as texts } from '../../strings/nodes.ts';
 
 type Health = ResponseOf<typeof routes.operator.autopilotHealth>;
 type Server = NonNullable<Health['Servers']>[number];

@@ -6,7 +6,7 @@ import type { JSX } from 'preact';
 import { type PageProps, ProblemNotice, pageOf, to, useTitle } from '../../app/index.ts';
 import { type Column, Empty, Loading, PageHead, Table } from '../../design/index.ts';
 import { useLive } from '../../live/index.ts';
-import { listTexts, serviceTexts as texts } from '../../texts/lists.ts';
+import { listTexts, serviceTexts as texts } from '../../strings/lists.ts';
 
 interface Service {
   readonly name: string;

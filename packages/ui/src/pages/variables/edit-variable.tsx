@@ -6,7 +6,7 @@ import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import { client, useActor } from '../../app/index.ts';
 import { Button, Field, Notice } from '../../design/index.ts';
-import { variableTexts as texts } from '../../texts/security.ts';
+import { variableTexts as texts } from '../../strings/security.ts';
 
 interface EditProps {
   /** undefined: a new one */

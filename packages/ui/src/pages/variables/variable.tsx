@@ -6,7 +6,7 @@ import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import { client, go, type PageProps, segment, to, useActor, useMay, useTitle } from '../../app/index.ts';
 import { Button, Confirm, CopyButton, Empty, PageHead, Table } from '../../design/index.ts';
-import { variableTexts as texts } from '../../texts/security.ts';
+import { variableTexts as texts } from '../../strings/security.ts';
 import { EditVariable } from './edit-variable.tsx';
 
 interface Place {

@@ -16,7 +16,7 @@ import {
   Time,
 } from '../../design/index.ts';
 import { useLive } from '../../live/index.ts';
-import { variableTexts as texts } from '../../texts/security.ts';
+import { variableTexts as texts } from '../../strings/security.ts';
 
 const rowsPerPage = 50;
 

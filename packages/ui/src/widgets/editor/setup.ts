@@ -6,7 +6,7 @@ import { bracketMatching, indentOnInput, indentService, indentUnit } from '@code
 import { highlightSelectionMatches, search, searchKeymap } from '@codemirror/search';
 import { EditorState, type Extension } from '@codemirror/state';
 import { drawSelection, EditorView, keymap, lineNumbers } from '@codemirror/view';
-import { editorTexts as texts } from '../../texts/editor.ts';
+import { editorTexts as texts } from '../../strings/editor.ts';
 import { marks } from './marks.ts';
 
 /** Spaces that a block's lines stand further to the right. */

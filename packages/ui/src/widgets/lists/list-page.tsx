@@ -15,7 +15,7 @@ import {
   Table,
 } from '../../design/index.ts';
 import type { LiveAnswer } from '../../live/index.ts';
-import { listTexts as texts } from '../../texts/lists.ts';
+import { listTexts as texts } from '../../strings/lists.ts';
 
 const rowsPerPage = 50;
 

@@ -4,7 +4,7 @@
 import type { JSX } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import { client } from '../../app/index.ts';
-import { logTexts as texts } from '../../texts/logs.ts';
+import { logTexts as texts } from '../../strings/logs.ts';
 import { spansOf } from './ansi.ts';
 import { LogBook } from './log-book.ts';
 import { LogFeed } from './log-feed.ts';

@@ -4,7 +4,7 @@
 import type { JSX } from 'preact';
 import { useEffect, useLayoutEffect, useReducer, useRef, useState } from 'preact/hooks';
 import { Button, exactText, type Zone } from '../../design/index.ts';
-import { logTexts as texts } from '../../texts/logs.ts';
+import { logTexts as texts } from '../../strings/logs.ts';
 import { marked, plainText, spansOf } from './ansi.ts';
 import type { LogBook, LogLine } from './log-book.ts';
 import { Rows } from './rows.ts';

@@ -5,7 +5,7 @@ import type { JSX } from 'preact';
 import { useEffect, useMemo, useState } from 'preact/hooks';
 import { setQuery, useAddress } from '../../app/index.ts';
 import { Badge, Button, Check, Empty, Field, Notice, Select, usePreference } from '../../design/index.ts';
-import { logTexts as texts } from '../../texts/logs.ts';
+import { logTexts as texts } from '../../strings/logs.ts';
 import { type LogBook, patternOf, type Wanted } from './log-book.ts';
 import type { LogQuestion, LogSource } from './log-feed.ts';
 import { LogLines } from './log-lines.tsx';

@@ -8,7 +8,7 @@ import type { JSX } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { apiSocket } from '../../app/index.ts';
 import { Button, Notice } from '../../design/index.ts';
-import { terminalTexts as texts } from '../../texts/logs.ts';
+import { terminalTexts as texts } from '../../strings/logs.ts';
 import { withStyleSheets } from '../own-styles.ts';
 import { type ExecEnd, ExecSession } from './exec-session.ts';
 import { FewerColors } from './fewer-colors.ts';

@@ -20,7 +20,7 @@ export async function withVaultRoles(
 const trimmed = (address: string): string => address.replace(/\/+$/, '');
 
 async function checked({ env, clock }: CommandContext, finding: PostureFinding): Promise<PostureFinding[]> {
-  const { unsafeVaultRoles, vaultOf } = await import('#agent');
+  const { unsafeVaultRoles, vaultOf } = await import('#vault');
   try {
     // The token goes only to the operator's VAULT_ADDR, never to an address that the cluster names.
     const { caller, token, address } = vaultOf(env, { clock, random: systemRandom });

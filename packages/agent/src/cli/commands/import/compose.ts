@@ -6,12 +6,10 @@ import { homedir } from 'node:os';
 import { basename, dirname, resolve } from 'node:path';
 import { AppError, shellWord, systemRandom } from '#base';
 import { jobFormat, localFiles, parseJob } from '#jobspec';
+import { convertStack, parseEnvFile, readCompose, type StackFiles } from '#migrate';
 import type { Command, CommandContext } from '../../command.ts';
 import { exactArgs } from '../../common-flags.ts';
 import type { Flags } from '../../flags.ts';
-import { readCompose } from './compose/document.ts';
-import { parseEnvFile } from './compose/env-file.ts';
-import { convertStack, type StackFiles } from './compose/stack.ts';
 
 /** Maximum size in bytes of a Compose file. Larger files are rejected. */
 const maxComposeBytes = 4 * 1024 * 1024;

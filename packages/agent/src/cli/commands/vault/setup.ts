@@ -2,8 +2,8 @@
 
 import type { JsonWebKey } from 'node:crypto';
 import { routes } from '@serai/api';
-import type { SetupStep, VaultSetup } from '#agent';
 import { systemRandom } from '#base';
+import type { SetupStep, VaultSetup } from '#vault';
 import { type Command, type CommandContext, UsageError } from '../../command.ts';
 import { exactArgs } from '../../common-flags.ts';
 import { connect } from '../../connection/api.ts';
@@ -60,7 +60,7 @@ Exits with 1 if -check finds a problem, or if a problem remains that you have to
   usesApi: true,
   run: async (context, flags, args) => {
     exactArgs(args, 0, '');
-    const { identitySetup, tokenSetup, vaultOf } = await import('#agent');
+    const { identitySetup, tokenSetup, vaultOf } = await import('#vault');
     const { caller, token, address } = vaultOf(context.env, { clock: context.clock, random: systemRandom });
     const changes = !flags.bool('check') && !flags.bool('dry-run');
     const legacy = flags.bool('legacy');

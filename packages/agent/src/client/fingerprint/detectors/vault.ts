@@ -3,7 +3,7 @@
 // tasks keep running.
 
 import type { Clock, Random } from '#base';
-import { type VaultCaller, vaultStatus } from '#secrets';
+import { type VaultCaller, vaultStatus } from '#vault';
 import type { KnownVaults } from '../../known-vaults.ts';
 import type { ClientVaultOptions } from '../../options.ts';
 import type { Fingerprinter } from '../fingerprinter.ts';

@@ -25,7 +25,7 @@ import {
   type StateStore,
   secretHash,
 } from '#state';
-import type { Authority } from '../../authz/authority.ts';
+import type { Authority } from '../../authz/authorizer.ts';
 import { anonymousId, anonymousSecret, managementPolicyId, policyById, tokenById } from './built-in.ts';
 
 /** Tokens whose rights are kept ready; the oldest go first. */

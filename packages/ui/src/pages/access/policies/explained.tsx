@@ -6,7 +6,7 @@ import type { JSX } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import { Badge, Button, Field, Loading, Notice } from '../../../design/index.ts';
 import { useLive } from '../../../live/index.ts';
-import { policyTexts as texts } from '../../../texts/security.ts';
+import { policyTexts as texts } from '../../../strings/security.ts';
 import type { Mark } from '../../../widgets/editor/index.ts';
 
 /** After the last key. Milliseconds. */

@@ -6,7 +6,7 @@ import type { JSX } from 'preact';
 import { ProblemNotice, to, useMay } from '../../../app/index.ts';
 import { Empty, LinkButton, Loading, Table } from '../../../design/index.ts';
 import { useLive } from '../../../live/index.ts';
-import { accessTexts as texts } from '../../../texts/security.ts';
+import { accessTexts as texts } from '../../../strings/security.ts';
 
 export function Policies(): JSX.Element {
   const { value, error, again } = useLive(routes.aclPolicies.list, {});

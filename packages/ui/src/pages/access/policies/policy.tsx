@@ -16,7 +16,7 @@ import {
 } from '../../../app/index.ts';
 import { Button, Confirm, CopyButton, Dialog, Field, Loading, PageHead } from '../../../design/index.ts';
 import { useLive } from '../../../live/index.ts';
-import { accessTexts, policyTexts as texts } from '../../../texts/security.ts';
+import { accessTexts, policyTexts as texts } from '../../../strings/security.ts';
 import { Editor } from '../../../widgets/editor/index.ts';
 import { Explained, marksOf, useCheck } from './explained.tsx';
 

@@ -7,7 +7,7 @@ import { useState } from 'preact/hooks';
 import { client, useActor } from '../../../app/index.ts';
 import { Button, Check, CopyButton, Dialog, Field, Notice, Select } from '../../../design/index.ts';
 import { useLive } from '../../../live/index.ts';
-import { accessTexts as texts } from '../../../texts/security.ts';
+import { accessTexts as texts } from '../../../strings/security.ts';
 
 interface NewTokenProps {
   readonly onClose: () => void;

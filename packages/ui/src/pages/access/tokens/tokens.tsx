@@ -8,7 +8,7 @@ import { client, ProblemNotice, to, useActor, useFrame, useMay } from '../../../
 import { Button, Confirm, Empty, Loading, Table, Time, timeOf } from '../../../design/index.ts';
 import { useLive } from '../../../live/index.ts';
 import { shortId } from '../../../objects/index.ts';
-import { accessTexts as texts } from '../../../texts/security.ts';
+import { accessTexts as texts } from '../../../strings/security.ts';
 import { NewToken } from './new-token.tsx';
 
 export function Tokens(): JSX.Element {

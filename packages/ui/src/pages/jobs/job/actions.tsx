@@ -7,8 +7,8 @@ import { useState } from 'preact/hooks';
 import { client, pageOf, to, useActor, useMay } from '../../../app/index.ts';
 import { Button, LinkButton } from '../../../design/index.ts';
 import { placeAgain, RestartJob, RevertJob, StopJob, startJob } from '../../../objects/index.ts';
-import { jobTexts as texts } from '../../../texts/jobs.ts';
-import { actionTexts } from '../../../texts/objects.ts';
+import { jobTexts as texts } from '../../../strings/jobs.ts';
+import { actionTexts } from '../../../strings/objects.ts';
 import { ofJob } from './view.ts';
 
 type Open = 'stop' | 'restart' | 'revert' | undefined;

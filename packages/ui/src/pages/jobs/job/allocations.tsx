@@ -7,8 +7,8 @@ import { ProblemNotice, setQuery } from '../../../app/index.ts';
 import { Empty, Loading, Pager, Segments } from '../../../design/index.ts';
 import { useLive } from '../../../live/index.ts';
 import { AllocationTable } from '../../../objects/index.ts';
-import { jobTexts } from '../../../texts/jobs.ts';
-import { stateTexts, allocationTexts as texts } from '../../../texts/objects.ts';
+import { jobTexts } from '../../../strings/jobs.ts';
+import { stateTexts, allocationTexts as texts } from '../../../strings/objects.ts';
 import type { ViewProps } from './view.ts';
 
 const rowsPerPage = 50;

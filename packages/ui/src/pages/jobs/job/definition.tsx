@@ -6,7 +6,7 @@ import type { JSX } from 'preact';
 import { setQuery } from '../../../app/index.ts';
 import { CopyButton, Loading, Notice, Segments } from '../../../design/index.ts';
 import { useLive } from '../../../live/index.ts';
-import { jobTexts, definitionTexts as texts } from '../../../texts/jobs.ts';
+import { jobTexts, definitionTexts as texts } from '../../../strings/jobs.ts';
 import { Editor } from '../../../widgets/editor/index.ts';
 import { ofJob, type ViewProps } from './view.ts';
 

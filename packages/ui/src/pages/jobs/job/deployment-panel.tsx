@@ -8,8 +8,8 @@ import { client, GuardedButton, useActor } from '../../../app/index.ts';
 import { Badge, Meter, Section, Time, timeOf } from '../../../design/index.ts';
 import { useLive } from '../../../live/index.ts';
 import { deploymentState, FailDeployment, PromoteDeployment } from '../../../objects/index.ts';
-import { overviewTexts as texts } from '../../../texts/jobs.ts';
-import { actionTexts } from '../../../texts/objects.ts';
+import { overviewTexts as texts } from '../../../strings/jobs.ts';
+import { actionTexts } from '../../../strings/objects.ts';
 import { ofJob } from './view.ts';
 
 /** Says no more than the badge. */

@@ -7,7 +7,7 @@ import { ProblemNotice } from '../../../app/index.ts';
 import { Badge, type Column, Empty, Loading, Table } from '../../../design/index.ts';
 import { useLive } from '../../../live/index.ts';
 import { deploymentState, shortId } from '../../../objects/index.ts';
-import { jobTexts, overviewTexts, deploymentTexts as texts } from '../../../texts/jobs.ts';
+import { jobTexts, overviewTexts, deploymentTexts as texts } from '../../../strings/jobs.ts';
 import { DeploymentPanel } from './deployment-panel.tsx';
 import { ofJob, type ViewProps } from './view.ts';
 

@@ -6,7 +6,7 @@ import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import { GuardedButton } from '../../../app/index.ts';
 import { type Column, mebibytesText, Section, Table } from '../../../design/index.ts';
-import { overviewTexts as texts } from '../../../texts/jobs.ts';
+import { overviewTexts as texts } from '../../../strings/jobs.ts';
 import { ScaleGroup } from './scale.tsx';
 
 export function Groups({ job }: { readonly job: Job }): JSX.Element {

@@ -17,7 +17,7 @@ import {
 } from '../../../design/index.ts';
 import { useLive } from '../../../live/index.ts';
 import { jobState } from '../../../objects/index.ts';
-import { jobTexts as texts } from '../../../texts/jobs.ts';
+import { jobTexts as texts } from '../../../strings/jobs.ts';
 import { JobActions } from './actions.tsx';
 import { Allocations } from './allocations.tsx';
 import { Definition } from './definition.tsx';

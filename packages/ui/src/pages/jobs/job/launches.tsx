@@ -18,7 +18,7 @@ import {
 } from '../../../design/index.ts';
 import { useLive } from '../../../live/index.ts';
 import { jobState } from '../../../objects/index.ts';
-import { jobTexts, launchTexts as texts } from '../../../texts/jobs.ts';
+import { jobTexts, launchTexts as texts } from '../../../strings/jobs.ts';
 import type { ViewProps } from './view.ts';
 
 const rowsPerPage = 50;

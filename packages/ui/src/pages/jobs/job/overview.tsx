@@ -7,7 +7,7 @@ import { pageOf } from '../../../app/index.ts';
 import { LinkButton, PartsBar, Section } from '../../../design/index.ts';
 import { useLive } from '../../../live/index.ts';
 import { AllocationTable, jobParts } from '../../../objects/index.ts';
-import { overviewTexts as texts } from '../../../texts/jobs.ts';
+import { overviewTexts as texts } from '../../../strings/jobs.ts';
 import { LastLines } from '../../../widgets/logs/index.ts';
 import { DeploymentPanel } from './deployment-panel.tsx';
 import { Groups } from './groups.tsx';

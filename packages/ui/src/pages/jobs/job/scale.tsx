@@ -7,7 +7,7 @@ import { useState } from 'preact/hooks';
 import { client, useActor } from '../../../app/index.ts';
 import { Confirm, Field } from '../../../design/index.ts';
 import { useLive } from '../../../live/index.ts';
-import { overviewTexts as texts } from '../../../texts/jobs.ts';
+import { overviewTexts as texts } from '../../../strings/jobs.ts';
 import { ofJob } from './view.ts';
 
 /** Further ones that the servers look for room for. */

@@ -8,8 +8,8 @@ import { GuardedButton } from '../../../app/index.ts';
 import { nowMs, Section, Shape, sentence, Time, type Tone, timeOf } from '../../../design/index.ts';
 import { useLive } from '../../../live/index.ts';
 import { RevertJob } from '../../../objects/index.ts';
-import { overviewTexts as texts } from '../../../texts/jobs.ts';
-import { actionTexts } from '../../../texts/objects.ts';
+import { overviewTexts as texts } from '../../../strings/jobs.ts';
+import { actionTexts } from '../../../strings/objects.ts';
 
 const shown = 12;
 /** How far back one may want to know it. Milliseconds. */

@@ -8,8 +8,8 @@ import { GuardedButton, ProblemNotice, pageOf, setQuery } from '../../../app/ind
 import { Badge, Button, LinkButton, Loading, nanosecondsOf, Select, Time } from '../../../design/index.ts';
 import { useLive } from '../../../live/index.ts';
 import { changeCount, diffSummary, JobDiffView, RevertJob } from '../../../objects/index.ts';
-import { jobTexts, versionTexts as texts } from '../../../texts/jobs.ts';
-import { actionTexts } from '../../../texts/objects.ts';
+import { jobTexts, versionTexts as texts } from '../../../strings/jobs.ts';
+import { actionTexts } from '../../../strings/objects.ts';
 import { ofJob, type ViewProps } from './view.ts';
 
 export function Versions({ job, query }: ViewProps): JSX.Element {

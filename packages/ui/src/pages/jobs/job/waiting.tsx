@@ -5,7 +5,7 @@ import { type GroupPlacement, type Job, type PlacementObstacle, routes } from '@
 import type { JSX } from 'preact';
 import { type Column, Notice, sentence, Table } from '../../../design/index.ts';
 import { useLive } from '../../../live/index.ts';
-import { overviewTexts as texts } from '../../../texts/jobs.ts';
+import { overviewTexts as texts } from '../../../strings/jobs.ts';
 import { ofJob } from './view.ts';
 
 export function Waiting({ job }: { readonly job: Job }): JSX.Element {

@@ -16,7 +16,7 @@ import {
   type Zone,
 } from '../../../design/index.ts';
 import { useLive } from '../../../live/index.ts';
-import { jobTexts, launchTexts as texts } from '../../../texts/jobs.ts';
+import { jobTexts, launchTexts as texts } from '../../../strings/jobs.ts';
 import { type Day, monthText, readMonth, weeksOf, withLaunches } from './month.ts';
 
 /** Launches that are named on a day. */

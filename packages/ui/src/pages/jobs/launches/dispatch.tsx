@@ -16,7 +16,7 @@ import {
 } from '../../../app/index.ts';
 import { Button, Empty, Field, Loading, Notice, PageHead } from '../../../design/index.ts';
 import { useLive } from '../../../live/index.ts';
-import { jobTexts, dispatchTexts as texts } from '../../../texts/jobs.ts';
+import { jobTexts, dispatchTexts as texts } from '../../../strings/jobs.ts';
 
 export function Page({ params }: PageProps): JSX.Element {
   const { job: id = '', namespace = 'default' } = params;

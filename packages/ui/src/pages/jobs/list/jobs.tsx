@@ -25,7 +25,7 @@ import {
 } from '../../../design/index.ts';
 import { useLive } from '../../../live/index.ts';
 import { jobParts, jobState } from '../../../objects/index.ts';
-import { jobTexts as texts } from '../../../texts/jobs.ts';
+import { jobTexts as texts } from '../../../strings/jobs.ts';
 
 const rowsPerPage = 50;
 

@@ -2,7 +2,7 @@
 // What the agent says of a job file, at its place; and what a plan would do, in words. Pure.
 
 import type { AllocMetric, JobPlanResult } from '@serai/api';
-import { runTexts as texts } from '../../../texts/jobs.ts';
+import { runTexts as texts } from '../../../strings/jobs.ts';
 import type { Mark } from '../../../widgets/editor/index.ts';
 
 export interface Complaints {

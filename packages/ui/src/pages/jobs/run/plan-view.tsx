@@ -5,7 +5,7 @@ import type { JobPlanResult } from '@serai/api';
 import type { JSX } from 'preact';
 import { Notice, Section, Time, timeOf } from '../../../design/index.ts';
 import { AllocationTable, JobDiffView } from '../../../objects/index.ts';
-import { runTexts as texts } from '../../../texts/jobs.ts';
+import { runTexts as texts } from '../../../strings/jobs.ts';
 import { effectsOf, metricText } from './messages.ts';
 
 export function PlanView({ result }: { readonly result: JobPlanResult }): JSX.Element {

@@ -15,7 +15,7 @@ import {
   useTitle,
 } from '../../../app/index.ts';
 import { Button, Loading, Notice, PageHead } from '../../../design/index.ts';
-import { jobTexts, runTexts as texts } from '../../../texts/jobs.ts';
+import { jobTexts, runTexts as texts } from '../../../strings/jobs.ts';
 import { Editor } from '../../../widgets/editor/index.ts';
 import { type Complaints, complaintsOf, jsonComplaint, looksSecret } from './messages.ts';
 import { PlanView } from './plan-view.tsx';

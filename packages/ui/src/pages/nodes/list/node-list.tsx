@@ -20,8 +20,8 @@ import {
 } from '../../../design/index.ts';
 import { useLive } from '../../../live/index.ts';
 import { nodeState } from '../../../objects/index.ts';
-import { nodeTexts as texts } from '../../../texts/nodes.ts';
-import { stateTexts } from '../../../texts/objects.ts';
+import { nodeTexts as texts } from '../../../strings/nodes.ts';
+import { stateTexts } from '../../../strings/objects.ts';
 
 const rowsPerPage = 50;
 

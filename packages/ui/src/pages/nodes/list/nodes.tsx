@@ -16,8 +16,8 @@ import {
   Segments,
   Select,
 } from '../../../design/index.ts';
-import { nodeTexts as texts } from '../../../texts/nodes.ts';
-import { stateTexts } from '../../../texts/objects.ts';
+import { nodeTexts as texts } from '../../../strings/nodes.ts';
+import { stateTexts } from '../../../strings/objects.ts';
 import { toneOf } from '../map/draw.ts';
 import {
   type Grouping,

@@ -6,7 +6,7 @@ import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import { client, useActor } from '../../../app/index.ts';
 import { Button, Check, Confirm, Field, Select } from '../../../design/index.ts';
-import { oneNodeTexts as texts } from '../../../texts/nodes.ts';
+import { oneNodeTexts as texts } from '../../../strings/nodes.ts';
 import { ImpactView } from './impact-view.tsx';
 
 type Shown = ResponseOf<typeof routes.nodes.get>;

@@ -7,7 +7,7 @@ import { ProblemNotice, setQuery } from '../../../app/index.ts';
 import { Empty, Loading, Notice, nowMs, Pager, spanText, timeOf } from '../../../design/index.ts';
 import { useLive } from '../../../live/index.ts';
 import { AllocationTable } from '../../../objects/index.ts';
-import { oneNodeTexts as texts } from '../../../texts/nodes.ts';
+import { oneNodeTexts as texts } from '../../../strings/nodes.ts';
 
 const rowsPerPage = 50;
 const live = 'DesiredStatus == run and (ClientStatus == running or ClientStatus == pending)';

@@ -4,7 +4,7 @@
 import type { JSX } from 'preact';
 import { setQuery } from '../../../app/index.ts';
 import { CopyButton, Empty, Field, Table } from '../../../design/index.ts';
-import { oneNodeTexts as texts } from '../../../texts/nodes.ts';
+import { oneNodeTexts as texts } from '../../../strings/nodes.ts';
 
 export function Attributes(props: {
   readonly attributes: Readonly<Record<string, string>> | null;

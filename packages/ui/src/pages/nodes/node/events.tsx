@@ -4,7 +4,7 @@
 import type { NodeEvent } from '@serai/api';
 import type { JSX } from 'preact';
 import { Empty, Table, Time, timeOf } from '../../../design/index.ts';
-import { oneNodeTexts as texts } from '../../../texts/nodes.ts';
+import { oneNodeTexts as texts } from '../../../strings/nodes.ts';
 
 export function Events({ events }: { readonly events: readonly NodeEvent[] | null }): JSX.Element {
   return (

@@ -6,7 +6,7 @@ import type { JSX } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import { bytesText, LineChart, nanosecondsOf, type Point, percentText } from '../../../design/index.ts';
 import { useLive } from '../../../live/index.ts';
-import { oneNodeTexts as texts } from '../../../texts/nodes.ts';
+import { oneNodeTexts as texts } from '../../../strings/nodes.ts';
 
 const everyMs = 3_000;
 /** Points that are kept: ten minutes. */

@@ -6,7 +6,7 @@ import type { JSX } from 'preact';
 import { ProblemNotice, pageOf } from '../../../app/index.ts';
 import { Notice, Shape, type Tone } from '../../../design/index.ts';
 import { useLive } from '../../../live/index.ts';
-import { impactTexts as texts } from '../../../texts/nodes.ts';
+import { impactTexts as texts } from '../../../strings/nodes.ts';
 
 /** Allocations without a place that are named. */
 const maxNamed = 8;

@@ -7,7 +7,7 @@ import { useState } from 'preact/hooks';
 import { client, ProblemNotice, useActor, useMay } from '../../../app/index.ts';
 import { Button, Empty, Field, Loading, Table } from '../../../design/index.ts';
 import { useLive } from '../../../live/index.ts';
-import { oneNodeTexts as texts } from '../../../texts/nodes.ts';
+import { oneNodeTexts as texts } from '../../../strings/nodes.ts';
 
 export function Metadata({ node }: { readonly node: ResponseOf<typeof routes.nodes.get> }): JSX.Element {
   const query = { node_id: node.ID };

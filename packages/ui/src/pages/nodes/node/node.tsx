@@ -20,7 +20,7 @@ import {
 } from '../../../design/index.ts';
 import { useLive } from '../../../live/index.ts';
 import { nodeState, shortId } from '../../../objects/index.ts';
-import { nodeTexts, oneNodeTexts as texts } from '../../../texts/nodes.ts';
+import { nodeTexts, oneNodeTexts as texts } from '../../../strings/nodes.ts';
 import { NodeActions } from './actions.tsx';
 import { Allocations } from './allocations.tsx';
 import { Attributes } from './attributes.tsx';

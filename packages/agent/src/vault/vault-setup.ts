@@ -4,7 +4,7 @@
 
 import { createPublicKey, type JsonWebKey } from 'node:crypto';
 import { AppError, type Secret } from '#base';
-import { textOf, type VaultCaller } from '#secrets';
+import { textOf, type VaultCaller } from './vault-client.ts';
 
 export interface VaultSetup {
   /** auth method: `jwt-nomad` */

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
 // The sandbox of a fetcher: a private root with the machine's programs (read-only) and one writable directory, its own PID
-// namespace and an unused user ID. It shares only the network with the node. wall.sh builds it with util-linux; an agent
+// namespace and an unused user ID. It shares only the network with the node. sandbox.sh builds it with util-linux; an agent
 // without root does so in a user namespace.
 
 import { programFiles } from '#base';
@@ -37,7 +37,7 @@ export function walled(options: WallOptions): SessionSpec {
     'unshare',
     ...(isRoot ? [] : ['--user', '--map-root-user']),
     ...['--mount', '--propagation', 'private', '--pid', '--fork', '--kill-child'],
-    ...['sh', programFiles.asset('artifact/wall.sh')],
+    ...['sh', programFiles.asset('artifact/sandbox.sh')],
     options.mountPoint,
     options.directory,
     options.program,

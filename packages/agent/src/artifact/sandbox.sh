@@ -3,7 +3,7 @@
 # Builds the sandbox of an artifact fetcher and runs the fetcher in it. Started by wall.ts as the first process of new mount
 # and PID namespaces.
 #
-# usage: wall.sh root work program entry node uid owner node-flags [extra path ...]
+# usage: sandbox.sh root work program entry node uid owner node-flags [extra path ...]
 set -eu
 root=$1 work=$2 program=$3 entry=$4 node=$5 uid=$6 owner=$7 flags=$8
 shift 8

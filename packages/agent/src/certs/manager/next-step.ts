@@ -2,7 +2,7 @@
 // Decides the certificate manager's next step from its current files and the time. Pure.
 
 import { expiryLevel, type Lifetime } from '#pki';
-import type { Held } from './held-files.ts';
+import type { Held } from './certificate-files.ts';
 
 export interface HolderView {
   readonly held: Pick<Held, 'key' | 'caPem' | 'rootId' | 'problems'> & {

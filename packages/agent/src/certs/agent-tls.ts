@@ -20,7 +20,7 @@ import {
   TlsStore,
   tlsMaterial,
 } from '#pki';
-import { tlsState } from './insight/tls-state.ts';
+import { tlsState } from './tls-state.ts';
 
 /** The settings of the agent's `tls` block. */
 export interface TlsOptions {

@@ -18,9 +18,9 @@ import {
   rootPin,
 } from '#pki';
 import { FakeRpc, VirtualClock } from '#testing';
-import { CertificateHolder } from './certificate-holder.ts';
+import { HeldFiles } from './certificate-files.ts';
+import { CertificateHolder } from './certificate-manager.ts';
 import type { Issued } from './enrollment.ts';
-import { HeldFiles } from './held-files.ts';
 
 const lifeMs = 60_000;
 const names = { clusterId: systemRandom.uuid(), region: 'global' };

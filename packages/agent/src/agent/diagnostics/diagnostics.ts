@@ -3,9 +3,9 @@
 
 import type { LogHub } from '#base';
 import type { AgentInsight } from '#rpc';
+import type { Profiles } from '#runtime';
 import { monitorLog } from '../log-monitor.ts';
 import { hostData } from './host-data.ts';
-import type { Profiles } from './profiles.ts';
 
 export function makeInsight(parts: {
   /** enable_debug, or ACLs that decide who may */

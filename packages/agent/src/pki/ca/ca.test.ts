@@ -15,7 +15,7 @@ import {
   issueLeaf,
   rootLifetimeMs,
   rootPin,
-} from './authority.ts';
+} from './ca.ts';
 import { certificateRequest, requestedKey } from './certificate-request.ts';
 import { issuerFromPem, keyPem, newKey, signCertificate } from './signing.ts';
 

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { keyPem, newKey } from '#pki';
 import { TestCa } from '#testing';
-import { HeldFiles } from './held-files.ts';
+import { HeldFiles } from './certificate-files.ts';
 
 const ca = await TestCa.create();
 const issued = await ca.issue({ role: 'client', holder: 'n1' });

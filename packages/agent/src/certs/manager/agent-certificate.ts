@@ -6,9 +6,9 @@ import { dirname } from 'node:path';
 import type { Clock, Lifecycle, Logger, Metrics, Random } from '#base';
 import type { AgentTls, TlsOptions } from '../agent-tls.ts';
 import { BundleFollower, type BundleFollowerDependencies } from './bundle-follower.ts';
-import { CertificateHolder, type ObtainOptions } from './certificate-holder.ts';
+import { HeldFiles } from './certificate-files.ts';
+import { CertificateHolder, type ObtainOptions } from './certificate-manager.ts';
 import { Enrollment, type EnrollmentOptions } from './enrollment.ts';
-import { HeldFiles } from './held-files.ts';
 
 export interface AgentCertificateOptions extends EnrollmentOptions {
   readonly tls: TlsOptions;

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { VirtualClock } from '#testing';
-import { collectGarbage, giveMemoryBackAtRest } from './memory-at-rest.ts';
+import { collectGarbage, giveMemoryBackAtRest } from './idle-memory.ts';
 
 test('garbage is collected while the agent is idle, and only then', async () => {
   const clock = new VirtualClock();

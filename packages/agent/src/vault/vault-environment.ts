@@ -4,7 +4,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { AppError, type Clock, type Random, Secret } from '#base';
-import { type VaultCaller, VaultClient } from '#secrets';
+import { type VaultCaller, VaultClient } from './vault-client.ts';
 
 type Environment = Readonly<Record<string, string | undefined>>;
 

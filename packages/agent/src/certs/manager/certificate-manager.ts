@@ -8,6 +8,7 @@ import { make, Pki_Renew, type TrustBundle } from '@serai/api';
 import { AppError, type Clock, type Logger, type Metrics, type Random, TaskSet } from '#base';
 import { certificateRequest, renewAtMs, retryAfterMs, roleName } from '#pki';
 import type { RpcCaller } from '#rpc';
+import type { Held, HeldFiles } from './certificate-files.ts';
 import {
   canWait,
   type Enrollment,
@@ -15,7 +16,6 @@ import {
   type Issued,
   readTokenFile,
 } from './enrollment.ts';
-import type { Held, HeldFiles } from './held-files.ts';
 import { newTokenMs } from './new-token.ts';
 import { type HolderStep, moveSpreadMs, nextStep, renewalUrgency } from './next-step.ts';
 

@@ -1,0 +1,7 @@
+// SPDX-License-Identifier: MPL-2.0
+// An agent's own certificates: loading, joining, renewal and status. Must not know about the server's CA state.
+
+export { AgentTls, noTls, type TlsOptions, tlsRules } from './agent-tls.ts';
+export { AgentCertificate } from './manager/agent-certificate.ts';
+export { heldPaths } from './manager/certificate-files.ts';
+export { type AgentPort, tlsReport } from './status/report.ts';

@@ -2,7 +2,7 @@
 // Locks as Consul's own clients take them, so that both exclude each other: a session that holds `<prefix>/.lock`; for several
 // holders the sessions lie below the prefix, and that key lists who is in.
 
-import { type ConsulApi, type ConsulCall, ConsulError, pathOf } from '../api.ts';
+import { type ConsulApi, type ConsulCall, ConsulError, pathOf } from './api.ts';
 
 /** Marks of Consul's clients in the flags of keys. */
 const lockFlags = '3304740253564472344';

@@ -7,9 +7,9 @@ import { isIP } from 'node:net';
 import { resolve } from 'node:path';
 import { systemRandom } from '#base';
 import { dayMs, keyPem, newKey, type Subject, signCertificate } from '#pki';
-import { type Command, type CommandContext, UsageError } from '../../command.ts';
-import { checkDomain, readCa, writeNewFiles } from '../../commands/tls/certificate-files.ts';
-import type { FlagSpec, Flags } from '../../flags.ts';
+import { type Command, type CommandContext, UsageError } from '../command.ts';
+import { checkDomain, readCa, writeNewFiles } from '../commands/tls/certificate-files.ts';
+import type { FlagSpec, Flags } from '../flags.ts';
 
 /** Days: 5 years. */
 const caDays = 1825;

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: MPL-2.0
 // `consul kv …`
 
-import { UsageError } from '../../command.ts';
-import type { FlagSpecs, Flags } from '../../flags.ts';
-import { type ConsulApi, ConsulError, consulCommand, given, givenBytes, pathOf, type Query } from '../api.ts';
-import { columns } from '../format.ts';
+import { UsageError } from '../command.ts';
+import type { FlagSpecs, Flags } from '../flags.ts';
+import { type ConsulApi, ConsulError, consulCommand, given, givenBytes, pathOf, type Query } from './api.ts';
+import { columns } from './format.ts';
 
 interface Pair {
   readonly Key: string;

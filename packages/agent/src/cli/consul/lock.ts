@@ -2,8 +2,8 @@
 // `consul lock`
 
 import { type ChildProcess, spawn } from 'node:child_process';
-import { UsageError } from '../../command.ts';
-import { type ConsulCall, consulCommand } from '../api.ts';
+import { UsageError } from '../command.ts';
+import { type ConsulCall, consulCommand } from './api.ts';
 import { acquireLock, type HeldLock } from './held-lock.ts';
 
 /** After SIGTERM the child has this long, in milliseconds. */

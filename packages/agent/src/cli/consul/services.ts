@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: MPL-2.0
 // `consul services …`
 
-import { UsageError } from '../../command.ts';
-import { attempting } from '../../failure.ts';
-import { type ConsulCall, consulCommand } from '../api.ts';
+import { UsageError } from '../command.ts';
+import { attempting } from '../failure.ts';
+import { type ConsulCall, consulCommand } from './api.ts';
 
 interface Service {
   readonly ID?: string;

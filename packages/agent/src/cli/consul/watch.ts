@@ -2,10 +2,10 @@
 // `consul watch`
 
 import { spawn } from 'node:child_process';
-import { UsageError } from '../../command.ts';
-import type { Flags } from '../../flags.ts';
-import { formatJson } from '../../output/format.ts';
-import { type ConsulCall, ConsulError, consulCommand, pathOf, type Query } from '../api.ts';
+import { UsageError } from '../command.ts';
+import type { Flags } from '../flags.ts';
+import { formatJson } from '../output/format.ts';
+import { type ConsulCall, ConsulError, consulCommand, pathOf, type Query } from './api.ts';
 
 interface View {
   readonly path: string;

@@ -5,11 +5,11 @@ import { createReadStream } from 'node:fs';
 import { resolve } from 'node:path';
 import { createGunzip } from 'node:zlib';
 import { AppError, readTar, writeFileAtomic } from '#base';
-import { UsageError } from '../../command.ts';
-import { attempting } from '../../failure.ts';
-import { inspectArchiveFile } from '../../snapshot/archive.ts';
-import { consulCommand } from '../api.ts';
-import { columns } from '../format.ts';
+import { UsageError } from '../command.ts';
+import { attempting } from '../failure.ts';
+import { inspectArchiveFile } from '../snapshot/archive.ts';
+import { consulCommand } from './api.ts';
+import { columns } from './format.ts';
 
 const fileOf = (args: readonly string[], cwd: string): string => {
   const [file] = args;

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: MPL-2.0
 // `consul catalog …`
 
-import type { FlagSpecs } from '../../flags.ts';
-import { consulCommand } from '../api.ts';
-import { columns } from '../format.ts';
+import type { FlagSpecs } from '../flags.ts';
+import { consulCommand } from './api.ts';
+import { columns } from './format.ts';
 
 interface CatalogNode {
   readonly ID: string;

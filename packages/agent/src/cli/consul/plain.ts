@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: MPL-2.0
 // `consul keygen` and `consul version`
 
-import { newGossipKey } from '../../cluster/gossip-key.ts';
-import { type Command, UsageError } from '../../command.ts';
-import { exactArgs } from '../../common-flags.ts';
-import { consulVersion, versionText } from '../../version.ts';
+import { newGossipKey } from '../cluster/gossip-key.ts';
+import { type Command, UsageError } from '../command.ts';
+import { exactArgs } from '../common-flags.ts';
+import { consulVersion, versionText } from '../version.ts';
 
 export const keygen: Command = {
   usage: 'consul keygen',

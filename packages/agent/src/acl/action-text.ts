@@ -3,8 +3,8 @@
 
 import { AppError } from '#base';
 import { didYouMean } from '#hcl';
+import { type Subject, vocabularies } from './capabilities.ts';
 import type { Action, Coarse } from './contract.ts';
-import { type Subject, vocabularies } from './words.ts';
 
 export function describeAction(action: Action): string {
   switch (action.on) {

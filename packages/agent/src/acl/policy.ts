@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // The types of a parsed ACL policy.
 
-import type { Subject } from './words.ts';
+import type { Subject } from './capabilities.ts';
 
 export interface ParsedPolicy {
   readonly name: string;

@@ -9,6 +9,7 @@ import { make, SchedulerConfiguration } from '@serai/api';
 import { AppError, type LogLevel, programFiles, type Random } from '#base';
 import { heldPaths, type TlsOptions, tlsRules } from '#certs';
 import { type CompiledConfig, splitHostPort } from '#config';
+import { catalogOptions } from '#consul';
 import type { HttpOptions, RateOptions } from '#http';
 import type { YamuxLimits } from '#rpc';
 import {
@@ -18,7 +19,6 @@ import {
   type ServerOptions,
 } from '#server';
 import { auditOptions } from './audit-trail.ts';
-import { catalogOptions } from './catalog/catalog-options.ts';
 import { artifactOptions } from './client-options/artifact-options.ts';
 import { clientOptions } from './client-options/client-options.ts';
 import { clientConsul } from './client-options/consul-options.ts';

@@ -4,13 +4,13 @@
 import type { LogLevel } from '#base';
 import type { TlsOptions } from '#certs';
 import type { ClientConsulOptions, ClientOptions } from '#client';
+import type { CatalogOptions } from '#consul';
 import type { DriverRegistryOptions } from '#drivers';
 import type { EngineOptions } from '#engine';
 import type { HttpOptions } from '#http';
 import type { YamuxLimits } from '#rpc';
 import type { ServerOptions } from '#server';
 import type { AuditOptions } from './audit-trail.ts';
-import type { CatalogOptions } from './catalog/catalog-options.ts';
 import type { ArtifactOptions } from './client-options/artifact-options.ts';
 import type { GossipSettings } from './gossip/settings.ts';
 

@@ -3,8 +3,8 @@
 // Every command by name. A module is loaded only when its command runs.
 
 import type { Command } from './command.ts';
-import { absentFromConsul } from './consul/absent.ts';
 import { consulCommands } from './consul/table.ts';
+import { absentFromConsul } from './consul/unsupported.ts';
 import { nearest } from './flags.ts';
 
 export interface CommandEntry {

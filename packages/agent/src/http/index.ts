@@ -3,8 +3,8 @@
 // declared route. Handlers use only RpcCaller and information about the local agent. Must not know about the server,
 // client, state or jobspec modules. Everything runs on one event loop.
 
+export * from './dependencies.ts';
 export type { Dialect, HttpApi, PlainAnswer } from './dialects/dialect.ts';
-export * from './doors.ts';
 export { HttpServer } from './listener/http-server.ts';
 export type { RateOptions } from './request/rates.ts';
 export { consulApi } from './routes/consul/table.ts';

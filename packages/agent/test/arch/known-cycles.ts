@@ -11,7 +11,7 @@ export const knownFileCycles: Cycles = [
     'client/fingerprint/fingerprinter.ts',
     'client/options.ts',
   ],
-  ['http/doors.ts', 'http/request/rates.ts'],
+  ['http/dependencies.ts', 'http/request/rates.ts'],
   [
     'jobspec/decode/attribute-value.ts',
     'jobspec/decode/block-spec.ts',
@@ -31,7 +31,6 @@ export const knownFileCycles: Cycles = [
 
 /** A part is a folder or a file directly below its module. */
 export const knownPartCycles: Cycles = [
-  ['agent/catalog', 'agent/options.ts'],
   ['cli/command-table.ts', 'cli/commands', 'cli/completion', 'cli/consul'],
   ['cli/command.ts', 'cli/common-flags.ts', 'cli/connection', 'cli/exec', 'cli/output'],
   [
@@ -49,7 +48,7 @@ export const knownPartCycles: Cycles = [
     'client/volumes',
   ],
   ['hcl/eval', 'hcl/functions'],
-  ['http/doors.ts', 'http/request'],
+  ['http/dependencies.ts', 'http/request'],
   ['network/machine.ts', 'network/namespaces.ts'],
   ['scheduler/contract.ts', 'scheduler/fleet'],
 ];

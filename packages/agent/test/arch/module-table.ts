@@ -35,7 +35,7 @@ export const layers: Readonly<Record<string, Imports>> = {
     vault: ['base'],
     secrets: ['base', 'model', 'vault', '@serai/api'],
     certs: ['base', 'config', 'pki', 'rpc', '@serai/api'],
-    consul: ['base', 'hcl', 'rpc', 'checks', '@serai/api'],
+    consul: ['base', 'hcl', 'config', 'rpc', 'checks', '@serai/api'],
     csi: ['base', 'grpc', '@serai/api'],
     drivers: ['base', 'model', 'supervisor', '@serai/api'],
     artifact: ['base', 'supervisor'],

@@ -5,7 +5,7 @@ import { describeAction } from '../action-text.ts';
 import type { Acl, Action, Decision } from '../contract.ts';
 import type { ParsedPolicy } from '../policy.ts';
 import { explainAction } from './explain.ts';
-import { RuleBook } from './rule-book.ts';
+import { RuleBook } from './rule-set.ts';
 
 class CompiledAcl implements Acl {
   readonly management = false;

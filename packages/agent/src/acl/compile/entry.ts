@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: MPL-2.0
 // Merges the rules of all of an identity's policies for one pattern.
 
+import { deny, type Subject } from '../capabilities.ts';
 import { Pattern } from '../pattern.ts';
 import type { ParsedPolicy, PolicyRule } from '../policy.ts';
-import { deny, type Subject } from '../words.ts';
 
 /** An ACL rule with the name of the policy that contains it. */
 export interface SourceRule {

@@ -5,7 +5,7 @@ import { describeAction } from '../action-text.ts';
 import type { Action, Decision } from '../contract.ts';
 import type { Entry, SourceRule } from './entry.ts';
 import { remedyFor } from './remedy.ts';
-import type { RuleBook } from './rule-book.ts';
+import type { RuleBook } from './rule-set.ts';
 
 export function explainAction(action: Action, book: RuleBook): Decision {
   const allowed = book.grants(action);

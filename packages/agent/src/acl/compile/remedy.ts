@@ -2,11 +2,11 @@
 // Suggests the minimal rule that would allow an action without removing other permissions. A rule for an exact name
 // shadows the pattern that matched before, so it repeats that pattern's capabilities.
 
+import { vocabularies } from '../capabilities.ts';
 import type { Action } from '../contract.ts';
 import { coarseText, namedText, namespaceText } from '../policy-text.ts';
-import { vocabularies } from '../words.ts';
 import type { Entry } from './entry.ts';
-import type { RuleBook } from './rule-book.ts';
+import type { RuleBook } from './rule-set.ts';
 
 type ActionOn<On extends Action['on']> = Extract<Action, { on: On }>;
 

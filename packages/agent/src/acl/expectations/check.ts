@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: MPL-2.0
 // Checks ACL policies against the expectations in a policy test file.
 
+import { deny, vocabularies } from '../capabilities.ts';
 import { compileAcl } from '../compile/compile-acl.ts';
 import type { Decision } from '../contract.ts';
 import type { ParsedPolicy } from '../policy.ts';
-import { deny, vocabularies } from '../words.ts';
 import { workloadAcl } from '../workload.ts';
 import type { Expectation, ExpectationFile, PolicyTest } from './parse-expectations.ts';
 

@@ -2,8 +2,8 @@
 // Blocks of a policy → rules.
 
 import { type Attribute, type Block, type Content, type Diagnostics, didYouMean, schemaOf } from '#hcl';
+import { deny, type Subject, vocabularies, wholeOf } from '../capabilities.ts';
 import type { PolicyRule } from '../policy.ts';
-import { deny, type Subject, vocabularies, wholeOf } from '../words.ts';
 
 const named: Readonly<Record<string, { on: Subject; what: string; pattern: RegExp }>> = {
   namespace: { on: 'namespace', what: 'namespace', pattern: /^[a-zA-Z0-9*-]{1,128}$/ },

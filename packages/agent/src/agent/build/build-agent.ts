@@ -30,7 +30,7 @@ import { agentInfo } from '../agent-info.ts';
 import { makeAuditLog } from '../audit-trail.ts';
 import { ClientAuthenticator, ServerAuthenticator, withMovedDisks } from '../callers/authenticator.ts';
 import { TaskTokens } from '../callers/task-tokens.ts';
-import { type RunningCatalog, startCatalogAgent } from '../catalog/catalog-agent.ts';
+import { type RunningCatalog, startCatalogAgent } from '../consul/catalog-agent.ts';
 import { loadServerId, prepareDataDirectory } from '../data-directory.ts';
 import { agentFacts } from '../diagnostics/agent-facts.ts';
 import { defaultTokenPrivileges } from '../diagnostics/default-token.ts';

@@ -8,7 +8,7 @@ import type { Client } from '#client';
 import type { DriverRegistry } from '#drivers';
 import type { ReloadOverrides } from '#http';
 import type { Server } from '#server';
-import type { RunningCatalog } from '../catalog/catalog-agent.ts';
+import type { RunningCatalog } from '../consul/catalog-agent.ts';
 import type { AgentOptions } from '../options.ts';
 import { checkDirectories, recordProtections } from '../protections/directory-record.ts';
 import { unusedDowngrades } from '../protections/protections.ts';

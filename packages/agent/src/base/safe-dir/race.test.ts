@@ -7,8 +7,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { Worker } from 'node:worker_threads';
-import { SafeDir } from '#base';
 import { repetitions } from '#testing';
+import { SafeDir } from './index.ts';
 
 /** Swaps `<root>/d` between a directory and a link to outside, and `<root>/d/f` between a file and a link. */
 const racer = `

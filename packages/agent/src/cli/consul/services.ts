@@ -12,7 +12,7 @@ interface Service {
 
 /** Of configuration files, as the HTTP API takes them. */
 async function servicesIn({ context, args }: ConsulCall): Promise<readonly Service[]> {
-  const { readConsulServices } = await import('#config');
+  const { readConsulServices } = await import('#consul');
   const texts = await Promise.all(args.map(async (name) => ({ name, text: await context.readInput(name) })));
   return texts.flatMap((file) => readConsulServices(file));
 }

@@ -20,8 +20,8 @@ import {
   schemaOf,
 } from '#hcl';
 import type { Level } from './authorizer.ts';
+import { slipOf } from './lint.ts';
 import { namedResources, type ParsedRights, type Resource, type Rule, wholeResources } from './rule.ts';
-import { slipOf } from './slips.ts';
 
 /** Policies are read on the event loop of a server. */
 const policyLimits: HclLimits = inlineLimits;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // The routes of Consul's API that, in a region with ACLs, no default policy and no default token grants.
 
-import type { Right } from './demand.ts';
+import type { Right } from './require-permission.ts';
 
 const sensitiveRoutes: readonly (readonly [path: RegExp, read: Right, write: Right])[] = [
   [/^\/v1\/operator\/keyring$/, 'keyring:read', 'keyring:write'],

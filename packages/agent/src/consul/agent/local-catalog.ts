@@ -14,7 +14,7 @@ import {
   serviceOf,
 } from '../catalog/input/check-rules.ts';
 import { CheckDefinition, type ServiceDefinition } from '../catalog/input/definitions.ts';
-import type { Offers } from '../catalog/input/offers.ts';
+import type { Offers } from '../catalog/service-summary.ts';
 import { type AgentIdentity, CatalogSync, type CatalogSyncDependencies } from './catalog-sync.ts';
 import { type RunnerDependencies, runCheck } from './check-runner.ts';
 import { LocalStore } from './local-store.ts';

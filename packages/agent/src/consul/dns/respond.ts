@@ -8,7 +8,7 @@ import { emptyAnswer, encodeFitting, plainUdpBytes, type Way } from './fit.ts';
 import { LiveReads } from './live-reads.ts';
 import { Networks } from './networks.ts';
 import { type RecursorOptions, Recursors } from './recursors.ts';
-import { RememberedAnswers } from './remembered.ts';
+import { RememberedAnswers } from './response-cache.ts';
 import { ReverseNames } from './reverse-names.ts';
 import type { DnsSettings } from './settings.ts';
 import { decodeMessage, headerBytes } from './wire/decode.ts';

@@ -4,7 +4,7 @@ import { Duplex } from 'node:stream';
 import { test } from 'node:test';
 import { nullLogger } from '#base';
 import { until, VirtualClock } from '#testing';
-import { RememberedAnswers } from './remembered.ts';
+import { RememberedAnswers } from './response-cache.ts';
 import { maxPipelined, serveConnection } from './tcp-connection.ts';
 
 /** A client that has sent 1,000 queries and reads nothing until `read` is called. */

@@ -4,8 +4,8 @@
 import { createServer, type IncomingMessage, type Server, ServerResponse } from 'node:http';
 import type { AddressInfo, Socket } from 'node:net';
 import { AppError, type Startable } from '#base';
+import type { HttpDependencies, HttpOptions } from '../dependencies.ts';
 import type { HttpApi } from '../dialects/dialect.ts';
-import type { HttpDependencies, HttpOptions } from '../doors.ts';
 import {
   defaultMaxConnectionsPerClient,
   headTimeoutMs,
@@ -16,11 +16,11 @@ import {
   stopGraceMs,
 } from '../limits.ts';
 import { wantsWebSocket } from '../websocket/upgrade.ts';
-import { AnswerWriter, stoppingError } from './answer-writer.ts';
 import { Connections } from './connections.ts';
 import { Front } from './front.ts';
 import { Pipeline } from './pipeline.ts';
 import { RequestQueue } from './request-queue.ts';
+import { AnswerWriter, stoppingError } from './response-writer.ts';
 import { UiFiles } from './ui-files.ts';
 
 /** Milliseconds between looks at connections whose request head is late. */

@@ -5,8 +5,8 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import { formatDuration, type HttpMethod } from '@serai/api';
 import { AppError, Semaphore } from '#base';
 import type { PeerIdentity } from '#pki';
+import type { Credentials, HttpDependencies } from '../dependencies.ts';
 import type { HttpApi } from '../dialects/dialect.ts';
-import type { Credentials, HttpDependencies } from '../doors.ts';
 import { maxLargeJobRequests } from '../limits.ts';
 import { createdToken, subjectOf } from '../request/audited.ts';
 import {
@@ -24,15 +24,15 @@ import { checkHost } from '../request/host.ts';
 import { requestedNamespace } from '../request/options.ts';
 import { checkOrigin } from '../request/origin.ts';
 import { decodeParameters } from '../request/parameters.ts';
+import { notingRights } from '../request/permissions.ts';
 import { noRates, type RateOptions, Rates } from '../request/rates.ts';
 import { whileAllowed } from '../request/recheck.ts';
-import { notingRights } from '../request/rights.ts';
 import { type Methods, RouteTable } from '../request/route-table.ts';
 import { parseSearch, parseTarget, type Target } from '../request/target.ts';
 import { takesGzip } from '../response/compression.ts';
 import { acceptWebSocket, checkUpgrade, type Upgrade } from '../websocket/upgrade.ts';
-import type { AnswerWriter } from './answer-writer.ts';
 import { RequestAudit } from './request-audit.ts';
+import type { AnswerWriter } from './response-writer.ts';
 import type { UiFiles } from './ui-files.ts';
 
 export interface PipelineParts {

@@ -2,8 +2,8 @@
 // The audit record of one HTTP request: exactly one per request, whether it is answered, denied or upgraded to a session.
 
 import { type AuditedOutcome, type AuditedSubject, type AuditRecord, failedOutcome } from '#audit';
+import type { HttpDependencies, Identity } from '../dependencies.ts';
 import type { Dialect } from '../dialects/dialect.ts';
-import type { HttpDependencies, Identity } from '../doors.ts';
 import { type AuditedParts, auditedCall } from '../request/audited.ts';
 import type { SessionAudit, SessionSubject } from '../response/outcome.ts';
 

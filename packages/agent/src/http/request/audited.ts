@@ -5,7 +5,7 @@ import type { IncomingMessage } from 'node:http';
 import { needsOf, type Route, requirementText } from '@serai/api';
 import { type AuditedCall, type AuditedSubject, operationName } from '#audit';
 import type { PeerIdentity } from '#pki';
-import type { Identity } from '../doors.ts';
+import type { Identity } from '../dependencies.ts';
 import type { Outcome } from '../response/outcome.ts';
 
 export interface AuditedParts {

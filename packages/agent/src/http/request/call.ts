@@ -12,7 +12,7 @@ import type {
   Route,
   WriteRequest,
 } from '@serai/api';
-import type { Services } from '../doors.ts';
+import type { Services } from '../dependencies.ts';
 import type { Outcome } from '../response/outcome.ts';
 import { readOptions, requestedNamespace, writeOptions } from './options.ts';
 

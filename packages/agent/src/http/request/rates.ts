@@ -3,7 +3,7 @@
 
 import type { Security } from '@serai/api';
 import { type Clock, formatIp, type Metrics, parseIp, RateLimiter, rateCosts, tooMany } from '#base';
-import type { Identity } from '../doors.ts';
+import type { Identity } from '../dependencies.ts';
 
 type RateClass = Security['rate'];
 

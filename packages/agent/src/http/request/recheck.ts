@@ -3,7 +3,7 @@
 
 import type { Route } from '@serai/api';
 import { AppError, type Clock } from '#base';
-import type { Authenticator, Credentials } from '../doors.ts';
+import type { Authenticator, Credentials } from '../dependencies.ts';
 
 /** Interval in milliseconds at which the caller of an open stream is re-authorized. */
 export const recheckMs = 500;

@@ -18,7 +18,7 @@ import {
 } from '@serai/api';
 import { AppError } from '#base';
 import { logLevelOf, monitorFrames, payloads, profileRequest, serveHost, serveProfile } from '#rpc';
-import type { AgentInfo, AgentPool, AgentWorkers } from '../doors.ts';
+import type { AgentInfo, AgentPool, AgentWorkers } from '../dependencies.ts';
 import { metricsSummary, metricsSummaryBytes } from '../metrics/json-summary.ts';
 import { prometheusBytes, prometheusType } from '../metrics/prometheus.ts';
 import type { HandlersOf } from '../request/call.ts';

@@ -13,7 +13,7 @@ import {
   type routes,
 } from '@serai/api';
 import { AppError } from '#base';
-import type { AgentInfo } from '../doors.ts';
+import type { AgentInfo } from '../dependencies.ts';
 import type { HandlersOf } from '../request/call.ts';
 import { empty, json } from '../response/outcome.ts';
 import { execOutcome, parseCommand } from './exec.ts';

@@ -4,7 +4,7 @@
 import { Allocations_Exec, type ExecInput, type QueryOptions } from '@serai/api';
 import { AppError } from '#base';
 import { payloads, type RpcStream } from '#rpc';
-import type { Services } from '../doors.ts';
+import type { Services } from '../dependencies.ts';
 import { describeFailure } from '../response/failure.ts';
 import type { Outcome, SessionAudit, SessionSubject } from '../response/outcome.ts';
 import { closeCodes, type WebSocketSession } from '../websocket/web-socket-session.ts';

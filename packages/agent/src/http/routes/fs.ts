@@ -13,7 +13,7 @@ import {
 } from '@serai/api';
 import { AppError } from '#base';
 import { payloads } from '#rpc';
-import type { Services } from '../doors.ts';
+import type { Services } from '../dependencies.ts';
 import type { HandlersOf } from '../request/call.ts';
 import { jsonType, textType, untrustedHeaders } from '../response/headers.ts';
 import { json, type Outcome } from '../response/outcome.ts';

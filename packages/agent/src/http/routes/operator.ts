@@ -22,7 +22,7 @@ import {
 } from '@serai/api';
 import { AppError } from '#base';
 import { frameError, type RpcStream } from '#rpc';
-import type { Services } from '../doors.ts';
+import type { Services } from '../dependencies.ts';
 import type { HandlersOf } from '../request/call.ts';
 import { empty, json } from '../response/outcome.ts';
 import { found } from './found.ts';

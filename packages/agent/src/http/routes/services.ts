@@ -9,7 +9,7 @@ import {
   ServiceRegistration_GetService,
   ServiceRegistration_List,
 } from '@serai/api';
-import type { Services } from '../doors.ts';
+import type { Services } from '../dependencies.ts';
 import type { HandlersOf } from '../request/call.ts';
 import { empty, json, type Outcome } from '../response/outcome.ts';
 import { found, listed } from './found.ts';

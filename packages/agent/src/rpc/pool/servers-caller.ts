@@ -15,8 +15,8 @@ import type { CallOptions, RpcCaller, RpcStream } from '../caller.ts';
 import { isSilence, probeSlowness } from '../wire/silence-watch.ts';
 import { connectionFailure, hasReason, isStranded } from '../wire-error.ts';
 import type { ConnectionPool } from './connection-pool.ts';
-import { Patience } from './patience.ts';
 import { ServerList } from './server-list.ts';
+import { Patience } from './timeout-backoff.ts';
 
 export interface ServersCallerOptions {
   /** Addresses known from the configuration. */

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: MPL-2.0
 
-import type { CatalogAuthority } from '../catalog/acl/catalog-authority.ts';
-import type { SessionTimers } from '../catalog/session-timers.ts';
 import type { ServerGossip } from '../cluster/gossip-view.ts';
 import type { Fitness } from '../cluster/leadership/fitness.ts';
 import type { RegionServers } from '../cluster/region-servers.ts';
 import type { ServerCalls } from '../cluster/server-calls.ts';
 import type { StateMembers } from '../cluster/state-members.ts';
+import type { CatalogAuthority } from '../consul/acl/token-resolver.ts';
+import type { SessionTimers } from '../consul/session-timers.ts';
 import type { CoreContext } from '../core/context.ts';
 import type { CoreOptions } from '../core/options.ts';
 import type { BlockedEvals } from '../evals/blocked-evals.ts';

@@ -17,11 +17,11 @@ import {
   silentNodes,
 } from '#state';
 import { followGlobalAcl } from '../acl/regions/authority-region.ts';
-import { makeInitialToken } from '../catalog/acl/token-writes.ts';
-import { RegionFollower } from '../catalog/region-follower.ts';
 import { cleanUpServers } from '../cluster/dead-servers.ts';
 import { KeyRotation } from '../cluster/gossip/key-rotation.ts';
 import { HandOver } from '../cluster/leadership/hand-over.ts';
+import { makeInitialToken } from '../consul/acl/token-writes.ts';
+import { RegionFollower } from '../consul/region-follower.ts';
 import { stampFor } from '../core/stamp.ts';
 import { DeploymentWatcher } from '../deployments/deployment-watcher.ts';
 import { PeriodicDispatcher } from '../jobs/launch/periodic.ts';

@@ -10,8 +10,8 @@ import {
   type StateReader,
   secretHash,
 } from '#state';
-import { anonymousId } from '../catalog/acl/built-in.ts';
-import type { CatalogAuthority } from '../catalog/acl/catalog-authority.ts';
+import { anonymousId } from '../consul/acl/built-in.ts';
+import type { CatalogAuthority } from '../consul/acl/token-resolver.ts';
 
 export function catalogFacts(state: StateReader, authority: CatalogAuthority, nowMs: number): CatalogFacts {
   const { allowByDefault, initialManagement } = authority.options;

@@ -2,9 +2,9 @@
 
 import type { AgentFacts } from '@serai/api';
 import type { Authority } from '../authz/authorizer.ts';
-import type { CatalogAuthority } from '../catalog/acl/catalog-authority.ts';
 import type { RegionServers } from '../cluster/region-servers.ts';
 import type { ServerCalls } from '../cluster/server-calls.ts';
+import type { CatalogAuthority } from '../consul/acl/token-resolver.ts';
 import type { CoreContext } from '../core/context.ts';
 import type { VaultClusters } from '../vault/vault-clusters.ts';
 

@@ -6,7 +6,7 @@ import { test } from 'node:test';
 import { CatalogACL_Bootstrap, DriverInfo, make } from '@serai/api';
 import { aclCluster, mockNode } from '#testing';
 import { rawExecExposures } from '../acl/raw-exec.ts';
-import { bootstrapToken } from '../catalog/acl/token-writes.ts';
+import { bootstrapToken } from '../consul/acl/token-writes.ts';
 import { catalogFacts } from './catalog-facts.ts';
 
 test('raw_exec is reported for exactly the namespaces in which a tenant can reach it', async (t) => {

@@ -24,7 +24,7 @@ import {
 import { type CsiClaimRow, type CsiVolumeRow, hasCsiPlugin, runsCsiPlugins } from '#model';
 import type { IndexDefinition } from '../tree/table.ts';
 import type { AclTokenRow, OneTimeTokenRow, SessionRow } from './acl-rows.ts';
-import type { CatalogGrantRow, CatalogTokenRow } from './catalog-acl-rows.ts';
+import type { CatalogGrantRow, CatalogTokenRow } from './consul-acl-rows.ts';
 import type {
   CatalogNodeRow,
   CatalogServiceRow,
@@ -32,7 +32,7 @@ import type {
   ServiceChecksRow,
   ServiceIndexRow,
   UserEventRow,
-} from './catalog-rows.ts';
+} from './consul-rows.ts';
 import {
   aclBootstrapKey,
   catalogGrantKey,

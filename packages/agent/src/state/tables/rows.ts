@@ -33,7 +33,7 @@ import type {
 } from '@serai/api';
 import type { CsiClaimRow, CsiVolumeRow, QuotaUse } from '#model';
 import type { AclBootstrap, AclTokenRow, OneTimeTokenRow, SessionRow } from './acl-rows.ts';
-import type { CatalogGrantRow, CatalogTokenRow } from './catalog-acl-rows.ts';
+import type { CatalogGrantRow, CatalogTokenRow } from './consul-acl-rows.ts';
 import type {
   CatalogNodeRow,
   CatalogServiceRow,
@@ -41,7 +41,7 @@ import type {
   ServiceChecksRow,
   ServiceIndexRow,
   UserEventRow,
-} from './catalog-rows.ts';
+} from './consul-rows.ts';
 import type {
   ClusterMetadata,
   JoinTokenRow,

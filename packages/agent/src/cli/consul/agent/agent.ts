@@ -4,14 +4,8 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import {
-  type CompiledConfig,
-  type ConsulConfig,
-  compileConfig,
-  loadConsulConfig,
-  systemNetwork,
-} from '#config';
-import { offersOf } from '#consul';
+import { type CompiledConfig, compileConfig, systemNetwork } from '#config';
+import { type ConsulConfig, loadConsulConfig, offersOf } from '#consul';
 import { testLeafTtlMs, warningText } from '../../cluster/known-agent.ts';
 import { downgradeFlag, runAgent } from '../../cluster/run-agent.ts';
 import { type Command, type CommandContext, UsageError } from '../../command.ts';

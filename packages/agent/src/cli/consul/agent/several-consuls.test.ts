@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { compileConfig, loadConsulConfig, systemNetwork } from '#config';
+import { compileConfig, systemNetwork } from '#config';
+import { loadConsulConfig } from '#consul';
 import { severalConsuls } from './several-consuls.ts';
 
 function missing(flags: Parameters<typeof loadConsulConfig>[0]['flags']): string | undefined {

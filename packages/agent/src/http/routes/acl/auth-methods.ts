@@ -11,7 +11,7 @@ import { AppError } from '#base';
 import type { Call, HandlersOf } from '../../request/call.ts';
 import { empty, json, type Outcome } from '../../response/outcome.ts';
 import { found, listed } from '../found.ts';
-import { authMethodAnswer } from './answers.ts';
+import { authMethodAnswer } from './responses.ts';
 
 export const aclAuthMethodHandlers: HandlersOf<typeof routes.aclAuthMethods> = {
   list: async (call) => {

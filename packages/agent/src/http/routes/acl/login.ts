@@ -2,7 +2,7 @@
 import { ACL_Login, ACL_OIDCAuthURL, ACL_OIDCCompleteAuth, type routes } from '@serai/api';
 import type { HandlersOf } from '../../request/call.ts';
 import { json } from '../../response/outcome.ts';
-import { tokenAnswer } from './answers.ts';
+import { tokenAnswer } from './responses.ts';
 
 export const loginHandlers: HandlersOf<typeof routes.login> = {
   jwt: async (call) => {

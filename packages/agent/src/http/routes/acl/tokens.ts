@@ -15,7 +15,7 @@ import { AppError } from '#base';
 import type { Call, HandlersOf } from '../../request/call.ts';
 import { empty, json, type Outcome } from '../../response/outcome.ts';
 import { found, listed } from '../found.ts';
-import { tokenAnswer } from './answers.ts';
+import { tokenAnswer } from './responses.ts';
 
 const notFound = 'ACL token not found';
 

@@ -27,9 +27,9 @@ import {
 } from '@serai/api';
 import type { Call, Entry } from '../../request/call.ts';
 import type { Outcome } from '../../response/outcome.ts';
-import { agentOf, answer, json, read, writeArgs } from './ask.ts';
 import { jsonBody } from './body.ts';
 import { get, mustName, put } from './entry.ts';
+import { agentOf, answer, json, read, writeArgs } from './rpc-call.ts';
 import { filtered, filterOf, hasMeta, nodeMetaOf, sorted } from './select.ts';
 
 /** Fields that only later or paid versions have: read, and of no effect. */

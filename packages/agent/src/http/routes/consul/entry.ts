@@ -7,7 +7,7 @@ import { AppError } from '#base';
 import { demand, type Right, sensitiveRight } from '#consul';
 import type { Call, Entry } from '../../request/call.ts';
 import type { Outcome } from '../../response/outcome.ts';
-import { agentOf } from './ask.ts';
+import { agentOf } from './rpc-call.ts';
 
 /** Maximum size in bytes of a KV value or a whole transaction. Larger requests get a 413. */
 export const maxValueBytes = 512 * 1024;

@@ -5,8 +5,8 @@ import { Catalog_ListChecks, Catalog_ServiceInstances, CatalogCheck, CatalogInst
 import { AppError } from '#base';
 import type { Call, Entry } from '../../request/call.ts';
 import type { Outcome } from '../../response/outcome.ts';
-import { answer, read } from './ask.ts';
 import { get, mustName } from './entry.ts';
+import { answer, read } from './rpc-call.ts';
 import { filtered, filterOf, hasMeta, nodeMetaOf, sorted } from './select.ts';
 
 type Of = 'Node' | 'ServiceName' | 'State';

@@ -24,10 +24,10 @@ import { AppError } from '#base';
 import type { Call, Entry } from '../../request/call.ts';
 import { textType } from '../../response/headers.ts';
 import type { Outcome } from '../../response/outcome.ts';
-import { agentOf, answer, json, read, writeArgs } from './ask.ts';
 import { jsonBody, rawBody } from './body.ts';
 import { checkBody, checkFrom, serviceBody, serviceFrom } from './catalog.ts';
 import { get, maxValueBytes, nameIn, put, remove } from './entry.ts';
+import { agentOf, answer, json, read, writeArgs } from './rpc-call.ts';
 
 /** Maximum number of operations in one KV transaction. Requests with more get a 413. */
 const maxOps = 128;

@@ -6,8 +6,8 @@ import { Catalog_ListNodes } from '@serai/api';
 import { AppError } from '#base';
 import type { Call, Entry } from '../../request/call.ts';
 import type { Outcome } from '../../response/outcome.ts';
-import { answer, json, read } from './ask.ts';
 import { get, mustName, nameIn, post, put, remove } from './entry.ts';
+import { answer, json, read } from './rpc-call.ts';
 
 const noMesh = (): never => {
   throw new AppError(

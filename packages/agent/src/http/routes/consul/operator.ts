@@ -26,10 +26,10 @@ import { demand } from '#consul';
 import type { Call, Entry } from '../../request/call.ts';
 import type { Outcome } from '../../response/outcome.ts';
 import { operatorHandlers } from '../operator.ts';
-import { rightsOf } from './agent/local.ts';
-import { agentOf, done, json, readArgs, regionOf, writeArgs } from './ask.ts';
+import { rightsOf } from './agent-services.ts';
 import { jsonBody } from './body.ts';
 import { get, type Handle, post, put, remove } from './entry.ts';
+import { agentOf, done, json, readArgs, regionOf, writeArgs } from './rpc-call.ts';
 import { usage } from './usage.ts';
 
 async function configuration(call: Call): Promise<Outcome> {

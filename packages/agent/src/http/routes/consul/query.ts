@@ -19,9 +19,9 @@ import {
 import { AppError } from '#base';
 import type { Call, Entry } from '../../request/call.ts';
 import type { Outcome } from '../../response/outcome.ts';
-import { agentOf, answer, done, json, read, writeArgs } from './ask.ts';
 import { jsonBody } from './body.ts';
 import { get, mustName, nameIn, post, put, remove } from './entry.ts';
+import { agentOf, answer, done, json, read, writeArgs } from './rpc-call.ts';
 
 const queryBody = struct('PreparedQuery', {
   ...{ ID: str, Name: str, Session: str, Token: str },

@@ -18,9 +18,9 @@ import {
 import { AppError } from '#base';
 import type { Call, Entry } from '../../request/call.ts';
 import type { Outcome } from '../../response/outcome.ts';
-import { agentOf, answer, done, json, read, readArgs, writeArgs } from './ask.ts';
 import { jsonBody, rawBody } from './body.ts';
 import { get, mustName, put } from './entry.ts';
+import { agentOf, answer, done, json, read, readArgs, writeArgs } from './rpc-call.ts';
 
 async function fire(call: Call): Promise<Outcome> {
   const Name = mustName(call, 'Missing name');

@@ -6,7 +6,7 @@ import { AppError } from '#base';
 import { byDistance } from '#consul';
 import { compileFilter } from '#model';
 import type { Call } from '../../request/call.ts';
-import { agentOf, readArgs } from './ask.ts';
+import { agentOf, readArgs } from './rpc-call.ts';
 
 /** Applies a request's `filter` expression to a list. Without a filter, returns the same array. */
 export function filtered<T extends object>(call: Call, items: readonly T[], schema: Schema): readonly T[] {

@@ -16,9 +16,9 @@ import {
 import { AppError } from '#base';
 import type { Call, Entry } from '../../request/call.ts';
 import type { Outcome } from '../../response/outcome.ts';
-import { agentOf, answer, json, read, writeArgs } from './ask.ts';
 import { optionalBody } from './body.ts';
 import { get, mustName, put } from './entry.ts';
+import { agentOf, answer, json, read, writeArgs } from './rpc-call.ts';
 
 const createBody = struct('SessionRequest', {
   ID: str,

@@ -3,10 +3,10 @@
 
 import { consulDialect } from '../../dialects/consul.ts';
 import type { HttpApi } from '../../dialects/dialect.ts';
-import { aclEntries } from './acl/acl.ts';
-import { agentHealthEntries } from './agent/health.ts';
-import { localEntries } from './agent/local.ts';
-import { selfEntries } from './agent/self.ts';
+import { aclEntries } from './acl.ts';
+import { selfEntries } from './agent.ts';
+import { agentHealthEntries } from './agent-health.ts';
+import { localEntries } from './agent-services.ts';
 import { catalogEntries } from './catalog.ts';
 import { healthEntries } from './health.ts';
 import { kvEntries } from './kv.ts';

@@ -9,7 +9,7 @@ import {
 } from '@serai/api';
 import type { Call } from '../../request/call.ts';
 import type { Outcome } from '../../response/outcome.ts';
-import { agentOf, json, readArgs } from './ask.ts';
+import { agentOf, json, readArgs } from './rpc-call.ts';
 
 const meshKinds = ['api-gateway', 'connect-proxy', 'ingress-gateway', 'mesh-gateway', 'terminating-gateway'];
 

@@ -1,0 +1,30 @@
+// SPDX-License-Identifier: MPL-2.0
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { describeAction } from './action-text.ts';
+import { rightsOfLine } from './audited-permissions.ts';
+
+const read = (capability: string, rights: string[] = [], namespace = 'prod'): unknown =>
+  rightsOfLine({ rights, capability, namespace })?.map(describeAction);
+
+test('what the server noted counts', () => {
+  const noted = 'read-job on namespace "dev"';
+  assert.deepEqual(read('namespace:submit-job', [noted]), [noted]);
+});
+
+test('else what the operation needs in general, as far as that names it', () => {
+  assert.deepEqual(read('namespace:submit-job'), ['submit-job on namespace "prod"']);
+  assert.deepEqual(read('namespace:list-jobs and read-job', [], '*'), [
+    'list-jobs on any namespace',
+    'read-job on any namespace',
+  ]);
+  assert.deepEqual(read('namespace:scale-job or submit-job'), ['scale-job on namespace "prod"']);
+  assert.deepEqual(read('agent:write'), ['write on agent']);
+  assert.deepEqual(read('management'), ['a management token']);
+  assert.deepEqual(read('any capability on the namespace'), ['any capability on namespace "prod"']);
+  assert.deepEqual(read('none'), []);
+  assert.deepEqual(read('any token'), []);
+  for (const unclear of ['node_pool:write', 'node:read and node_pool:read', 'what each kind needs', 'x:read'])
+    assert.equal(read(unclear), undefined, unclear);
+});

@@ -1,0 +1,120 @@
+// SPDX-License-Identifier: MPL-2.0
+// Holds all of an identity's ACL rules and finds the one that decides an action. Both the decision and its explanation
+// use it.
+
+import type { Subject } from '../capabilities.ts';
+import type { Action } from '../contract.ts';
+import type { Pattern } from '../pattern.ts';
+import type { ParsedPolicy } from '../policy.ts';
+import { type Entry, joinedEntries } from './entry.ts';
+import { NameTable } from './name-table.ts';
+import { VariableTable } from './variable-table.ts';
+
+type ActionOn<On extends Action['on']> = Extract<Action, { on: On }>;
+
+export class RuleBook {
+  readonly namespaces: NameTable;
+  readonly #nodePools: NameTable;
+  readonly #hostVolumes: NameTable;
+  readonly variables: VariableTable;
+  readonly #coarse = new Map<string, Entry>();
+  /** Rights that come with the identity itself; a rule for the very path replaces them, a denying one ends them. */
+  readonly #own: VariableTable;
+
+  constructor(policies: readonly ParsedPolicy[], own?: ParsedPolicy) {
+    const entries = joinedEntries(policies);
+    const of = (on: Subject): readonly Entry[] => entries.get(on) ?? [];
+    this.namespaces = new NameTable(of('namespace'));
+    this.#nodePools = new NameTable(of('node-pool'));
+    this.#hostVolumes = new NameTable(of('host-volume'));
+    this.variables = new VariableTable(of('variable'));
+    this.#own = new VariableTable(own ? (joinedEntries([own]).get('variable') ?? []) : []);
+    for (const [on, [entry]] of entries) if (entry) this.#coarse.set(on, entry);
+  }
+
+  /** The rule that speaks of it. It may grant or refuse: ask `grants`. */
+  deciding(action: Action): Entry | undefined {
+    switch (action.on) {
+      case 'namespace':
+        if (action.namespace !== '*') return this.namespaces.find(action.namespace);
+        return this.namespaces.entries.find((each) => each.grants.has(action.capability));
+      case 'any-of-namespace':
+        return this.#anyOfNamespace(action.namespace);
+      case 'variable':
+        return this.#variable(action);
+      case 'node-pool':
+        return this.#nodePools.find(action.name);
+      case 'host-volume':
+        return this.#hostVolumes.find(action.name);
+      case 'management':
+        return undefined;
+      case 'keyring':
+        return this.#coarse.get('keyring') ?? this.#coarse.get('agent');
+      default:
+        return this.#coarse.get(action.on);
+    }
+  }
+
+  grants(action: Action): boolean {
+    const entry = this.deciding(action);
+    if (!entry || entry.denied) return false;
+    switch (action.on) {
+      case 'namespace':
+      case 'variable':
+      case 'node-pool':
+      case 'host-volume':
+        return entry.grants.has(action.capability);
+      case 'any-of-namespace':
+        return entry.grants.size > 0;
+      case 'management':
+        return false;
+      case 'keyring':
+        return entry.grants.has(this.#coarse.has('keyring') ? wordOf(action.access) : 'write');
+      case 'plugin':
+        return entry.grants.has(action.access);
+      default:
+        return entry.grants.has(wordOf(action.access));
+    }
+  }
+
+  #anyOfNamespace(namespace: string): Entry | undefined {
+    const anywhere = namespace === '*';
+    const rule = anywhere
+      ? this.namespaces.entries.find((each) => each.grants.size > 0)
+      : this.namespaces.find(namespace);
+    if (rule && (rule.denied || rule.grants.size > 0)) return rule;
+    const variables = anywhere ? this.variables.entries : this.variables.within(namespace);
+    return variables.find((each) => each.grants.size > 0) ?? rule;
+  }
+
+  #variable(action: ActionOn<'variable'>): Entry | undefined {
+    const namespace = this.namespaces.find(action.namespace);
+    if (namespace?.denied && action.namespace !== '*') return namespace;
+    if (action.namespace === '*' || action.path === '*') return this.#someVariable(action);
+    const rule = this.variables.find(action.namespace, action.path);
+    if (rule && (rule.exact || rule.denied || rule.grants.has(action.capability))) return rule;
+    return this.#own.find(action.namespace, action.path) ?? rule;
+  }
+
+  /** Whether there may be one: the nearest rule that grants it. */
+  #someVariable(action: ActionOn<'variable'>): Entry | undefined {
+    const { namespace, path } = action;
+    return [...this.variables.entries, ...this.#own.entries].find(
+      (each) =>
+        each.grants.has(action.capability) &&
+        (namespace === '*' || each.name.matches(namespace)) &&
+        (path === '*' || each.path.matches(path)) &&
+        !this.#isDenied(each.name),
+    );
+  }
+
+  /** A pattern may match namespaces that are not denied, so only a name can be. */
+  #isDenied(namespace: Pattern): boolean {
+    return namespace.exact && this.namespaces.find(namespace.text)?.denied === true;
+  }
+}
+
+/** Only plugins know a right to list alone. */
+function wordOf(access: 'list' | 'read' | 'write'): string {
+  return access === 'list' ? 'read' : access;
+}

@@ -1,0 +1,133 @@
+// SPDX-License-Identifier: MPL-2.0
+// The catalog's part of an agent: what is registered at it, and who may change that.
+
+import { join } from 'node:path';
+import type { Clock, Lifecycle, LogHub, Random } from '#base';
+import type { CatalogOptions } from '#consul';
+import {
+  AgentTokens,
+  type Authorizer,
+  type CatalogAgent,
+  compileRights,
+  DnsServer,
+  httpAccess,
+  KnownRights,
+  LocalCatalog,
+  type Offers,
+  type Rule,
+  type RunProgram,
+  rpcSource,
+} from '#consul';
+import { runProgram } from '#network';
+import type { RpcCaller } from '#rpc';
+import { MovableListener } from '../movable-listener.ts';
+import type { AgentOptions } from '../options.ts';
+
+/** As the user wrote it, or by the shell that he named. */
+const runScript: RunProgram = async (args, { shell }) => {
+  const [file = '', ...rest] = shell === '' ? args : [shell, '-c', args.join(' ')];
+  const { exitCode, stdout, stderr } = await runProgram({ file, args: rest });
+  return { exitCode, output: stdout + stderr };
+};
+
+export interface CatalogAgentParts {
+  readonly options: AgentOptions;
+  readonly hub: LogHub;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly lifecycle: Lifecycle;
+  readonly rpc: RpcCaller;
+  readonly nodeId: () => string;
+  /** by which the servers know this agent; '' : it has none */
+  readonly ownToken: () => Promise<string>;
+  /** Whether the region's own ACLs are enabled. */
+  readonly regionHasAcls: () => boolean;
+}
+
+export interface RunningCatalog extends CatalogAgent {
+  /** Applies tokens, DNS settings and listeners, services and checks. @throws AppError; apply the old options then */
+  readonly configure: (catalog: CatalogOptions) => Promise<void>;
+}
+
+export async function startCatalogAgent(
+  { options, hub, clock, random, lifecycle, rpc, nodeId, ownToken, regionHasAcls }: CatalogAgentParts,
+  catalog: CatalogOptions,
+): Promise<RunningCatalog> {
+  const directory = join(options.dataDir, 'catalog');
+  const { name: node, region } = options;
+  const { datacenter, address, scripts, localScripts, meta } = catalog;
+  const log = hub.logger('catalog');
+  const tokens = new AgentTokens(
+    {
+      configured: catalog.tokens,
+      path: catalog.keepsTokens ? join(directory, 'tokens.json') : undefined,
+    },
+    { log },
+  );
+  await tokens.load();
+  // The default token is for others: it may read no more than DNS needs.
+  const ownOrGiven = async (): Promise<string> =>
+    tokens.get('agent') || (await ownToken()) || tokens.get('default');
+  const path = options.temporaryData ? undefined : join(directory, 'registrations.json');
+  const local = new LocalCatalog(
+    { node, region, datacenter, address, nodeId, path, scripts, localScripts, meta },
+    {
+      ...{ rpc, clock, random, log, token: ownOrGiven },
+      runProgram: scripts || localScripts ? runScript : undefined,
+    },
+  );
+  await lifecycle.start('catalog', local);
+  const dnsDependencies = {
+    source: rpcSource({ region, datacenter, node }, { rpc }),
+    token: () => tokens.get('default'),
+    clock,
+    random,
+    log: hub.logger('dns'),
+  };
+  let dnsOptions = catalog.dns;
+  const dns = new MovableListener(
+    dnsOptions.listeners,
+    (listeners) => new DnsServer({ ...dnsOptions, listeners }, dnsDependencies),
+  );
+  await lifecycle.start('dns', dns);
+  const offer = async ({ services, checks }: Offers = { services: [], checks: [] }): Promise<void> => {
+    const token = tokens.get('config_file_service_registration') || tokens.get('default');
+    await local.configure({
+      services: services.map((each) => ({ ...each, Token: each.Token || token })),
+      checks: checks.map((each) => ({ ...each, Token: each.Token || token })),
+    });
+  };
+  await offer(catalog.offers);
+  const known = new KnownRights({ region, downPolicy: catalog.downPolicy }, { rpc, clock });
+  const recovery = recoveryRights(node);
+  const isRecovery = (token: string): boolean => token !== '' && token === tokens.get('agent_recovery');
+  return {
+    local,
+    isServer: options.server !== null,
+    admit: httpAccess(catalog.access),
+    configure: async (next) => {
+      dns.server.configure(next.dns);
+      dnsOptions = next.dns;
+      await dns.moveTo(next.dns.listeners);
+      tokens.configure(next.tokens);
+      await offer(next.offers);
+    },
+    defaultToken: () => tokens.get('default'),
+    setToken: (kind, token) => tokens.set(kind, token),
+    rights: async (token) => (isRecovery(token) ? recovery : await known.of(token)),
+    explicitRights: async (token) => {
+      if (!regionHasAcls()) return undefined;
+      return isRecovery(token) ? recovery : await known.explicitOf(token);
+    },
+  };
+}
+
+/** For who has to mend an agent while no server answers. */
+function recoveryRights(node: string): Authorizer {
+  const rule = { line: 0, block: 'agent_recovery' } as const;
+  const rules: readonly Rule[] = [
+    { ...rule, on: 'agent', name: node, isPrefix: false, level: 'write' },
+    { ...rule, on: 'node', name: '', isPrefix: true, level: 'read' },
+  ];
+  return compileRights([{ name: 'agent_recovery', rules }]);
+}

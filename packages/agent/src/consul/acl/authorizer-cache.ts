@@ -1,0 +1,102 @@
+// SPDX-License-Identifier: MPL-2.0
+// Caches tokens' catalog permissions from the servers, for requests that an agent serves itself. Entries are
+// short-lived, so changes take effect quickly.
+
+import { CatalogACL_Rights } from '@serai/api';
+import { AppError, type Clock } from '#base';
+import type { RpcCaller } from '#rpc';
+import { type Authorizer, allowAll, denyAll } from './authorizer.ts';
+import { compileRights } from './compile-permissions.ts';
+import { anonymousId } from './require-permission.ts';
+import type { Rights } from './rule.ts';
+
+/** Maximum age in milliseconds of a token's cached catalog permissions. After it, the servers are queried again. */
+const maxAgeMs = 1_000;
+/**
+ * Maximum number of tokens whose catalog permissions are cached for use when no server is reachable. The oldest are
+ * evicted first.
+ */
+export const maxKnownRights = 1_000;
+/** Timeout in milliseconds for fetching a token's catalog permissions from the servers. After it, the call fails. */
+const callTimeoutMs = 10_000;
+
+export interface KnownRightsOptions {
+  readonly region: string;
+  /** What counts while no server answers: `extend-cache` what was known, `allow`, `deny`. */
+  readonly downPolicy: string;
+}
+
+interface Known {
+  readonly authorizer: Authorizer;
+  /** Without the default policy. */
+  readonly explicit: Authorizer;
+  readonly atMs: number;
+}
+
+const mayAllButAcl: Authorizer = { ...allowAll, acl: () => 'deny' };
+
+export class KnownRights {
+  readonly #options: KnownRightsOptions;
+  readonly #rpc: RpcCaller;
+  readonly #clock: Clock;
+  readonly #known = new Map<string, Known>();
+
+  constructor(options: KnownRightsOptions, dependencies: { readonly rpc: RpcCaller; readonly clock: Clock }) {
+    this.#options = options;
+    this.#rpc = dependencies.rpc;
+    this.#clock = dependencies.clock;
+  }
+
+  /** Rejects with an AppError `denied` for a token that nobody has. */
+  async of(token: string): Promise<Authorizer> {
+    const nowMs = this.#clock.monotonicMs();
+    const known = this.#known.get(token);
+    if (known && nowMs - known.atMs < maxAgeMs) return known.authorizer;
+    try {
+      const { authorizer, explicit } = await this.#ask(token);
+      this.#known.delete(token);
+      this.#known.set(token, { authorizer, explicit, atMs: nowMs });
+      const oldest = this.#known.size > maxKnownRights ? this.#known.keys().next().value : undefined;
+      if (oldest !== undefined) this.#known.delete(oldest);
+      return authorizer;
+    } catch (error) {
+      const { code } = AppError.from(error);
+      if (code === 'denied') this.#known.delete(token);
+      if (code !== 'unavailable' && code !== 'timeout') throw error;
+      if (this.#options.downPolicy === 'allow') return allowAll;
+      if (this.#options.downPolicy === 'deny') return denyAll;
+      if (known) return known.authorizer;
+      throw error;
+    }
+  }
+
+  /** Like `of`, but the default policy, the anonymous token and disabled catalog ACLs grant nothing. */
+  async explicitOf(token: string): Promise<Authorizer> {
+    if (token === '' || token === 'anonymous') return { ...denyAll, accessorId: anonymousId };
+    await this.of(token);
+    return this.#known.get(token)?.explicit ?? denyAll;
+  }
+
+  async #ask(token: string): Promise<Omit<Known, 'atMs'>> {
+    const options = {
+      Region: this.#options.region,
+      Namespace: '',
+      MinQueryIndex: 0,
+      MaxQueryTime: 0,
+      AllowStale: true,
+    };
+    const rest = { Prefix: '', Filter: '', PerPage: 0, NextToken: '', Reverse: false, Forwarded: false };
+    const reply = await this.#rpc.call(
+      CatalogACL_Rights,
+      { ...options, ...rest, AuthToken: token },
+      { signal: AbortSignal.timeout(callTimeoutMs) },
+    );
+    if (reply.Management) return { authorizer: allowAll, explicit: allowAll };
+    if (!reply.Enabled) return { authorizer: allowAll, explicit: denyAll };
+    const rights = (Array.isArray(reply.Rights) ? reply.Rights : []) as readonly Rights[];
+    const compiled = compileRights(rights, reply.DefaultPolicy === 'allow' ? mayAllButAcl : denyAll);
+    const authorizer = { ...compiled, accessorId: reply.AccessorID };
+    if (reply.DefaultPolicy !== 'allow') return { authorizer, explicit: authorizer };
+    return { authorizer, explicit: { ...compileRights(rights), accessorId: reply.AccessorID } };
+  }
+}

@@ -1,0 +1,58 @@
+// SPDX-License-Identifier: MPL-2.0
+// Files and flags of `consul agent` → a configuration that the loader of our own reads like any other file.
+
+import { AppError } from '#base';
+import { type ConfigFiles, type LoadOptions, loadConfig, type RawConfig } from '#config';
+import { merge, type PlainObject, readConsulFiles } from './read.ts';
+import { type ConsulService, checksOf, servicesOf } from './services.ts';
+import { translateConsul } from './translate.ts';
+
+export interface ConsulConfig {
+  readonly raw: RawConfig;
+  readonly files: readonly string[];
+  readonly warnings: readonly string[];
+  /** of the node; '' : it is random */
+  readonly nodeId: string;
+  /** to be registered at the agent once it runs */
+  readonly services: readonly ConsulService[];
+  readonly checks: readonly PlainObject[];
+}
+
+export interface ConsulLoadOptions {
+  readonly paths: readonly string[];
+  /** keys of the configuration that flags set; they win */
+  readonly flags: PlainObject;
+  readonly environment?: LoadOptions['environment'];
+  /** Flags of `serai agent` that Consul has no key for. */
+  readonly agentFlags?: LoadOptions['flags'];
+}
+
+/**
+ * Loads Consul's configuration files and flags and translates them to Serai's. @throws AppError `invalid` that lists
+ * all errors
+ */
+export function loadConsulConfig({
+  paths,
+  flags,
+  environment = {},
+  agentFlags = {},
+}: ConsulLoadOptions): ConsulConfig {
+  const read = readConsulFiles(paths);
+  const config = merge(read.config, flags);
+  const translated = translateConsul(config);
+  if (translated.errors.length > 0) {
+    const where = read.files.length === 1 ? `${read.files[0]}: ` : '';
+    throw new AppError('invalid', translated.errors.map((error) => where + error).join('\n'));
+  }
+  const text = Buffer.from(JSON.stringify(translated.config));
+  const name = 'consul.json';
+  const only: ConfigFiles = { kind: () => 'file', list: () => [], read: () => text };
+  return {
+    raw: loadConfig({ paths: [name], environment, flags: agentFlags }, only),
+    files: read.files,
+    warnings: [...read.warnings, ...translated.warnings],
+    nodeId: String(config['node_id'] ?? '').toLowerCase(),
+    services: servicesOf(config),
+    checks: checksOf(config),
+  };
+}

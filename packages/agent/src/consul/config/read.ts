@@ -1,0 +1,92 @@
+// SPDX-License-Identifier: MPL-2.0
+// Consul's configuration files as one plain object: later files win, lists are joined.
+
+import { join } from 'node:path';
+import { AppError } from '#base';
+import { type ConfigFiles, configFilesOf, diskFiles, hideSecrets, readConfigFile } from '#config';
+import { Body, Diagnostics, isObject, opaqueValue, parseHcl, Scope, type Value } from '#hcl';
+import { tidyConfig } from './tidy.ts';
+
+export type Plain = null | boolean | number | string | readonly Plain[] | PlainObject;
+export interface PlainObject {
+  readonly [key: string]: Plain;
+}
+
+export interface ConsulFiles {
+  readonly config: PlainObject;
+  readonly files: readonly string[];
+  readonly warnings: readonly string[];
+}
+
+/** Blocks that are there several times; all others are one, however often they are written. */
+const lists = new Set([
+  'service',
+  'services',
+  'check',
+  'checks',
+  'watches',
+  'upstreams',
+  'paths',
+  'bootstrap',
+]);
+
+/**
+ * Reads and merges Consul configuration files and directories. @throws AppError `invalid` with each error's position
+ */
+export function readConsulFiles(paths: readonly string[], files: ConfigFiles = diskFiles): ConsulFiles {
+  const warnings: string[] = [];
+  const read: string[] = [];
+  let config: PlainObject = {};
+  for (const path of paths) {
+    const { files: names, passedOver } = configFilesOf(path, files);
+    for (const name of passedOver)
+      warnings.push(`${join(path, name)} is not read: only names that end in .hcl or .json are.`);
+    if (names.length === 0) warnings.push(`No configuration loaded from ${path}.`);
+    for (const file of names) {
+      const bytes = readConfigFile(file, files);
+      const found = parseConsul({ name: file, text: Buffer.from(bytes).toString('utf8') });
+      warnings.push(...found.warnings);
+      config = merge(config, found.config);
+      read.push(file);
+    }
+  }
+  return { config, files: read, warnings };
+}
+
+export function parseConsul(file: {
+  readonly name: string;
+  readonly text: string;
+}): Omit<ConsulFiles, 'files'> {
+  const { text, slips } = tidyConfig(file.text);
+  const diagnostics = new Diagnostics();
+  const parsed = parseHcl({ name: file.name, text }, { diagnostics, dialect: 'hcl1' });
+  hideSecrets(parsed.source);
+  const value = opaqueValue(new Body(parsed.body, Scope.root({ diagnostics, unknown: 'text' })));
+  diagnostics.throwIfErrors();
+  const config = plain(value, '');
+  if (!isPlainObject(config)) throw new AppError('invalid', `${file.name} holds no configuration`);
+  return { config, warnings: slips.map((slip) => `${file.name}: ${slip}`) };
+}
+
+export const isPlainObject = (value: Plain | undefined): value is PlainObject =>
+  typeof value === 'object' && value !== null && !Array.isArray(value);
+
+function plain(value: Value, key: string): Plain {
+  if (isObject(value))
+    return Object.fromEntries(Object.entries(value).map(([name, each]) => [name, plain(each, name)]));
+  if (!Array.isArray(value)) return value as Plain;
+  const items = value.map((each) => plain(each as Value, key));
+  const isBlock = items.length > 0 && items.every(isPlainObject) && !lists.has(key);
+  return isBlock ? (items as PlainObject[]).reduce(merge) : items;
+}
+
+/** Merges two Consul configurations. Values in `after` win, and lists are concatenated. */
+export function merge(before: PlainObject, after: PlainObject): PlainObject {
+  const merged: Record<string, Plain> = { ...before };
+  for (const [key, value] of Object.entries(after)) {
+    const old = merged[key];
+    if (isPlainObject(old) && isPlainObject(value)) merged[key] = merge(old, value);
+    else merged[key] = Array.isArray(old) && Array.isArray(value) ? [...old, ...value] : value;
+  }
+  return merged;
+}

@@ -1,0 +1,25 @@
+// SPDX-License-Identifier: MPL-2.0
+// Records the permissions that a request needed, for the audit log. A server in this process reports them while it
+// handles the call.
+
+import type { RpcCaller } from '#rpc';
+import type { Services } from '../dependencies.ts';
+
+/**
+ * Maximum number of permissions recorded for one HTTP request. Further ones are not recorded. Few requests need more
+ * than two.
+ */
+export const maxRightsNoted = 16;
+
+/** Wraps the services so that the permissions that their RPCs need are added to `rights`. */
+export function notingRights(services: Services, rights: Set<string>): Services {
+  const onRight = (right: string): void => {
+    if (rights.size < maxRightsNoted) rights.add(right);
+  };
+  const { rpc } = services;
+  const noting: RpcCaller = {
+    call: (method, args, options) => rpc.call(method, args, { ...options, onRight }),
+    stream: (method, args, options) => rpc.stream(method, args, { ...options, onRight }),
+  };
+  return { ...services, rpc: noting };
+}

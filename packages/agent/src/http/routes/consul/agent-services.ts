@@ -1,0 +1,195 @@
+// SPDX-License-Identifier: MPL-2.0
+// /v1/agent/service…, /v1/agent/check…: what is registered at this agent.
+
+import { createHash } from 'node:crypto';
+import { CatalogCheck, CatalogService, parseDuration, str, struct } from '@serai/api';
+import { AppError } from '#base';
+import { type Authorizer, allows, CheckDefinition, demand, type Level, ServiceDefinition } from '#consul';
+import type { Call, Entry } from '../../request/call.ts';
+import type { Outcome } from '../../response/outcome.ts';
+import { jsonBody } from './body.ts';
+import { get, mustName, put } from './entry.ts';
+import { agentOf, done, json, tokenOf } from './rpc-call.ts';
+import { filterOf } from './select.ts';
+
+/** Maximum wait in milliseconds of a blocking query for one of an agent's services. Longer waits are clamped. */
+const maxWaitMs = 600_000;
+const usualWaitMs = 300_000;
+
+export const rightsOf = (call: Call): Promise<Authorizer> => agentOf(call).rights(tokenOf(call));
+
+/**
+ * Converts a service to the form of Consul's agent API: without catalog indexes, and with mesh fields only if it uses
+ * them.
+ */
+export function shown(service: CatalogService, datacenter: string): object {
+  const { CreateIndex: _c, ModifyIndex: _m, Proxy: proxy, Connect: connect, ...rest } = service;
+  const isProxy = (service.Kind ?? '') !== '';
+  const isNative = (connect as { readonly Native?: boolean } | null)?.Native === true;
+  return {
+    ...rest,
+    Datacenter: datacenter,
+    ...(isProxy ? { Proxy: proxy } : {}),
+    ...(isNative ? { Connect: connect } : {}),
+  };
+}
+
+async function services(call: Call): Promise<Outcome> {
+  const { datacenter } = agentOf(call).local.options;
+  const matches = filterOf(call, CatalogService);
+  const rights = await rightsOf(call);
+  const all = agentOf(call)
+    .local.services()
+    .filter((each) => allows(rights.service(each.Service), 'read') && (!matches || matches(each)));
+  return json(Object.fromEntries(all.map((each) => [each.ID, shown(each, datacenter)])));
+}
+
+/** Of a service or of the node. */
+function checkLevel(rights: Authorizer, check: Pick<CatalogCheck, 'ServiceName' | 'Node'>): Level {
+  return check.ServiceName === '' ? rights.node(check.Node) : rights.service(check.ServiceName);
+}
+
+/** @throws AppError `denied` */
+function demandCheck(rights: Authorizer, check: Pick<CatalogCheck, 'ServiceName' | 'Node'>): void {
+  if (check.ServiceName === '') demand(rights, 'node:write', check.Node);
+  else demand(rights, 'service:write', check.ServiceName);
+}
+
+async function checks(call: Call): Promise<Outcome> {
+  const matches = filterOf(call, CatalogCheck);
+  const rights = await rightsOf(call);
+  const all = agentOf(call)
+    .local.checks()
+    .filter((each) => allows(checkLevel(rights, each), 'read') && (!matches || matches(each)));
+  return json(Object.fromEntries(all.map((each) => [each.CheckID, each])));
+}
+
+/** Waits for another hash than the one that its reader has. */
+async function service(call: Call): Promise<Outcome> {
+  const id = mustName(call, 'Missing service ID', 'id');
+  const { local } = agentOf(call);
+  const known = call.search.get('hash') ?? '';
+  const wait = parseDuration(call.search.get('wait') ?? '');
+  const { clock } = call.services;
+  const untilMs = clock.monotonicMs() + Math.min(wait ? wait / 1e6 : usualWaitMs, maxWaitMs);
+  for (;;) {
+    const found = local.service(id);
+    if (!found) throw new AppError('not-found', `unknown service ID: ${id}`);
+    demand(await rightsOf(call), 'service:read', found.Service);
+    const value = shown(found, local.options.datacenter);
+    const hash = createHash('sha256').update(JSON.stringify(value)).digest('hex').slice(0, 16);
+    const leftMs = untilMs - clock.monotonicMs();
+    if (known === '' || known !== hash || leftMs <= 0 || call.signal.aborted)
+      return {
+        kind: 'json',
+        value: { ...value, ContentHash: hash },
+        headers: { 'X-Consul-ContentHash': hash },
+      };
+    await local.nextChange(leftMs, call.signal);
+  }
+}
+
+async function register(call: Call): Promise<Outcome> {
+  const definition = await jsonBody(call, ServiceDefinition);
+  const { local } = agentOf(call);
+  const rights = await rightsOf(call);
+  const known = local.service(definition.ID || definition.Name);
+  for (const name of [definition.Name, known?.Service]) if (name) demand(rights, 'service:write', name);
+  const replaceChecks = ['', 'true', '1'].includes(call.search.get('replace-existing-checks') ?? 'no');
+  const Token = definition.Token || call.token;
+  await local.registerService({ ...definition, Token }, { replaceChecks });
+  return done;
+}
+
+async function deregister(call: Call): Promise<Outcome> {
+  const id = mustName(call, 'Missing service ID', 'id');
+  const { local } = agentOf(call);
+  const known = local.service(id);
+  if (known) demand(await rightsOf(call), 'service:write', known.Service);
+  await local.deregisterService(id);
+  return done;
+}
+
+/** Parses a request's required `enable` query parameter as a Go boolean. @throws AppError `invalid` */
+export function enableOf(call: Call): boolean {
+  const text = call.search.get('enable') ?? '';
+  if (text === '') throw new AppError('invalid', 'Missing value for enable');
+  if (['1', 't', 'T', 'true', 'TRUE', 'True'].includes(text)) return true;
+  if (['0', 'f', 'F', 'false', 'FALSE', 'False'].includes(text)) return false;
+  throw new AppError('invalid', `Invalid value for enable: ${JSON.stringify(text)}`);
+}
+
+async function maintenance(call: Call): Promise<Outcome> {
+  const id = mustName(call, 'Missing service ID', 'id');
+  const on = enableOf(call);
+  const { local } = agentOf(call);
+  const known = local.service(id);
+  if (known) demand(await rightsOf(call), 'service:write', known.Service);
+  await local.maintain(on, { service: id, reason: call.search.get('reason') ?? '' });
+  return done;
+}
+
+async function registerCheck(call: Call): Promise<Outcome> {
+  const definition = await jsonBody(call, CheckDefinition);
+  const { local } = agentOf(call);
+  const of = local.service(definition.ServiceID);
+  demandCheck(await rightsOf(call), { ServiceName: of?.Service ?? '', Node: local.options.node });
+  await mayChange(call, definition.ID || definition.Name);
+  const Token = definition.Token || call.token;
+  await local.registerCheck({ ...definition, Token });
+  return done;
+}
+
+async function mayChange(call: Call, id: string): Promise<void> {
+  const known = agentOf(call).local.check(id);
+  if (known) demandCheck(await rightsOf(call), known);
+}
+
+async function deregisterCheck(call: Call): Promise<Outcome> {
+  const id = mustName(call, 'Missing check ID', 'id');
+  await mayChange(call, id);
+  await agentOf(call).local.deregisterCheck(id);
+  return done;
+}
+
+const reports =
+  (status: 'passing' | 'warning' | 'critical') =>
+  async (call: Call): Promise<Outcome> => {
+    const id = mustName(call, 'Missing check ID', 'id');
+    await mayChange(call, id);
+    await agentOf(call).local.report(id, { status, output: call.search.get('note') ?? '' });
+    return done;
+  };
+
+const updateBody = struct('CheckUpdate', { Status: str, Output: str });
+/** Maximum length in characters of the output in a check update. Longer output is truncated. */
+const maxOutputLength = 4_096;
+
+async function update(call: Call): Promise<Outcome> {
+  const id = mustName(call, 'Missing check ID', 'id');
+  const { Status: status, Output } = await jsonBody(call, updateBody);
+  if (status !== 'passing' && status !== 'warning' && status !== 'critical')
+    throw new AppError('invalid', `Invalid check status: '${status}'`);
+  await mayChange(call, id);
+  const output =
+    Output.length > maxOutputLength
+      ? `${Output.slice(0, maxOutputLength)} ... (captured ${maxOutputLength} of ${Output.length} bytes)`
+      : Output;
+  await agentOf(call).local.report(id, { status, output });
+  return done;
+}
+
+export const localEntries: readonly Entry[] = [
+  ...get('/v1/agent/services', services),
+  ...get('/v1/agent/checks', checks),
+  ...get('/v1/agent/service/:id', service),
+  ...put('/v1/agent/service/register', register),
+  ...put('/v1/agent/service/deregister/:id', deregister),
+  ...put('/v1/agent/service/maintenance/:id', maintenance),
+  ...put('/v1/agent/check/register', registerCheck),
+  ...put('/v1/agent/check/deregister/:id', deregisterCheck),
+  ...put('/v1/agent/check/pass/:id', reports('passing')),
+  ...put('/v1/agent/check/warn/:id', reports('warning')),
+  ...put('/v1/agent/check/fail/:id', reports('critical')),
+  ...put('/v1/agent/check/update/:id', update),
+];

@@ -1,0 +1,253 @@
+// SPDX-License-Identifier: MPL-2.0
+// /v1/agent/self and what else is about the agent itself.
+
+import {
+  Catalog_ListChecks,
+  Catalog_ListNodes,
+  Catalog_ServiceInstances,
+  type CatalogNode,
+} from '@serai/api';
+import { AppError } from '#base';
+import { allows, demand } from '#consul';
+import { logLevelOf } from '#rpc';
+import type { AgentPool } from '../../dependencies.ts';
+import { metricsSummary } from '../../metrics/json-summary.ts';
+import { prometheusBytes, prometheusType } from '../../metrics/prometheus.ts';
+import type { Call, Entry } from '../../request/call.ts';
+import { textType } from '../../response/headers.ts';
+import type { Outcome } from '../../response/outcome.ts';
+import { enableOf, rightsOf } from './agent-services.ts';
+import { get, mustName, put } from './entry.ts';
+import { agentOf, done, json, readArgs } from './rpc-call.ts';
+
+/** The Consul version that the agent reports. Clients check it before they use newer features. */
+export const consulVersion = '1.16.0';
+
+async function mayRead(call: Call, needed: 'read' | 'write' = 'read'): Promise<void> {
+  demand(await rightsOf(call), `agent:${needed}`, agentOf(call).local.options.node);
+}
+
+async function self(call: Call): Promise<Outcome> {
+  await mayRead(call);
+  const { local, isServer } = agentOf(call);
+  const { node, datacenter, nodeId, address } = local.options;
+  const { stats, member } = call.services.agent.self();
+  const gossip = member.Addr === '' ? '' : `tcp://${member.Addr}:${member.Port}`;
+  const common = { Datacenter: datacenter, PrimaryDatacenter: datacenter, NodeName: node, NodeID: nodeId() };
+  return json({
+    Config: {
+      ...common,
+      Revision: '',
+      Server: isServer,
+      Version: consulVersion,
+      BuildDate: '2023-06-26T00:00:00Z',
+    },
+    DebugConfig: {
+      ...common,
+      ...{ ServerMode: isServer, Version: consulVersion, BindAddr: address, ConnectEnabled: false },
+      SerfAdvertiseAddrLAN: gossip,
+      ...{ GRPCPort: -1, GRPCTLSPort: -1, EnableUI: false, PeeringEnabled: false },
+      ...{ KVMaxValueSize: 524_288, TxnMaxReqLen: 524_288, Telemetry: {} },
+    },
+    Coord: { Vec: [0, 0, 0, 0, 0, 0, 0, 0], Error: 1.5, Adjustment: 0, Height: 1e-5 },
+    Member: memberOf(
+      { Node: node, Address: address, ID: nodeId() },
+      { datacenter, port: isServer ? 8300 : 0, isFailed: false },
+    ),
+    Stats: {
+      ...stats,
+      agent: {
+        check_monitors: '0',
+        check_ttls: '0',
+        checks: String(local.checks().length),
+        services: String(local.services().length),
+      },
+      build: { prerelease: '', revision: '', version: consulVersion, version_metadata: '' },
+      consul: { server: String(isServer) },
+    },
+    Meta: { 'consul-network-segment': '' },
+  });
+}
+
+interface MemberFacts {
+  readonly datacenter: string;
+  /** of a server; 0: it is none */
+  readonly port: number;
+  readonly isFailed: boolean;
+}
+
+function memberOf(
+  { Node, Address, ID }: Pick<CatalogNode, 'Node' | 'Address' | 'ID'>,
+  { datacenter, port, isFailed }: MemberFacts,
+): object {
+  const own =
+    port === 0
+      ? { role: 'node' }
+      : { role: 'consul', port: String(port), raft_vsn: '3', wan_join_port: '8302' };
+  return {
+    Name: Node,
+    Addr: Address,
+    Port: 8301,
+    Tags: {
+      ...{ acls: '0', build: `${consulVersion}:`, dc: datacenter, id: ID, segment: '' },
+      ...{ vsn: '2', vsn_max: '3', vsn_min: '2' },
+      ...own,
+    },
+    Status: isFailed ? 4 : 1,
+    ...{ ProtocolMin: 1, ProtocolMax: 5, ProtocolCur: 2, DelegateMin: 2, DelegateMax: 5, DelegateCur: 4 },
+  };
+}
+
+/** Agents of this region, as the catalog knows them. */
+async function members(call: Call): Promise<Outcome> {
+  const rights = await rightsOf(call);
+  const { rpc } = call.services;
+  const args = readArgs(call);
+  const [{ Nodes }, { Instances }, { Checks }] = await Promise.all([
+    rpc.call(Catalog_ListNodes, args, call),
+    rpc.call(
+      Catalog_ServiceInstances,
+      { ...args, ServiceName: 'consul', Tags: null, Passing: false, Connect: false },
+      call,
+    ),
+    rpc.call(Catalog_ListChecks, { ...args, Node: '', ServiceName: '', State: 'critical' }, call),
+  ]);
+  const ports = new Map((Instances ?? []).map(({ Node, Service }) => [Node.Node, Service.Port]));
+  const failed = new Set(
+    (Checks ?? []).filter(({ CheckID }) => CheckID === 'serfHealth').map(({ Node }) => Node),
+  );
+  const agents = (Nodes ?? []).filter(
+    ({ Meta, Node }) => Meta?.['consul-network-segment'] !== undefined && allows(rights.node(Node), 'read'),
+  );
+  const onlyServers = call.search.has('wan');
+  const { datacenter } = agentOf(call).local.options;
+  return json(
+    agents
+      .filter(({ Node }) => !onlyServers || ports.has(Node))
+      .map((node) => {
+        const named = onlyServers ? { ...node, Node: `${node.Node}.${datacenter}` } : node;
+        return memberOf(named, {
+          datacenter,
+          port: ports.get(node.Node) ?? 0,
+          isFailed: failed.has(node.Node),
+        });
+      }),
+  );
+}
+
+function poolOf(call: Call): AgentPool {
+  const pool = call.services.agent.pool();
+  if (!pool)
+    throw new AppError(
+      'unsupported',
+      'this client takes no part in gossip: it finds the servers that retry_join names',
+      { status: 501 },
+    );
+  return pool;
+}
+
+async function join(call: Call): Promise<Outcome> {
+  // A client asks servers for rights, too: without one it can't say who may.
+  if (call.services.agent.servers()?.length === 0)
+    throw new AppError(
+      'unsupported',
+      'this client knows no server: start it with -retry-join=<address of one>',
+      {
+        status: 501,
+      },
+    );
+  await mayRead(call, 'write');
+  const { joined, error } = await poolOf(call).join([mustName(call, 'Missing address', 'address')]);
+  if (joined === 0) throw new AppError('unavailable', error);
+  return done;
+}
+
+async function forceLeave(call: Call): Promise<Outcome> {
+  demand(await rightsOf(call), 'operator:write');
+  const name = mustName(call, 'Missing node name', 'node');
+  const known = await call.services.rpc.call(Catalog_ListNodes, readArgs(call), call);
+  if (!known.Nodes?.some(({ Node }) => Node === name))
+    throw new AppError('not-found', `agent: No node found with name '${name}'`, { status: 500 });
+  await poolOf(call).forceLeave(name, { prune: call.search.has('prune') });
+  return done;
+}
+
+/** Dashboards look for names that begin with the program's. */
+function inConsulsWords(summary: ReturnType<typeof metricsSummary>): object {
+  const renamed = <T extends { readonly Name: string }>(all: readonly T[] | null): T[] =>
+    (all ?? []).map((each) => ({ ...each, Name: each.Name.replace(/^nomad\./, 'consul.') }));
+  const { Gauges, Counters, Samples } = summary;
+  return { ...summary, Gauges: renamed(Gauges), Counters: renamed(Counters), Samples: renamed(Samples) };
+}
+
+async function metrics(call: Call): Promise<Outcome> {
+  await mayRead(call);
+  const { agent } = call.services;
+  const { interval, totals, labels } = agent.metrics();
+  if (call.search.get('format') !== 'prometheus')
+    return json(inConsulsWords(metricsSummary(interval, labels)));
+  if (!agent.prometheus)
+    throw new AppError('invalid', 'Prometheus is not enabled since its retention time is not positive', {
+      status: 415,
+    });
+  return { kind: 'bytes', body: prometheusBytes(totals, labels), contentType: prometheusType, headers: {} };
+}
+
+async function monitor(call: Call): Promise<Outcome> {
+  await mayRead(call);
+  const text = call.search.get('loglevel') || 'info';
+  let level: ReturnType<typeof logLevelOf>;
+  try {
+    level = logLevelOf(text);
+  } catch {
+    throw new AppError('invalid', `Unknown log level: ${text.slice(0, 100)}`);
+  }
+  const lines = call.services.agent.monitor({ level, json: call.search.has('logjson') }, call.signal);
+  return { kind: 'stream', source: bytesOf(lines), contentType: textType };
+}
+
+/** Nothing first: clients wait for the head of the answer, and on a quiet agent there is no line for long. */
+async function* bytesOf(lines: AsyncIterable<string>): AsyncGenerator<Uint8Array> {
+  yield new Uint8Array();
+  for await (const line of lines) yield Buffer.from(line);
+}
+
+async function maintenance(call: Call): Promise<Outcome> {
+  const on = enableOf(call);
+  const { local } = agentOf(call);
+  demand(await rightsOf(call), 'node:write', local.options.node);
+  await local.maintain(on, { reason: call.search.get('reason') ?? '' });
+  return done;
+}
+
+export const selfEntries: readonly Entry[] = [
+  ...get('/v1/agent/self', self),
+  ...get('/v1/agent/version', () =>
+    json({ SHA: '', BuildDate: '2023-06-26T00:00:00Z', HumanVersion: consulVersion, FIPS: '' }),
+  ),
+  ...get('/v1/agent/host', async (call) => {
+    demand(await rightsOf(call), 'operator:read');
+    return json({ ...(await call.services.agent.host()), CollectionTime: call.services.clock.nowNs() });
+  }),
+  ...get('/v1/agent/members', members),
+  ...get('/v1/agent/metrics', metrics),
+  ...get('/v1/agent/monitor', monitor, { rate: 'stream' }),
+  ...put('/v1/agent/maintenance', maintenance),
+  ...put('/v1/agent/join/:address', join),
+  ...put('/v1/agent/force-leave/:node', forceLeave),
+  ...put('/v1/agent/leave', async (call) => {
+    await mayRead(call, 'write');
+    const { leave } = call.services.agent;
+    if (!leave)
+      throw new AppError('unsupported', 'this agent runs jobs: end it with "serai down", or systemctl stop', {
+        status: 501,
+      });
+    leave();
+    return done;
+  }),
+  ...put('/v1/agent/reload', async (call) => {
+    await mayRead(call, 'write');
+    await call.services.agent.reload();
+    return done;
+  }),
+];

@@ -1,0 +1,161 @@
+// SPDX-License-Identifier: MPL-2.0
+// Converts a Consul API request's parameters into an RPC, and the reply's metadata into headers.
+
+import {
+  parseDuration,
+  type QueryMeta,
+  type QueryOptions,
+  type ReplyOf,
+  type RpcMethod,
+  type WriteRequest,
+} from '@serai/api';
+import { AppError, must } from '#base';
+import type { CatalogAgent } from '#consul';
+import type { Call } from '../../request/call.ts';
+import type { Outcome } from '../../response/outcome.ts';
+import { answerCache, type CacheWish, cacheWishOf } from './response-cache.ts';
+
+const refuse = (text: string): AppError => new AppError('invalid', text);
+
+export function agentOf(call: Call): CatalogAgent {
+  return must(call.services.catalog, 'catalog of this agent');
+}
+
+/** The request's token, or the agent's default token if it has none. */
+export function tokenOf(call: Call): string {
+  return call.token || agentOf(call).defaultToken();
+}
+
+/**
+ * Returns the region that a Consul API request targets. Consul datacenters map to regions, and the local region also
+ * goes by the agent's datacenter name.
+ */
+export function regionOf(call: Call, inBody = ''): string {
+  const { region, datacenter } = agentOf(call).local.options;
+  const wanted = inBody || call.search.get('datacenter') || call.search.get('dc') || '';
+  return wanted === '' || wanted === datacenter ? region : wanted;
+}
+
+export function writeArgs(call: Call, datacenter = ''): WriteRequest {
+  const AuthToken = tokenOf(call);
+  const Region = regionOf(call, datacenter);
+  return { Region, Namespace: '', AuthToken, IdempotencyToken: '', Forwarded: false };
+}
+
+/** A flag counts when it is there, whatever its value. */
+const has = (call: Call, name: string): boolean => call.search.has(name);
+
+interface Consistency {
+  readonly mode: 'leader' | 'consistent' | 'stale';
+  readonly maxStaleMs: number | undefined;
+}
+
+function consistencyOf(call: Call): Consistency {
+  const maxStale = call.search.get('max_stale');
+  const maxStaleNs = maxStale === null ? undefined : parseDuration(maxStale);
+  if (maxStale !== null && maxStaleNs === undefined)
+    throw refuse(`Invalid max_stale value ${JSON.stringify(maxStale)}`);
+  const stale = has(call, 'stale') || maxStale !== null;
+  if (stale && has(call, 'consistent'))
+    throw refuse('Cannot specify ?stale with ?consistent, conflicting semantics.');
+  if (has(call, 'cached') && has(call, 'consistent'))
+    throw refuse('Cannot specify ?cached with ?consistent, conflicting semantics.');
+  return {
+    mode: stale ? 'stale' : has(call, 'consistent') ? 'consistent' : 'leader',
+    maxStaleMs: maxStaleNs === undefined ? undefined : maxStaleNs / 1e6,
+  };
+}
+
+export function readArgs(call: Call, { mode } = consistencyOf(call)): QueryOptions {
+  const index = call.search.get('index') ?? '';
+  if (index !== '' && !/^\d{1,20}$/.test(index)) throw refuse('Invalid index');
+  const wait = call.search.get('wait') ?? '';
+  const waitNs = wait === '' ? 0 : parseDuration(wait);
+  if (waitNs === undefined) throw refuse('Invalid wait time');
+  return {
+    Region: regionOf(call),
+    Namespace: '',
+    MinQueryIndex: Math.min(Number(index), Number.MAX_SAFE_INTEGER),
+    MaxQueryTime: Math.max(0, waitNs),
+    AllowStale: mode === 'stale',
+    Prefix: '',
+    Filter: '',
+    AuthToken: tokenOf(call),
+    PerPage: 0,
+    NextToken: '',
+    Reverse: false,
+    Forwarded: false,
+  };
+}
+
+type ReadMethod = RpcMethod & { readonly reply: { readonly _type?: QueryMeta } };
+
+export interface Read<R> {
+  readonly reply: R;
+  readonly headers: Readonly<Record<string, string>>;
+}
+
+type Own<M extends RpcMethod> = Omit<NonNullable<M['request']['_type']>, keyof QueryOptions> &
+  Partial<QueryOptions>;
+
+/**
+ * Makes a read RPC with the request's consistency and blocking options. With `cacheable`, a `?cached` request may be
+ * served from the agent's cache.
+ */
+export async function read<M extends ReadMethod>(
+  call: Call,
+  method: M,
+  own: Own<M>,
+  { cacheable = false }: { readonly cacheable?: boolean } = {},
+): Promise<Read<ReplyOf<M>>> {
+  const consistency = consistencyOf(call);
+  const args = { ...readArgs(call, consistency), ...own };
+  const wish = cacheable && has(call, 'cached') ? cacheWishOf(call.head.headers['cache-control']) : undefined;
+  const headers = { 'X-Consul-Effective-Consistency': consistency.mode };
+  if (wish) return await fromCache(call, { method, args, wish, headers });
+  const reply = await ask(call, method, args);
+  const { maxStaleMs } = consistency;
+  if (maxStaleMs === undefined || (reply as unknown as QueryMeta).LastContact / 1e6 <= maxStaleMs)
+    return { reply, headers };
+  const fresh = await ask(call, method, { ...args, AllowStale: false });
+  return { reply: fresh, headers: { 'X-Consul-Effective-Consistency': 'leader' } };
+}
+
+async function ask<M extends RpcMethod>(call: Call, method: M, args: object): Promise<ReplyOf<M>> {
+  return await call.services.rpc.call(method, args as never, { signal: call.signal });
+}
+
+async function fromCache<M extends ReadMethod>(
+  call: Call,
+  of: {
+    readonly method: M;
+    readonly args: QueryOptions;
+    readonly wish: CacheWish;
+    readonly headers: Readonly<Record<string, string>>;
+  },
+): Promise<Read<ReplyOf<M>>> {
+  const { method, args, wish, headers } = of;
+  const found = await answerCache(agentOf(call), call.services.clock).get({
+    key: JSON.stringify([method.name, args]),
+    wish,
+    waits: args.MinQueryIndex > 0,
+    ask: () => ask(call, method, args),
+  });
+  const age = found.hit ? { Age: String(Math.floor(found.ageMs / 1000)) } : {};
+  return {
+    reply: found.value as ReplyOf<M>,
+    headers: { ...headers, 'X-Cache': found.hit ? 'HIT' : 'MISS', ...age },
+  };
+}
+
+/**
+ * Builds a JSON response from a value and a read's metadata. `shared` means that the value is immutable and later
+ * readers may get the same object.
+ */
+export function answer(value: unknown, of: Read<unknown>, shared = false): Outcome {
+  const { Index, KnownLeader, LastContact } = of.reply as QueryMeta;
+  return { kind: 'json', value, meta: { Index, KnownLeader, LastContact }, headers: of.headers, shared };
+}
+
+export const json = (value: unknown): Outcome => ({ kind: 'json', value });
+export const done: Outcome = { kind: 'empty' };

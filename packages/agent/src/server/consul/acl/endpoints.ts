@@ -1,0 +1,102 @@
+// SPDX-License-Identifier: MPL-2.0
+// CatalogACL.*
+
+import { readFile } from 'node:fs/promises';
+import {
+  CatalogACL_Apply,
+  CatalogACL_Bootstrap,
+  CatalogACL_Login,
+  CatalogACL_Logout,
+  CatalogACL_Rights,
+} from '@serai/api';
+import { AppError } from '#base';
+import { deleteCatalogToken } from '#state';
+import { KeySets } from '../../acl/login/key-sets.ts';
+import { type Endpoint, endpoint } from '../../core/endpoint.ts';
+import { metaAt } from '../../core/query.ts';
+import type { CatalogContext } from '../context.ts';
+import { removeGrant, setGrant } from './grant-writes.ts';
+import { logIn } from './login.ts';
+import { catalogAclReads } from './reads.ts';
+import { demandAcl } from './require-permission.ts';
+import { bootstrapToken, cloneToken, removeToken, setToken } from './token-writes.ts';
+import { refuse, uuid } from './validate.ts';
+
+const nothing = {
+  Token: null,
+  Policy: null,
+  Role: null,
+  AuthMethod: null,
+  BindingRule: null,
+  Warnings: null,
+};
+
+export function catalogAclEndpoints(context: CatalogContext): readonly Endpoint[] {
+  const { catalogAuthority } = context;
+  const keySets = new KeySets({ clock: context.clock });
+  const mustBeOn = (): void => {
+    if (!catalogAuthority.options.enabled) throw new AppError('unauthenticated', 'ACL support disabled');
+  };
+  return [
+    ...catalogAclReads(context),
+    endpoint(CatalogACL_Bootstrap, async ({ BootstrapSecret, AuthToken }) => {
+      mustBeOn();
+      const authorized = catalogAuthority.authorizeBootstrap(AuthToken);
+      if (BootstrapSecret !== '' && !uuid.test(BootstrapSecret))
+        throw refuse('Invalid Token: SecretID is not a valid UUID');
+      const how = { resetIndex: await resetIndex(context), authorized };
+      const { token, index } = await bootstrapToken(context, BootstrapSecret, how);
+      context.log.info('acl of the catalog bootstrapped', { accessor_id: token.AccessorID });
+      return { Token: token, Index: index };
+    }),
+    endpoint(CatalogACL_Apply, async (args) => {
+      demandAcl(context, args.AuthToken, 'write');
+      const { Op: op, Token } = args;
+      if (op === 'delete' && Token) {
+        const { accessorId } = catalogAuthority.resolve(args.AuthToken);
+        return { ...nothing, Index: (await removeToken(context, Token.AccessorID, accessorId)).index };
+      }
+      if (op === 'delete') return { ...nothing, ...(await removeGrant(context, args)) };
+      if (op !== 'set' && op !== 'clone') throw refuse(`unknown operation ${JSON.stringify(op)}`);
+      if (!Token) return { ...nothing, ...(await setGrant(context, args)) };
+      const { token, index } = await (op === 'clone'
+        ? cloneToken(context, Token)
+        : setToken(context, Token, args.ExpirationTTL));
+      return { ...nothing, Token: token, Index: index };
+    }),
+    endpoint(CatalogACL_Login, async ({ AuthMethod: method, BearerToken: proof }) => {
+      mustBeOn();
+      const { token, index } = await logIn(context, { method, proof }, keySets);
+      return { Token: token, Index: index };
+    }),
+    endpoint(CatalogACL_Logout, async ({ AuthToken }) => {
+      mustBeOn();
+      const { token } = catalogAuthority.resolve(AuthToken);
+      if (token?.AuthMethod === undefined) throw new AppError('denied', 'Permission denied');
+      const { index } = await context.writes.write('log out', (tx) =>
+        deleteCatalogToken(tx, token.AccessorID),
+      );
+      return { Index: index };
+    }),
+    endpoint(CatalogACL_Rights, ({ AuthToken }) => {
+      const { enabled, allowByDefault } = catalogAuthority.options;
+      const caller = enabled ? catalogAuthority.resolve(AuthToken) : undefined;
+      return {
+        Enabled: enabled,
+        Management: caller?.management ?? catalogAuthority.managesRegion(AuthToken),
+        DefaultPolicy: allowByDefault ? 'allow' : 'deny',
+        Rights: caller?.rights ?? [],
+        AccessorID: caller?.accessorId ?? '',
+        Description: caller?.token?.Description ?? '',
+        ExpirationTime: caller?.token?.ExpirationTime ?? null,
+        ...metaAt(context.store.snapshot().index),
+      };
+    }),
+  ];
+}
+
+/** What an operator wrote into the reset file of this server; 0: nothing that counts. */
+async function resetIndex({ catalogAuthority }: CatalogContext): Promise<number> {
+  const text = await readFile(catalogAuthority.options.resetFile, 'utf8').catch(() => '');
+  return /^\d{1,15}$/.test(text.trim()) ? Number(text.trim()) : 0;
+}

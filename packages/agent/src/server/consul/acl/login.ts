@@ -1,0 +1,102 @@
+// SPDX-License-Identifier: MPL-2.0
+// Logging in to the catalog: the proof is checked as for the region's own auth methods, the rules say what it is worth.
+
+import {
+  type CatalogGrants,
+  type CatalogLink,
+  type NodeIdentity,
+  parseDuration,
+  type ServiceIdentity,
+} from '@serai/api';
+import { parseNameTemplate } from '#acl';
+import { AppError } from '#base';
+import { compileFilter } from '#model';
+import { catalogGrant, catalogGrantByName, catalogGrantsOf, type StateReader } from '#state';
+import { type Mapped, mapClaims } from '../../acl/login/claims.ts';
+import type { KeySets } from '../../acl/login/key-sets.ts';
+import { verifyJwt } from '../../acl/login/verify-jwt.ts';
+import type { CatalogContext } from '../context.ts';
+import { jwtConfig } from './jwt-config.ts';
+import { createToken, type Written } from './token-writes.ts';
+import { refuse } from './validate.ts';
+
+export async function logIn(
+  context: CatalogContext,
+  given: { readonly method: string; readonly proof: string },
+  keySets: KeySets,
+): Promise<Written> {
+  const state = context.store.snapshot();
+  const method = catalogGrant(state, 'auth-method', given.method);
+  if (!method)
+    throw new AppError('denied', `auth method ${JSON.stringify(given.method)} not found: ACL not found`);
+  const known = jwtConfig(method);
+  const config = known.Config;
+  if (!config) throw refuse(`auth method ${JSON.stringify(given.method)} has no configuration`);
+  let mapped: Mapped;
+  try {
+    mapped = mapClaims(await verifyJwt(given.proof, config, { clock: context.clock, keySets }), known);
+  } catch (error) {
+    const { message, code } = AppError.from(error);
+    context.log.warn('authentication failed', { auth_method: given.method, reason: message });
+    if (code === 'unavailable') throw error;
+    throw new AppError('denied', `Permission denied: ${message}`);
+  }
+  const grants = bound(state, given.method, mapped, context.options.datacenter);
+  if (!grants) {
+    context.log.warn('authentication failed', {
+      auth_method: given.method,
+      reason: 'no binding rule matched',
+    });
+    throw new AppError('denied', 'Permission denied');
+  }
+  const lifeNs = method.MaxTokenTTL ? (parseDuration(method.MaxTokenTTL) ?? 0) : 0;
+  const made = await createToken(context, {
+    ...grants,
+    AccessorID: '',
+    secret: '',
+    Description: 'token created via login',
+    AuthMethod: given.method,
+    Local: method.TokenLocality !== 'global',
+    ...(lifeNs > 0 ? { ExpirationTime: new Date(context.clock.nowMs() + lifeNs / 1e6).toISOString() } : {}),
+  });
+  context.log.info('logged in', { auth_method: given.method, accessor_id: made.token.AccessorID });
+  return made;
+}
+
+/** What a claim says is data: it is compared and looked up, never read as an expression. undefined: no rule fits. */
+function bound(
+  state: StateReader,
+  method: string,
+  mapped: Mapped,
+  datacenter: string,
+): CatalogGrants | undefined {
+  const [services, nodes, roles]: [ServiceIdentity[], NodeIdentity[], CatalogLink[]] = [[], [], []];
+  const lower = Object.fromEntries(
+    Object.entries(mapped.value).map(([name, text]) => [name, text.toLowerCase()]),
+  );
+  for (const rule of catalogGrantsOf(state, 'binding-rule')) {
+    if (rule.AuthMethod !== method || !selects(rule.Selector, mapped)) continue;
+    const name = parseNameTemplate(rule.BindName)(lower);
+    if (name === undefined) continue;
+    const role = rule.BindType === 'role' ? catalogGrantByName(state, 'role', name) : undefined;
+    if (role) roles.push({ ID: role.ID, Name: role.Name });
+    else if (rule.BindType === 'service' && /^[a-z0-9_-]+$/.test(name)) services.push({ ServiceName: name });
+    else if (rule.BindType === 'node' && /^[a-z0-9_-]+$/.test(name))
+      nodes.push({ NodeName: name, Datacenter: datacenter });
+  }
+  if (services.length + nodes.length + roles.length === 0) return undefined;
+  return {
+    ...(services.length > 0 ? { ServiceIdentities: services } : {}),
+    ...(nodes.length > 0 ? { NodeIdentities: nodes } : {}),
+    ...(roles.length > 0 ? { Roles: roles } : {}),
+  };
+}
+
+function selects(selector: string, mapped: Mapped): boolean {
+  if (selector === '') return true;
+  try {
+    return compileFilter(selector)(mapped);
+  } catch {
+    return false;
+  }
+}

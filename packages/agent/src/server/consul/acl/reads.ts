@@ -1,0 +1,196 @@
+// SPDX-License-Identifier: MPL-2.0
+// CatalogACL.Read, CatalogACL.List, CatalogACL.Explain
+
+import {
+  CatalogACL_Explain,
+  CatalogACL_List,
+  CatalogACL_Read,
+  type CatalogLink,
+  type ReplyOf,
+  type RequestOf,
+} from '@serai/api';
+import { AppError } from '#base';
+import { allows, type Level, namedResources, type Resource, wholeResources } from '#consul';
+import {
+  type CatalogTokenRow,
+  catalogGrant,
+  catalogGrantByName,
+  catalogGrantsOf,
+  type StateReader,
+} from '#state';
+import { type Endpoint, endpoint } from '../../core/endpoint.ts';
+import { query } from '../../core/query.ts';
+import type { CatalogContext } from '../context.ts';
+import { builtInPolicies, policyById, policyByName, tokenById } from './built-in.ts';
+import { demandAcl, type RightsContext } from './require-permission.ts';
+import { hiddenSecret, readableSecret, shownToken } from './token-writes.ts';
+
+export function catalogAclReads(context: CatalogContext & RightsContext): readonly Endpoint[] {
+  return [
+    endpoint(CatalogACL_Read, (args, rpc) => {
+      const isSelf = args.Kind === 'token' && args.ID === 'self';
+      const level = isSelf ? 'deny' : demandAcl(context, args.AuthToken, 'read');
+      return query(context, { args, rpc }, (snapshot, watch) => {
+        watch.table('catalogTokens', 'catalogGrants');
+        return {
+          index: snapshot.tableIndex('catalogTokens', 'catalogGrants'),
+          value: isSelf
+            ? { ...nothing, Token: own(context, args.AuthToken) }
+            : one(context, snapshot, { args, level }),
+        };
+      });
+    }),
+    endpoint(CatalogACL_List, (args, rpc) => {
+      demandAcl(context, args.AuthToken, 'read');
+      return query(context, { args, rpc }, (snapshot, watch) => {
+        watch.table('catalogTokens', 'catalogGrants');
+        return {
+          index: snapshot.tableIndex('catalogTokens', 'catalogGrants'),
+          value: listed(snapshot, args),
+        };
+      });
+    }),
+    endpoint(CatalogACL_Explain, (args) => explain(context, args)),
+  ];
+}
+
+const nothing = { Token: null, Policy: null, Role: null, AuthMethod: null, BindingRule: null };
+
+/** Whoever has the secret may see what it is for. */
+function own(context: RightsContext, secret: string): ReplyOf<typeof CatalogACL_Read>['Token'] {
+  const { token } = context.catalogAuthority.resolve(secret);
+  if (!token) throw new AppError('denied', 'ACL not found');
+  return shownToken(token, secret || 'anonymous');
+}
+
+function one(
+  context: CatalogContext,
+  state: StateReader,
+  { args, level }: { readonly args: RequestOf<typeof CatalogACL_Read>; readonly level: Level },
+): Omit<ReplyOf<typeof CatalogACL_Read>, 'Index' | 'LastContact' | 'KnownLeader' | 'NextToken'> {
+  const { Kind: kind, ID: id, Name: name } = args;
+  switch (kind) {
+    case 'token': {
+      const row = tokenById(state, id);
+      const secret = row && (allows(level, 'write') ? readableSecret(context, row) : hiddenSecret);
+      return { ...nothing, Token: row ? shownToken(withNames(state, row), secret ?? hiddenSecret) : null };
+    }
+    case 'policy':
+      return { ...nothing, Policy: (id === '' ? policyByName(state, name) : policyById(state, id)) ?? null };
+    case 'role': {
+      const role = id === '' ? catalogGrantByName(state, 'role', name) : catalogGrant(state, 'role', id);
+      return { ...nothing, Role: role ?? null };
+    }
+    case 'auth-method':
+      return { ...nothing, AuthMethod: catalogGrant(state, 'auth-method', name || id) ?? null };
+    case 'binding-rule':
+      return { ...nothing, BindingRule: catalogGrant(state, 'binding-rule', id) ?? null };
+    default:
+      throw new AppError('invalid', `there is no ${JSON.stringify(kind)} in access control`);
+  }
+}
+
+/** Policies and roles may have been renamed, or be gone. */
+function withNames<T extends Pick<CatalogTokenRow, 'Policies' | 'Roles'>>(state: StateReader, row: T): T {
+  const links = (
+    given: readonly CatalogLink[] | null | undefined,
+    find: (id: string) => CatalogLink | undefined,
+  ) =>
+    (given ?? []).flatMap(({ ID }) => {
+      const found = find(ID);
+      return found ? [{ ID, Name: found.Name }] : [];
+    });
+  const Policies = links(row.Policies, (id) => policyById(state, id));
+  const Roles = links(row.Roles, (id) => catalogGrant(state, 'role', id));
+  return { ...row, ...(row.Policies ? { Policies } : {}), ...(row.Roles ? { Roles } : {}) };
+}
+
+function listed(
+  state: StateReader,
+  args: RequestOf<typeof CatalogACL_List>,
+): Omit<ReplyOf<typeof CatalogACL_List>, 'Index' | 'LastContact' | 'KnownLeader' | 'NextToken'> {
+  const { Kind: kind, PolicyID: policy, RoleID: role, AuthMethodName: method } = args;
+  const empty = { Tokens: null, Policies: null, Roles: null, AuthMethods: null, BindingRules: null };
+  const links = (given: readonly CatalogLink[] | null | undefined, id: string): boolean =>
+    id === '' || (given ?? []).some(({ ID }) => ID === id);
+  switch (kind) {
+    case 'token': {
+      const anonymous = tokenById(state, '00000000-0000-0000-0000-000000000002');
+      const rows = new Map(
+        [...(anonymous ? [anonymous] : []), ...state.list('catalogTokens')].map((each) => [
+          each.AccessorID,
+          each,
+        ]),
+      );
+      const found = [...rows.values()].filter(
+        (each) =>
+          links(each.Policies, policy) &&
+          links(each.Roles, role) &&
+          (method === '' || each.AuthMethod === method),
+      );
+      return { ...empty, Tokens: found.map((each) => shownToken(withNames(state, each), hiddenSecret)) };
+    }
+    case 'policy':
+      return { ...empty, Policies: [...builtInPolicies, ...catalogGrantsOf(state, 'policy')] };
+    case 'role':
+      return {
+        ...empty,
+        Roles: catalogGrantsOf(state, 'role').filter((each) => links(each.Policies, policy)),
+      };
+    case 'auth-method':
+      return { ...empty, AuthMethods: catalogGrantsOf(state, 'auth-method') };
+    case 'binding-rule': {
+      const rules = catalogGrantsOf(state, 'binding-rule');
+      return { ...empty, BindingRules: rules.filter((each) => method === '' || each.AuthMethod === method) };
+    }
+    default:
+      throw new AppError('invalid', `there is no ${JSON.stringify(kind)} in access control`);
+  }
+}
+
+const named: readonly string[] = namedResources;
+const whole: readonly string[] = wholeResources;
+
+/** One's own rights, or with the right to read access control those of anybody. */
+function explain(
+  context: CatalogContext & RightsContext,
+  args: RequestOf<typeof CatalogACL_Explain>,
+): ReplyOf<typeof CatalogACL_Explain> {
+  const { Resource: resource, Name: name, Access: access, AccessorID: accessor } = args;
+  const { catalogAuthority } = context;
+  if (!catalogAuthority.options.enabled) throw new AppError('unauthenticated', 'ACL support disabled');
+  if (!named.includes(resource) && !whole.includes(resource))
+    throw new AppError(
+      'invalid',
+      `${JSON.stringify(resource)} is none of ${[...named, ...whole].join(', ')}`,
+    );
+  if (!['read', 'list', 'write'].includes(access))
+    throw new AppError('invalid', `${JSON.stringify(access)} is none of read, list, write`);
+  const state = context.store.snapshot();
+  if (accessor !== '') demandAcl(context, args.AuthToken, 'read');
+  const row = accessor === '' ? undefined : tokenById(state, accessor);
+  if (accessor !== '' && !row) throw new AppError('denied', 'token does not exist: ACL not found');
+  const caller = row ? catalogAuthority.ofToken(state, row) : catalogAuthority.resolve(args.AuthToken);
+  const { level, rule } = caller.management
+    ? { level: 'write' as const, rule: undefined }
+    : caller.authorizer.decide(resource as Resource, name);
+  const allowed = allows(level, access as Exclude<Level, 'deny'>);
+  const wanted = named.includes(resource)
+    ? `${resource} ${JSON.stringify(name)} { policy = "${access}" }`
+    : `${resource} = "${access}"`;
+  return {
+    Allowed: allowed,
+    Level: level,
+    AccessorID: caller.accessorId,
+    Description: caller.token?.Description ?? '',
+    Policies: caller.rights.map((each) => ({ ID: '', Name: each.name })),
+    Rule: caller.management ? 'global-management' : (rule?.block ?? ''),
+    Policy: rule?.policy ?? '',
+    Line: rule?.line ?? 0,
+    Remedy: allowed ? '' : wanted,
+    Index: state.index,
+    LastContact: 0,
+    KnownLeader: true,
+    NextToken: '',
+  };
+}

@@ -1,0 +1,192 @@
+// SPDX-License-Identifier: MPL-2.0
+// Tokens of the catalog: made, changed, cloned, deleted.
+
+import { type CatalogToken, parseDuration } from '@serai/api';
+import { AppError } from '#base';
+import {
+  bootstrapCatalogAcl,
+  type CatalogTokenRow,
+  catalogGrant,
+  catalogTokenByHash,
+  deleteCatalogToken,
+  type NewCatalogToken,
+  putCatalogToken,
+  secretHash,
+} from '#state';
+import { contentHash } from '../../core/content-hash.ts';
+import type { CatalogContext } from '../context.ts';
+import { anonymousId, managementPolicy, tokenById } from './built-in.ts';
+import { admitGrants, refuse, uuid } from './validate.ts';
+
+/** Shortest life of a token that ends, in milliseconds. */
+export const minCatalogTokenTtlMs = 60_000;
+/** Longest life of a token that ends, in milliseconds. */
+export const maxCatalogTokenTtlMs = 24 * 3_600_000;
+
+export const hiddenSecret = '<hidden>';
+
+export const secretPurpose = (accessorId: string): string => `catalog token ${accessorId}`;
+
+/** As the API shows it. */
+export function shownToken(
+  { SecretHash: _, SealedSecret: _sealed, ...row }: CatalogTokenRow,
+  secret: string,
+): CatalogToken {
+  return { ...row, SecretID: secret };
+}
+
+export interface Written {
+  readonly token: CatalogToken;
+  readonly index: number;
+}
+
+type Context = Pick<CatalogContext, 'store' | 'writes' | 'clock' | 'random' | 'options' | 'keyring'>;
+
+/** A new one, unless there is one with this accessor. */
+export async function setToken(context: Context, given: CatalogToken, ttl: string): Promise<Written> {
+  const state = context.store.snapshot();
+  const existing = given.AccessorID === '' ? undefined : tokenById(state, given.AccessorID);
+  const grants = admitGrants(state, given);
+  const nowMs = context.clock.nowMs();
+  const common = { Description: given.Description, ...grants };
+  if (!existing) {
+    checkNew(given);
+    const expires = expiryOf(given.ExpirationTime, ttl, nowMs);
+    return await createToken(context, {
+      ...common,
+      AccessorID: given.AccessorID,
+      secret: given.SecretID,
+      Local: given.Local,
+      ...(expires === undefined ? {} : { ExpirationTime: expires }),
+    });
+  }
+  if (given.Local !== existing.Local) throw refuse(`Cannot toggle local mode of ${existing.AccessorID}`);
+  const { Policies: _p, Roles: _r, ServiceIdentities: _s, NodeIdentities: _n, ...kept } = existing;
+  const row = { ...kept, ...common };
+  return await write(context, { ...row, Hash: contentHash(common) }, '');
+}
+
+function checkNew({ AccessorID: accessor, SecretID: secret }: CatalogToken): void {
+  if (accessor !== '' && !uuid.test(accessor)) throw refuse('Invalid Token: AccessorID is not a valid UUID');
+  if (secret !== '' && !uuid.test(secret)) throw refuse('Invalid Token: SecretID is not a valid UUID');
+}
+
+function expiryOf(time: string | undefined, ttl: string, nowMs: number): string | undefined {
+  if (ttl !== '' && time !== undefined)
+    throw refuse('Token Expiration TTL and Expiration Time cannot both be set');
+  const lifeNs = ttl === '' ? undefined : parseDuration(ttl);
+  if (ttl !== '' && lifeNs === undefined) throw refuse(`Token Expiration TTL '${ttl}' is no duration`);
+  if (lifeNs !== undefined && lifeNs < 0) throw refuse(`Token Expiration TTL '${ttl}' should be > 0`);
+  const atMs = lifeNs ? nowMs + lifeNs / 1e6 : time === undefined ? undefined : Date.parse(time);
+  if (atMs === undefined) return undefined;
+  const [least, most] = ['1m0s', '24h0m0s'];
+  const was = `(was ${Math.round((atMs - nowMs) / 1000)}s)`;
+  if (atMs - nowMs < minCatalogTokenTtlMs)
+    throw refuse(`ExpirationTime cannot be less than ${least} in the future ${was}`);
+  if (atMs - nowMs > maxCatalogTokenTtlMs)
+    throw refuse(`ExpirationTime cannot be more than ${most} in the future ${was}`);
+  return new Date(atMs).toISOString();
+}
+
+export interface NewToken
+  extends Omit<NewCatalogToken, 'SecretHash' | 'SealedSecret' | 'CreateTime' | 'Hash'> {
+  /** '' : one is made */
+  readonly secret: string;
+}
+
+/** The only time that its secret is told. */
+export async function createToken(context: Context, { secret, ...given }: NewToken): Promise<Written> {
+  const SecretID = secret === '' ? context.random.uuid() : secret;
+  if (catalogTokenByHash(context.store.snapshot(), secretHash(SecretID)))
+    throw refuse('Invalid Token: SecretID is already in use');
+  const AccessorID = given.AccessorID === '' ? context.random.uuid() : given.AccessorID;
+  const readable = context.options.acl.readableSecrets;
+  const row: NewCatalogToken = {
+    ...given,
+    AccessorID,
+    SecretHash: secretHash(SecretID),
+    ...(readable ? { SealedSecret: context.keyring.seal(SecretID, secretPurpose(AccessorID)) } : {}),
+    CreateTime: context.clock.nowIso(),
+    Hash: contentHash(given),
+  };
+  return await write(context, row, SecretID);
+}
+
+async function write(context: Context, row: NewCatalogToken, secret: string): Promise<Written> {
+  const nowMs = context.clock.nowMs();
+  const { index, result } = await context.writes.write('catalog token', (tx) =>
+    putCatalogToken(tx, row, nowMs),
+  );
+  return { token: shownToken(result, secret === '' ? readableSecret(context, result) : secret), index };
+}
+
+export function readableSecret(
+  { options, keyring }: Pick<Context, 'options' | 'keyring'>,
+  { AccessorID, SealedSecret }: CatalogTokenRow,
+): string {
+  if (AccessorID === anonymousId) return 'anonymous';
+  if (!options.acl.readableSecrets || SealedSecret === undefined) return hiddenSecret;
+  return keyring.open(SealedSecret, secretPurpose(AccessorID));
+}
+
+export async function cloneToken(context: Context, given: CatalogToken): Promise<Written> {
+  const existing = tokenById(context.store.snapshot(), given.AccessorID);
+  if (!existing) throw tokenMissing();
+  if (existing.AuthMethod !== undefined) throw refuse('Cannot clone a token created from an auth method');
+  const { Policies, Roles, ServiceIdentities, NodeIdentities, Local, ExpirationTime } = existing;
+  const defined = { Policies, Roles, ServiceIdentities, NodeIdentities, ExpirationTime };
+  const kept = Object.fromEntries(Object.entries(defined).filter(([, value]) => value !== undefined));
+  const Description = given.Description || existing.Description;
+  return await createToken(context, { ...kept, Description, Local, AccessorID: '', secret: '' });
+}
+
+export const tokenMissing = (): AppError => new AppError('denied', 'token does not exist: ACL not found');
+
+export async function removeToken(
+  context: Context,
+  accessorId: string,
+  callerId: string,
+): Promise<{ readonly index: number }> {
+  if (!uuid.test(accessorId)) throw refuse('Accessor ID is missing or an invalid UUID');
+  if (accessorId === anonymousId) throw refuse('Delete operation not permitted on the anonymous token');
+  if (accessorId === callerId) throw refuse("Deletion of the request's authorization token is not permitted");
+  return await context.writes.write('delete catalog token', (tx) => deleteCatalogToken(tx, accessorId));
+}
+
+/** That of the configuration, where nobody has made a first one yet. */
+export async function makeInitialToken(
+  context: Context & Pick<CatalogContext, 'catalogAuthority' | 'log'>,
+): Promise<void> {
+  const { enabled, initialManagement } = context.catalogAuthority.options;
+  const secret = initialManagement?.reveal() ?? '';
+  if (!enabled || secret === '' || catalogGrant(context.store.snapshot(), 'bootstrap', '')) return;
+  const { token } = await bootstrapToken(context, secret, { resetIndex: 0, authorized: true });
+  context.log.info('first token of the catalog made', { accessor_id: token.AccessorID });
+}
+
+/** @param secret '' : one is made; that of a configuration may be any text */
+export async function bootstrapToken(
+  context: Context,
+  secret: string,
+  how: { readonly resetIndex: number; readonly authorized: boolean },
+): Promise<Written> {
+  const SecretID = secret === '' ? context.random.uuid() : secret;
+  const { ID, Name } = managementPolicy;
+  const given = {
+    AccessorID: context.random.uuid(),
+    Description: 'Bootstrap Token (Global Management)',
+    Policies: [{ ID, Name }],
+    Local: false,
+  };
+  const row = {
+    ...given,
+    SecretHash: secretHash(SecretID),
+    CreateTime: context.clock.nowIso(),
+    Hash: contentHash(given),
+  };
+  const nowMs = context.clock.nowMs();
+  const { index, result } = await context.writes.write('bootstrap catalog ACLs', (tx) =>
+    bootstrapCatalogAcl(tx, row, { ...how, nowMs }),
+  );
+  return { token: shownToken(result, SecretID), index };
+}

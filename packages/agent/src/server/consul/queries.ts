@@ -1,0 +1,201 @@
+// SPDX-License-Identifier: MPL-2.0
+// PreparedQuery.*
+
+import {
+  type CatalogInstance,
+  type PreparedQuery,
+  PreparedQuery_Apply,
+  PreparedQuery_Execute,
+  PreparedQuery_List,
+  type PreparedQueryResult,
+  parseDuration,
+  type QueryMeta,
+} from '@serai/api';
+import { AppError } from '#base';
+import { allows, byDistance, checkTemplate, demand, renderQuery } from '#consul';
+import { deleteQuery, findQuery, putQuery, type StateSnapshot } from '#state';
+import { type Args, type Endpoint, endpoint } from '../core/endpoint.ts';
+import { metaAt, query } from '../core/query.ts';
+import type { CatalogContext } from './context.ts';
+import { instancesInMesh, instancesOf } from './instances.ts';
+import { rightsOf, visible } from './permissions.ts';
+
+const refuse = (text: string): AppError => new AppError('invalid', text, { status: 500 });
+
+export function preparedQueryEndpoints(context: CatalogContext): readonly Endpoint[] {
+  return [applies(context), lists(context), executes(context)];
+}
+
+function applies(context: CatalogContext): Endpoint {
+  return endpoint(PreparedQuery_Apply, async (args) => {
+    const { Op: op, Query: given } = args;
+    const rights = rightsOf(context, args);
+    const known = context.store.snapshot().get('preparedQueries', given.ID);
+    if (op === 'create' && given.ID !== '')
+      throw refuse('ID must be empty when creating a new prepared query');
+    if (op !== 'create' && !known) throw refuse(`Cannot modify non-existent prepared query: '${given.ID}'`);
+    // One without a name answers to its ID alone: who knows that may.
+    for (const name of [known?.Name ?? '', op === 'delete' ? '' : given.Name])
+      if (name !== '') demand(rights, 'query:write', name);
+    if (op === 'delete') {
+      const { index } = await context.writes.write('prepared query', (tx) => deleteQuery(tx, given.ID));
+      return { ID: given.ID, Index: index };
+    }
+    checkQuery(given);
+    const row = { ...given, ID: op === 'create' ? context.random.uuid() : given.ID };
+    const { index } = await context.writes.write('prepared query', (tx) => putQuery(tx, row));
+    return { ID: row.ID, Index: index };
+  });
+}
+
+function checkQuery(given: PreparedQuery): void {
+  const bad = (text: string): AppError => refuse(`Invalid prepared query: ${text}`);
+  if (given.Service.Service === '') throw bad('Must provide a Service name to query');
+  if (given.Service.Failover.NearestN < 0)
+    throw bad(`Bad NearestN '${given.Service.Failover.NearestN}', must be >= 0`);
+  const ttl = given.DNS.TTL === '' ? 0 : parseDuration(given.DNS.TTL);
+  if (ttl === undefined) throw bad(`Bad DNS TTL '${given.DNS.TTL}': time: invalid duration ${given.DNS.TTL}`);
+  if (ttl < 0) throw bad(`DNS TTL '${given.DNS.TTL}', must be >=0`);
+  checkTemplate(given);
+}
+
+function lists(context: CatalogContext): Endpoint {
+  return endpoint(PreparedQuery_List, (args, rpc) => {
+    const rights = rightsOf(context, args);
+    return query(context, { args, rpc }, (snapshot, watch) => {
+      watch.table('preparedQueries');
+      const one = args.QueryID === '' ? undefined : snapshot.get('preparedQueries', args.QueryID);
+      const found = args.QueryID === '' ? [...snapshot.list('preparedQueries')] : one ? [one] : [];
+      const isManager = allows(rights.acl(), 'write');
+      const seen = visible(found, ({ Name }) =>
+        Name === '' ? isManager || args.QueryID !== '' : allows(rights.query(Name), 'read'),
+      );
+      const Queries = isManager ? seen : seen.map(withoutToken);
+      return { index: snapshot.tableIndex('preparedQueries'), value: { Queries } };
+    });
+  });
+}
+
+const withoutToken = (row: PreparedQuery): PreparedQuery =>
+  row.Token === '' ? row : { ...row, Token: '<hidden>' };
+
+function executes(context: CatalogContext): Endpoint {
+  return endpoint(PreparedQuery_Execute, async (args, rpc) => {
+    const snapshot = context.store.snapshot();
+    const stored = findQuery(snapshot, args.QueryIDOrName);
+    const meta: QueryMeta = { ...metaAt(1), KnownLeader: true };
+    if (!stored) throw new AppError('not-found', 'Query not found');
+    const rendered = renderQuery(stored, args.QueryIDOrName);
+    if (args.Explain) {
+      const rights = rightsOf(context, args);
+      if (stored.Name !== '') demand(rights, 'query:read', stored.Name);
+      return {
+        Query: allows(rights.acl(), 'write') ? rendered : withoutToken(rendered),
+        Result: null,
+        ...meta,
+      };
+    }
+    // It may be answered with more rights than its caller has: that is what its token is for.
+    const own = rendered.Token === '' ? args : { ...args, AuthToken: rendered.Token };
+    const Result = execute(context, { snapshot, query: rendered, args: own });
+    const found = Result.Nodes?.length
+      ? Result
+      : await elsewhere(context, { query: rendered, args, empty: Result }, rpc.signal);
+    return { Query: null, Result: found, ...meta };
+  });
+}
+
+interface Execution {
+  readonly snapshot: StateSnapshot;
+  readonly query: PreparedQuery;
+  readonly args: Args<typeof PreparedQuery_Execute>;
+}
+
+function execute(context: CatalogContext, { snapshot, query: of, args }: Execution): PreparedQueryResult {
+  const { Service: service, Near: near, Connect: connect } = of.Service;
+  const rights = rightsOf(context, args);
+  const all = { tags: [], passing: false };
+  const found =
+    connect || args.Connect ? instancesInMesh(snapshot, service, all) : instancesOf(snapshot, service, all);
+  const fitting = found.filter(
+    (each) =>
+      fits(each, of) &&
+      allows(rights.node(each.Node.Node), 'read') &&
+      allows(rights.service(each.Service.Service), 'read'),
+  );
+  const shuffled = shuffle(context, fitting);
+  const from = fromWhere(snapshot, args.Near === '' ? near : args.Near, args);
+  const coordinates = from === '' ? [] : [...snapshot.list('nodeCoordinates')];
+  const sorted = byDistance(shuffled, from, { coordinates, nodeOf: ({ Node }) => Node.Node });
+  // Who asks for what is near gets its own node first, measured or not.
+  const own = sorted.filter(({ Node }) => Node.Node.toLowerCase() === from.toLowerCase());
+  const nodes = from === '' ? sorted : [...own, ...sorted.filter((each) => !own.includes(each))];
+  return {
+    Service: service,
+    Nodes: args.Limit > 0 ? nodes.slice(0, args.Limit) : nodes,
+    DNS: of.DNS,
+    Datacenter: context.options.datacenter,
+    Failovers: 0,
+  };
+}
+
+function fits({ Node, Service, Checks }: CatalogInstance, { Service: of }: PreparedQuery): boolean {
+  const ignored = new Set(of.IgnoreCheckIDs ?? []);
+  const isBad = of.OnlyPassing
+    ? (status: string) => status !== 'passing'
+    : (status: string) => status === 'critical';
+  if ((Checks ?? []).some(({ Status, CheckID }) => isBad(Status) && !ignored.has(CheckID))) return false;
+  const own = new Set((Service.Tags ?? []).map((tag) => tag.toLowerCase()));
+  const hasTags = (of.Tags ?? []).every((tag) =>
+    tag.startsWith('!') ? !own.has(tag.slice(1).toLowerCase()) : own.has(tag.toLowerCase()),
+  );
+  return hasTags && has(Node.Meta, of.NodeMeta) && has(Service.Meta, of.ServiceMeta);
+}
+
+type Meta = Readonly<Record<string, string>> | null;
+
+function has(own: Meta, wanted: Meta): boolean {
+  return Object.entries(wanted ?? {}).every(([key, value]) => own?.[key] === value);
+}
+
+function shuffle<T>({ random }: CatalogContext, items: readonly T[]): T[] {
+  const shuffled = [...items];
+  for (let i = shuffled.length - 1; i > 0; i--) {
+    const j = Math.floor(random.float() * (i + 1));
+    [shuffled[i], shuffled[j]] = [shuffled[j] as T, shuffled[i] as T];
+  }
+  return shuffled;
+}
+
+function fromWhere(snapshot: StateSnapshot, near: string, args: Execution['args']): string {
+  if (near === '_agent') return args.Agent;
+  if (near !== '_ip') return near;
+  for (const { Node } of snapshot.list('catalogNodes')) if (Node.Address === args.Address) return Node.Node;
+  return '';
+}
+
+/** Other datacenters are asked in their order until one has an instance. */
+async function elsewhere(
+  context: CatalogContext,
+  of: {
+    readonly query: PreparedQuery;
+    readonly args: Execution['args'];
+    readonly empty: PreparedQueryResult;
+  },
+  signal: AbortSignal,
+): Promise<PreparedQueryResult> {
+  const { servers, options, log } = context;
+  let failovers = 0;
+  for (const region of of.query.Service.Failover.Datacenters ?? []) {
+    if (of.args.Forwarded || region === options.region || !servers.regions.includes(region)) continue;
+    failovers += 1;
+    try {
+      const args = { ...of.args, Region: region, Forwarded: true };
+      const { Result } = await servers.callRegion(region, PreparedQuery_Execute, args, signal);
+      if (Result?.Nodes?.length) return { ...Result, Failovers: failovers };
+    } catch (error) {
+      log.debug('a prepared query found nothing elsewhere', { region, error: AppError.from(error).message });
+    }
+  }
+  return { ...of.empty, Failovers: failovers };
+}

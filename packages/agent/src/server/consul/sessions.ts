@@ -1,0 +1,88 @@
+// SPDX-License-Identifier: MPL-2.0
+// Session.*
+
+import { type CatalogSession, parseDuration, Session_Apply, Session_List, Session_Renew } from '@serai/api';
+import { AppError } from '#base';
+import { allows, demand } from '#consul';
+import { catalogNodeKey, createSession, endSession } from '#state';
+import { type Endpoint, endpoint } from '../core/endpoint.ts';
+import { query } from '../core/query.ts';
+import type { CatalogContext } from './context.ts';
+import { rightsOf, visible } from './permissions.ts';
+
+/** Shortest time to live of a session, in milliseconds. */
+export const minSessionTtlMs = 10_000;
+/** Longest time to live of a session, in milliseconds. */
+export const maxSessionTtlMs = 24 * 3_600_000;
+/** Longest time for which nobody gets a lost lock, in milliseconds. */
+export const maxLockDelayMs = 60_000;
+
+const refuse = (text: string): AppError => new AppError('invalid', text, { status: 500 });
+
+export function sessionEndpoints(context: CatalogContext): readonly Endpoint[] {
+  return [
+    endpoint(Session_Apply, async (args) => {
+      const { Op: op, Session: session } = args;
+      const rights = rightsOf(context, args);
+      const nowMs = context.clock.nowMs();
+      if (op === 'destroy') {
+        if (session.ID === '') throw refuse('Must provide ID');
+        const known = context.store.snapshot().get('catalogSessions', session.ID);
+        if (known) demand(rights, 'session:write', known.Node);
+        const { index } = await context.writes.write('end session', (tx) =>
+          endSession(tx, session.ID, nowMs),
+        );
+        return { ID: session.ID, Index: index };
+      }
+      checkSession(session);
+      demand(rights, 'session:write', session.Node);
+      const ID = context.random.uuid();
+      const { index } = await context.writes.write('session', (tx) => createSession(tx, { ...session, ID }));
+      return { ID, Index: index };
+    }),
+    endpoint(Session_Renew, (args) => {
+      const state = context.store.snapshot();
+      const session = state.get('catalogSessions', args.SessionID);
+      if (!session) return { Session: null, Index: state.index };
+      demand(rightsOf(context, args), 'session:write', session.Node);
+      context.sessions.renew(session);
+      return { Session: session, Index: session.ModifyIndex };
+    }),
+    reads(context),
+  ];
+}
+
+function checkSession({ Node: node, Behavior: behavior, TTL, LockDelay: delay }: CatalogSession): void {
+  if (node === '') throw refuse('Must provide Node');
+  if (behavior !== 'release' && behavior !== 'delete') throw refuse(`Invalid Behavior setting '${behavior}'`);
+  if (delay < 0 || delay / 1e6 > maxLockDelayMs)
+    throw refuse(`Invalid LockDelay: it must be between 0s and ${maxLockDelayMs / 1000}s`);
+  if (TTL === '') return;
+  const ttl = parseDuration(TTL);
+  if (ttl === undefined) throw refuse(`Session TTL '${TTL}' invalid: time: invalid duration ${TTL}`);
+  if (ttl !== 0 && (ttl / 1e6 < minSessionTtlMs || ttl / 1e6 > maxSessionTtlMs))
+    throw refuse(`Invalid Session TTL '${ttl}', must be between [10s=24h0m0s]`);
+}
+
+function reads(context: CatalogContext): Endpoint {
+  return endpoint(Session_List, (args, rpc) => {
+    const rights = rightsOf(context, args);
+    return query(context, { args, rpc }, (snapshot, watch) => {
+      const node = catalogNodeKey(args.Node);
+      if (args.SessionID !== '') watch.row('catalogSessions', args.SessionID);
+      else if (args.Node !== '') watch.index('catalogSessions', 'node', node);
+      else watch.table('catalogSessions');
+      const one = args.SessionID === '' ? undefined : snapshot.get('catalogSessions', args.SessionID);
+      const found =
+        args.SessionID !== ''
+          ? one
+            ? [one]
+            : []
+          : args.Node !== ''
+            ? snapshot.byIndex('catalogSessions', 'node', node)
+            : [...snapshot.list('catalogSessions')];
+      const Sessions = visible(found, ({ Node }) => allows(rights.session(Node), 'read'));
+      return { index: snapshot.tableIndex('catalogSessions'), value: { Sessions } };
+    });
+  });
+}

@@ -1,0 +1,153 @@
+// SPDX-License-Identifier: MPL-2.0
+// Catalog.Register, Catalog.Deregister, Txn.Apply.
+
+import { Catalog_Deregister, Catalog_Register, Txn_Apply, type TxnOp, type TxnResult } from '@serai/api';
+import { AppError } from '#base';
+import { type Authorizer, allows, demand, hasRight, type Right, refusal } from '#consul';
+import {
+  catalogKey,
+  kept,
+  registerInCatalog,
+  removeCheck,
+  removeNode,
+  removeService,
+  runTransaction,
+  type StateReader,
+  TxnRefused,
+} from '#state';
+import { type Args, type Endpoint, endpoint } from '../core/endpoint.ts';
+import type { CatalogContext } from './context.ts';
+import { rightsOf } from './permissions.ts';
+import { demandRegistration } from './registration-permissions.ts';
+
+const refuse = (text: string): AppError => new AppError('invalid', text, { status: 500 });
+
+export function catalogWriteEndpoints(context: CatalogContext): readonly Endpoint[] {
+  return [
+    endpoint(Catalog_Register, async (args) => {
+      const { Node: node, Service: service } = checkRegistration(args);
+      demandRegistration(context.store.snapshot(), args, rightsOf(context, args));
+      const registration = { node, service, checks: args.Checks ?? [], skipNodeUpdate: args.SkipNodeUpdate };
+      const nowMs = context.clock.nowMs();
+      const { index } = await context.writes.write('catalog registration', (tx) =>
+        registerInCatalog(tx, registration, { nowMs }),
+      );
+      return { Index: index };
+    }),
+    endpoint(Catalog_Deregister, async (args) => {
+      if (args.Node === '') throw refuse('Must provide node');
+      checkDeregistration(context.store.snapshot(), args, rightsOf(context, args));
+      const nowMs = context.clock.nowMs();
+      const { Node: node, ServiceID: id, CheckID: check } = args;
+      const { index } = await context.writes.write('catalog deregistration', (tx) => {
+        if (id !== '' && tx.get('catalogServices', catalogKey(node, id))?.Own)
+          throw kept(`service ${JSON.stringify(id)}`);
+        if (id + check === '' && tx.get('catalogNodes', catalogKey(node, '').slice(0, -1))?.Own)
+          throw kept(`node ${JSON.stringify(node)}`);
+        if (id !== '') removeService(tx, { node, id }, nowMs);
+        else if (check !== '') removeCheck(tx, { node, check }, nowMs);
+        else removeNode(tx, node, nowMs);
+      });
+      return { Index: index };
+    }),
+    transactions(context),
+  ];
+}
+
+function checkRegistration(args: Args<typeof Catalog_Register>): Args<typeof Catalog_Register> {
+  const { Node: node, Service: service, SkipNodeUpdate: skip } = args;
+  if (node.Node === '') throw refuse('Must provide node');
+  if (node.Address === '' && !skip) throw refuse('Must provide address if SkipNodeUpdate is not set');
+  if (node.ID !== '' && !uuid.test(node.ID)) throw refuse(`Bad node ID: ${JSON.stringify(node.ID)}`);
+  if (service && service.Service === '')
+    throw refuse('Must provide service name (Service.Service) when service id is provided');
+  for (const { Status } of args.Checks ?? [])
+    if (!['', 'passing', 'warning', 'critical', 'maintenance'].includes(Status))
+      throw refuse(`Status for checks must 'passing', 'warning', 'critical'`);
+  return args;
+}
+
+const uuid = /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/i;
+
+function checkDeregistration(
+  state: StateReader,
+  { Node: node, ServiceID: id, CheckID: check }: Args<typeof Catalog_Deregister>,
+  rights: Authorizer,
+): void {
+  // Who may change the node may take everything from it.
+  if (allows(rights.node(node), 'write')) return;
+  const service =
+    id !== ''
+      ? state.get('catalogServices', catalogKey(node, id))?.Service.Service
+      : state.get('catalogChecks', catalogKey(node, check))?.ServiceName;
+  if (service) demand(rights, 'service:write', service);
+  else demand(rights, 'node:write', node);
+}
+
+/** Operations in one transaction. */
+export const maxTxnOps = 128;
+
+function transactions(context: CatalogContext): Endpoint {
+  return endpoint(Txn_Apply, async (args) => {
+    const ops = args.Ops ?? [];
+    if (ops.length > maxTxnOps)
+      throw new AppError('limit', `Transaction contains too many operations (${ops.length} > ${maxTxnOps})`, {
+        status: 413,
+      });
+    const rights = rightsOf(context, args);
+    const state = context.store.snapshot();
+    const refused = ops.flatMap((op, OpIndex) => {
+      const lacking = neededFor(state, op).find(([right, name]) => !hasRight(rights, right, name));
+      return lacking ? [{ OpIndex, What: refusal(rights, ...lacking) }] : [];
+    });
+    if (refused.length > 0) return { Results: null, Errors: refused, Index: state.index };
+    const nowMs = context.clock.nowMs();
+    try {
+      const { index, result } = await context.writes.write('transaction', (tx) =>
+        runTransaction(tx, ops, nowMs),
+      );
+      const Results = result.filter((each) => maySee(each, rights));
+      return { Results, Errors: null, Index: index };
+    } catch (error) {
+      if (error instanceof TxnRefused) return { Results: null, Errors: error.errors, Index: state.index };
+      throw error;
+    }
+  });
+}
+
+const readVerbs: ReadonlySet<string> = new Set([
+  'get',
+  'get-or-empty',
+  'get-tree',
+  'check-index',
+  'check-session',
+  'check-not-exists',
+]);
+
+/** What a caller must have for it: rights with the names of what they are about. */
+function neededFor(
+  state: StateReader,
+  { KV, Node, Service, Check }: TxnOp,
+): readonly (readonly [Right, string])[] {
+  if (KV?.Verb === 'get-tree') return [['key:list', KV.Key]];
+  if (KV?.Verb === 'delete-tree') return [['keyPrefix:write', KV.Key]];
+  if (KV) return [[readVerbs.has(KV.Verb) ? 'key:read' : 'key:write', KV.Key]];
+  const level = (verb: string): 'read' | 'write' => (verb === 'get' ? 'read' : 'write');
+  if (Node) return [[`node:${level(Node.Verb)}`, Node.Node.Node]];
+  if (Service) {
+    const known = state.get('catalogServices', catalogKey(Service.Node, Service.Service.ID))?.Service.Service;
+    const names = [known, Service.Service.Service].filter((name) => name);
+    return names.map((name = '') => [`service:${level(Service.Verb)}`, name]);
+  }
+  if (!Check) return [];
+  const { Node: node, CheckID, ServiceID } = Check.Check;
+  const known = state.get('catalogChecks', catalogKey(node, CheckID))?.ServiceID ?? ServiceID;
+  const service = state.get('catalogServices', catalogKey(node, known))?.Service.Service;
+  return [service ? [`service:${level(Check.Verb)}`, service] : [`node:${level(Check.Verb)}`, node]];
+}
+
+function maySee({ KV, Node, Service }: TxnResult, rights: Authorizer): boolean {
+  if (KV) return allows(rights.key(KV.Key), 'read');
+  if (Node) return allows(rights.node(Node.Node), 'read');
+  return !Service || allows(rights.service(Service.Service), 'read');
+}

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The pages of one allocation: what its tasks do, use and write.
+// UI strings of the allocation pages.
 
 import { counted } from './count.ts';
 import { pageTitles } from './pages.ts';
@@ -17,23 +17,23 @@ export const allocationPageTexts = {
   group: 'Group',
   node: 'Node',
   version: 'Job version',
-  created: 'Placed',
-  changed: 'Last change',
+  created: 'Created',
+  changed: 'Modified',
   namespace: 'Namespace',
   id: 'ID',
   evaluation: 'Placed by evaluation',
   previous: 'Replaces',
   next: 'Replaced by',
-  preempted: 'Gave way to',
+  preempted: 'Preempted by',
   tasks: 'Tasks',
-  use: 'Use',
+  use: 'Resource usage',
   cpu: 'CPU',
   memory: 'Memory',
-  noUse: 'Use is measured while a task runs.',
+  noUse: 'Usage is measured while a task is running.',
   ports: 'Ports',
-  port: { label: 'Name', address: 'Address', to: 'In the task' },
+  port: { label: 'Name', address: 'Address', to: 'Mapped port' },
   events: 'Events',
-  noEvents: 'Nothing has happened yet.',
+  noEvents: 'No events yet.',
   task: {
     name: 'Task',
     state: 'State',
@@ -49,28 +49,28 @@ export const allocationPageTexts = {
   outOfMemory: 'out of memory',
   restart: 'Restart',
   restartTask: (name: string): string => `Restart ${name}`,
-  restartHint: 'All tasks of this allocation are stopped and started again in place. Their data stays.',
-  restartTaskHint: 'The task is stopped and started again in place. Its data stays.',
-  restarted: 'It restarts.',
+  restartHint: 'All tasks of this allocation restart in place. Their data is kept.',
+  restartTaskHint: 'The task restarts in place. Its data is kept.',
+  restarted: 'Restarting.',
   stop: 'Stop and replace',
   stopHint: (count: number): string =>
     count === 1
-      ? 'Its task ends here, and a new allocation takes its place, perhaps on another node.'
-      : `Its ${counted(count, 'task')} end here, and a new allocation takes their place, perhaps on another node.`,
-  stopped: 'It stops. The job places a new one.',
-  refusedWhileOver: 'This allocation has ended.',
-  rescheduled: 'Was placed again after failures',
+      ? 'Its task stops, and a new allocation replaces it, possibly on another node.'
+      : `Its ${counted(count, 'task')} stop, and a new allocation replaces them, possibly on another node.`,
+  stopped: 'Stopping. The scheduler will place a replacement.',
+  refusedWhileOver: 'This allocation has stopped.',
+  rescheduled: 'Rescheduled after failures',
   files: {
     name: 'Name',
     size: 'Size',
-    changed: 'Changed',
+    changed: 'Modified',
     mode: 'Mode',
-    up: 'One folder up',
-    empty: 'This folder is empty',
+    up: 'Parent directory',
+    empty: 'This directory is empty',
     root: 'Allocation',
-    download: 'Save file',
+    download: 'Download',
     more: (size: string): string => `Only the first ${size} are shown.`,
-    binary: 'This file is no text. Save it to look at it.',
-    gone: 'The files are kept on the node for a while after the end, then they go.',
+    binary: 'This is a binary file. Download it to view it.',
+    gone: 'The node keeps the files of a stopped allocation until it is garbage collected.',
   },
 } as const;

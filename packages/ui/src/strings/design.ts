@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What the parts of the design system say by themselves.
+// UI strings of the design system's components.
 
 import { counted } from './count.ts';
 
@@ -17,13 +17,13 @@ export const designTexts = {
   ago: (age: string): string => `${age} ago`,
   ahead: (age: string): string => `in ${age}`,
   sortBy: (column: string): string => `Sort by ${column}`,
-  crumbs: 'Where this page lies',
+  crumbs: 'Breadcrumbs',
   first: 'First page',
   previous: 'Previous',
   next: 'Next',
-  changesHeld: (count: number): string => `${counted(count, 'change')}, show`,
+  changesHeld: (count: number): string => `Show ${counted(count, 'change')}`,
   working: 'Working…',
   dismiss: 'Dismiss',
-  noRows: 'Nothing here',
+  noRows: 'No items',
   shortOf: (shown: number, all: number): string => `${shown} of ${all}`,
 } as const;

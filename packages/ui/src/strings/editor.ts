@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
-// The editor of job files and policies.
+// UI strings of the editor for job files and policies.
 
-/** What CodeMirror says by itself, under its own words. */
+/** Replacements for CodeMirror's built-in phrases, keyed by the original phrase. */
 const phrases = {
   Find: 'Find',
   Replace: 'Replace with',
@@ -10,7 +10,7 @@ const phrases = {
   all: 'All',
   'match case': 'Match case',
   'by word': 'Whole words',
-  regexp: 'Pattern',
+  regexp: 'Regular expression',
   replace: 'Replace',
   'replace all': 'Replace all',
   close: 'Close',
@@ -24,5 +24,5 @@ const phrases = {
 
 export const editorTexts = {
   phrases,
-  keys: 'Ctrl-F finds, Ctrl-Z takes back, Tab leaves the field.',
+  keys: 'Ctrl-F to find, Ctrl-Z to undo, Tab to leave the editor.',
 } as const;

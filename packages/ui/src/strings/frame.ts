@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What stands around each page: navigation, sign-in, search, keyboard.
+// UI strings of the application frame: navigation, sign-in, search and keyboard shortcuts.
 
 export const frameTexts = {
   product: 'Serai',
@@ -9,9 +9,9 @@ export const frameTexts = {
   groups: { run: 'Workloads', cluster: 'Cluster', access: 'Security' },
   search: 'Search',
   searchHint: 'Search or paste an ID',
-  searchNothing: (text: string): string => `Nothing is called “${text}”, as far as you may see.`,
-  searchMore: 'More than these were found: type more of the name.',
-  searchStart: 'A name, an ID from a log, an address of a node, or a page.',
+  searchNothing: (text: string): string => `No results for “${text}” that you have permission to see.`,
+  searchMore: 'There are more results. Keep typing to narrow them down.',
+  searchStart: 'Search for a name, an ID, a node address or a page.',
   searchKinds: {
     pages: 'Pages',
     jobs: 'Jobs',
@@ -32,29 +32,29 @@ export const frameTexts = {
     scaling_policy: 'Scaling policies',
     quotas: 'Quotas',
   } as Readonly<Record<string, string>>,
-  theme: { label: 'Colours', system: 'System', light: 'Light', dark: 'Dark' },
-  zone: { label: 'Times', local: 'Local', utc: 'UTC' },
+  theme: { label: 'Theme', system: 'System', light: 'Light', dark: 'Dark' },
+  zone: { label: 'Time zone', local: 'Local', utc: 'UTC' },
   keys: { label: 'Keyboard shortcuts', on: 'On', off: 'Off' },
   settings: 'Settings',
   signIn: 'Sign in',
   signOut: 'Sign out',
   signedInAs: 'Signed in as',
   anonymous: 'Not signed in',
-  aclsOff: 'No sign-in',
+  aclsOff: 'ACLs disabled',
   management: 'Management token',
-  live: { on: 'Live', waiting: 'Connecting…', polling: 'Every few seconds', hidden: 'Paused' },
-  lost: 'No connection to the agent. What you see may be old; it is tried again by itself.',
-  newVersion: 'Serai was updated meanwhile.',
-  reload: 'Load the new version',
-  notFound: 'There is no such page',
-  notFoundHint: (path: string): string => `Nothing lies at ${path}.`,
+  live: { on: 'Live', waiting: 'Connecting…', polling: 'Polling', hidden: 'Paused' },
+  lost: 'No connection to the agent. This page may be out of date. Reconnecting…',
+  newVersion: 'Serai has been updated.',
+  reload: 'Reload',
+  notFound: 'Page not found',
+  notFoundHint: (path: string): string => `There is no page at ${path}.`,
   home: 'Go to the overview',
-  broken: 'This page has failed',
+  broken: 'This page failed to load',
   keyHelp: 'Keyboard',
   keyGroups: { anywhere: 'Anywhere', go: 'Go to', lists: 'In lists' },
   keyNames: {
     search: 'Search',
-    help: 'This list',
+    help: 'Show shortcuts',
     close: 'Close',
     next: 'Next row',
     previous: 'Previous row',
@@ -62,29 +62,29 @@ export const frameTexts = {
   },
   region: 'Region',
   thisRegion: 'This region',
-  tokenEnds: 'Your token ends',
+  tokenEnds: 'Your token expires',
 } as const;
 
 export const signInTexts = {
   title: 'Sign in to Serai',
-  byCommand: 'On a machine where you are signed in, this opens the browser signed in:',
+  byCommand: 'Run this command where your CLI is signed in to open a signed-in browser:',
   byToken: 'Secret ID of a token',
   submit: 'Sign in',
   or: 'or',
   with: (provider: string): string => `Sign in with ${provider}`,
-  wrong: 'No token has this secret ID, or it has ended.',
-  ended: 'Your token has ended. Sign in again to go on where you are.',
-  linkUsed: 'This link was used before or is too old. Links from “serai ui -authenticate” work once.',
-  notLetIn: (provider: string, why: string): string => `The sign-in with ${provider} did not work: ${why}`,
-  notAsked: 'This tab did not ask for a sign-in. Begin it here.',
-  goOn: 'Go on without signing in',
+  wrong: 'This secret ID is invalid, or the token has expired.',
+  ended: 'Your token has expired. Sign in again to continue.',
+  linkUsed: 'This link has expired or was already used. Links from “serai ui -authenticate” work once.',
+  notLetIn: (provider: string, why: string): string => `Sign-in with ${provider} failed: ${why}`,
+  notAsked: 'The sign-in was not started in this tab. Start it again here.',
+  goOn: 'Continue without signing in',
 } as const;
 
-/** Why a button can't be pressed. */
+/** Explains why a button is disabled for the current token. */
 export const mayTexts = {
   refused: (needed: string, rule: string, grantors: readonly string[]): string =>
     [
-      `It takes ${needed}.`,
+      `Requires ${needed}.`,
       rule === '' ? '' : `Decided by ${rule}.`,
       grantors.length === 0 ? '' : `${grantors.join(', ')} can grant it.`,
     ]

@@ -1,34 +1,34 @@
 // SPDX-License-Identifier: MPL-2.0
-// The first page.
+// UI strings of the overview page.
 
 import { counted } from './count.ts';
 import { pageTitles } from './pages.ts';
 
 export const homeTexts = {
   title: pageTitles.home,
-  well: 'All is well',
-  wellSince: 'No trouble since',
-  /** `soon`: none of it hurts yet */
+  well: 'Everything is healthy',
+  wellSince: 'No issues since',
+  /** `soon`: none of the issues is urgent. */
   needs: (count: number, soon: boolean): string =>
     soon
-      ? `All runs, and ${counted(count, 'thing needs', 'things need')} you some time`
-      : `Not all is well: ${counted(count, 'thing needs', 'things need')} you`,
+      ? `Everything is running, but ${counted(count, 'issue needs', 'issues need')} attention soon`
+      : `${counted(count, 'issue needs', 'issues need')} attention`,
   changed: 'Changed in the last hour',
-  unchanged: 'Nothing was changed in the last hour',
+  unchanged: 'No changes in the last hour',
   allChanges: 'All changes',
   jobs: 'Jobs',
   jobCount: (count: number): string => counted(count, 'job'),
-  noJobs: 'Nothing runs yet',
-  noJobsHint: 'A job says what should run and how often.',
+  noJobs: 'No jobs yet',
+  noJobsHint: 'A job describes what to run and how many instances.',
   run: 'Run a job',
-  since: 'since',
-  ends: 'ends',
+  since: 'for',
+  ends: 'expires',
   next: 'Next:',
-  open: 'Look',
+  open: 'Details',
   logs: 'Logs',
-  command: 'Copy the command for this',
-  more: (count: number): string => `${counted(count, 'more is', 'more are')} not shown. Mend these first.`,
-  hidden: (parts: string): string => `Your token may not see ${parts}, so trouble there is not told here.`,
-  hiddenPart: (part: string, needed: string): string => `${part} (needs ${needed})`,
-  severities: { high: 'now', medium: 'soon', low: 'some time' } as Readonly<Record<string, string>>,
+  command: 'Copy the command',
+  more: (count: number): string => `${counted(count, 'more is', 'more are')} not shown. Fix these first.`,
+  hidden: (parts: string): string => `Your token can’t read ${parts}, so issues there are not shown.`,
+  hiddenPart: (part: string, needed: string): string => `${part} (requires ${needed})`,
+  severities: { high: 'high', medium: 'medium', low: 'low' } as Readonly<Record<string, string>>,
 } as const;

@@ -1,63 +1,63 @@
 // SPDX-License-Identifier: MPL-2.0
-// Lists over all jobs: allocations, evaluations, deployments, services.
+// UI strings of the cluster-wide lists: allocations, evaluations, deployments and services.
 
 import { counted } from './count.ts';
 import { pageTitles } from './pages.ts';
 
 export const listTexts = {
-  search: 'Name of a job',
+  search: 'Job name',
   anyState: 'Any state',
   state: 'State',
-  noMatch: 'Nothing fits',
+  noMatch: 'No matches',
   clear: 'Clear the filter',
   job: 'Job',
   namespace: 'Namespace',
   created: 'Created',
-  changed: 'Changed',
-  lastEnd: 'Last end',
+  changed: 'Modified',
+  lastEnd: 'Last exit',
 } as const;
 
 export const evaluationTexts = {
   title: pageTitles.evaluations,
   one: 'Evaluation',
   id: 'Evaluation',
-  cause: 'Because of',
+  cause: 'Triggered by',
   priority: 'Priority',
   waitsUntil: 'Waits until',
   none: 'No evaluations',
-  noneHint: 'Each change of a job or a node is evaluated. Those that are done are forgotten after a while.',
+  noneHint: 'Each change to a job or node creates an evaluation. Completed ones are garbage collected.',
   placed: 'Placed',
   notPlaced: (group: string): string => `${group} could not be placed`,
-  more: (count: number): string => `and ${counted(count, 'more allocation')} alike`,
-  filtered: (count: number, why: string): string => `${why}: keeps out ${counted(count, 'node')}`,
-  exhausted: (count: number, what: string): string => `${what}: used up on ${counted(count, 'node')}`,
+  more: (count: number): string => `and ${counted(count, 'similar allocation')}`,
+  filtered: (count: number, why: string): string => `${why}: excludes ${counted(count, 'node')}`,
+  exhausted: (count: number, what: string): string => `${what}: exhausted on ${counted(count, 'node')}`,
   noNodes: 'No node is in the job’s datacenters and node pool.',
-  waits: 'Waits for room as',
-  related: 'Before and after it',
+  waits: 'Blocked evaluation',
+  related: 'Related evaluations',
   causes: {
     'job-register': 'job submitted',
     'job-deregister': 'job stopped',
-    'periodic-job': 'launch by the clock',
-    'node-update': 'change of a node',
-    'node-drain': 'drain of a node',
+    'periodic-job': 'periodic launch',
+    'node-update': 'node update',
+    'node-drain': 'node drain',
     'alloc-stop': 'stopped allocation',
     'alloc-failure': 'failed allocation',
     'deployment-watcher': 'deployment',
-    'queued-allocs': 'allocations without room',
-    'failed-follow-up': 'try after a failure',
-    'max-plan-attempts': 'too many other changes',
-    'max-disconnect-timeout': 'lost connection to a node',
-    reconnect: 'node that is back',
-    preemption: 'more important job',
+    'queued-allocs': 'queued allocations',
+    'failed-follow-up': 'retry after a failure',
+    'max-plan-attempts': 'too many plan attempts',
+    'max-disconnect-timeout': 'node disconnect timeout',
+    reconnect: 'node reconnected',
+    preemption: 'preemption',
     'job-scaling': 'scaling',
-    scheduled: 'clean-up',
+    scheduled: 'garbage collection',
   } as Readonly<Record<string, string>>,
   states: {
-    blocked: 'waits for room',
-    pending: 'in the queue',
-    complete: 'done',
+    blocked: 'blocked',
+    pending: 'pending',
+    complete: 'complete',
     failed: 'failed',
-    canceled: 'not needed any more',
+    canceled: 'canceled',
   } as Readonly<Record<string, string>>,
 } as const;
 
@@ -66,9 +66,9 @@ export const deploymentTexts = {
   id: 'Deployment',
   version: 'Version',
   healthy: 'Healthy',
-  description: 'What happens',
+  description: 'Description',
   none: 'No deployments',
-  noneHint: 'A service that is updated step by step has one for each version.',
+  noneHint: 'A service job with rolling updates gets a deployment for each version.',
 } as const;
 
 export const serviceTexts = {
@@ -80,11 +80,11 @@ export const serviceTexts = {
   node: 'Node',
   allocation: 'Allocation',
   none: 'No services',
-  noneHint: 'A service block in a job gives its tasks a name that others find.',
+  noneHint: 'Add a service block to a job to register its tasks for service discovery.',
   checks: 'Health checks',
   check: 'Check',
-  output: 'Last answer',
-  checkStates: { success: 'passes', failure: 'fails', pending: 'not tried yet' } as Readonly<
+  output: 'Output',
+  checkStates: { success: 'passing', failure: 'failing', pending: 'pending' } as Readonly<
     Record<string, string>
   >,
 } as const;

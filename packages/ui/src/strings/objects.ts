@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// States, changes and actions of Nomad's objects, the same on every page.
+// UI strings for the statuses, diffs and actions of Nomad's objects, shared by all pages.
 
 import { counted } from './count.ts';
 import { pageTitles } from './pages.ts';
@@ -28,10 +28,10 @@ export const stateTexts = {
     failed: 'failed',
     lost: 'lost',
     complete: 'complete',
-    unknown: 'out of reach',
+    unknown: 'unknown',
   } as Readonly<Record<string, string>>,
   stopping: 'stopping',
-  unhealthy: 'not healthy',
+  unhealthy: 'unhealthy',
   crashing: 'crashing',
   nodes: {
     ready: 'ready',
@@ -39,10 +39,10 @@ export const stateTexts = {
     initializing: 'starting',
     disconnected: 'disconnected',
     draining: 'draining',
-    ineligible: 'not eligible',
+    ineligible: 'ineligible',
   },
   deployments: {
-    running: 'under way',
+    running: 'running',
     paused: 'paused',
     successful: 'successful',
     failed: 'failed',
@@ -50,16 +50,16 @@ export const stateTexts = {
     pending: 'pending',
     blocked: 'blocked',
     initializing: 'starting',
-    unblocking: 'going on',
+    unblocking: 'unblocking',
   } as Readonly<Record<string, string>>,
   counts: {
     running: 'running',
     starting: 'starting',
     crashing: 'crashing',
-    waiting: 'without room',
+    waiting: 'unplaced',
     failed: 'failed',
   },
-  launches: { running: 'running', pending: 'waiting', dead: 'ended' },
+  launches: { running: 'running', pending: 'pending', dead: 'finished' },
 } as const;
 
 export const allocationTexts = {
@@ -72,25 +72,25 @@ export const allocationTexts = {
     version: 'Version',
     restarts: 'Restarts',
     created: 'Created',
-    changed: 'Changed',
+    changed: 'Modified',
     job: 'Job',
   },
   version: (version: number): string => `v${version}`,
   none: 'No allocations',
   canary: 'canary',
   exit: (code: number): string => `exit code ${code}`,
-  signal: (signal: number): string => `ended by signal ${signal}`,
+  signal: (signal: number): string => `killed by signal ${signal}`,
   outOfMemory: 'killed: out of memory',
 } as const;
 
 export const diffTexts = {
-  none: 'Nothing changes.',
+  none: 'No changes.',
   added: 'added',
   deleted: 'deleted',
   edited: 'changed',
   group: 'group',
   task: 'task',
-  nothing: '(nothing)',
+  nothing: '(empty)',
 } as const;
 
 export const actionTexts = {
@@ -99,57 +99,57 @@ export const actionTexts = {
   stopJob: 'Stop job',
   stopHits: (allocations: number, nodes: number): string =>
     allocations === 0
-      ? 'Nothing of it runs now.'
-      : `${counted(allocations, 'allocation')} on ${counted(nodes, 'node')} ${allocations === 1 ? 'ends' : 'end'}.`,
-  stopServices: (names: string): string => `Nobody answers any more at: ${names}.`,
+      ? 'It has no running allocations.'
+      : `${counted(allocations, 'allocation')} on ${counted(nodes, 'node')} will stop.`,
+  stopServices: (names: string): string => `These services will have no instances: ${names}.`,
   fewer: (name: string, from: number, to: number): string =>
     `${name} goes from ${from} to ${counted(to, 'instance')}.`,
   stopBack: 'You can start it again from here.',
-  purge: 'Also forget the job, its versions and history',
+  purge: 'Also purge the job, its versions and its history',
   purgeTyped: (id: string): string => `Type “${id}” to confirm: this can’t be undone`,
-  purgeJob: 'Stop and forget',
-  stopped: (name: string): string => `${name} stops`,
+  purgeJob: 'Stop and purge',
+  stopped: (name: string): string => `Stopping ${name}`,
   start: 'Start',
-  started: (name: string): string => `${name} starts`,
-  startFailed: 'No version is left that was not stopped. Run the job file again.',
+  started: (name: string): string => `Starting ${name}`,
+  startFailed: 'All stored versions are stopped. Run the job file again.',
   restart: 'Restart',
   restartTitle: (name: string): string => `Restart ${name}?`,
   restartHits: (count: number): string =>
     count === 1
-      ? 'Its allocation is restarted in place.'
-      : `${counted(count, 'allocation')} are restarted in place, one after another. The next one waits until the one before runs again.`,
+      ? 'Its allocation will restart in place.'
+      : `${counted(count, 'allocation')} will restart in place, one at a time. Each waits until the previous one is running again.`,
   restartStay: 'Keep this window open until it is done.',
   restartStep: (done: number, all: number): string => `${done} of ${all} restarted`,
   restartSlow: (id: string): string =>
-    `Allocation ${id} does not come back. The others were left alone: look at its log first.`,
+    `Allocation ${id} did not come back up, so the remaining ones were not restarted. Check its logs.`,
   restarted: (name: string): string => `${name} was restarted`,
-  nothingRuns: 'Nothing of it runs',
-  revert: 'Go back',
-  lastGood: 'Back to the last good version',
-  revertTo: (version: number): string => `Go back to v${version}`,
-  revertTitle: (name: string, version: number): string => `Run version ${version} of ${name} again?`,
-  revertHint: (next: number): string => `It becomes version ${next}. Compared with what is there now:`,
-  reverted: (name: string, version: number): string => `${name} goes back to version ${version}`,
-  noGood: 'No earlier version ran well',
+  nothingRuns: 'No running allocations',
+  revert: 'Roll back',
+  lastGood: 'Roll back to the last stable version',
+  revertTo: (version: number): string => `Roll back to v${version}`,
+  revertTitle: (name: string, version: number): string => `Roll back ${name} to version ${version}?`,
+  revertHint: (next: number): string => `This creates version ${next}. Changes from the current version:`,
+  reverted: (name: string, version: number): string => `Rolling back ${name} to version ${version}`,
+  noGood: 'No earlier version is stable',
   promote: 'Promote',
   promoteTitle: (name: string): string => `Promote the canaries of ${name}?`,
   promoteHits: (canaries: number, rest: number): string =>
-    `${counted(canaries, 'canary is', 'canaries are')} healthy. ${counted(rest, 'older allocation is', 'older allocations are')} replaced next.`,
-  promoted: 'The deployment goes on',
+    `${counted(canaries, 'canary is', 'canaries are')} healthy. ${counted(rest, 'older allocation')} will be replaced.`,
+  promoted: 'Canaries promoted',
   fail: 'Fail deployment',
-  failTitle: (name: string): string => `Give up this deployment of ${name}?`,
+  failTitle: (name: string): string => `Fail this deployment of ${name}?`,
   failHits: (autoRevert: boolean): string =>
     autoRevert
-      ? 'The job goes back to its last stable version by itself.'
-      : 'What runs by now stays as it is. Go back to an earlier version afterwards if you want to.',
-  failed: 'The deployment has ended',
+      ? 'The job will roll back to its last stable version automatically.'
+      : 'Running allocations are left as they are. You can roll back to an earlier version afterward.',
+  failed: 'Deployment marked as failed',
   pause: 'Pause',
   resume: 'Resume',
-  paused: 'The deployment waits',
-  resumed: 'The deployment goes on',
-  again: 'Place again',
-  againDone: 'The scheduler looks at the job again',
+  paused: 'Deployment paused',
+  resumed: 'Deployment resumed',
+  again: 'Reschedule',
+  againDone: 'Rescheduling the job',
 } as const;
 
-/** A line of what was done. */
+/** Strings of one entry in a list of changes. */
 export const changeTexts = { by: 'by' } as const;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Names of pages, as the navigation, the window and the pages themselves show them. Apart from other words, which load with their page.
+// Page titles for the navigation, the window and the page headers. Kept apart from other strings, which load with their page.
 
 export const pageTitles = {
   home: 'Overview',

@@ -57,8 +57,8 @@ export const allocationChecks: readonly UiCheck[] = [
       await page.getByLabel('Find in logs').fill('GET');
       await log.locator('mark').first().waitFor();
       await accessible(page, 'logs');
-      await page.getByLabel('What to do with lines that have it').selectOption('without');
-      await page.getByText('No line fits').waitFor();
+      await page.getByLabel('Matching lines').selectOption('without');
+      await page.getByText('No matching lines').waitFor();
       assert.match(page.url(), /find=GET.*lines=without/);
     },
   },

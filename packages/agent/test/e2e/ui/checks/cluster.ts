@@ -8,26 +8,26 @@ import { ownCluster } from '../own-cluster.ts';
 import { accessible, open, type Stop, signedIn, tour, type UiCheck, visit } from '../stage.ts';
 
 const stops: readonly Stop[] = [
-  ['clients', /Memory promised/, 'picture of nodes'],
+  ['clients', /Memory allocated/, 'picture of nodes'],
   ['clients?view=list', 'Datacenter'],
-  ['clients?view=list&state=draining', 'No node fits this filter'],
+  ['clients?view=list&state=draining', 'No nodes match this filter'],
   ['servers', 'Gossip keys', 'servers'],
-  ['certificates', 'The cluster has no certificates of its own'],
-  ['machines/join', /^Machines join with a token where/],
+  ['certificates', 'This cluster has no built-in CA'],
+  ['machines/join', 'Join tokens require the built-in CA'],
   ['changes', /web/, 'changes'],
-  ['security', /weak places? found/, 'posture'],
+  ['security', /\d+ security findings?/, 'posture'],
   ['access-control', 'reader'],
   ['access-control/roles', 'New role'],
   ['access-control/policies', 'reader'],
-  ['access-control/who', 'Find out'],
-  ['access-control/sessions', 'this one'],
+  ['access-control/who', 'Check'],
+  ['access-control/sessions', 'this session'],
   ['variables', 'New variable'],
-  ['audit', 'Why was this refused?', 'audit log'],
+  ['audit', 'Why was this denied?', 'audit log'],
 ];
 
 const nodeViews = [
   ['Attributes', 'kernel.name'],
-  ['Metadata', /Jobs choose nodes by it/],
+  ['Metadata', /Jobs can select nodes by/],
   ['Events', /registered/i],
 ] as const;
 
@@ -50,7 +50,7 @@ export const clusterChecks: readonly UiCheck[] = [
         if (response.url().includes('/keyring/')) answers.push(response.text());
       });
       await visit(page, 'servers');
-      await page.getByText('in use', { exact: true }).waitFor();
+      await page.getByText('primary', { exact: true }).waitFor();
       const ring = await stage.agent.ok('operator gossip keyring list', {
         env: { NOMAD_TOKEN: stage.admin },
       });
@@ -71,12 +71,12 @@ export const clusterChecks: readonly UiCheck[] = [
       await page.getByRole('button', { name: 'Drain', exact: true }).click();
       await page
         .getByRole('dialog')
-        .getByText(/finds? no other node/)
+        .getByText(/can’t be placed on another node/)
         .waitFor();
       await page.keyboard.press('Escape');
-      await page.getByRole('button', { name: 'Take no new allocations' }).click();
-      await page.getByRole('button', { name: 'Let it take allocations' }).click();
-      await page.getByRole('button', { name: 'Take no new allocations' }).waitFor();
+      await page.getByRole('button', { name: 'Mark ineligible' }).click();
+      await page.getByRole('button', { name: 'Mark eligible' }).click();
+      await page.getByRole('button', { name: 'Mark ineligible' }).waitFor();
       for (const [view, text] of nodeViews) {
         await page.getByRole('link', { name: view, exact: true }).click();
         await page.getByText(text).first().waitFor();
@@ -90,7 +90,7 @@ export const clusterChecks: readonly UiCheck[] = [
       const { page } = opened;
       await page.getByLabel('Name').fill('night-shift');
       await page.getByRole('button', { name: 'submit-job on namespace default' }).click();
-      await page.getByText('not allowed').waitFor();
+      await page.getByText('denied', { exact: true }).waitFor();
       await accessible(page, 'new policy');
       const rules = page.getByRole('textbox', { name: 'Rules' });
       await rules.fill('namespace "default" {\n  policy = "write"\n}\n');
@@ -129,15 +129,15 @@ export const clusterChecks: readonly UiCheck[] = [
       const page = await context.newPage();
       await page.goto(own.link);
       await page.getByRole('link', { name: 'Certificates', exact: true }).click();
-      await page.getByRole('row', { name: /command line valid/ }).waitFor();
+      await page.getByRole('row', { name: /CLI valid/ }).waitFor();
       await accessible(page, 'certificates');
       await visit(page, 'machines/join');
-      await page.getByRole('button', { name: 'Make a token' }).click();
+      await page.getByRole('button', { name: 'Create a join token' }).click();
       await page.getByText(/^serai join \S+@127\.\S+$/).waitFor();
       await page.getByText('1 use left').waitFor();
       await accessible(page, 'a new machine');
       await page.getByRole('button', { name: 'Delete' }).click();
-      await page.getByText('None is open.').waitFor();
+      await page.getByText('No active join tokens.').waitFor();
       assert.deepEqual(browser.complaints, []);
     },
   },
@@ -147,12 +147,9 @@ export const clusterChecks: readonly UiCheck[] = [
       const context = await signedIn(stage, stage.reader);
       const page = await context.newPage();
       await page.goto('/ui/access-control');
-      await page
-        .getByText(/may not/i)
-        .first()
-        .waitFor();
+      await page.getByText('Permission denied').first().waitFor();
       await page.goto('/ui/clients');
-      await page.getByText(/Memory promised/).waitFor();
+      await page.getByText(/Memory allocated/).waitFor();
       assert.equal(await page.getByText('Add a machine').count(), 0);
       await context.close();
     },

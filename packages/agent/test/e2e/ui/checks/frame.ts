@@ -24,7 +24,7 @@ export const frameChecks: readonly UiCheck[] = [
       await accessible(page, 'sign-in');
       await page.getByLabel('Secret ID of a token').fill('wrong');
       await page.getByRole('button', { name: 'Sign in', exact: true }).click();
-      await page.getByText('No token has this secret ID').waitFor();
+      await page.getByText('This secret ID is invalid').waitFor();
       await page.getByLabel('Secret ID of a token').fill(` ${reader}\n`);
       await page.getByRole('button', { name: 'Sign in', exact: true }).click();
       await page.getByRole('heading', { name: 'Jobs' }).waitFor();
@@ -85,7 +85,7 @@ export const frameChecks: readonly UiCheck[] = [
           scripts.push(request.sizes().then(({ responseBodySize }) => responseBodySize));
       });
       await page.goto('/ui/');
-      await page.getByRole('heading', { name: /needs? you/ }).waitFor();
+      await page.getByRole('heading', { name: /needs? attention/ }).waitFor();
       assert.deepEqual(questions, [...new Set(questions)]);
       const bytes = (await Promise.all(scripts)).reduce((sum, size) => sum + size, 0);
       assert.ok(bytes > 10_000 && bytes < maxScriptBytes, `${bytes} bytes`);
@@ -120,7 +120,7 @@ export const frameChecks: readonly UiCheck[] = [
         await page.getByRole('button', { name: 'Sign in', exact: true }).click();
         await page.getByRole('heading', { name: 'shop/checkout' }).waitFor();
         await page.getByRole('link', { name: 'Versions' }).click();
-        await page.getByText('The first version that is kept.').waitFor();
+        await page.getByText('This is the oldest stored version.').waitFor();
         assert.match(page.url(), /\/tools\/serai\/ui\/jobs\/shop\/checkout@default\/versions$/);
         assert.deepEqual(browser.complaints, []);
       } finally {
@@ -135,7 +135,7 @@ export const frameChecks: readonly UiCheck[] = [
       const context = await signedIn(stage, stage.reader);
       const page = await context.newPage();
       await page.goto('/ui/jobs/web@default');
-      const stop = page.getByTitle(/^It takes submit-job/);
+      const stop = page.getByTitle(/^Requires submit-job/);
       await stop.first().waitFor();
       await stop.getByText('Stop').click({ force: true });
       assert.equal(await page.getByRole('dialog').count(), 0);
@@ -167,7 +167,7 @@ export const frameChecks: readonly UiCheck[] = [
       };
       await page.goto('/ui/jobs?state=failing');
       await enter();
-      await page.getByText(/^The sign-in with company did not work: \S/).waitFor();
+      await page.getByText(/^Sign-in with company failed: \S/).waitFor();
       const rule = { AuthMethod: 'company', BindType: 'policy', BindName: 'reader' };
       await put(`${origin}/v1/acl/binding-rule`, { ...rule, Selector: '"people" in list.groups' }, admin);
       await enter();

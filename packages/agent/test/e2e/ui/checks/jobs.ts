@@ -8,19 +8,19 @@ import { jobs, submit } from '../scene.ts';
 import { accessible, open, type Stop, tour, type UiCheck, type UiStage } from '../stage.ts';
 
 const stops: readonly Stop[] = [
-  ['', /need you/, 'overview'],
+  ['', /need attention/, 'overview'],
   ['jobs', /8 jobs/, 'list'],
-  ['jobs/search@default', /Any of these makes room/, 'job'],
+  ['jobs/search@default', /Any of these changes would allow placement/, 'job'],
   ['jobs/mailer@default/allocations', /exit code 3/],
-  ['jobs/web@default/versions', 'The first version that is kept.'],
-  ['jobs/web@default/deployments', 'What it says'],
+  ['jobs/web@default/versions', 'This is the oldest stored version.'],
+  ['jobs/web@default/deployments', 'Description'],
   ['jobs/web@default/definition', 'As submitted'],
   ['jobs/nightly-backup@default/launches', 'Next launches'],
   ['jobs/calendar', /nightly-backup/, 'calendar'],
   ['jobs/resize-image@default/dispatch', 'width'],
   ['jobs/run', 'Start with an example'],
   ['design', 'Numbers and pictures', 'all parts of the design'],
-  ['nowhere', 'There is no such page'],
+  ['nowhere', 'Page not found'],
 ];
 
 async function jobOf(
@@ -48,10 +48,10 @@ export const jobChecks: readonly UiCheck[] = [
     },
   },
   {
-    name: 'a job is written, mended at the line that is wrong, planned and run; lists show it by themselves',
+    name: 'a job is written, fixed at the line that is wrong, planned and run; lists show it by themselves',
     run: async (stage) => {
       await using list = await open(stage, 'jobs?search=fresh');
-      await list.page.getByText('No job fits this filter').waitFor();
+      await list.page.getByText('No jobs match this filter').waitFor();
       await using opened = await open(stage, 'jobs/run');
       const { page } = opened;
       const good =
@@ -63,7 +63,7 @@ export const jobChecks: readonly UiCheck[] = [
       await page.locator('.cm-line.cm-wrong').getByText('count =').waitFor();
       await page.getByLabel('Job file').fill(good);
       await press(page, 'Plan');
-      await page.getByText('2 start').waitFor();
+      await page.getByText('2 to create').waitFor();
       await accessible(page, 'a plan');
       await press(page, 'Run');
       await page.getByRole('heading', { name: 'fresh' }).waitFor();
@@ -78,18 +78,18 @@ export const jobChecks: readonly UiCheck[] = [
       // While a version is deployed its count stays.
       await page.getByText('healthy', { exact: true }).waitFor();
       await press(page, 'Scale');
-      await page.getByLabel('How many should run').fill('3');
-      await page.getByText('There is room for 1 more.').waitFor();
+      await page.getByLabel('New count').fill('3');
+      await page.getByText('There is capacity for 1 more.').waitFor();
       await accessible(page, 'a dialog');
       await confirm(page, 'Scale');
-      await page.getByText('“a” is scaled to 3').waitFor();
+      await page.getByText('Scaled “a” to 3').waitFor();
       assert.equal((await jobOf(stage, 'fresh')).TaskGroups[0]?.Count, 3);
 
       await page.getByRole('link', { name: 'Versions' }).click();
       await page.getByText('Count 2 → 3').waitFor();
-      await press(page, 'Go back');
-      await page.getByText('It becomes version 2.').waitFor();
-      await confirm(page, 'Go back to v0');
+      await press(page, 'Roll back');
+      await page.getByText('This creates version 2.').waitFor();
+      await confirm(page, 'Roll back to v0');
       await page.getByText(/^Version 2, submitted/).waitFor();
       assert.equal((await jobOf(stage, 'fresh')).TaskGroups[0]?.Count, 2);
 
@@ -100,13 +100,13 @@ export const jobChecks: readonly UiCheck[] = [
         .waitFor();
       await confirm(page, 'Stop job');
       await press(page, 'Start');
-      await page.getByText('fresh starts').waitFor();
+      await page.getByText('Starting fresh').waitFor();
       assert.equal((await jobOf(stage, 'fresh')).Stop, false);
 
       await press(page, 'Stop');
-      await page.getByLabel('Also forget the job').check();
+      await page.getByLabel('Also purge the job').check();
       await page.getByLabel(/Type “fresh”/).fill('fresh');
-      await confirm(page, 'Stop and forget');
+      await confirm(page, 'Stop and purge');
       await page.getByText('This job does not exist').waitFor();
     },
   },
@@ -130,7 +130,7 @@ export const jobChecks: readonly UiCheck[] = [
       await using opened = await open(stage, 'jobs/shop/checkout@default');
       const { page } = opened;
       await press(page, 'Restart');
-      await page.getByText('2 allocations are restarted in place').waitFor();
+      await page.getByText('2 allocations will restart in place').waitFor();
       await confirm(page, 'Restart');
       await page.getByText('shop/checkout was restarted').waitFor({ timeout: patienceMs });
     },
@@ -155,7 +155,7 @@ export const jobChecks: readonly UiCheck[] = [
         return isReady || undefined;
       });
       await confirm(page, 'Promote');
-      await page.getByText('The deployment goes on').waitFor();
+      await page.getByText('Canaries promoted').waitFor();
     },
   },
   {
@@ -171,7 +171,7 @@ export const jobChecks: readonly UiCheck[] = [
       await page.getByText('MemoryMB').waitFor();
       await submit(stage.agent, text.replace('count = 3', 'count = 2'), stage.admin);
       await press(page, 'Run');
-      await page.getByText('Somebody changed this job meanwhile').waitFor();
+      await page.getByText('Someone else changed this job').waitFor();
       assert.equal((await jobOf(stage, 'web')).Version, 1);
     },
   },

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// A job is submitted, broken, found on the first page, understood and mended: once by keys alone, once by mouse.
+// A job is submitted, broken, found on the first page, understood and fixed: once by keys alone, once by mouse.
 
 import assert from 'node:assert/strict';
 import type { Locator, Page } from 'playwright-core';
@@ -94,7 +94,7 @@ const jobFile = (id: string, script: string): string => `job "${id}" {
 }
 `;
 
-async function breakAndMend(stage: UiStage, id: string, { use, write, goHome }: Hands): Promise<void> {
+async function breakAndFix(stage: UiStage, id: string, { use, write, goHome }: Hands): Promise<void> {
   await using opened = await open(stage, 'jobs');
   const { page } = opened;
   const submit = async (script: string): Promise<void> => {
@@ -118,20 +118,20 @@ async function breakAndMend(stage: UiStage, id: string, { use, write, goHome }: 
     .getByText(/exit code 3/)
     .waitFor();
   await use(page, trouble);
-  await use(page, 'Go back');
+  await use(page, 'Roll back');
   await page.getByRole('dialog').getByText('exec sleep 600').first().waitFor();
-  await use(page, 'Go back to v0');
-  await page.getByText(`${id} goes back to version 0`).waitFor();
+  await use(page, 'Roll back to v0');
+  await page.getByText(`Rolling back ${id} to version 0`).waitFor();
   await isHealthy();
 }
 
 export const journeyChecks: readonly UiCheck[] = [
   {
-    name: 'by keys alone a job is submitted, broken, found on the first page, understood and mended',
-    run: (stage) => breakAndMend(stage, 'keys', byKeys),
+    name: 'by keys alone a job is submitted, broken, found on the first page, understood and fixed',
+    run: (stage) => breakAndFix(stage, 'keys', byKeys),
   },
   {
     name: 'the same by mouse',
-    run: (stage) => breakAndMend(stage, 'mouse', byMouse),
+    run: (stage) => breakAndFix(stage, 'mouse', byMouse),
   },
 ];

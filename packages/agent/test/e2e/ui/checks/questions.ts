@@ -30,7 +30,7 @@ interface Question {
 }
 
 const questions: readonly Question[] = [
-  { asked: 'Is all well?', steps: [], answer: /^Not all is well: \d+ things need you$/ },
+  { asked: 'Is all well?', steps: [], answer: /^\d+ issues need attention$/ },
   {
     asked: 'Why is this job pending?',
     steps: [],
@@ -45,12 +45,12 @@ const questions: readonly Question[] = [
   {
     asked: 'Can I drain this node now?',
     steps: ['Nodes', firstNode, 'Drain'],
-    answer: /finds? no other node/,
+    answer: /can’t be placed on another node/,
   },
   {
     asked: 'Is there room for 20 more of this?',
-    steps: ['Jobs', 'shop/checkout', 'Scale', write('How many should run', '22')],
-    answer: /^There is room for/,
+    steps: ['Jobs', 'shop/checkout', 'Scale', write('New count', '22')],
+    answer: /^There is capacity for/,
   },
   {
     asked: 'Is my deployment through?',
@@ -70,16 +70,16 @@ const questions: readonly Question[] = [
   { asked: 'How do I reach it?', steps: ['Services', 'shop'], answer: /:\d{4,5}$/ },
   {
     asked: 'Which tokens can do that?',
-    steps: ['Access', 'Who may?', write('Who may do this?', 'node.drain'), 'Find out'],
+    steps: ['Access', 'Who can?', write('Who can do this?', 'node.drain'), 'Check'],
     answer: 'Bootstrap Token',
   },
-  { asked: 'What runs out soon?', steps: ['Security'], answer: 'Ends soon' },
+  { asked: 'What runs out soon?', steps: ['Security'], answer: 'Expiring soon' },
   {
     asked: 'Who opened a shell or read a secret in production?',
-    steps: ['Audit log', choose('What', 'shells')],
-    answer: /^(alloc\.exec|Nothing of this kind)$/,
+    steps: ['Audit log', choose('Action', 'shells')],
+    answer: /^(alloc\.exec|No matching events)$/,
   },
-  { asked: 'Are we set up safely?', steps: ['Security'], answer: /weak places? found/ },
+  { asked: 'Are we set up safely?', steps: ['Security'], answer: /\d+ security findings?/ },
 ];
 
 /** The most that a person should have to press for an answer. */

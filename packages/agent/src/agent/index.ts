@@ -2,7 +2,6 @@
 // The composition root: builds the server, the client and the HTTP API from the compiled configuration and runs them.
 // It may know the other modules, but must not contain their domain logic.
 
-export { type AdoptedTask, holdTasks } from '#supervisor';
 export { Agent } from './agent.ts';
 export type { StartReason } from './build/build-agent.ts';
 export { giveNodeId } from './data-directory.ts';
@@ -20,4 +19,4 @@ export { sealArchive } from './state/sealed-archive.ts';
 export { managedOptions } from './state/state-engine.ts';
 export { type FoundTask, NomadClientTakeover } from './takeover/nomad-client.ts';
 export { type HeldTask, NomadReturn } from './takeover/return.ts';
-export { endLeftTasks } from './task-drivers.ts';
+export { endLeftTasks, offlineDrivers } from './task-drivers.ts';

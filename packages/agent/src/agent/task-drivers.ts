@@ -99,3 +99,8 @@ function supervisorOf({ dataDir, clock, log }: TaskPlace, cgroupParent = ''): Su
   const options = { cacheDir: join(dataDir, 'helper'), ...(cgroupParent === '' ? {} : { cgroupParent }) };
   return new Supervisor(options, { clock, log: log.child('supervisor') });
 }
+
+/** Creates the task drivers for a command that works on a client's tasks while its agent is stopped. */
+export function offlineDrivers(options: AgentOptions, dataDir: string, clock: Clock): DriverRegistry {
+  return taskParts(options, { dataDir, clock, log: nullLogger, random: systemRandom }).drivers;
+}

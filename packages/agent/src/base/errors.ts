@@ -84,3 +84,14 @@ export function must<T>(value: T | null | undefined, what: string): T {
   if (value === null || value === undefined) throw new Error(`missing ${what}`);
   return value;
 }
+
+/** Invalid arguments or flags. The CLI prints the message and a pointer to the command's help. */
+export class UsageError extends Error {
+  override readonly name = 'UsageError';
+}
+
+/** Whether an error only reports that the operation was canceled or aborted. */
+export function isCanceled(error: unknown): boolean {
+  if (error instanceof AppError) return error.code === 'canceled';
+  return error instanceof Error && error.name === 'AbortError';
+}

@@ -45,7 +45,5 @@ export interface Command {
   run(context: CommandContext, flags: Flags, args: readonly string[]): Promise<number>;
 }
 
-/** The user called the command wrongly: message plus a hint at its help. */
-export class UsageError extends Error {
-  override readonly name = 'UsageError';
-}
+
+export { UsageError } from '#base';

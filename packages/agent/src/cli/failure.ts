@@ -2,7 +2,9 @@
 // Errors in words: what happened, and on a line of its own what to do about it.
 
 import { ApiError } from '@serai/api';
-import { AppError } from '#base';
+import { AppError, isCanceled } from '#base';
+
+export { isCanceled };
 
 /** What was attempted, with the reason as `cause`: "Error submitting job: …". */
 export class CommandFailure extends Error {
@@ -22,11 +24,6 @@ export async function attempting<T>(attempt: string, work: Promise<T>): Promise<
   }
 }
 
-/** The user interrupted what was going on. */
-export function isCanceled(error: unknown): boolean {
-  if (error instanceof AppError) return error.code === 'canceled';
-  return error instanceof Error && error.name === 'AbortError';
-}
 
 export interface Failure {
   readonly message: string;

@@ -1,16 +1,15 @@
 // SPDX-License-Identifier: MPL-2.0
 // Migrates a Nomad client's running tasks by converting its state to Serai's in the same data directory.
 
+import type { DriverRegistry } from '#drivers';
 import { existsSync } from 'node:fs';
 import { rename } from 'node:fs/promises';
 import { join } from 'node:path';
 import { make, TaskState } from '@serai/api';
-import { AppError, type Clock, nullLogger, systemRandom } from '#base';
+import { AppError, nullLogger, systemRandom } from '#base';
 import { AllocStore, emptySetup, type TaskRecord } from '#client';
 import { adoptedContainer, bareSetup, type TaskSetup } from '#drivers';
 import { type AdoptedTask, childOf, endHelper, helperOf, lookUpIdentity } from '#supervisor';
-import type { AgentOptions } from '../options.ts';
-import { taskParts } from '../task-drivers.ts';
 import { type NomadAlloc, type NomadTask, readNomadState } from './nomad-state.ts';
 import { byExecutor, definitionOf, obstacleOf } from './obstacle.ts';
 
@@ -50,23 +49,16 @@ export class NomadClientTakeover {
   /** Changes nothing. @throws AppError when the old agent still runs, or there is none */
   static async look(
     place: TakeoverPlace,
-    options: Pick<AgentOptions, 'drivers' | 'artifacts' | 'client'>,
-    clock: Clock,
+    drivers: DriverRegistry,
   ): Promise<NomadClientTakeover> {
     const path = join(place.stateDir, databaseName);
     if (!existsSync(path))
       throw new AppError('not-found', `no Nomad client has run here: there is no ${path}`);
     const allocs = await readNomadState(path);
-    const parts = taskParts(options, {
-      dataDir: place.dataDir,
-      clock,
-      log: nullLogger,
-      random: systemRandom,
-    });
     const refusals = new Map<string, string | undefined>();
     const refusalOf = async (driver: string): Promise<string | undefined> => {
-      if (!parts.drivers.names.includes(driver)) return `there is no driver "${driver}"`;
-      const { health, description } = await parts.drivers
+      if (!drivers.names.includes(driver)) return `there is no driver "${driver}"`;
+      const { health, description } = await drivers
         .get(driver)
         .fingerprint(AbortSignal.timeout(10_000));
       return health === 'healthy' ? undefined : `driver "${driver}" does not work here: ${description}`;

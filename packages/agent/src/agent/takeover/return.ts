@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: MPL-2.0
 // Rolls back a client migration, so that Nomad's client finds its state and its processes as it left them.
 
+import type { DriverRegistry } from '#drivers';
 import { existsSync } from 'node:fs';
 import { rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { AppError, type Clock, nullLogger, systemRandom } from '#base';
+import { AppError, nullLogger } from '#base';
 import {
   AllocDir,
   type AllocRecord,
@@ -15,8 +16,6 @@ import {
 } from '#client';
 import { DirectoryLock, nodeDisk } from '#engine';
 import { processOf } from '#supervisor';
-import type { AgentOptions } from '../options.ts';
-import { endLeftTasks, taskParts } from '../task-drivers.ts';
 import { databaseName, type TakeoverPlace } from './nomad-client.ts';
 import { type NomadAlloc, readNomadState } from './nomad-state.ts';
 import { definitionOf } from './obstacle.ts';
@@ -35,9 +34,13 @@ export interface HeldTask {
   readonly stop: { readonly signal: string; readonly timeoutMs: number };
 }
 
-interface Held {
-  readonly lock: DirectoryLock;
-  readonly clock: Clock;
+/** What a rollback needs to stop the tasks that Nomad does not know. */
+export interface RollbackDependencies {
+  readonly drivers: DriverRegistry;
+  /** The directory that contains the allocation directories. */
+  readonly allocRoot: string;
+  /** Stops the remaining Serai tasks and removes their networks. */
+  readonly cleanUp: () => Promise<unknown>;
 }
 
 /** The rollback of a client migration. It locks the data directory against Serai agents until it is disposed. */
@@ -45,17 +48,15 @@ export class NomadReturn implements Disposable {
   readonly running: readonly HeldTask[];
   readonly #place: TakeoverPlace;
   readonly #lock: DirectoryLock;
-  readonly #clock: Clock;
 
-  private constructor(place: TakeoverPlace, running: readonly HeldTask[], of: Held) {
+  private constructor(place: TakeoverPlace, running: readonly HeldTask[], lock: DirectoryLock) {
     this.running = running;
     this.#place = place;
-    this.#lock = of.lock;
-    this.#clock = of.clock;
+    this.#lock = lock;
   }
 
   /** Changes nothing. @throws AppError when nothing was taken over, or an agent runs */
-  static async look(place: TakeoverPlace, clock: Clock): Promise<NomadReturn> {
+  static async look(place: TakeoverPlace): Promise<NomadReturn> {
     const { dataDir, stateDir } = place;
     const notes = join(stateDir, databaseName);
     // both are there when a takeover or a return was interrupted
@@ -65,7 +66,7 @@ export class NomadReturn implements Disposable {
     const allocs = await readNomadState(path);
     const lock = await DirectoryLock.acquire(nodeDisk, dataDir);
     const { records } = await new AllocStore({ stateDir }, { log: nullLogger }).load();
-    return new NomadReturn(place, heldTasks(records, allocs), { lock, clock });
+    return new NomadReturn(place, heldTasks(records, allocs), lock);
   }
 
   [Symbol.dispose](): void {
@@ -73,26 +74,24 @@ export class NomadReturn implements Disposable {
   }
 
   /** Ends what Nomad does not know. Nobody may hold its tasks any more; may be done again after an interruption. */
-  async commit(options: Pick<AgentOptions, 'drivers' | 'artifacts' | 'client'>): Promise<void> {
-    const { dataDir, stateDir } = this.#place;
+  async commit(dependencies: RollbackDependencies): Promise<void> {
+    const { stateDir } = this.#place;
     const notes = join(stateDir, databaseName);
     if (!existsSync(notes)) await rename(`${notes}.nomad`, notes);
     for (const task of this.running)
       if (task.isNomads)
         await rm(join(stateDir, 'tasks', task.allocId, task.task), { recursive: true, force: true });
-      else await this.#end(task, options);
-    await endLeftTasks({ dataDir, clock: this.#clock, log: nullLogger });
+      else await this.#end(task, dependencies);
+    await dependencies.cleanUp();
     await rm(join(stateDir, 'allocs'), { recursive: true, force: true });
   }
 
   async #end(
     { allocId, task, record, stop }: HeldTask,
-    options: Parameters<typeof taskParts>[0],
+    { drivers, allocRoot }: RollbackDependencies,
   ): Promise<void> {
-    const { dataDir, stateDir } = this.#place;
-    const place = { dataDir, clock: this.#clock, log: nullLogger, random: systemRandom };
-    const driver = taskParts(options, place).drivers.get(record.driver);
-    const allocRoot = options.client?.allocDir ?? join(dataDir, 'alloc');
+    const { stateDir } = this.#place;
+    const driver = drivers.get(record.driver);
     const paths = new AllocDir({ allocRoot, stateRoot: join(stateDir, 'tasks'), allocId }).taskPaths(task);
     try {
       if (await driver.recover({ id: record.id, paths }, record.handle)) await driver.stop(record.id, stop);

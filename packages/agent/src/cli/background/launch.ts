@@ -178,3 +178,9 @@ async function end(child: ChildProcess, ended: Ended, clock: Clock): Promise<voi
   child.kill('SIGKILL');
   await ended.within(endMs, clock);
 }
+
+/** Returns the command line that runs Serai with `args`: the launcher, or the script on this Node binary. */
+export function selfCommand(program: string | undefined, args: readonly string[]): LaunchOptions['argv'] {
+  if (program === undefined) throw new AppError('internal', 'the path of the serai binary is unknown');
+  return /\.m?[jt]s$/.test(program) ? [process.execPath, program, ...args] : [program, ...args];
+}

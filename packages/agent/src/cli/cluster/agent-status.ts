@@ -116,3 +116,8 @@ function decode(text: string): unknown {
     typeof value?.secretDigest === 'string' ? new Secret(value.secretDigest) : value,
   );
 }
+
+/** Whether the agent was started with the data directory's serai.hcl and no other file. */
+export function runsOwnFile({ files }: CompiledConfig, { configFile }: Layout): boolean {
+  return files.length === 1 && files[0] === configFile;
+}

@@ -2,11 +2,12 @@
 // A machine that was away while its region got another CA: nobody believes its certificate any more, and it believes nobody's. With a
 // new token it comes back as who it was.
 
+import type { BootstrapDependencies } from './dependencies.ts';
+import { UsageError } from '#base';
 import { readFile } from 'node:fs/promises';
 import { AppError, writeFileAtomic } from '#base';
 import { isStranger, parseJoinToken } from '#pki';
 import { runningProcess } from '../background/pid-file.ts';
-import { type CommandContext, UsageError } from '../command.ts';
 import { type KnownAgent, readAgent } from './known-agent.ts';
 import type { Layout } from './layout.ts';
 
@@ -23,7 +24,7 @@ export interface Invitation {
 
 /** The token is where the agent finds it when this resolves, and was used if the agent runs. @throws UsageError when it is no such case */
 export async function joinAgain(
-  context: CommandContext,
+  context: BootstrapDependencies,
   layout: Layout,
   invitation: Invitation,
 ): Promise<void> {
@@ -64,7 +65,7 @@ export async function joinAgain(
 }
 
 /** undefined: it never joined by a token, or its configuration says nothing of use. */
-function outsider({ env }: CommandContext, layout: Layout): KnownAgent | undefined {
+function outsider({ env }: BootstrapDependencies, layout: Layout): KnownAgent | undefined {
   try {
     const agent = readAgent(layout, env);
     return agent.config.tls.joinTokenFile === '' ? undefined : agent;

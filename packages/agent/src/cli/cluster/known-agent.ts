@@ -10,7 +10,7 @@ import {
   loadConfig,
   systemNetwork,
 } from '#config';
-import { type AgentAccess, issuedFiles } from '../connection/agent-transport.ts';
+import { type AgentAccess, issuedFiles } from './agent-access.ts';
 import type { Layout } from './layout.ts';
 
 type Environment = Readonly<Record<string, string | undefined>>;

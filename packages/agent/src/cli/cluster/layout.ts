@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: MPL-2.0
 // Where things lie in the data directory of an agent that "serai up" or "serai join" started.
 
+import { UsageError } from '#base';
 import { existsSync } from 'node:fs';
 import { isAbsolute, join, resolve } from 'node:path';
-import { UsageError } from '../command.ts';
 
 export interface Layout {
   /** absolute */

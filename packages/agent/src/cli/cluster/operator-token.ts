@@ -2,11 +2,11 @@
 // The first management token of a cluster that "serai up" made. It is chosen and written down before it counts, so that
 // no interruption leaves a cluster whose token nobody knows.
 
+import type { ConnectToAgent } from './agent-access.ts';
 import { existsSync } from 'node:fs';
 import { readFile, rm } from 'node:fs/promises';
 import { ApiClient, ApiError, type ApiTransport, routes } from '@serai/api';
 import { AppError, Secret, systemRandom, writeFileAtomic } from '#base';
-import { agentTransport } from '../connection/agent-transport.ts';
 import type { KnownAgent } from './known-agent.ts';
 import type { Layout } from './layout.ts';
 
@@ -25,12 +25,12 @@ export interface OperatorToken {
 export async function operatorToken(
   agent: KnownAgent,
   { operatorTokenFile: path }: Layout,
-  others: readonly Secret[],
+  { others, connect }: { readonly others: readonly Secret[]; readonly connect: ConnectToAgent },
 ): Promise<OperatorToken> {
   const known = existsSync(path);
   if (!known) await writeFileAtomic(path, `${systemRandom.uuid()}\n`);
   const secret = new Secret((await readFile(path, 'utf8')).trim());
-  const transport = agentTransport(agent);
+  const transport = connect(agent);
   try {
     const resetIndex = await bootstrap(transport.send, secret);
     if (resetIndex === undefined) return { token: secret, resetIndex: '' };

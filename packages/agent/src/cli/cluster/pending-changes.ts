@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Tells the operator how the configuration files differ from what the running agent uses.
 
+import { runsOwnFile } from './agent-status.ts';
 import { AppError } from '#base';
 import {
   type CompiledConfig,
@@ -62,7 +63,3 @@ export async function reportPendingChanges(
   return true;
 }
 
-/** Whether the agent was started with the data directory's serai.hcl and no other file. */
-export function runsOwnFile({ files }: CompiledConfig, { configFile }: Layout): boolean {
-  return files.length === 1 && files[0] === configFile;
-}

@@ -126,3 +126,11 @@ function word(flags: Flags, name: string): string {
 export function givenPlaceFlags(flags: Flags, more: readonly string[] = []): string[] {
   return [...Object.keys(placeFlags), ...more].filter((name) => flags.has(name));
 }
+
+/** The `-new-config` flag of `serai up` and `serai join`. */
+export const newConfigFlag: FlagSpecs = {
+  'new-config': {
+    kind: 'bool',
+    help: 'Replace a missing serai.hcl of an existing agent with one made from these flags. Settings that you do not repeat return to their defaults.',
+  },
+};

@@ -1,15 +1,15 @@
 // SPDX-License-Identifier: MPL-2.0
 // `serai up -raw-exec=false` on an existing cluster: edits serai.hcl and reloads the running agent.
 
+import type { BootstrapDependencies } from './dependencies.ts';
+import { runsOwnFile } from './agent-status.ts';
 import { chown, readFile, stat } from 'node:fs/promises';
 import { AppError, writeFileAtomic } from '#base';
 import type { CompiledConfig } from '#config';
 import { runningProcess } from '../background/pid-file.ts';
-import type { CommandContext } from '../command.ts';
 import { type AgentStatus, readStatus } from './agent-status.ts';
 import { readAgent } from './known-agent.ts';
 import type { Layout } from './layout.ts';
-import { runsOwnFile } from './pending-changes.ts';
 
 /** Maximum wait for the agent to finish a reload, in milliseconds. */
 const reloadTimeoutMs = 30_000;
@@ -28,7 +28,7 @@ export function runsRawExec({ client, plugin }: CompiledConfig): boolean {
 }
 
 /** @throws AppError unless raw_exec is off afterwards, in the file and in the running agent. */
-export async function turnRawExecOff(context: CommandContext, layout: Layout): Promise<void> {
+export async function turnRawExecOff(context: BootstrapDependencies, layout: Layout): Promise<void> {
   const status = readStatus(layout);
   if (status && !runsOwnFile(status.config, layout)) {
     if (!runsRawExec(status.config)) return;
@@ -40,7 +40,7 @@ export async function turnRawExecOff(context: CommandContext, layout: Layout): P
     throw stillOn('the agent is still starting or is another version: run "serai down" and "serai up"');
 }
 
-async function editFile({ env, ui }: CommandContext, layout: Layout): Promise<void> {
+async function editFile({ env, ui }: BootstrapDependencies, layout: Layout): Promise<void> {
   const { configFile } = layout;
   const isOn = (): boolean => runsRawExec(readAgent(layout, env).config);
   if (!isOn()) return;
@@ -54,7 +54,7 @@ async function editFile({ env, ui }: CommandContext, layout: Layout): Promise<vo
   ui.output(`==> Disabled raw_exec in ${configFile}; its running tasks continue until they stop`);
 }
 
-async function reload({ clock, signal }: CommandContext, layout: Layout, before: AgentStatus): Promise<void> {
+async function reload({ clock, signal }: BootstrapDependencies, layout: Layout, before: AgentStatus): Promise<void> {
   process.kill(before.process.pid, 'SIGHUP');
   const deadlineMs = clock.monotonicMs() + reloadTimeoutMs;
   while (clock.monotonicMs() < deadlineMs) {

@@ -2,12 +2,12 @@
 // When an agent works: its API answers, there is a leader, and its own node, if it has one, is ready. Asked without a
 // token, because a machine that joins has none.
 
+import type { ConnectToAgent } from './agent-access.ts';
 import { existsSync, readFileSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { join } from 'node:path';
 import { ApiClient, ApiError, routes } from '@serai/api';
 import { AppError } from '#base';
-import { agentTransport } from '../connection/agent-transport.ts';
 import type { KnownAgent } from './known-agent.ts';
 
 export interface Readiness {
@@ -19,11 +19,11 @@ export interface Readiness {
 }
 
 /** @throws AppError that says what is missing */
-export async function askReadiness(agent: KnownAgent): Promise<Readiness> {
+export async function askReadiness(agent: KnownAgent, connect: ConnectToAgent): Promise<Readiness> {
   if (agent.ownCa && agent.files && !existsSync(agent.files.caCert))
     throw notYet('it has no certificate yet');
   // Each time anew: the files change while the agent starts.
-  const transport = agentTransport(agent);
+  const transport = connect(agent);
   try {
     const client = new ApiClient({}, { transport: transport.send });
     if ((await client.value(routes.status.leader, {})) === '') throw notYet('there is no leader yet');

@@ -50,7 +50,8 @@ export async function runAgent(
 }
 
 async function moveToEtcd({ ui }: CommandContext, config: CompiledConfig): Promise<void> {
-  const { migrateState, managedOptions } = await import('#agent');
+  const { managedOptions } = await import('#agent');
+  const { migrateState } = await import('#storage');
   const hub = new LogHub(systemClock, 'info');
   hub.addSink((entry) => void ui.write(formatText(entry)).catch(() => {}));
   const log = hub.logger('state');

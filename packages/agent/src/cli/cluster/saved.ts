@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // The context of the command line, made by whoever starts a server with a CA of its own.
 
+import { agentTransport } from '../connection/agent-transport.ts';
 import { existsSync } from 'node:fs';
 import { Secret } from '#base';
 import type { CommandContext } from '../command.ts';
@@ -40,7 +41,7 @@ export async function saveAgentContext(
         operatorToken(
           agent,
           layout,
-          others.filter((token) => token !== undefined),
+          { others: others.filter((token) => token !== undefined), connect: agentTransport },
         ),
       )
     : undefined;

@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: MPL-2.0
 // The agent of a data directory, in the background: started once, found again afterwards.
 
+import type { Clock } from '#base';
+import type { ConnectToAgent } from './agent-access.ts';
+import { selfCommand } from '../background/launch.ts';
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { AppError } from '#base';
 import { launch } from '../background/launch.ts';
 import type { KnownProcess } from '../background/pid-file.ts';
-import type { CommandContext } from '../command.ts';
 import { agentProcess } from './agent-status.ts';
 import { agentEnvironment, type KnownAgent } from './known-agent.ts';
 import type { Layout } from './layout.ts';
@@ -29,7 +31,7 @@ export interface RunningAgent {
 }
 
 export async function startAgent(
-  context: CommandContext,
+  context: StartAgentDependencies,
   layout: Layout,
   agent: KnownAgent,
 ): Promise<RunningAgent> {
@@ -47,13 +49,13 @@ export async function startAgent(
   const found: { readiness?: Readiness } = {};
   const { process, waitsFor } = await launch(
     {
-      argv: agentProgram(context.program, layout),
+      argv: selfCommand(context.program, ['agent', `-config=${layout.configFile}`]),
       env: agentEnvironment(context.env),
       pidFile: layout.pidFile,
       errorFile: layout.errorFile,
       logFile: layout.logFile,
       ready: async () => {
-        found.readiness = await askReadiness(agent);
+        found.readiness = await askReadiness(agent, context.connect);
         return true;
       },
       timeoutMs: waitsForOthers ? readyMs : isEtcd ? joinReadyMs : startMs,
@@ -84,11 +86,11 @@ const isClientThatReturns = ({ dataDir, tokenFile }: Layout, { config }: KnownAg
   !existsSync(tokenFile);
 
 /** One that was started a moment ago, or is busy, gets its time. */
-async function untilReady({ clock, signal }: CommandContext, agent: KnownAgent): Promise<Readiness> {
+async function untilReady({ clock, signal, connect }: StartAgentDependencies, agent: KnownAgent): Promise<Readiness> {
   const deadlineMs = clock.monotonicMs() + readyMs;
   for (;;) {
     try {
-      return await askReadiness(agent);
+      return await askReadiness(agent, connect);
     } catch (error) {
       if (clock.monotonicMs() > deadlineMs || signal.aborted) throw error;
     }
@@ -96,9 +98,12 @@ async function untilReady({ clock, signal }: CommandContext, agent: KnownAgent):
   }
 }
 
-/** The launcher where there is one; else this script on this Node. */
-function agentProgram(program: string | undefined, { configFile }: Layout): readonly [string, ...string[]] {
-  if (program === undefined) throw new AppError('internal', 'the program does not know where it lies');
-  const args = ['agent', `-config=${configFile}`];
-  return /\.m?[jt]s$/.test(program) ? [process.execPath, program, ...args] : [program, ...args];
+/** What `startAgent` needs from the calling process. */
+export interface StartAgentDependencies {
+  readonly clock: Clock;
+  readonly signal: AbortSignal;
+  readonly env: Readonly<Record<string, string | undefined>>;
+  /** Path of the Serai launcher or script. */
+  readonly program?: string | undefined;
+  readonly connect: ConnectToAgent;
 }

@@ -1,23 +1,16 @@
 // SPDX-License-Identifier: MPL-2.0
 // Keeps "serai up" and "serai join" from opening an agent's existing data with a default configuration.
 
+import { UsageError } from '#base';
 import { existsSync } from 'node:fs';
-import { UsageError } from '../command.ts';
-import type { FlagSpecs, Flags } from '../flags.ts';
 import { agentProcess } from './agent-status.ts';
 import { type Layout, storedRole } from './layout.ts';
 
-export const newConfigFlag: FlagSpecs = {
-  'new-config': {
-    kind: 'bool',
-    help: 'Replace a missing serai.hcl of an existing agent with one made from these flags. Settings that you do not repeat return to their defaults.',
-  },
-};
 
 type Writer = 'up' | 'join' | 'join -server';
 
 /** Checks that `writer` may create the missing serai.hcl. @throws UsageError that lists the ways to continue */
-export async function checkNewConfig(layout: Layout, flags: Flags, writer: Writer): Promise<void> {
+export async function checkNewConfig(layout: Layout, confirmed: boolean, writer: Writer): Promise<void> {
   const role = storedRole(layout);
   if (role === undefined) return;
   const { dataDir, configFile, memberFile } = layout;
@@ -26,7 +19,7 @@ export async function checkNewConfig(layout: Layout, flags: Flags, writer: Write
   // A client's data under "serai up" would become a cluster of its own, which stops the client's tasks.
   const writers: readonly Writer[] =
     role === 'client' ? ['join'] : existsSync(memberFile) ? ['up', 'join -server'] : ['up'];
-  if (flags.bool('new-config') && writers.includes(writer)) return;
+  if (confirmed && writers.includes(writer)) return;
   const commands = writers.map(
     (each) => `serai ${each} -new-config -data-dir=${dataDir}${each === 'up' ? '' : ' <token>@<host>'}`,
   );

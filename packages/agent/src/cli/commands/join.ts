@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 
+import { agentTransport } from '../connection/agent-transport.ts';
+import { newConfigFlag } from '../cluster/place-flags.ts';
 import { existsSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -15,7 +17,7 @@ import { dataDirectory, type Layout, layoutOf } from '../cluster/layout.ts';
 import { dataDirFlag, hasRoomForCatalog, placeFlags, placeOf, startFlags } from '../cluster/place-flags.ts';
 import { saveAgentContext } from '../cluster/saved.ts';
 import { startAgent } from '../cluster/start-agent.ts';
-import { checkNewConfig, newConfigFlag } from '../cluster/stored-state.ts';
+import { checkNewConfig } from '../cluster/stored-state.ts';
 import { summaryText } from '../cluster/summary.ts';
 import { systemdUnit } from '../cluster/systemd-unit.ts';
 import { type Command, type CommandContext, UsageError } from '../command.ts';
@@ -61,7 +63,7 @@ A client that was away while its cluster replaced the CA comes back by a new tok
       await joinAgain(context, layout, target);
       return await start(context, flags, { layout, forget: async () => {} });
     }
-    await checkNewConfig(layout, flags, role === 'server' ? 'join -server' : 'join');
+    await checkNewConfig(layout, flags.bool('new-config'), role === 'server' ? 'join -server' : 'join');
     const place = placeOf(flags, systemNetwork());
     const forget = await beginAttempt(layout);
     await makeDataDirectory(layout);
@@ -127,7 +129,7 @@ async function start(context: CommandContext, flags: Flags, { layout, forget }: 
   const forgetToken = (): Promise<void> => rm(layout.tokenFile, { force: true });
   if (flags.bool('foreground'))
     return await runInForeground(context, layout, { agent, onStarted: forgetToken });
-  const running = await startAgent(context, layout, agent).catch(async (error: unknown) => {
+  const running = await startAgent({ ...context, connect: agentTransport }, layout, agent).catch(async (error: unknown) => {
     // Others count on a server that they have let in: it must be able to come back.
     if (existsSync(join(layout.dataDir, 'server', 'etcd'))) {
       ui.warn(

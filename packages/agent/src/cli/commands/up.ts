@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 
+import { agentTransport } from '../connection/agent-transport.ts';
+import { newConfigFlag } from '../cluster/place-flags.ts';
 import { existsSync, statSync } from 'node:fs';
 import { writeFileAtomic } from '#base';
 import { systemNetwork } from '#config';
@@ -24,7 +26,7 @@ import {
 import { turnRawExecOff } from '../cluster/raw-exec-off.ts';
 import { saveAgentContext } from '../cluster/saved.ts';
 import { startAgent } from '../cluster/start-agent.ts';
-import { checkNewConfig, newConfigFlag } from '../cluster/stored-state.ts';
+import { checkNewConfig } from '../cluster/stored-state.ts';
 import { nextSteps, summaryText } from '../cluster/summary.ts';
 import { systemdUnit } from '../cluster/systemd-unit.ts';
 import { type Command, type CommandContext, UsageError } from '../command.ts';
@@ -110,7 +112,7 @@ async function prepare(context: CommandContext, flags: Flags, layout: Layout): P
     }
     return async () => {};
   }
-  await checkNewConfig(layout, flags, 'up');
+  await checkNewConfig(layout, flags.bool('new-config'), 'up');
   const place = placeOf(flags, systemNetwork());
   const forget = await beginAttempt(layout);
   await makeDataDirectory(layout);
@@ -143,7 +145,7 @@ async function start(context: CommandContext, flags: Flags, { layout, forget }: 
     return 0;
   }
   if (flags.bool('foreground')) return await runInForeground(context, layout, { agent });
-  const running = await startAgent(context, layout, agent).catch(async (error: unknown) => {
+  const running = await startAgent({ ...context, connect: agentTransport }, layout, agent).catch(async (error: unknown) => {
     await forget();
     throw error;
   });

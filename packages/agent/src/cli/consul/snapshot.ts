@@ -7,7 +7,6 @@ import { createGunzip } from 'node:zlib';
 import { AppError, readTar, writeFileAtomic } from '#base';
 import { UsageError } from '../command.ts';
 import { attempting } from '../failure.ts';
-import { inspectArchiveFile } from '../snapshot/archive.ts';
 import { consulCommand } from './api.ts';
 import { columns } from './format.ts';
 
@@ -76,7 +75,8 @@ export const inspect = consulCommand({
 });
 
 async function inspectFile(path: string): Promise<Facts> {
-  const own = await inspectArchiveFile(path).catch((error: unknown) => error);
+  const { inspectArchiveFile } = await import('#storage');
+const own = await inspectArchiveFile(path).catch((error: unknown) => error);
   if (!(own instanceof Error)) {
     const { id, size, index, version, tables } = own as Awaited<ReturnType<typeof inspectArchiveFile>>;
     return { ID: id, Size: size, Index: index, Term: 1, Version: version, tables };

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: MPL-2.0
 // The directory of a debug bundle: files by their place in it, what could not be had, an index.
 
+import { isCanceled } from '#base';
 import { open, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import type { ApiClient, ApiResponse } from '@serai/api';
 import { makeDirectory } from '#base';
-import { isCanceled } from '../failure.ts';
 import type { Redactor } from './redact.ts';
 
 /** Maximum number of bytes captured from one log stream in a debug bundle. The rest is omitted. */

@@ -4,7 +4,6 @@ import { mkdtemp, readdir, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { test } from 'node:test';
 import { VirtualClock } from '#testing';
-import type { Ui } from '../output/ui.ts';
 import { expired, saveOnSchedule } from './schedule.ts';
 
 test('the newest are kept, and what somebody else put there', () => {
@@ -32,7 +31,7 @@ test('snapshots follow each other, a failure is tried again, and too many in a r
     { directory, prefix: 'p', intervalMs: 3_600_000, retain: 2, maxFailures: 3 },
     {
       clock,
-      ui: ui as unknown as Ui,
+      ui,
       signal: new AbortController().signal,
       save: async (path) => {
         const outcome = outcomes.shift() ?? '';

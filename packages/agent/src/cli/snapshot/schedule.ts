@@ -6,7 +6,6 @@ import { join } from 'node:path';
 import type { ArchiveFacts } from '#agent';
 import type { Clock } from '#base';
 import { makeDirectory } from '#base';
-import type { Ui } from '../output/ui.ts';
 
 export interface ScheduleOptions {
   readonly directory: string;
@@ -22,7 +21,7 @@ export interface ScheduleOptions {
 
 export interface ScheduleDependencies {
   readonly clock: Clock;
-  readonly ui: Ui;
+  readonly ui: { output(line: string): void; error(line: string): void };
   readonly signal: AbortSignal;
   readonly save: (path: string) => Promise<ArchiveFacts>;
 }

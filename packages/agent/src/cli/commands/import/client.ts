@@ -1,14 +1,12 @@
 // SPDX-License-Identifier: MPL-2.0
 
 import { existsSync } from 'node:fs';
-import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { AdoptedTask, FoundTask } from '#agent';
+import type { FoundTask } from '#migrate';
 import { systemClock } from '#base';
 import { thisProgram } from '../../cluster/run-agent.ts';
 import { type Command, UsageError } from '../../command.ts';
 import { command as agentCommand, agentFlags, readConfig } from '../agent.ts';
-import { startHolder } from './client/holder.ts';
 import { undo } from './client/undo.ts';
 
 export const command: Command = {
@@ -33,10 +31,9 @@ Options are those of "serai agent".`,
   flagsAnywhere: true,
   run: async (context, flags, args) => {
     if (args.length > 0) throw new UsageError('this command takes no arguments, only options');
-    const { NomadClientTakeover, agentOptions, holdTasks } = await import('#agent');
+    const { NomadClientTakeover, runAdopter, startHolder } = await import('#migrate');
     if (flags.has('hold')) {
-      const tasks = JSON.parse(await readFile(flags.text('hold'), 'utf8')) as readonly AdoptedTask[];
-      await holdTasks(tasks, context.clock);
+      await runAdopter(flags.text('hold'), context.clock);
       return 0;
     }
     const { config } = readConfig(context, flags);
@@ -52,7 +49,9 @@ Options are those of "serai agent".`,
       return checkOnly || flags.bool('prepare') ? 0 : await agentCommand.run(context, flags, []);
     }
     const place = { dataDir, stateDir };
-    const takeover = await NomadClientTakeover.look(place, agentOptions(config, thisProgram), systemClock);
+    const { agentOptions, offlineDrivers } = await import('#agent');
+    const drivers = offlineDrivers(agentOptions(config, thisProgram), dataDir, systemClock);
+    const takeover = await NomadClientTakeover.look(place, drivers);
     const stays = takeover.running.filter(({ problem }) => problem !== undefined);
     for (const task of takeover.running) context.ui.output(lineOf(task, restart));
     if (stays.length > 0 && !restart) {

@@ -1,20 +1,16 @@
 // SPDX-License-Identifier: MPL-2.0
 
-import { existsSync, readFileSync, statSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
-import { homedir } from 'node:os';
 import { basename, dirname, resolve } from 'node:path';
 import { AppError, shellWord, systemRandom } from '#base';
 import { jobFormat, localFiles, parseJob } from '#jobspec';
-import { convertStack, parseEnvFile, readCompose, type StackFiles } from '#migrate';
 import type { Command, CommandContext } from '../../command.ts';
 import { exactArgs } from '../../common-flags.ts';
 import type { Flags } from '../../flags.ts';
 
 /** Maximum size in bytes of a Compose file. Larger files are rejected. */
 const maxComposeBytes = 4 * 1024 * 1024;
-/** Maximum size in bytes of a file that a Compose import embeds in the job. Larger files are mounted instead. */
-const maxEmbeddedBytes = 64 * 1024;
 
 export const command: Command = {
   usage: 'import compose [options] <file>',
@@ -45,7 +41,9 @@ Variables are taken from the environment and from .env beside the file.`,
     const text = await context.readInput(path === '-' ? path : resolve(context.cwd, path), maxComposeBytes);
     const directory = path === '-' ? context.cwd : dirname(resolve(context.cwd, path));
     const missing = new Set<string>();
-    const values = { ...environmentFile(flags, context, directory), ...context.env };
+    const { composeJobName, convertStack, projectFiles, readCompose, readProjectEnv } = await import('#migrate');
+    const envFile = flags.text('env-file') ? resolve(context.cwd, flags.text('env-file')) : undefined;
+    const values = { ...readProjectEnv(directory, envFile), ...context.env };
     const file = readCompose({
       text,
       filename: path === '-' ? 'stdin' : path,
@@ -53,8 +51,8 @@ Variables are taken from the environment and from .env beside the file.`,
       profiles: flags.list('profile'),
       readFile: (name) => readFileSync(resolve(directory, name), 'utf8'),
     });
-    const job = jobName(flags.text('name') || file.name || basename(directory));
-    const stack = convertStack(file, job, filesIn(directory, values));
+    const job = composeJobName(flags.text('name') || file.name || basename(directory));
+    const stack = convertStack(file, job, projectFiles(directory, values));
     const hcl = jobFormat(stack.hcl, `${job}.nomad.hcl`);
     // What is written must be readable, whatever was in the file.
     parseJob(
@@ -81,40 +79,8 @@ Variables are taken from the environment and from .env beside the file.`,
   },
 };
 
-/** Letters that a path of variables may have. */
-function jobName(text: string): string {
-  return (
-    text
-      .toLowerCase()
-      .replace(/[^a-z0-9_-]+/g, '-')
-      .replace(/^-+|-+$/g, '') || 'stack'
-  );
-}
 
-function environmentFile(flags: Flags, context: CommandContext, directory: string): Record<string, string> {
-  const given = flags.text('env-file');
-  const path = given === '' ? resolve(directory, '.env') : resolve(context.cwd, given);
-  if (given === '' && !existsSync(path)) return {};
-  return parseEnvFile(readFileSync(path, 'utf8'), path);
-}
 
-function filesIn(directory: string, values: Readonly<Record<string, string | undefined>>): StackFiles {
-  const absolute = (path: string): string => resolve(directory, path.replace(/^~(?=\/|$)/, homedir()));
-  return {
-    absolute,
-    envFile: (path) =>
-      existsSync(absolute(path))
-        ? parseEnvFile(readFileSync(absolute(path), 'utf8'), path, values)
-        : undefined,
-    textFile: (path) => {
-      const found = statSync(absolute(path), { throwIfNoEntry: false });
-      if (!found?.isFile() || found.size > maxEmbeddedBytes) return undefined;
-      const bytes = readFileSync(absolute(path));
-      const text = bytes.toString('utf8');
-      return Buffer.from(text).equals(bytes) && !text.includes('\0') ? text : undefined;
-    },
-  };
-}
 
 /** Returns the name of the file; undefined: it went to standard output. */
 async function written(

@@ -1,15 +1,15 @@
 // SPDX-License-Identifier: MPL-2.0
 
+import { ApiClient } from '@serai/api';
+import type { CommandContext } from '../../command.ts';
+import { nodeTransport } from '../../connection/api.ts';
+import { type ApiSettings, apiFlags } from '../../connection/settings.ts';
+import { type Flags, parseFlags } from '../../flags.ts';
+import { waitFlagMs } from '../../wait-flag.ts';
 import { resolve } from 'node:path';
 import { type Command, UsageError } from '../../command.ts';
 import { exactArgs } from '../../common-flags.ts';
 import { apiSettings } from '../../connection/settings.ts';
-import { durationFlag } from '../tls/migrate/wait.ts';
-import { checksOf } from './nomad/checks.ts';
-import { newCluster, oldCluster, ownSettings, reachOf } from './nomad/clusters.ts';
-import { Journal } from './nomad/journal.ts';
-import { readKeystore } from './nomad/keystore.ts';
-import { Move, undo } from './nomad/move.ts';
 
 export const command: Command = {
   usage: 'import nomad -address=<old cluster> [options]',
@@ -59,13 +59,14 @@ back what was done.`,
     const own = ownSettings(context, flags);
     if (own.address === settings.address)
       throw new UsageError(`both are ${own.address}: name a new server with -to`);
+    const { Journal, Move, checksOf, newCluster, oldCluster, reachOf, readKeystore, undo } = await import('#migrate');
     const say = (line: string): void => context.ui.output(line);
     const journal = await Journal.open(resolve(context.cwd, flags.text('journal')), settings.address);
-    const to = await newCluster(own, context);
+    const to = await newCluster(clientOf(own, context));
     const rootKeys = flags.has('keystore')
       ? await readKeystore(resolve(context.cwd, flags.text('keystore')))
       : [];
-    const old = await oldCluster(settings, { rootKeys });
+    const old = await oldCluster(clientOf(settings), { rootKeys, clientAt: (address) => clientOf({ ...settings, address, anyServer: false }) });
     if (flags.bool('undo')) {
       await undo({ old, own: to, journal, say });
       return 0;
@@ -77,10 +78,24 @@ back what was done.`,
       findings,
       reach,
       checkOnly: flags.bool('check'),
-      waitMs: durationFlag('wait', flags.text('wait')),
+      waitMs: waitFlagMs(flags.text('wait')),
       snapshotPath: `${journal.path.replace(/\.json$/, '')}.snap`,
     };
     const { clock, signal } = context;
     return (await new Move(options, { old, own: to, journal, clock, signal, say }).run()) ? 0 : 1;
   },
 };
+
+/** Where the new servers are: what is set for the old cluster says nothing about them. */
+function ownSettings(context: CommandContext, flags: Flags): ApiSettings {
+  const env = Object.fromEntries(Object.entries(context.env).filter(([name]) => !name.startsWith('NOMAD_')));
+  const given = [
+    ['to', 'address'],
+    ['to-token', 'token'],
+    ['to-ca-cert', 'ca-cert'],
+  ].flatMap(([from = '', name]) => (flags.has(from) ? [`-${name}=${flags.text(from)}`] : []));
+  return apiSettings(parseFlags(apiFlags, given).flags, env);
+}
+
+const clientOf = (settings: ApiSettings, context?: CommandContext): ApiClient =>
+  new ApiClient({ token: settings.token, region: '' }, { transport: nodeTransport(settings, context).send });

@@ -22,7 +22,7 @@ from where they were.`,
     const to = flags.text('to');
     if (to !== 'etcd' && to !== 'embedded') throw new UsageError('-to must be etcd or embedded');
     const { options, dependencies } = stoppedServer(context, flags);
-    const { migrateState } = await import('#agent');
+    const { migrateState } = await import('#storage');
     const { rows, index, kept } = await migrateState({ ...(await options()), to }, dependencies);
     context.ui.output(`Moved ${rows} rows to ${to}. Index: ${index.before}, now ${index.after}`);
     context.ui.output(`The old state is kept in ${kept}: delete it when all is well.`);

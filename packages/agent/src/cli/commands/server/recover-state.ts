@@ -23,7 +23,7 @@ verify_server_hostname is off they can't ask: remove <data_dir>/server/etcd ther
   run: async (context, flags, args) => {
     exactArgs(args, 0, '');
     const { options, dependencies } = stoppedServer(context, flags);
-    const { recoverState, stateIndex } = await import('#agent');
+    const { recoverState, stateIndex } = await import('#storage');
     if (!flags.bool('alone')) {
       const index = await stateIndex(await options());
       throw new UsageError(

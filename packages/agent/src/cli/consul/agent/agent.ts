@@ -112,7 +112,7 @@ interface Compiled {
 
 async function takeNodeId({ ui }: CommandContext, config: CompiledConfig, nodeId: string): Promise<void> {
   if (nodeId === '') return;
-  const { giveNodeId } = await import('#agent');
+  const { giveNodeId } = await import('#storage');
   const { dataDir, server } = config;
   const known = await giveNodeId({ dataDir, isServer: server.enabled }, nodeId);
   if (known !== nodeId)

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: MPL-2.0
 // `import client -undo`: Nomad's client finds its tasks again.
 
-import type { HeldTask } from '#agent';
-import { systemClock } from '#base';
+import { join } from 'node:path';
+import type { HeldTask } from '#migrate';
+import { nullLogger, systemClock } from '#base';
 import type { CompiledConfig } from '#config';
 import { thisProgram } from '../../../cluster/run-agent.ts';
 import type { CommandContext } from '../../../command.ts';
-import { endHolder } from './holder.ts';
 
 export interface UndoOptions {
   readonly config: CompiledConfig;
@@ -19,9 +19,10 @@ export interface UndoOptions {
 export async function undo(context: CommandContext, options: UndoOptions): Promise<number> {
   const { config, stateDir, checkOnly, restart } = options;
   const { ui } = context;
-  const { NomadReturn, agentOptions } = await import('#agent');
-  const place = { dataDir: config.dataDir, stateDir };
-  using back = await NomadReturn.look(place, systemClock);
+  const { NomadReturn, endHolder } = await import('#migrate');
+  const { dataDir } = config;
+  const place = { dataDir, stateDir };
+  using back = await NomadReturn.look(place);
   for (const task of back.running) ui.output(lineOf(task, restart));
   const own = back.running.filter(({ isNomads }) => !isNomads).length;
   if (own > 0 && !restart) {
@@ -35,7 +36,13 @@ export async function undo(context: CommandContext, options: UndoOptions): Promi
     return 0;
   }
   await endHolder(context, stateDir);
-  await back.commit(agentOptions(config, thisProgram));
+  const { agentOptions, endLeftTasks, offlineDrivers } = await import('#agent');
+  const agent = agentOptions(config, thisProgram);
+  await back.commit({
+    drivers: offlineDrivers(agent, dataDir, systemClock),
+    allocRoot: agent.client?.allocDir ?? join(dataDir, 'alloc'),
+    cleanUp: () => endLeftTasks({ dataDir, clock: systemClock, log: nullLogger }),
+  });
   ui.output('\nThe tasks are given back. Start Nomad now: until then nobody looks after them.');
   return 0;
 }

@@ -1,13 +1,10 @@
 // SPDX-License-Identifier: MPL-2.0
 // Both clusters behind their HTTP APIs.
 
-import { ApiClient, routes } from '@serai/api';
+import { openArchiveFile } from '../../../../agent/state/inspect-archive.ts';
+import { saveArchive } from '../../../../agent/state/save-snapshot.ts';
+import { type ApiClient, routes } from '@serai/api';
 import { AppError } from '#base';
-import type { CommandContext } from '../../../command.ts';
-import { nodeTransport } from '../../../connection/api.ts';
-import { type ApiSettings, apiFlags, apiSettings } from '../../../connection/settings.ts';
-import { type Flags, parseFlags } from '../../../flags.ts';
-import { openArchiveFile, saveArchive } from '../../../snapshot/archive.ts';
 import { type BundleOptions, bundleOf } from './bundle.ts';
 import { type Reach, urlOf } from './checks.ts';
 import { type OldNode, readFacts } from './facts.ts';
@@ -17,28 +14,14 @@ import { inParallel, type Json, OldApi, part } from './old-api.ts';
 /** Timeout in milliseconds for a client agent's response during a migration from Nomad. After it, the request fails. */
 const agentTimeoutMs = 10_000;
 
-/** Where the new servers are: what is set for the old cluster says nothing about them. */
-export function ownSettings(context: CommandContext, flags: Flags): ApiSettings {
-  const env = Object.fromEntries(Object.entries(context.env).filter(([name]) => !name.startsWith('NOMAD_')));
-  const given = [
-    ['to', 'address'],
-    ['to-token', 'token'],
-    ['to-ca-cert', 'ca-cert'],
-  ].flatMap(([from = '', name]) => (flags.has(from) ? [`-${name}=${flags.text(from)}`] : []));
-  return apiSettings(parseFlags(apiFlags, given).flags, env);
-}
-
-const clientOf = (settings: ApiSettings, context?: CommandContext): ApiClient =>
-  new ApiClient({ token: settings.token, region: '' }, { transport: nodeTransport(settings, context).send });
-
 export async function oldCluster(
-  settings: ApiSettings,
-  { rootKeys }: Pick<BundleOptions, 'rootKeys'>,
+  client: ApiClient,
+  { rootKeys, clientAt }: Pick<BundleOptions, 'rootKeys'> & { readonly clientAt: (url: string) => ApiClient },
 ): Promise<OldDoor & { readonly agentOf: (node: OldNode) => OldApi }> {
-  const api = new OldApi(clientOf(settings));
+  const api = new OldApi(client);
   const facts = await readFacts(api);
   const agentOf = (node: OldNode): OldApi =>
-    new OldApi(clientOf({ ...settings, address: urlOf(node), anyServer: false }), {
+    new OldApi(clientAt(urlOf(node)), {
       timeoutMs: agentTimeoutMs,
     });
   return {
@@ -75,8 +58,7 @@ async function problemOf(agent: OldApi): Promise<string | undefined> {
   }
 }
 
-export async function newCluster(settings: ApiSettings, context: CommandContext): Promise<NewDoor> {
-  const client = clientOf(settings, context);
+export async function newCluster(client: ApiClient): Promise<NewDoor> {
   const { config } = await client.value(routes.agent.self, {});
   const { RPC } = await client.value(routes.agent.tls, {});
   return {

@@ -5,8 +5,7 @@ import { readSnapshotAgentConfig, type SnapshotAgentConfig } from '#config';
 import { type Command, type CommandContext, UsageError } from '../../../command.ts';
 import { readDocument } from '../../../common-flags.ts';
 import { connect } from '../../../connection/api.ts';
-import { keyFileFlag, saveArchive, snapshotKey } from '../../../snapshot/archive.ts';
-import { saveOnSchedule } from '../../../snapshot/schedule.ts';
+import {keyFileFlag, snapshotKey} from '../../../snapshot/archive.ts';
 
 export const command: Command = {
   usage: 'operator snapshot agent [options] [config-file]...',
@@ -34,7 +33,8 @@ Files have the blocks of Nomad's snapshot agent: nomad, snapshot and local_stora
     if (keyFile !== '' && !key) throw new UsageError(`"${keyFile}" holds no key`);
     const { client } = connect({ ...context, env: { ...context.env, ...environmentOf(nomad) } }, flags);
     const stale = flags.has('stale') ? flags.bool('stale') : snapshot.stale;
-    await saveOnSchedule(
+    const { saveArchive, saveOnSchedule } = await import('#storage');
+await saveOnSchedule(
       {
         directory: resolve(
           context.cwd,

@@ -5,7 +5,7 @@ import type { Command } from '../../../command.ts';
 import { exactArgs, jsonFlag } from '../../../common-flags.ts';
 import { formatBytes, formatJson } from '../../../output/format.ts';
 import { formatKeyValue, formatList } from '../../../output/ui.ts';
-import { inspectArchiveFile, keyFileFlag, snapshotKeyOf } from '../../../snapshot/archive.ts';
+import {keyFileFlag, snapshotKeyOf} from '../../../snapshot/archive.ts';
 
 export const command: Command = {
   usage: 'operator snapshot inspect [options] <file>',
@@ -15,7 +15,8 @@ export const command: Command = {
   run: async (context, flags, args) => {
     exactArgs(args, 1, 'the file');
     const path = resolve(context.cwd, args[0] ?? '');
-    const found = await inspectArchiveFile(path, await snapshotKeyOf(context, flags));
+    const { inspectArchiveFile } = await import('#storage');
+const found = await inspectArchiveFile(path, await snapshotKeyOf(context, flags));
     if (flags.bool('json')) {
       context.ui.output(formatJson(found));
       return 0;

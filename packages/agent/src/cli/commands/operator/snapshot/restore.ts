@@ -5,12 +5,7 @@ import { routes } from '@serai/api';
 import type { Command } from '../../../command.ts';
 import { exactArgs } from '../../../common-flags.ts';
 import { connect } from '../../../connection/api.ts';
-import {
-  inspectArchiveFile,
-  keyFileFlag,
-  openArchiveFile,
-  snapshotKeyOf,
-} from '../../../snapshot/archive.ts';
+import {keyFileFlag, snapshotKeyOf} from '../../../snapshot/archive.ts';
 
 export const command: Command = {
   usage: 'operator snapshot restore [options] <file>',
@@ -21,7 +16,8 @@ export const command: Command = {
     exactArgs(args, 1, 'the file');
     const path = resolve(context.cwd, args[0] ?? '');
     const key = await snapshotKeyOf(context, flags);
-    await inspectArchiveFile(path, key);
+    const { inspectArchiveFile, openArchiveFile } = await import('#storage');
+await inspectArchiveFile(path, key);
     const { client } = connect(context, flags);
     await client.value(routes.operator.snapshotRestore, { body: await openArchiveFile(path, key) });
     context.ui.output('Snapshot Restored');

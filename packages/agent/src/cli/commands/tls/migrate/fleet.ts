@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: MPL-2.0
 // The agents of a cluster, each asked over the protocol that it speaks at the moment.
 
+import type { ApiTransport } from '@serai/api';
 import { type AgentTls, ApiClient, routes } from '@serai/api';
 import { AppError } from '#base';
-import { nodeTransport } from '../../../connection/api.ts';
-import type { ApiSettings } from '../../../connection/settings.ts';
 
 export interface Agent {
   readonly role: 'server' | 'client';
@@ -15,28 +14,35 @@ export interface Agent {
   readonly nodeId: string;
 }
 
+/** The cluster whose agents a `Fleet` manages. */
 export interface FleetOptions {
-  /** HTTP addresses of further servers */
+  /** HTTP addresses of the servers. The first one lists the nodes. */
   readonly servers: readonly string[];
+  readonly region: string;
+  readonly namespace: string;
+  readonly token: string;
 }
 
+/** Opens a connection to an agent's HTTP API. Over HTTPS, its certificate must have `serverName`. */
+export type FleetConnect = (url: string, serverName: string) => { readonly send: ApiTransport; close(): void };
+
 export class Fleet {
-  readonly #settings: ApiSettings;
+  readonly #connect: FleetConnect;
   readonly #options: FleetOptions;
   /** addresses that have spoken TLS */
   readonly #secure = new Set<string>();
   /** names of the certificates that agents have said they will show, by address */
   readonly #names = new Map<string, string>();
 
-  constructor(settings: ApiSettings, options: FleetOptions) {
-    this.#settings = settings;
+  constructor(options: FleetOptions, connect: FleetConnect) {
+    this.#connect = connect;
     this.#options = options;
   }
 
   /** Servers first; an agent that is both is a server. */
   async agents(): Promise<readonly Agent[]> {
     const servers: Agent[] = [];
-    for (const given of [this.#settings.address, ...this.#options.servers]) {
+    for (const given of this.#options.servers) {
       const address = hostPort(given);
       const self = await this.#ask(address, 'server', (client) => client.value(routes.agent.self, {}));
       const stats = self.stats ?? {};
@@ -99,15 +105,11 @@ export class Fleet {
     to: { readonly address: string; readonly role: Agent['role']; readonly secure: boolean },
     work: (client: ApiClient) => Promise<T>,
   ): Promise<T> {
-    const { region, namespace, token, tls } = this.#settings;
+    const { region, namespace, token } = this.#options;
     // Agents are known by their role; which host it is was said by the servers.
     const role = this.#names.get(to.address) ?? `${to.role}.${region || 'global'}.nomad`;
     const url = `${to.secure ? 'https' : 'http'}://${to.address}`;
-    const own = nodeTransport({
-      ...this.#settings,
-      address: url,
-      tls: { ...tls, serverName: tls.serverName || role },
-    });
+    const own = this.#connect(url, role);
     try {
       return await work(new ApiClient({ region, namespace, token }, { transport: own.send }));
     } finally {

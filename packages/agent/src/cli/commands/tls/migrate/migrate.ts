@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: MPL-2.0
 
+import { nodeTransport } from '../../../connection/api.ts';
+import { waitFlagMs } from '../../../wait-flag.ts';
 import type { Command } from '../../../command.ts';
 import { exactArgs } from '../../../common-flags.ts';
 import { apiSettings } from '../../../connection/settings.ts';
-import { Fleet } from './fleet.ts';
-import { Migration } from './migration.ts';
-import { durationFlag } from './wait.ts';
 
 export const command: Command = {
   usage: 'tls migrate [options]',
@@ -43,11 +42,16 @@ what it names and run the command again, it goes on where it stopped.
   run: async (context, flags, args) => {
     exactArgs(args, 0, '');
     const settings = apiSettings(flags, context.env);
-    const fleet = new Fleet(settings, { servers: flags.list('server') });
+    const { Fleet, Migration } = await import('#migrate');
+    const { region, namespace, token, tls } = settings;
+    const servers = [settings.address, ...flags.list('server')];
+    const fleet = new Fleet({ servers, region, namespace, token }, (address, name) =>
+      nodeTransport({ ...settings, address, tls: { ...tls, serverName: tls.serverName || name } }),
+    );
     const migration = new Migration(
       {
         grace: flags.text('heartbeat-grace'),
-        waitMs: durationFlag('wait', flags.text('wait')),
+        waitMs: waitFlagMs(flags.text('wait')),
         dryRun: flags.bool('dry-run'),
         own: {
           ca: settings.tls.caCert !== '' || settings.tls.caPath !== '' || settings.tls.skipVerify,

@@ -7,7 +7,6 @@ import { AppError } from '#base';
 import { advanceUntil, VirtualClock } from '#testing';
 import type { Agent } from './fleet.ts';
 import { type FleetDoor, Migration } from './migration.ts';
-import { durationFlag } from './wait.ts';
 
 interface FakeAgent extends Agent {
   rpc: 'off' | 'both' | 'required';
@@ -158,11 +157,6 @@ test('while somebody speaks plain TLS is not demanded, and it says who', async (
   await running;
   assert.match(failure, /plain connections from rpc 10\.0\.0\.9/);
   assert.deepEqual(fleet.reloads, ['s both 1h', 'a', 'b']);
-});
-
-test('a duration that is none is told', () => {
-  assert.equal(durationFlag('wait', '90s'), 90_000);
-  assert.throws(() => durationFlag('wait', 'soon'), /-wait is no duration: soon/);
 });
 
 test('a client that is down is named: it will need its tls block to come back', async () => {

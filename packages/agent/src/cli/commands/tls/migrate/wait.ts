@@ -1,18 +1,11 @@
 // SPDX-License-Identifier: MPL-2.0
 // Asking again until something is so.
 
-import { millisecond, parseDuration } from '@serai/api';
 import { AppError, type Clock } from '#base';
 
 /** Between two looks. Milliseconds. */
 const pollMs = 250;
 
-export function durationFlag(name: string, text: string): number {
-  const value = parseDuration(text);
-  if (value === undefined || value <= 0)
-    throw new AppError('invalid', `-${name} is no duration: ${text} (write 90s or 5m)`);
-  return value / millisecond;
-}
 
 export interface WaitOptions {
   readonly clock: Clock;

@@ -1,0 +1,47 @@
+// SPDX-License-Identifier: MPL-2.0
+// The name of a Compose project and the files that it refers to.
+
+import { existsSync, readFileSync, statSync } from 'node:fs';
+import { homedir } from 'node:os';
+import { resolve } from 'node:path';
+import { parseEnvFile } from './env-file.ts';
+import type { StackFiles } from './stack.ts';
+
+/** Maximum size in bytes of a file that a Compose import embeds in the job. Larger files are mounted instead. */
+const maxEmbeddedBytes = 64 * 1024;
+
+/** Converts a Compose project name to a job name that is also valid in variable paths. */
+export function composeJobName(text: string): string {
+  return (
+    text
+      .toLowerCase()
+      .replace(/[^a-z0-9_-]+/g, '-')
+      .replace(/^-+|-+$/g, '') || 'stack'
+  );
+}
+
+/** Reads the variables of a Compose project from `envFile` or, if that is undefined, from its optional `.env`. */
+export function readProjectEnv(directory: string, envFile: string | undefined): Record<string, string> {
+  const path = envFile ?? resolve(directory, '.env');
+  if (envFile === undefined && !existsSync(path)) return {};
+  return parseEnvFile(readFileSync(path, 'utf8'), path);
+}
+
+/** Returns access to the files that a Compose file in `directory` names. `values` are interpolated in env files. */
+export function projectFiles(directory: string, values: Readonly<Record<string, string | undefined>>): StackFiles {
+  const absolute = (path: string): string => resolve(directory, path.replace(/^~(?=\/|$)/, homedir()));
+  return {
+    absolute,
+    envFile: (path) =>
+      existsSync(absolute(path))
+        ? parseEnvFile(readFileSync(absolute(path), 'utf8'), path, values)
+        : undefined,
+    textFile: (path) => {
+      const found = statSync(absolute(path), { throwIfNoEntry: false });
+      if (!found?.isFile() || found.size > maxEmbeddedBytes) return undefined;
+      const bytes = readFileSync(absolute(path));
+      const text = bytes.toString('utf8');
+      return Buffer.from(text).equals(bytes) && !text.includes('\0') ? text : undefined;
+    },
+  };
+}

@@ -2,7 +2,7 @@
 // Which configuration keys this version acts on: found by letting the agent read a configuration that notes each read.
 
 import { agentOptions } from '../../packages/agent/src/agent/from-config.ts';
-import { externalOptions, managedOptions } from '../../packages/agent/src/agent/state/state-engine.ts';
+import { externalOptions, managedOptions } from '../../packages/agent/src/agent/servers/state-engine.ts';
 import { Secret, systemRandom } from '../../packages/agent/src/base/index.ts';
 import {
   type CompiledConfig,

@@ -4,10 +4,10 @@
 import { AppError, type Logger, must } from '#base';
 import type { HttpServer, ReloadOverrides } from '#http';
 import type { RpcCaller } from '#rpc';
+import { takeLeave } from '#storage';
 import { type AgentBase, agentBase } from './build/agent-base.ts';
 import { buildAgent, type RunningAgent, type StartReason } from './build/build-agent.ts';
 import type { StartOptions } from './build/certificates.ts';
-import { takeLeave } from './data-directory.ts';
 import type { AgentOptions } from './options.ts';
 import { type ConfigSource, RunningConfig } from './reload/running-config.ts';
 

@@ -11,6 +11,7 @@ import { heldPaths, type TlsOptions, tlsRules } from '#certs';
 import { type CompiledConfig, splitHostPort } from '#config';
 import { catalogOptions } from '#consul';
 import type { HttpOptions, RateOptions } from '#http';
+import { gossipSettings } from '#membership';
 import type { YamuxLimits } from '#rpc';
 import {
   type AclOptions,
@@ -22,12 +23,11 @@ import { auditOptions } from './audit-trail.ts';
 import { artifactOptions } from './client-options/artifact-options.ts';
 import { clientOptions } from './client-options/client-options.ts';
 import { clientConsul } from './client-options/consul-options.ts';
-import { gossipSettings } from './gossip/settings.ts';
 import { keyringOptions } from './keyring/keyring-options.ts';
 import type { AgentOptions } from './options.ts';
 import { plainObject } from './plain-value.ts';
-import { shownConfig } from './shown-config.ts';
-import { engineOptions } from './state/state-engine.ts';
+import { shownConfig } from './redacted-config.ts';
+import { engineOptions } from './servers/state-engine.ts';
 import { serverVaults } from './vault/vault-options.ts';
 
 export interface FromConfig {

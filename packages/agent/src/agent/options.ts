@@ -8,11 +8,11 @@ import type { CatalogOptions } from '#consul';
 import type { DriverRegistryOptions } from '#drivers';
 import type { EngineOptions } from '#engine';
 import type { HttpOptions } from '#http';
+import type { GossipSettings } from '#membership';
 import type { YamuxLimits } from '#rpc';
 import type { ServerOptions } from '#server';
 import type { AuditOptions } from './audit-trail.ts';
 import type { ArtifactOptions } from './client-options/artifact-options.ts';
-import type { GossipSettings } from './gossip/settings.ts';
 
 export interface LogOptions {
   readonly level: LogLevel;

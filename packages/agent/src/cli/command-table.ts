@@ -858,7 +858,7 @@ const commands: readonly CommandEntry[] = [
   entry(
     'tls migrate',
     'Switch a running cluster to TLS',
-    async () => (await import('./commands/tls/migrate/migrate.ts')).command,
+    async () => (await import('./commands/tls/migrate.ts')).command,
   ),
   entry('ui', 'Open the web UI', async () => (await import('./commands/ui.ts')).command),
   entry(

@@ -45,5 +45,4 @@ export interface Command {
   run(context: CommandContext, flags: Flags, args: readonly string[]): Promise<number>;
 }
 
-
 export { UsageError } from '#base';

@@ -24,7 +24,6 @@ export async function attempting<T>(attempt: string, work: Promise<T>): Promise<
   }
 }
 
-
 export interface Failure {
   readonly message: string;
   /** '' when there is nothing to advise */

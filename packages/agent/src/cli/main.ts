@@ -13,7 +13,7 @@ async function main(argv: readonly string[]): Promise<number> {
     process.stdout.write(found.map((line) => `${line}\n`).join(''));
     return 0;
   }
-  if (runsAgent(argv)) (await import('./cluster/reload-signal.ts')).deferReloadSignal();
+  if (runsAgent(argv)) (await import('./agent/reload-signal.ts')).deferReloadSignal();
   const { runCli } = await import('./run.ts');
   return runCli(argv);
 }

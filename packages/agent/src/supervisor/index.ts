@@ -4,6 +4,9 @@
 // communicate with them. Handles processes, users, log files and cgroups. Must not know about jobs, allocations or
 // drivers.
 
+export * from './datagram-socket.ts';
+export * from './helper-binary.ts';
+export * from './identity.ts';
 export {
   type AdoptedTask,
   childOf,
@@ -12,10 +15,7 @@ export {
   holdTasks,
   type NomadHelper,
   processOf,
-} from './adopted/holder.ts';
-export * from './datagram-socket.ts';
-export * from './helper-binary.ts';
-export * from './identity.ts';
+} from './migrate/adopter.ts';
 export * from './session.ts';
 export * from './signals.ts';
 export * from './spec.ts';

@@ -8,7 +8,7 @@ export const layers: Readonly<Record<string, Imports>> = {
   foundation: {
     base: [],
     grpc: ['base'],
-    runtime: ['base'],
+    runtime: ['base', '@serai/api'],
   },
   'languages and rules': {
     model: ['base', '@serai/api'],
@@ -40,7 +40,6 @@ export const layers: Readonly<Record<string, Imports>> = {
     drivers: ['base', 'model', 'supervisor', '@serai/api'],
     artifact: ['base', 'supervisor'],
     network: ['base', 'drivers', '@serai/api'],
-    migrate: ['base'],
   },
   services: {
     server: [
@@ -78,6 +77,13 @@ export const layers: Readonly<Record<string, Imports>> = {
     ],
     http: ['base', 'model', 'pki', 'rpc', 'audit', 'consul', '@serai/api'],
   },
+  operations: {
+    storage: ['base', 'state', 'engine', 'pki', '@serai/api'],
+    membership: ['base', 'config', 'state', 'engine', 'pki', 'gossip', 'rpc', 'server', '@serai/api'],
+    bootstrap: ['base', 'config', 'pki', '@serai/api'],
+    debug: ['base', '@serai/api'],
+    migrate: ['base', 'engine', 'supervisor', 'drivers', 'client', 'storage', 'bootstrap', '@serai/api'],
+  },
   'entry points': {
     agent: [
       'base',
@@ -105,6 +111,8 @@ export const layers: Readonly<Record<string, Imports>> = {
       'server',
       'client',
       'http',
+      'storage',
+      'membership',
       '@serai/api',
     ],
     cli: [
@@ -122,6 +130,9 @@ export const layers: Readonly<Record<string, Imports>> = {
       'audit',
       'vault',
       'consul',
+      'storage',
+      'bootstrap',
+      'debug',
       'migrate',
       'agent',
       '@serai/api',
@@ -133,7 +144,7 @@ export const layers: Readonly<Record<string, Imports>> = {
 export const moduleTable: Imports = Object.assign({}, ...Object.values(layers), { testing: ['*'] });
 
 /** Modules that may only be imported dynamically, by importer, so that a short command never loads them. */
-export const dynamicOnly: Imports = { cli: ['agent', 'runtime', 'template', 'vault'] };
+export const dynamicOnly: Imports = { cli: ['agent', 'migrate', 'runtime', 'storage', 'template', 'vault'] };
 
 /** Only these may start processes. */
 export const processModules = [
@@ -143,5 +154,6 @@ export const processModules = [
   'network',
   'engine',
   'template',
+  'bootstrap',
   'testing',
 ];

@@ -14,7 +14,7 @@ import { HttpServer, nomadApi, openAuthenticator } from '#http';
 import { noAcls } from '#server';
 import { secretHash, upsertAclTokens } from '#state';
 import { FakeAgentInfo, memoryServer, mockJob } from '#testing';
-import { ServerAuthenticator } from '../../src/agent/callers/authenticator.ts';
+import { ServerAuthenticator } from '../../src/agent/auth/authenticator.ts';
 
 const namespaces = 100;
 const jobsEach = 100;

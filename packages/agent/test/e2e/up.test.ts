@@ -19,7 +19,7 @@ import { request as secureRequest } from 'node:https';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { processIdentity as running } from '../../src/cli/background/process-identity.ts';
+import { processIdentity as running } from '../../src/bootstrap/process/process-identity.ts';
 import { withoutEtcd } from '../fixtures/engine/test-etcd.ts';
 import { unmountBelow } from './stage/mounts.ts';
 import { endProcessesOf, leftBehind, processesOf, processIdentity } from './stage/processes.ts';

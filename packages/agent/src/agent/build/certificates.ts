@@ -5,8 +5,8 @@ import { join } from 'node:path';
 import type { Logger } from '#base';
 import { AgentCertificate, AgentTls } from '#certs';
 import { nodeIdOf } from '#client';
-import { loadServerId } from '../data-directory.ts';
-import { findsState } from '../servers/finds-state.ts';
+import { loadServerId } from '#storage';
+import { findsState } from '../servers/state-access.ts';
 import type { AgentBase } from './agent-base.ts';
 
 export interface StartOptions {

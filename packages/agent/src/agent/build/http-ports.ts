@@ -9,7 +9,7 @@ import {
   HttpServer,
   nomadApi,
 } from '#http';
-import { CatalogAuthenticator } from '../callers/catalog-authenticator.ts';
+import { CatalogAuthenticator } from '../auth/catalog-authenticator.ts';
 import { MovableListener } from '../movable-listener.ts';
 import type { AgentOptions } from '../options.ts';
 import type { AgentBase } from './agent-base.ts';

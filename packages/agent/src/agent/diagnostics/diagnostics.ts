@@ -4,8 +4,7 @@
 import type { LogHub } from '#base';
 import type { AgentInsight } from '#rpc';
 import type { Profiles } from '#runtime';
-import { monitorLog } from '../log-monitor.ts';
-import { hostData } from './host-data.ts';
+import { hostData, monitorLog } from '#runtime';
 
 export function makeInsight(parts: {
   /** enable_debug, or ACLs that decide who may */

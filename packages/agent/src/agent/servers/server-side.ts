@@ -20,19 +20,23 @@ import {
   type StatePlace,
   statePlace,
 } from '#engine';
+import type { GossipSettings } from '#membership';
+import {
+  type AgentGossip,
+  fetchWelcome,
+  findFirstStart,
+  hasLostState,
+  MembersFile,
+  membersFile,
+  startGossip,
+} from '#membership';
 import type { TlsMaterial } from '#pki';
 import type { AgentInsight, RpcCaller } from '#rpc';
+import { MachineTroubles } from '#runtime';
 import { Server, ServerCalls, type ServerDependencies, type ServerOptions, type StateMembers } from '#server';
-import { type AgentGossip, startGossip } from '../gossip/agent-gossip.ts';
-import { MembersFile, membersFile } from '../gossip/known-members.ts';
-import type { GossipSettings } from '../gossip/settings.ts';
+import { PeerCarrier } from '#storage';
 import type { AgentOptions } from '../options.ts';
-import { hasLostState } from '../state/lost-state.ts';
-import { PeerCarrier } from '../state/peer-carrier.ts';
-import { startStateEngine } from '../state/state-engine.ts';
-import { findFirstStart } from './first-start.ts';
-import { MachineTroubles } from './machine-troubles.ts';
-import { fetchWelcome } from './welcome.ts';
+import { startStateEngine } from './state-engine.ts';
 
 export interface ServerSideDependencies {
   readonly lifecycle: Lifecycle;

@@ -10,8 +10,8 @@ import { checkDirectories } from '../protections/directory-record.ts';
 import { unusedDowngrades } from '../protections/protections.ts';
 import { checkPlugins } from '../task-drivers.ts';
 import { checkDriverNames } from './driver-names.ts';
-import { otherRegion } from './other-region.ts';
-import { severalServers } from './several-servers.ts';
+import { severalServers } from './high-availability.ts';
+import { otherRegion } from './region-change.ts';
 
 export interface StartCheck {
   readonly errors: readonly string[];

@@ -2,11 +2,10 @@
 
 import { resolve } from 'node:path';
 import type { LoadedConfig } from '#agent';
+import type { ConfigOrigin } from '#bootstrap';
+import { layoutOf, testLeafTtlMs, warningText } from '#bootstrap';
 import { type AgentFlags, compileConfig, configFlags, loadConfig, systemNetwork } from '#config';
-import type { ConfigOrigin } from '../cluster/agent-status.ts';
-import { testLeafTtlMs, warningText } from '../cluster/known-agent.ts';
-import { layoutOf } from '../cluster/layout.ts';
-import { downgradeFlag, runAgent } from '../cluster/run-agent.ts';
+import { downgradeFlag, runAgent } from '../agent/run-agent.ts';
 import { type Command, type CommandContext, UsageError } from '../command.ts';
 import type { FlagSpec, FlagSpecs, Flags } from '../flags.ts';
 

@@ -2,11 +2,16 @@
 
 import { existsSync, readFileSync } from 'node:fs';
 import { AppError, nullLogger, writeFileAtomic } from '#base';
-import { type KnownProcess, removePidFile } from '../background/pid-file.ts';
-import { processIdentity } from '../background/process-identity.ts';
-import { agentProcess } from '../cluster/agent-status.ts';
-import { type Layout, layoutOf, ownDataDirectory } from '../cluster/layout.ts';
-import { dataDirFlag } from '../cluster/place-flags.ts';
+import {
+  agentProcess,
+  type KnownProcess,
+  type Layout,
+  layoutOf,
+  ownDataDirectory,
+  processIdentity,
+  removePidFile,
+} from '#bootstrap';
+import { dataDirFlag } from '../agent/setup-flags.ts';
 import { type Command, type CommandContext, UsageError } from '../command.ts';
 import { readContext } from '../context/saved-context.ts';
 

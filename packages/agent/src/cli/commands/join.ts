@@ -1,26 +1,38 @@
 // SPDX-License-Identifier: MPL-2.0
 
-import { agentTransport } from '../connection/agent-transport.ts';
-import { newConfigFlag } from '../cluster/place-flags.ts';
 import { existsSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { writeFileAtomic } from '#base';
+import {
+  beginAttempt,
+  checkNewConfig,
+  clientFileText,
+  dataDirectory,
+  joinAgain,
+  joinedServerFileText,
+  type Layout,
+  layoutOf,
+  makeDataDirectory,
+  readAgent,
+  startAgent,
+  systemdUnit,
+} from '#bootstrap';
 import { joinHostPort, splitHostPort, systemNetwork } from '#config';
 import { parseJoinToken } from '#pki';
-import { clientFileText, joinedServerFileText, makeDataDirectory } from '../cluster/agent-file.ts';
-import { beginAttempt } from '../cluster/attempt.ts';
-import { runInForeground } from '../cluster/foreground.ts';
-import { joinAgain } from '../cluster/join-again.ts';
-import { readAgent } from '../cluster/known-agent.ts';
-import { dataDirectory, type Layout, layoutOf } from '../cluster/layout.ts';
-import { dataDirFlag, hasRoomForCatalog, placeFlags, placeOf, startFlags } from '../cluster/place-flags.ts';
-import { saveAgentContext } from '../cluster/saved.ts';
-import { startAgent } from '../cluster/start-agent.ts';
-import { checkNewConfig } from '../cluster/stored-state.ts';
-import { summaryText } from '../cluster/summary.ts';
-import { systemdUnit } from '../cluster/systemd-unit.ts';
+import { runInForeground } from '../agent/foreground.ts';
+import { saveAgentContext } from '../agent/save-context.ts';
+import {
+  dataDirFlag,
+  hasRoomForCatalog,
+  newConfigFlag,
+  placeFlags,
+  placeOf,
+  startFlags,
+} from '../agent/setup-flags.ts';
+import { summaryText } from '../agent/summary.ts';
 import { type Command, type CommandContext, UsageError } from '../command.ts';
+import { agentTransport } from '../connection/agent-transport.ts';
 import type { Flags } from '../flags.ts';
 
 const rpcPort = 4647;
@@ -129,15 +141,17 @@ async function start(context: CommandContext, flags: Flags, { layout, forget }: 
   const forgetToken = (): Promise<void> => rm(layout.tokenFile, { force: true });
   if (flags.bool('foreground'))
     return await runInForeground(context, layout, { agent, onStarted: forgetToken });
-  const running = await startAgent({ ...context, connect: agentTransport }, layout, agent).catch(async (error: unknown) => {
-    // Others count on a server that they have let in: it must be able to come back.
-    if (existsSync(join(layout.dataDir, 'server', 'etcd'))) {
-      ui.warn(
-        `==> This server belongs to the cluster now. Try again: "serai up -data-dir=${layout.dataDir}"`,
-      );
-    } else await forget();
-    throw error;
-  });
+  const running = await startAgent({ ...context, connect: agentTransport }, layout, agent).catch(
+    async (error: unknown) => {
+      // Others count on a server that they have let in: it must be able to come back.
+      if (existsSync(join(layout.dataDir, 'server', 'etcd'))) {
+        ui.warn(
+          `==> This server belongs to the cluster now. Try again: "serai up -data-dir=${layout.dataDir}"`,
+        );
+      } else await forget();
+      throw error;
+    },
+  );
   await forgetToken();
   const saved = await saveAgentContext(context, layout, agent);
   ui.output('==> This machine has joined; its agent runs in the background\n');

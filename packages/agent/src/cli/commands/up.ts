@@ -1,35 +1,42 @@
 // SPDX-License-Identifier: MPL-2.0
 
-import { agentTransport } from '../connection/agent-transport.ts';
-import { newConfigFlag } from '../cluster/place-flags.ts';
 import { existsSync, statSync } from 'node:fs';
 import { writeFileAtomic } from '#base';
+import {
+  beginAttempt,
+  checkNewConfig,
+  describeAgent,
+  type Layout,
+  layoutOf,
+  makeDataDirectory,
+  newGossipKey,
+  ownDataDirectory,
+  readAgent,
+  readStatus,
+  serverFileText,
+  serviceUserDirectory,
+  startAgent,
+  systemdUnit,
+  turnRawExecOff,
+} from '#bootstrap';
 import { systemNetwork } from '#config';
-import { makeDataDirectory, serverFileText } from '../cluster/agent-file.ts';
-import { readStatus } from '../cluster/agent-status.ts';
-import { beginAttempt } from '../cluster/attempt.ts';
-import { runInForeground } from '../cluster/foreground.ts';
-import { newGossipKey } from '../cluster/gossip-key.ts';
-import { describeAgent, readAgent } from '../cluster/known-agent.ts';
-import { type Layout, layoutOf, ownDataDirectory, serviceUserDirectory } from '../cluster/layout.ts';
-import { reportPendingChanges } from '../cluster/pending-changes.ts';
+import { runInForeground } from '../agent/foreground.ts';
+import { reportPendingChanges } from '../agent/pending-changes.ts';
+import { saveAgentContext } from '../agent/save-context.ts';
 import {
   dataDirFlag,
   givenPlaceFlags,
   hasRoomForCatalog,
+  newConfigFlag,
   placeFlags,
   placeOf,
   startFlags,
   uiAddressOf,
   uiPortFlag,
-} from '../cluster/place-flags.ts';
-import { turnRawExecOff } from '../cluster/raw-exec-off.ts';
-import { saveAgentContext } from '../cluster/saved.ts';
-import { startAgent } from '../cluster/start-agent.ts';
-import { checkNewConfig } from '../cluster/stored-state.ts';
-import { nextSteps, summaryText } from '../cluster/summary.ts';
-import { systemdUnit } from '../cluster/systemd-unit.ts';
+} from '../agent/setup-flags.ts';
+import { nextSteps, summaryText } from '../agent/summary.ts';
 import { type Command, type CommandContext, UsageError } from '../command.ts';
+import { agentTransport } from '../connection/agent-transport.ts';
 import { connect } from '../connection/api.ts';
 import { apiFlags } from '../connection/settings.ts';
 import { soundContext } from '../context/saved-context.ts';
@@ -145,10 +152,12 @@ async function start(context: CommandContext, flags: Flags, { layout, forget }: 
     return 0;
   }
   if (flags.bool('foreground')) return await runInForeground(context, layout, { agent });
-  const running = await startAgent({ ...context, connect: agentTransport }, layout, agent).catch(async (error: unknown) => {
-    await forget();
-    throw error;
-  });
+  const running = await startAgent({ ...context, connect: agentTransport }, layout, agent).catch(
+    async (error: unknown) => {
+      await forget();
+      throw error;
+    },
+  );
   if (!running.ranBefore) warnOfOtherOwner(context, layout);
   const exitCode = async (): Promise<number> =>
     !status || (await reportPendingChanges(context, layout, status)) ? 0 : 1;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // `consul keygen` and `consul version`
 
-import { newGossipKey } from '../cluster/gossip-key.ts';
+import { newGossipKey } from '#bootstrap';
 import { type Command, UsageError } from '../command.ts';
 import { exactArgs } from '../common-flags.ts';
 import { consulVersion, versionText } from '../version.ts';

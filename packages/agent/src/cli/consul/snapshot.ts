@@ -76,7 +76,7 @@ export const inspect = consulCommand({
 
 async function inspectFile(path: string): Promise<Facts> {
   const { inspectArchiveFile } = await import('#storage');
-const own = await inspectArchiveFile(path).catch((error: unknown) => error);
+  const own = await inspectArchiveFile(path).catch((error: unknown) => error);
   if (!(own instanceof Error)) {
     const { id, size, index, version, tables } = own as Awaited<ReturnType<typeof inspectArchiveFile>>;
     return { ID: id, Size: size, Index: index, Term: 1, Version: version, tables };

@@ -11,8 +11,8 @@ import { canonicalizeJob, validateJob } from '#model';
 import { readCompose } from './document.ts';
 import { parseEnvFile } from './env-file.ts';
 import { interpolate } from './interpolate.ts';
-import { ports, words } from './reading.ts';
 import { type ConvertedStack, convertStack } from './stack.ts';
+import { ports, words } from './values.ts';
 
 const files: Readonly<Record<string, string>> = {
   './site.conf': 'listen ${port};\n{{ x }}\n',

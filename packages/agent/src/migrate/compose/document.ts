@@ -5,7 +5,7 @@
 import { LineCounter, parseDocument } from 'yaml';
 import { AppError } from '#base';
 import { type Interpolation, interpolate } from './interpolate.ts';
-import { isSection, type Section, scalar, section, texts } from './reading.ts';
+import { isSection, type Section, scalar, section, texts } from './values.ts';
 
 /**
  * Maximum expansion of YAML aliases in a Compose file (the parser's `maxAliasCount`). Files that expand further are

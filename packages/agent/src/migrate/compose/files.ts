@@ -4,8 +4,8 @@
 import { posix } from 'node:path';
 import { AppError, shellWord } from '#base';
 import { attribute, block, type Hcl } from './hcl.ts';
-import { isSection, type MountUse, memoryMounts, mounts, type Section, scalar, section } from './reading.ts';
 import type { ServicePlace } from './service.ts';
+import { isSection, type MountUse, memoryMounts, mounts, type Section, scalar, section } from './values.ts';
 
 export interface MountedFiles {
   /** in the block `config` */

@@ -28,7 +28,10 @@ export function readProjectEnv(directory: string, envFile: string | undefined): 
 }
 
 /** Returns access to the files that a Compose file in `directory` names. `values` are interpolated in env files. */
-export function projectFiles(directory: string, values: Readonly<Record<string, string | undefined>>): StackFiles {
+export function projectFiles(
+  directory: string,
+  values: Readonly<Record<string, string | undefined>>,
+): StackFiles {
   const absolute = (path: string): string => resolve(directory, path.replace(/^~(?=\/|$)/, homedir()));
   return {
     absolute,

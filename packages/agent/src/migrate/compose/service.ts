@@ -5,7 +5,7 @@ import { AppError } from '#base';
 import type { ComposeFile } from './document.ts';
 import { mountedFiles } from './files.ts';
 import { attribute, block, type Hcl, type HclValue } from './hcl.ts';
-import { bytes, isSection, pairs, type Section, scalar, section, texts, words } from './reading.ts';
+import { bytes, isSection, pairs, type Section, scalar, section, texts, words } from './values.ts';
 
 export interface ServicePlace {
   readonly job: string;

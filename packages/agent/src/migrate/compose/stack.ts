@@ -5,8 +5,8 @@
 import { AppError, shellWord } from '#base';
 import type { ComposeFile } from './document.ts';
 import { attribute, block, comment, type Hcl, quoted, writeHcl } from './hcl.ts';
-import { isSection, mounts, type PortUse, ports, type Section, scalar, section, texts } from './reading.ts';
 import { type ServicePlace, taskOf } from './service.ts';
+import { isSection, mounts, type PortUse, ports, type Section, scalar, section, texts } from './values.ts';
 
 export type StackFiles = Pick<ServicePlace, 'envFile' | 'textFile' | 'absolute'>;
 

@@ -14,7 +14,7 @@ import { Diagnostics } from '#hcl';
 import { parseJob, parseNamespace, parseNodePool, parseQuota, parseVariable } from '#jobspec';
 import { pemBlocks, pemText } from '#pki';
 import { readInput } from '../../../src/cli/input.ts';
-import { snapshotKey } from '../../../src/cli/snapshot/archive.ts';
+import { snapshotKey } from '../../../src/cli/snapshot-key.ts';
 import { type Syntax, variants } from './variants.ts';
 
 interface Reader {

@@ -10,7 +10,7 @@ import type { Authenticator } from '#http';
 import { frameError } from '#rpc';
 import { serverEndpoints, serverStreams } from '#server';
 import { testHttp, within } from '#testing';
-import { ClientAuthenticator, ServerAuthenticator } from '../../../src/agent/callers/authenticator.ts';
+import { ClientAuthenticator, ServerAuthenticator } from '../../../src/agent/auth/authenticator.ts';
 import { argsFor, canary, ids, nodeId, type Region, region } from './region.ts';
 
 const namespaceWords = [

@@ -12,7 +12,7 @@ import { nullLogger, nullMetrics, Secret, systemClock, systemRandom } from '#bas
 import { carriedUrl, EtcdEngine, etcdPeerSocket, ManagedEtcd } from '#engine';
 import { TlsStore } from '#pki';
 import { freePorts, strictTls, TestCa, type TestCertificateOptions, until } from '#testing';
-import { PeerCarrier } from '../../../src/agent/state/peer-carrier.ts';
+import { PeerCarrier } from '../../../src/storage/peer-tunnel.ts';
 import { withoutEtcd } from '../../fixtures/engine/test-etcd.ts';
 
 const ca = await TestCa.create();

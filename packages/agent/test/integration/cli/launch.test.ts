@@ -8,9 +8,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { systemClock } from '../../../src/base/index.ts';
-import { type LaunchOptions, launch } from '../../../src/cli/background/launch.ts';
-import { runningProcess } from '../../../src/cli/background/pid-file.ts';
-import { processIdentity } from '../../../src/cli/background/process-identity.ts';
+import { type LaunchOptions, launch } from '../../../src/bootstrap/process/launch.ts';
+import { runningProcess } from '../../../src/bootstrap/process/pid-file.ts';
+import { processIdentity } from '../../../src/bootstrap/process/process-identity.ts';
 
 const never = new AbortController().signal;
 

@@ -6,9 +6,9 @@ import { mkdtemp, open, readdir, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { recoverState, stateIndex } from '#agent';
 import { nullLogger, nullMetrics, systemClock, systemRandom } from '#base';
 import { type Change, type Engine, type EngineOptions, openEngine } from '#engine';
+import { recoverState, stateIndex } from '#storage';
 import { withoutEtcd } from '../../fixtures/engine/test-etcd.ts';
 
 const dependencies = {

@@ -10,8 +10,8 @@ import { nullLogger, nullMetrics, systemClock, systemRandom } from '#base';
 import { GossipKey, localAreaTiming } from '#gossip';
 import { TlsStore } from '#pki';
 import { memoryServer, memoryServerOptions, TestCa } from '#testing';
-import { AgentGossip } from '../../../src/agent/gossip/agent-gossip.ts';
-import { fetchKeyring } from '../../../src/agent/gossip/ask-servers.ts';
+import { AgentGossip } from '../../../src/membership/agent-gossip.ts';
+import { fetchKeyring } from '../../../src/membership/peer-queries.ts';
 
 /** For a condition on a loaded machine. Milliseconds. */
 const withinMs = 60_000;

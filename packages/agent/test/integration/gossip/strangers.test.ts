@@ -5,7 +5,7 @@ import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { nullLogger, nullMetrics, systemClock, systemRandom } from '#base';
 import { Gossip, GossipKey, Keyring, type KeyringStore, localAreaTiming } from '#gossip';
-import { memberRefusal } from '../../../src/agent/gossip/server-tags.ts';
+import { memberRefusal } from '../../../src/membership/server-tags.ts';
 
 const key = GossipKey.generate(systemRandom);
 const local = { host: '127.0.0.1', port: 0 };

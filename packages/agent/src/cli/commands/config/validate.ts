@@ -4,7 +4,7 @@ import type { StartCheck } from '#agent';
 import { AppError, systemClock } from '#base';
 import { type CompiledConfig, checkConfig, loadConfig, systemNetwork } from '#config';
 import { formatDiagnostics } from '#hcl';
-import { thisProgram } from '../../cluster/run-agent.ts';
+import { thisProgram } from '../../agent/run-agent.ts';
 import { type Command, UsageError } from '../../command.ts';
 
 export const command: Command = {

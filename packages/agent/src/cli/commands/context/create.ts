@@ -1,15 +1,9 @@
 // SPDX-License-Identifier: MPL-2.0
 
 import { existsSync } from 'node:fs';
+import { agentEnvironment, describeAgent, type KnownAgent, layoutOf, testLeafTtlMs } from '#bootstrap';
 import { compileConfig, loadConfig, systemNetwork } from '#config';
-import {
-  agentEnvironment,
-  describeAgent,
-  type KnownAgent,
-  testLeafTtlMs,
-} from '../../cluster/known-agent.ts';
-import { layoutOf } from '../../cluster/layout.ts';
-import { saveAgentContext } from '../../cluster/saved.ts';
+import { saveAgentContext } from '../../agent/save-context.ts';
 import { type Command, type CommandContext, UsageError } from '../../command.ts';
 import type { Flags } from '../../flags.ts';
 import { agentFlags, contextCommand, flagValues } from '../agent.ts';

@@ -2,12 +2,12 @@
 
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import type { FoundTask } from '#migrate';
 import { systemClock } from '#base';
-import { thisProgram } from '../../cluster/run-agent.ts';
+import type { FoundTask } from '#migrate';
+import { thisProgram } from '../../agent/run-agent.ts';
 import { type Command, UsageError } from '../../command.ts';
 import { command as agentCommand, agentFlags, readConfig } from '../agent.ts';
-import { undo } from './client/undo.ts';
+import { undo } from './client-undo.ts';
 
 export const command: Command = {
   usage: 'import client -config=<path> [options]',

@@ -41,7 +41,9 @@ Variables are taken from the environment and from .env beside the file.`,
     const text = await context.readInput(path === '-' ? path : resolve(context.cwd, path), maxComposeBytes);
     const directory = path === '-' ? context.cwd : dirname(resolve(context.cwd, path));
     const missing = new Set<string>();
-    const { composeJobName, convertStack, projectFiles, readCompose, readProjectEnv } = await import('#migrate');
+    const { composeJobName, convertStack, projectFiles, readCompose, readProjectEnv } = await import(
+      '#migrate'
+    );
     const envFile = flags.text('env-file') ? resolve(context.cwd, flags.text('env-file')) : undefined;
     const values = { ...readProjectEnv(directory, envFile), ...context.env };
     const file = readCompose({
@@ -78,9 +80,6 @@ Variables are taken from the environment and from .env beside the file.`,
     return 0;
   },
 };
-
-
-
 
 /** Returns the name of the file; undefined: it went to standard output. */
 async function written(

@@ -1,15 +1,14 @@
 // SPDX-License-Identifier: MPL-2.0
 
+import { resolve } from 'node:path';
 import { ApiClient } from '@serai/api';
 import type { CommandContext } from '../../command.ts';
-import { nodeTransport } from '../../connection/api.ts';
-import { type ApiSettings, apiFlags } from '../../connection/settings.ts';
-import { type Flags, parseFlags } from '../../flags.ts';
-import { waitFlagMs } from '../../wait-flag.ts';
-import { resolve } from 'node:path';
 import { type Command, UsageError } from '../../command.ts';
 import { exactArgs } from '../../common-flags.ts';
-import { apiSettings } from '../../connection/settings.ts';
+import { nodeTransport } from '../../connection/api.ts';
+import { type ApiSettings, apiFlags, apiSettings } from '../../connection/settings.ts';
+import { type Flags, parseFlags } from '../../flags.ts';
+import { waitFlagMs } from '../../wait-flag.ts';
 
 export const command: Command = {
   usage: 'import nomad -address=<old cluster> [options]',
@@ -59,14 +58,19 @@ back what was done.`,
     const own = ownSettings(context, flags);
     if (own.address === settings.address)
       throw new UsageError(`both are ${own.address}: name a new server with -to`);
-    const { Journal, Move, checksOf, newCluster, oldCluster, reachOf, readKeystore, undo } = await import('#migrate');
+    const { Journal, Move, checksOf, newCluster, oldCluster, reachOf, readKeystore, undo } = await import(
+      '#migrate'
+    );
     const say = (line: string): void => context.ui.output(line);
     const journal = await Journal.open(resolve(context.cwd, flags.text('journal')), settings.address);
     const to = await newCluster(clientOf(own, context));
     const rootKeys = flags.has('keystore')
       ? await readKeystore(resolve(context.cwd, flags.text('keystore')))
       : [];
-    const old = await oldCluster(clientOf(settings), { rootKeys, clientAt: (address) => clientOf({ ...settings, address, anyServer: false }) });
+    const old = await oldCluster(clientOf(settings), {
+      rootKeys,
+      clientAt: (address) => clientOf({ ...settings, address, anyServer: false }),
+    });
     if (flags.bool('undo')) {
       await undo({ old, own: to, journal, say });
       return 0;

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
 
-import { newGossipKey } from '../../cluster/gossip-key.ts';
+import { newGossipKey } from '#bootstrap';
 import type { Command } from '../../command.ts';
 import { exactArgs } from '../../common-flags.ts';
 

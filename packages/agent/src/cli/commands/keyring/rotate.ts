@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 
 import type { GossipKeyring } from '@serai/api';
-import { newGossipKey } from '../../cluster/gossip-key.ts';
+import { newGossipKey } from '#bootstrap';
 import type { Command } from '../../command.ts';
 import { exactArgs } from '../../common-flags.ts';
 import { connect } from '../../connection/api.ts';

@@ -5,18 +5,15 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { type NodeListStub, parseDuration, routes } from '@serai/api';
 import { makeDirectory } from '#base';
+import { Bundle, Capture, type CaptureOptions, Redactor, type Target, writeArchive } from '#debug';
 import { type Command, type CommandContext, UsageError } from '../../command.ts';
 import { exactArgs } from '../../common-flags.ts';
 import { type Api, connect } from '../../connection/api.ts';
 import { apiSettings } from '../../connection/settings.ts';
-import { Bundle } from '../../debug/bundle.ts';
-import { Capture, type CaptureOptions, type Target } from '../../debug/capture.ts';
-import { debugFlags } from '../../debug/flags.ts';
-import { Redactor } from '../../debug/redact.ts';
-import { writeArchive } from '../../debug/tar.ts';
 import { attempting } from '../../failure.ts';
 import type { Flags } from '../../flags.ts';
 import { formatTime, shortId } from '../../output/format.ts';
+import { debugFlags } from './debug-flags.ts';
 
 /** Something could not be had; the bundle says what. */
 const exitCaptureError = 2;

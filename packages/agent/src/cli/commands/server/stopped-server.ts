@@ -4,8 +4,8 @@
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { LogHub, nullMetrics, systemClock, systemRandom } from '#base';
+import { layoutOf, ownDataDirectory } from '#bootstrap';
 import { compileConfig, loadConfig, systemNetwork } from '#config';
-import { layoutOf, ownDataDirectory } from '../../cluster/layout.ts';
 import type { CommandContext } from '../../command.ts';
 import { soundContext } from '../../context/saved-context.ts';
 import type { FlagSpecs, Flags } from '../../flags.ts';

@@ -4,10 +4,10 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { testLeafTtlMs, warningText } from '#bootstrap';
 import { type CompiledConfig, compileConfig, systemNetwork } from '#config';
 import { type ConsulConfig, loadConsulConfig, offersOf } from '#consul';
-import { testLeafTtlMs, warningText } from '../../cluster/known-agent.ts';
-import { downgradeFlag, runAgent } from '../../cluster/run-agent.ts';
+import { downgradeFlag, runAgent } from '../../agent/run-agent.ts';
 import { type Command, type CommandContext, UsageError } from '../../command.ts';
 import type { FlagSpec, FlagSpecs, Flags } from '../../flags.ts';
 import { severalConsuls } from './several-consuls.ts';

@@ -4,9 +4,8 @@
 import { open, rm, writeFile } from 'node:fs/promises';
 import { basename, dirname, join, resolve } from 'node:path';
 import { makeDirectory } from '#base';
+import { Redactor, writeArchive } from '#debug';
 import { UsageError } from '../../command.ts';
-import { Redactor } from '../../debug/redact.ts';
-import { writeArchive } from '../../debug/tar.ts';
 import { attempting, isCanceled } from '../../failure.ts';
 import type { Flags } from '../../flags.ts';
 import { type ConsulCall, consulCommand } from '../api.ts';

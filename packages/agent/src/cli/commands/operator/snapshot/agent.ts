@@ -5,7 +5,7 @@ import { readSnapshotAgentConfig, type SnapshotAgentConfig } from '#config';
 import { type Command, type CommandContext, UsageError } from '../../../command.ts';
 import { readDocument } from '../../../common-flags.ts';
 import { connect } from '../../../connection/api.ts';
-import {keyFileFlag, snapshotKey} from '../../../snapshot/archive.ts';
+import { keyFileFlag, snapshotKey } from '../../../snapshot-key.ts';
 
 export const command: Command = {
   usage: 'operator snapshot agent [options] [config-file]...',
@@ -34,7 +34,7 @@ Files have the blocks of Nomad's snapshot agent: nomad, snapshot and local_stora
     const { client } = connect({ ...context, env: { ...context.env, ...environmentOf(nomad) } }, flags);
     const stale = flags.has('stale') ? flags.bool('stale') : snapshot.stale;
     const { saveArchive, saveOnSchedule } = await import('#storage');
-await saveOnSchedule(
+    await saveOnSchedule(
       {
         directory: resolve(
           context.cwd,

@@ -5,7 +5,7 @@ import type { Command } from '../../../command.ts';
 import { exactArgs, jsonFlag } from '../../../common-flags.ts';
 import { formatBytes, formatJson } from '../../../output/format.ts';
 import { formatKeyValue, formatList } from '../../../output/ui.ts';
-import {keyFileFlag, snapshotKeyOf} from '../../../snapshot/archive.ts';
+import { keyFileFlag, snapshotKeyOf } from '../../../snapshot-key.ts';
 
 export const command: Command = {
   usage: 'operator snapshot inspect [options] <file>',
@@ -16,7 +16,7 @@ export const command: Command = {
     exactArgs(args, 1, 'the file');
     const path = resolve(context.cwd, args[0] ?? '');
     const { inspectArchiveFile } = await import('#storage');
-const found = await inspectArchiveFile(path, await snapshotKeyOf(context, flags));
+    const found = await inspectArchiveFile(path, await snapshotKeyOf(context, flags));
     if (flags.bool('json')) {
       context.ui.output(formatJson(found));
       return 0;

@@ -5,7 +5,7 @@ import { routes } from '@serai/api';
 import type { Command } from '../../../command.ts';
 import { exactArgs } from '../../../common-flags.ts';
 import { connect } from '../../../connection/api.ts';
-import {keyFileFlag, snapshotKeyOf} from '../../../snapshot/archive.ts';
+import { keyFileFlag, snapshotKeyOf } from '../../../snapshot-key.ts';
 
 export const command: Command = {
   usage: 'operator snapshot restore [options] <file>',
@@ -17,7 +17,7 @@ export const command: Command = {
     const path = resolve(context.cwd, args[0] ?? '');
     const key = await snapshotKeyOf(context, flags);
     const { inspectArchiveFile, openArchiveFile } = await import('#storage');
-await inspectArchiveFile(path, key);
+    await inspectArchiveFile(path, key);
     const { client } = connect(context, flags);
     await client.value(routes.operator.snapshotRestore, { body: await openArchiveFile(path, key) });
     context.ui.output('Snapshot Restored');

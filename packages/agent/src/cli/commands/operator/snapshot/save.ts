@@ -4,7 +4,7 @@ import { resolve } from 'node:path';
 import { type Command, UsageError } from '../../../command.ts';
 import { connect } from '../../../connection/api.ts';
 import { formatTime } from '../../../output/format.ts';
-import {keyFileFlag, snapshotKeyOf} from '../../../snapshot/archive.ts';
+import { keyFileFlag, snapshotKeyOf } from '../../../snapshot-key.ts';
 
 export const command: Command = {
   usage: 'operator snapshot save [options] [file]',
@@ -30,7 +30,7 @@ encrypt it.`,
     const { client } = connect(context, flags);
     const path = resolve(context.cwd, name);
     const { saveArchive } = await import('#storage');
-const found = await saveArchive(client, { path, stale: flags.bool('stale'), key });
+    const found = await saveArchive(client, { path, stale: flags.bool('stale'), key });
     context.ui.output(`State file written to ${name}`);
     context.ui.output(`  Size: ${found.size} bytes`);
     context.ui.output(`  Index: ${found.index}`);

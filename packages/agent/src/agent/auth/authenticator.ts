@@ -1,0 +1,225 @@
+// SPDX-License-Identifier: MPL-2.0
+// Identifies callers of this agent's HTTP API and authorizes the routes that it serves itself. A server uses its own
+// state. A client agent queries the servers and caches the result for a while, also during an outage.
+
+import { createHash } from 'node:crypto';
+import { ACL_Authorize, make, type ReplyOf, type Route, routes } from '@serai/api';
+import { AppError, type Clock } from '#base';
+import type { Client } from '#client';
+import type { Authenticator, Credentials, Identity } from '#http';
+import type { RpcCaller } from '#rpc';
+import type { AgentRequest, Caller, Server } from '#server';
+import { authorizeByNomad } from './nomad-authorization.ts';
+
+/** Maximum number of authorization responses that a client agent caches. The oldest are evicted first. */
+export const maxKeptAnswers = 1_000;
+/**
+ * Maximum age in milliseconds of an authorization response cached by a client agent, even if `acl.token_ttl` is longer.
+ * After that the servers are queried again, so deleted tokens and changed policies take effect within this time.
+ */
+export const maxAnswerAgeMs = 1_000;
+/**
+ * Timeout in milliseconds for a client agent's request to the servers to identify a caller. After it, the lookup fails.
+ */
+const askTimeoutMs = 5_000;
+
+/** Milliseconds between two questions whether the region has ACLs by now. */
+const learnMs = 30_000;
+
+const nobody: Identity = { accessorId: '' };
+
+function requestOf(credentials: Credentials, route: Route): AgentRequest {
+  const { token, remoteAddress, namespace } = credentials;
+  return { token, right: route.security.here ?? '', operation: route.name, namespace, remoteAddress };
+}
+
+/** Who needs no identity is not refused for a bad one. */
+function forgiven(error: unknown, route: Route): Identity {
+  if (route.security.callers === 'anyone') return nobody;
+  throw error;
+}
+
+/**
+ * Extends an authenticator to accept the migration token with which a Nomad client fetches an allocation's ephemeral
+ * disk. The token grants nothing else.
+ */
+export function withMovedDisks(
+  authenticator: Authenticator,
+  client: Pick<Client, 'movedDisk'> | undefined,
+): Authenticator {
+  if (!client) return authenticator;
+  return {
+    authenticate: (credentials, route) => {
+      const { token, object = '' } = credentials;
+      const isHeir = route.name === routes.fs.snapshot.name && client.movedDisk(object, token) !== undefined;
+      return isHeir ? nobody : authenticator.authenticate(credentials, route);
+    },
+  };
+}
+
+/** The authenticator of a server agent, which reads its own state. */
+export class ServerAuthenticator implements Authenticator {
+  readonly #server: Server;
+
+  constructor(server: Server) {
+    this.#server = server;
+  }
+
+  authenticate(credentials: Credentials, route: Route): Identity {
+    try {
+      return identityOf(this.#server.authorize(requestOf(credentials, route)));
+    } catch (error) {
+      return forgiven(error, route);
+    }
+  }
+}
+
+/** Callers stay the same object as long as their rights do. */
+const identities = new WeakMap<Caller, Identity>();
+
+function identityOf(caller: Caller): Identity {
+  let identity = identities.get(caller);
+  if (!identity) {
+    identity = asIdentity(caller);
+    identities.set(caller, identity);
+  }
+  return identity;
+}
+
+function asIdentity({ id, kind, name, acl, policies, roles, global }: Caller): Identity {
+  if (kind === 'anonymous') return nobody;
+  return {
+    accessorId: id,
+    name,
+    management: acl.management,
+    ...(policies === undefined ? {} : { policies }),
+    ...(roles === undefined ? {} : { roles }),
+    ...(global === undefined ? {} : { global }),
+  };
+}
+
+export interface ClientAuthenticatorOptions {
+  readonly region: string;
+  /** acl.enabled of this agent; the servers may know better */
+  readonly enabled: boolean;
+  /** milliseconds for which an answer is as good as new, up to `maxAnswerAgeMs` */
+  readonly ttlMs: number;
+}
+
+interface Kept {
+  readonly identity: Identity;
+  readonly untilMs: number;
+  /** of the token */
+  readonly expiresMs: number;
+}
+
+/** The authenticator of a client-only agent, which queries the servers and caches their responses. */
+export class ClientAuthenticator implements Authenticator {
+  readonly #options: ClientAuthenticatorOptions;
+  readonly #deps: { readonly rpc: RpcCaller; readonly clock: Clock };
+  readonly #kept = new Map<string, Kept>();
+  #enabled: boolean;
+
+  constructor(
+    options: ClientAuthenticatorOptions,
+    dependencies: { readonly rpc: RpcCaller; readonly clock: Clock },
+  ) {
+    this.#options = options;
+    this.#deps = dependencies;
+    this.#enabled = options.enabled;
+  }
+
+  /** Whether ACLs are enforced here, because of this agent's configuration or its servers'. */
+  get enabled(): boolean {
+    return this.#enabled;
+  }
+
+  /** Asks the servers whether the region has ACLs: then they count here, whatever the files of this agent say. */
+  async learn(signal: AbortSignal): Promise<void> {
+    const { rpc, clock } = this.#deps;
+    const args = make(ACL_Authorize.request, { Region: this.#options.region, AllowStale: true });
+    while (!this.#enabled) {
+      try {
+        this.#enabled = (await rpc.call(ACL_Authorize, args, { signal })).Enabled;
+      } catch (error) {
+        // Servers that don't know the question have no answer later either.
+        if (AppError.from(error).code === 'unsupported') return;
+      }
+      if (!this.#enabled) await clock.sleep(learnMs, signal);
+    }
+  }
+
+  async authenticate(credentials: Credentials, route: Route): Promise<Identity> {
+    if (!this.#enabled) return nobody;
+    const request = requestOf(credentials, route);
+    const key = createHash('sha256')
+      .update(JSON.stringify([request.token, request.right, request.namespace]))
+      .digest('base64');
+    const nowMs = this.#deps.clock.nowMs();
+    const kept = this.#kept.get(key);
+    if (kept && kept.expiresMs <= nowMs) this.#kept.delete(key);
+    else if (kept && kept.untilMs > nowMs && !credentials.fresh) return kept.identity;
+    try {
+      const reply = await this.#ask(request);
+      return this.#keep(key, reply, nowMs);
+    } catch (error) {
+      const { code } = AppError.from(error);
+      const unreachable = code === 'unavailable' || code === 'timeout';
+      if (!unreachable) this.#kept.delete(key);
+      if (unreachable && kept && kept.expiresMs > nowMs) return kept.identity;
+      // What needs nothing of this agent is decided by the servers when they are there.
+      if (unreachable && request.right === '') return nobody;
+      return forgiven(error, route);
+    }
+  }
+
+  async #ask(request: AgentRequest): Promise<ReplyOf<typeof ACL_Authorize>> {
+    const { region } = this.#options;
+    try {
+      return await this.#askServers(request);
+    } catch (error) {
+      if (AppError.from(error).code !== 'unsupported') throw error;
+      return await authorizeByNomad(request, { region, rpc: this.#deps.rpc });
+    }
+  }
+
+  #askServers(request: AgentRequest): Promise<ReplyOf<typeof ACL_Authorize>> {
+    const args = make(ACL_Authorize.request, {
+      Region: this.#options.region,
+      Namespace: request.namespace,
+      AllowStale: true,
+      AuthToken: request.token,
+      Right: request.right,
+      Operation: request.operation,
+    });
+    return this.#deps.rpc.call(ACL_Authorize, args, { timeoutMs: askTimeoutMs });
+  }
+
+  #keep(key: string, reply: ReplyOf<typeof ACL_Authorize>, nowMs: number): Identity {
+    const { AccessorID: accessorId, Name: name, Management: management, Global: global } = reply;
+    const identity: Identity =
+      accessorId === ''
+        ? nobody
+        : {
+            accessorId,
+            name,
+            management,
+            global,
+            policies: reply.Policies ?? [],
+            roles: reply.Roles ?? [],
+          };
+    const expiresMs =
+      reply.ExpirationTime === null ? Number.POSITIVE_INFINITY : Date.parse(reply.ExpirationTime);
+    this.#kept.delete(key);
+    this.#kept.set(key, {
+      identity,
+      untilMs: nowMs + Math.min(this.#options.ttlMs, maxAnswerAgeMs),
+      expiresMs,
+    });
+    if (this.#kept.size > maxKeptAnswers) {
+      const oldest = this.#kept.keys().next().value;
+      if (oldest !== undefined) this.#kept.delete(oldest);
+    }
+    return identity;
+  }
+}

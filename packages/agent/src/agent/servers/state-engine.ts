@@ -1,0 +1,148 @@
+// SPDX-License-Identifier: MPL-2.0
+// Chooses the region's storage engine from the configuration and the contents of the data directory.
+
+import { existsSync, readFileSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import { AppError, type Clock, type Logger, type Metrics, type Random } from '#base';
+import { type CompiledConfig, splitHostPort } from '#config';
+import {
+  type CarryPeers,
+  type EngineOptions,
+  embeddedDirectory,
+  managedDirectory,
+  type OpenedEngine,
+  openEngine,
+} from '#engine';
+import { hasLostState } from '#membership';
+import { readStatePeer, type TlsStore } from '#pki';
+
+/** From this many servers on etcd holds the state where nothing else is said. */
+const etcdFrom = 2;
+
+/**
+ * Chooses the storage engine from the configuration. If none is configured, the existing one is kept. @throws AppError
+ * `invalid` for contradictory settings
+ */
+export function engineOptions(config: CompiledConfig, dataDir: string): EngineOptions {
+  const { state, bootstrapExpect } = config.server;
+  const isExternal = state.endpoints.length > 0;
+  const { startJoin, retryJoin } = config.join.server;
+  const several =
+    bootstrapExpect >= etcdFrom || (bootstrapExpect === 0 && startJoin.length + retryJoin.length > 0);
+  const directory = join(dataDir, 'server');
+  const liesInEtcd = existsSync(join(directory, managedDirectory)) || hasLostState(directory);
+  const engine =
+    state.engine === '' ? (isExternal || several || liesInEtcd ? 'etcd' : 'embedded') : state.engine;
+  if (engine === 'embedded') {
+    if (isExternal || several) {
+      throw new AppError(
+        'invalid',
+        `server.state.engine = "embedded" is for one server${isExternal ? ', and has no endpoints' : ''}: several servers share their state in etcd`,
+      );
+    }
+    return { kind: 'embedded' };
+  }
+  return isExternal ? externalOptions(config) : managedOptions(config);
+}
+
+export function managedOptions(config: CompiledConfig): Extract<EngineOptions, { kind: 'managed' }> {
+  const { advertised, bind, dev } = config;
+  const { state } = config.server;
+  const peer = splitHostPort(state.peerAddress === '' ? advertised.rpc : state.peerAddress);
+  if (!peer) {
+    throw new AppError(
+      'invalid',
+      `server.state.peer_address: "${state.peerAddress}" is no address: write host or host:port`,
+    );
+  }
+  const port = state.peerAddress === '' ? state.peerPort : (peer.port ?? state.peerPort);
+  return {
+    kind: 'managed',
+    binary: state.etcdBinary,
+    quotaBytes: state.quotaBytes,
+    peerUrl: `https://${urlHost(peer.host)}:${port}`,
+    listenUrl: `https://${urlHost(bind.rpc)}:${state.peerPort}`,
+    first: { kind: 'alone' },
+    outlivesAgent: !dev,
+  };
+}
+
+const urlHost = (host: string): string => (host.includes(':') ? `[${host}]` : host);
+
+export function externalOptions(config: CompiledConfig): EngineOptions {
+  const { region } = config;
+  const { state } = config.server;
+  for (const endpoint of state.endpoints) checkEndpoint(endpoint);
+  const { caFile, certFile, keyFile } = state;
+  if ((certFile === '') !== (keyFile === '')) {
+    throw new AppError('invalid', 'server.state: cert_file and key_file belong together');
+  }
+  const read = (path: string): Buffer => readFileSync(resolve(path));
+  return {
+    kind: 'external',
+    endpoints: state.endpoints,
+    prefix: state.prefix === '' ? `serai/${region}/` : `${state.prefix.replace(/\/+$/, '')}/`,
+    limits: { operations: state.maxTxnOps, bytes: state.maxRequestSizeBytes },
+    // Read for each connection: renewed files are taken without a restart.
+    tls: () => ({
+      ...(caFile === '' ? {} : { ca: read(caFile) }),
+      ...(certFile === '' ? {} : { cert: read(certFile), key: read(keyFile) }),
+    }),
+    serverName: state.serverName,
+  };
+}
+
+/** All state, its secrets sealed but its jobs not, goes over this connection. */
+function checkEndpoint(endpoint: string): void {
+  const url = URL.canParse(endpoint) ? new URL(endpoint) : undefined;
+  if (url?.protocol === 'https:') return;
+  const isLocal = url?.protocol === 'http:' && ['127.0.0.1', '[::1]', 'localhost'].includes(url.hostname);
+  if (isLocal) return;
+  throw new AppError(
+    'invalid',
+    `server.state.endpoints: "${endpoint}" must be https://host:port; without TLS only an etcd on this machine is taken`,
+  );
+}
+
+export interface StateEngineDependencies {
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly log: Logger;
+  readonly metrics: Metrics;
+  readonly tls: TlsStore;
+  /** certificates are the region's own CA's: `<directory>/pki` */
+  readonly ownCa: boolean;
+  readonly carryPeers: CarryPeers;
+}
+
+/** Creates the storage engine, and starts its managed etcd if it has one. The server opens and closes the engine. */
+export async function startStateEngine(
+  options: EngineOptions,
+  place: { readonly region: string; readonly serverId: string; readonly directory: string },
+  dependencies: StateEngineDependencies,
+): Promise<OpenedEngine> {
+  refuseOtherState(options, place.directory);
+  const { tls, clock, ownCa } = dependencies;
+  const forPeers = () => (ownCa ? readStatePeer(join(place.directory, 'pki'), clock.nowMs()) : undefined);
+  const opened = await openEngine(options, place, {
+    ...dependencies,
+    certificate: () => forPeers() ?? tls.current?.material,
+  });
+  const { managed } = opened;
+  if (managed) tls.onReplace(() => managed.certificateChanged());
+  return opened;
+}
+
+/** A server must not start empty because a line of its configuration changed. */
+function refuseOtherState(options: EngineOptions, directory: string): void {
+  const has = (name: string): boolean => existsSync(join(directory, name));
+  if (
+    options.kind === 'embedded' ? !has(managedDirectory) || has(embeddedDirectory) : !has(embeddedDirectory)
+  )
+    return;
+  const [there, asked] = options.kind === 'embedded' ? ['etcd', 'embedded'] : ['embedded', 'etcd'];
+  throw new AppError(
+    'invalid',
+    `the state of this server is in the ${there} engine ("${directory}"), and the configuration asks for ${asked}: move it with "serai server migrate-state -to=${asked}", or set server.state.engine = "${there}"`,
+  );
+}

@@ -1,0 +1,123 @@
+// SPDX-License-Identifier: MPL-2.0
+// The file in which a running agent publishes its configuration. Local commands read it: they may have no token, and
+// the configuration file may name other ports than the agent listens on.
+
+import { createHash } from 'node:crypto';
+import { readFileSync } from 'node:fs';
+import { rm } from 'node:fs/promises';
+import { type AppError, readBuild, Secret, writeFileAtomic } from '#base';
+import type { AgentFlags, CompiledConfig } from '#config';
+import { type Layout, layoutOf } from './layout.ts';
+import { type KnownProcess, runningProcess } from './process/pid-file.ts';
+import { processIdentity } from './process/process-identity.ts';
+
+/** The arguments of `serai agent`, with which another process can load the same configuration. */
+export interface ConfigOrigin {
+  /** Absolute paths of `-config`. */
+  readonly paths: readonly string[];
+  /** The other flags, except those that hold secrets. */
+  readonly flags: AgentFlags;
+  /** Keys that flags set, so that no file changes them. */
+  readonly flagKeys: readonly string[];
+}
+
+export interface AgentStatus {
+  readonly origin?: ConfigOrigin | undefined;
+  readonly process: KnownProcess;
+  readonly version: string;
+  /** Secrets are replaced by their digests. */
+  readonly config: CompiledConfig;
+  /** Number of reloads since the start, including failed ones. */
+  readonly reloads: number;
+  /** Why the last reload failed; empty if it succeeded. */
+  readonly reloadError: string;
+}
+
+export class StatusFile {
+  readonly #path: string;
+  readonly #origin: ConfigOrigin | undefined;
+  readonly #onError: (error: unknown) => void;
+  /** Read once, because an upgrade replaces the file while the agent runs. */
+  readonly #version = readBuild().version;
+  #reloads = 0;
+
+  /** A failed write is only reported: a full disk must not keep the agent from running. */
+  constructor(dataDir: string, origin: ConfigOrigin | undefined, onError: (error: unknown) => void) {
+    this.#origin = origin;
+    this.#path = layoutOf(dataDir).statusFile;
+    this.#onError = onError;
+  }
+
+  async started(config: CompiledConfig): Promise<void> {
+    if (this.#reloads === 0) await this.#write(config, '');
+  }
+
+  async reloaded(config: CompiledConfig, error: AppError | undefined): Promise<void> {
+    this.#reloads += 1;
+    await this.#write(config, error?.message ?? '');
+  }
+
+  async remove(): Promise<void> {
+    await rm(this.#path, { force: true }).catch(this.#onError);
+  }
+
+  async #write(config: CompiledConfig, reloadError: string): Promise<void> {
+    const status: AgentStatus = {
+      process: { pid: process.pid, identity: processIdentity(process.pid) ?? '' },
+      version: this.#version,
+      origin: this.#origin,
+      config,
+      reloads: this.#reloads,
+      reloadError,
+    };
+    try {
+      await writeFileAtomic(this.#path, encode(status), { durable: false });
+    } catch (error) {
+      this.#onError(error);
+      await this.remove();
+    }
+  }
+}
+
+/** Undefined if no agent of this version runs in the directory, or if it is still starting. */
+export function readStatus({ statusFile }: Layout): AgentStatus | undefined {
+  try {
+    const status = decode(readFileSync(statusFile, 'utf8')) as AgentStatus;
+    const { pid, identity } = status.process;
+    return status.version === readBuild().version && processIdentity(pid) === identity ? status : undefined;
+  } catch {
+    // Missing, or left incomplete by a crash.
+    return undefined;
+  }
+}
+
+/** The agent that runs in the directory. One started by `serai agent` has no pid file. */
+export async function agentProcess(layout: Layout): Promise<KnownProcess | undefined> {
+  return (await runningProcess(layout.pidFile)) ?? readStatus(layout)?.process;
+}
+
+/** The configuration in the form that `readStatus` returns, so that the two can be compared. */
+export function withDigests(config: CompiledConfig): CompiledConfig {
+  return decode(encode(config)) as CompiledConfig;
+}
+
+function encode(value: unknown): string {
+  return JSON.stringify(value, function (this: Record<string, unknown>, key, converted: unknown) {
+    const original = this[key];
+    // Services from Consul's files carry their tokens as plain strings.
+    if (key === 'offers') return undefined;
+    if (!(original instanceof Secret)) return converted;
+    return { secretDigest: createHash('sha256').update(original.reveal()).digest('hex') };
+  });
+}
+
+function decode(text: string): unknown {
+  return JSON.parse(text, (_key, value: { secretDigest?: unknown } | null) =>
+    typeof value?.secretDigest === 'string' ? new Secret(value.secretDigest) : value,
+  );
+}
+
+/** Whether the agent was started with the data directory's serai.hcl and no other file. */
+export function runsOwnFile({ files }: CompiledConfig, { configFile }: Layout): boolean {
+  return files.length === 1 && files[0] === configFile;
+}

@@ -1,0 +1,150 @@
+// SPDX-License-Identifier: MPL-2.0
+
+import assert from 'node:assert/strict';
+import { mkdtemp, rm, stat } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { type TestContext, test } from 'node:test';
+import { Secret, writeFileAtomic } from '#base';
+import { type AgentPlace, clientFileText, makeDataDirectory, serverFileText } from './config-file.ts';
+import { dataDirectory, type Layout, layoutOf, ownDataDirectory } from './layout.ts';
+import { agentEnvironment, readAgent, warningText } from './local-agent.ts';
+import { systemdUnit } from './systemd-unit.ts';
+
+async function layout(t: TestContext): Promise<Layout> {
+  const directory = await mkdtemp(join(tmpdir(), 'serai-up-'));
+  t.after(() => rm(directory, { recursive: true, force: true, maxRetries: 10 }));
+  return layoutOf(join(directory, 'data'));
+}
+
+const place: AgentPlace = {
+  region: 'eu',
+  datacenter: 'dc2',
+  name: 'one',
+  nodePool: 'gpu',
+  bind: '127.0.0.9',
+  advertise: '127.0.0.9',
+  ports: { http: 14646, rpc: 14647, serf: 14648 },
+  rawExec: true,
+};
+const gossipKey = new Secret(Buffer.alloc(32, 7).toString('base64'));
+
+test('the file of "up" is a configuration in which everything is on', async (t) => {
+  const at = await layout(t);
+  await makeDataDirectory(at);
+  const text = serverFileText({ ...place, client: true, gossipKey, uiAddress: '127.0.0.1:14649' }, at);
+  await writeFileAtomic(at.configFile, text);
+  const agent = readAgent(at, {});
+  const { config } = agent;
+  assert.deepEqual(agent.warnings, []);
+  assert.equal(agent.address, 'https://127.0.0.9:14646');
+  assert.equal(agent.serverName, 'server.eu.nomad');
+  assert.equal(agent.role, 'server');
+  assert.ok(agent.ownCa);
+  assert.equal(agent.files?.clientKey, join(at.dataDir, 'server', 'pki', 'key.pem'));
+  assert.deepEqual([config.name, config.region, config.datacenter], ['one', 'eu', 'dc2']);
+  assert.deepEqual(
+    [config.server.enabled, config.client.enabled, config.client.nodePool],
+    [true, true, 'gpu'],
+  );
+  assert.ok(
+    config.tls.http && config.tls.rpc && config.tls.verifyHttpsClient && config.tls.verifyServerHostname,
+  );
+  assert.equal(config.tls.tlsMinVersion, 'tls13');
+  assert.equal(config.ui.address, '127.0.0.1:14649');
+  assert.equal(config.dataDir, at.dataDir);
+  assert.equal(config.logFile, at.logFile);
+  assert.ok(config.logRotateBytes > 0 && config.logRotateMaxFiles > 0);
+  assert.equal(config.advertised.rpc, '127.0.0.9:14647');
+  assert.equal((await stat(at.configFile)).mode & 0o777, 0o600, 'the gossip key is in it');
+  assert.equal((await stat(at.dataDir)).mode & 0o777, 0o711);
+});
+
+test('the file of "join" names the server and the token’s file', async (t) => {
+  const at = await layout(t);
+  await makeDataDirectory(at);
+  await writeFileAtomic(at.configFile, clientFileText({ ...place, server: '10.0.0.1:4647' }, at));
+  const { config, role, serverName, files } = readAgent(at, {});
+  assert.equal(role, 'client');
+  assert.equal(serverName, 'client.eu.nomad');
+  assert.deepEqual(config.client.servers, ['10.0.0.1:4647']);
+  assert.equal(config.server.enabled, false);
+  assert.equal(config.tls.joinTokenFile, at.tokenFile);
+  assert.equal(files?.caCert, join(at.dataDir, 'client', 'pki', 'ca.pem'));
+});
+
+test('without a client there is none, and text that HCL would read is not read', async (t) => {
+  const at = layoutOf((await layout(t)).dataDir.replace(/data$/, '$' + '{odd} "%{dir}'));
+  await makeDataDirectory(at);
+  const bare = { ...place, name: '', nodePool: '', bind: '0.0.0.0', advertise: '10.1.2.3' };
+  await writeFileAtomic(
+    at.configFile,
+    serverFileText({ ...bare, client: false, gossipKey, uiAddress: '' }, at),
+  );
+  const { config, address } = readAgent(at, {});
+  assert.equal(config.client.enabled, false);
+  assert.equal(config.dataDir, at.dataDir);
+  assert.equal(address, 'https://127.0.0.1:14646', 'this machine asks itself on loopback');
+  assert.equal(config.advertised.rpc, '10.1.2.3:14647');
+});
+
+test('who changed the file is told about what is not secure any more', async (t) => {
+  const at = await layout(t);
+  await makeDataDirectory(at);
+  const text = serverFileText({ ...place, client: true, gossipKey, uiAddress: '' }, at);
+  await writeFileAtomic(at.configFile, text.replace(/auto = true/, 'auto = false'));
+  const { address, files, ownCa } = readAgent(at, {});
+  assert.deepEqual([address, files, ownCa], ['http://127.0.0.9:14646', undefined, false]);
+});
+
+test('the data directory is the machine’s for root, the user’s for others', () => {
+  const of = { cwd: '/w', env: { HOME: '/home/ann' }, isRoot: false };
+  assert.equal(dataDirectory('', of), '/home/ann/.local/share/serai');
+  assert.equal(dataDirectory('', { ...of, env: { XDG_DATA_HOME: '/d' } }), '/d/serai');
+  assert.equal(dataDirectory('', { ...of, isRoot: true }), '/var/lib/serai');
+  assert.equal(dataDirectory('x', of), '/w/x');
+  assert.throws(() => dataDirectory('', { ...of, env: {} }), /give -data-dir/);
+  assert.throws(() => dataDirectory('x'.repeat(300), of), /longer than/);
+});
+
+test('up and down mean the agent that commands go to, where one of them made it', async (t) => {
+  const { dataDir, configFile } = await layout(t);
+  const of = { cwd: '/w', env: {}, isRoot: true };
+  assert.equal(ownDataDirectory('', of, dataDir), '/var/lib/serai', 'it is gone, or was started otherwise');
+  await makeDataDirectory(layoutOf(dataDir));
+  await writeFileAtomic(configFile, '');
+  assert.equal(ownDataDirectory('', of, dataDir), dataDir);
+  assert.equal(ownDataDirectory('x', of, dataDir), '/w/x');
+  assert.equal(ownDataDirectory('', of, ''), '/var/lib/serai');
+});
+
+test('the unit runs the agent of this directory and leaves its tasks alone', () => {
+  const unit = systemdUnit(layoutOf('/var/lib/serai'), '/opt/serai/serai');
+  assert.match(unit, /^ExecStart=\/opt\/serai\/serai up -foreground -data-dir=\/var\/lib\/serai$/m);
+  assert.match(unit, /^KillMode=process$/m);
+  const odd = systemdUnit(layoutOf('/data/50% of "$HOME"'), '/opt/serai');
+  assert.match(odd, /^ExecStart=\/opt\/serai up -foreground "-data-dir=\/data\/50%% of \\"\$\$HOME\\""$/m);
+});
+
+test('the agent does not inherit what commands are told, a token among it', () => {
+  const env = { PATH: '/bin', NOMAD_TOKEN: 's3cret', NOMAD_ADDR: 'x', SERAI_CONTEXT: 'c', LANG: 'C' };
+  assert.deepEqual(agentEnvironment(env), { PATH: '/bin', LANG: 'C' });
+});
+
+test('a warning says what it is about once', () => {
+  const detail = 'Bootstrap mode enabled!';
+  assert.equal(warningText({ summary: 'Configuration', detail }), detail);
+  assert.equal(
+    warningText({ summary: 'Unusual option', detail: 'Remove it.' }),
+    'Unusual option; Remove it.',
+  );
+});
+
+test('the catalog of "up" keeps the token of its DNS over a restart', async (t) => {
+  const at = await layout(t);
+  const text = serverFileText(
+    { ...place, catalog: true, client: true, gossipKey, uiAddress: '127.0.0.1:14649' },
+    at,
+  );
+  assert.match(text, /catalog \{[^}]*acl \{[^}]*enable_token_persistence = true/);
+});

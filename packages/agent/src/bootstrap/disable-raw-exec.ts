@@ -1,0 +1,75 @@
+// SPDX-License-Identifier: MPL-2.0
+// `serai up -raw-exec=false` on an existing cluster: edits serai.hcl and reloads the running agent.
+
+import { chown, readFile, stat } from 'node:fs/promises';
+import { AppError, writeFileAtomic } from '#base';
+import type { CompiledConfig } from '#config';
+import { type AgentStatus, readStatus, runsOwnFile } from './agent-status.ts';
+import type { BootstrapDependencies } from './dependencies.ts';
+import type { Layout } from './layout.ts';
+import { readAgent } from './local-agent.ts';
+import { runningProcess } from './process/pid-file.ts';
+
+/** Maximum wait for the agent to finish a reload, in milliseconds. */
+const reloadTimeoutMs = 30_000;
+const pollMs = 100;
+
+const enabledSetting = /^(plugin\s+"raw_exec"\s*\{\s*config\s*\{[^{}]*?^\s*enabled\s*=\s*)true\b/gm;
+
+/** Whether a client with this configuration starts raw_exec tasks. */
+export function runsRawExec({ client, plugin }: CompiledConfig): boolean {
+  const listed = (list: string): string[] =>
+    (client.options[`driver.${list}`] ?? '').split(',').flatMap((name) => name.trim() || []);
+  const allowed = listed('allowlist');
+  const isDenied =
+    listed('denylist').includes('raw_exec') || (allowed.length > 0 && !allowed.includes('raw_exec'));
+  return client.enabled && !isDenied && String(plugin['raw_exec']?.config['enabled']) === 'true';
+}
+
+/** @throws AppError unless raw_exec is off afterwards, in the file and in the running agent. */
+export async function turnRawExecOff(context: BootstrapDependencies, layout: Layout): Promise<void> {
+  const status = readStatus(layout);
+  if (status && !runsOwnFile(status.config, layout)) {
+    if (!runsRawExec(status.config)) return;
+    throw stillOn(`the agent uses ${status.config.files.join(', ')}: disable it there and send SIGHUP`);
+  }
+  await editFile(context, layout);
+  if (status && runsRawExec(status.config)) await reload(context, layout, status);
+  if (!status && (await runningProcess(layout.pidFile)))
+    throw stillOn('the agent is still starting or is another version: run "serai down" and "serai up"');
+}
+
+async function editFile({ env, ui }: BootstrapDependencies, layout: Layout): Promise<void> {
+  const { configFile } = layout;
+  const isOn = (): boolean => runsRawExec(readAgent(layout, env).config);
+  if (!isOn()) return;
+  const { uid, gid, mode } = await stat(configFile);
+  const text = await readFile(configFile, 'utf8');
+  await writeFileAtomic(configFile, text.replace(enabledSetting, '$1false'), {
+    mode: mode & 0o777,
+    verify: (temporary) => chown(temporary, uid, gid),
+  });
+  if (isOn()) throw stillOn(`set enabled = false in the raw_exec block of ${configFile} and send SIGHUP`);
+  ui.output(`==> Disabled raw_exec in ${configFile}; its running tasks continue until they stop`);
+}
+
+async function reload(
+  { clock, signal }: BootstrapDependencies,
+  layout: Layout,
+  before: AgentStatus,
+): Promise<void> {
+  process.kill(before.process.pid, 'SIGHUP');
+  const deadlineMs = clock.monotonicMs() + reloadTimeoutMs;
+  while (clock.monotonicMs() < deadlineMs) {
+    await clock.sleep(pollMs, signal);
+    const status = readStatus(layout);
+    if (status && !runsRawExec(status.config)) return;
+    if (status && status.reloads > before.reloads && status.reloadError !== '')
+      throw stillOn(`the agent rejected the configuration: ${status.reloadError}`);
+  }
+  throw stillOn(`the agent did not confirm the reload; see ${layout.logFile}`);
+}
+
+function stillOn(reason: string): AppError {
+  return new AppError('conflict', `raw_exec is still on: ${reason}`);
+}

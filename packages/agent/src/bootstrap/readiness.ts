@@ -1,0 +1,61 @@
+// SPDX-License-Identifier: MPL-2.0
+// When an agent works: its API answers, there is a leader, and its own node, if it has one, is ready. Asked without a
+// token, because a machine that joins has none.
+
+import { existsSync, readFileSync } from 'node:fs';
+import { hostname } from 'node:os';
+import { join } from 'node:path';
+import { ApiClient, ApiError, routes } from '@serai/api';
+import { AppError } from '#base';
+import type { ConnectToAgent } from './agent-access.ts';
+import type { KnownAgent } from './local-agent.ts';
+
+export interface Readiness {
+  /** '' : the agent is no client */
+  readonly nodeId: string;
+  readonly nodeName: string;
+  /** The servers enforce ACLs although this client's configuration does not enable them. */
+  readonly inheritsAcl?: boolean;
+}
+
+/** @throws AppError that says what is missing */
+export async function askReadiness(agent: KnownAgent, connect: ConnectToAgent): Promise<Readiness> {
+  if (agent.ownCa && agent.files && !existsSync(agent.files.caCert))
+    throw notYet('it has no certificate yet');
+  // Each time anew: the files change while the agent starts.
+  const transport = connect(agent);
+  try {
+    const client = new ApiClient({}, { transport: transport.send });
+    if ((await client.value(routes.status.leader, {})) === '') throw notYet('there is no leader yet');
+    const { config } = agent;
+    const modes = await client.value(routes.agent.health, {});
+    if (config.client.enabled && !modes.client?.ok) throw notYet('the node is not ready');
+    return {
+      nodeId: config.client.enabled ? nodeIdOf(agent) : '',
+      nodeName: config.name || hostname(),
+      inheritsAcl: !config.server.enabled && !config.acl.enabled && (await serversHaveAcls(client)),
+    };
+  } finally {
+    transport.close();
+  }
+}
+
+/** Without a token, listing tokens is denied if the servers have ACLs, and is a bad request if they don't. */
+async function serversHaveAcls(client: ApiClient): Promise<boolean> {
+  try {
+    await client.value(routes.aclTokens.list, {});
+    return true;
+  } catch (error) {
+    return error instanceof ApiError && error.status === 403;
+  }
+}
+
+/** As the client wrote it down. */
+function nodeIdOf({ config }: KnownAgent): string {
+  const path = join(config.client.stateDir || join(config.dataDir, 'client'), 'client-id');
+  return existsSync(path) ? readFileSync(path, 'utf8').trim() : '';
+}
+
+function notYet(reason: string): AppError {
+  return new AppError('unavailable', reason);
+}

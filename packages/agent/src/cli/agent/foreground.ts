@@ -1,0 +1,39 @@
+// SPDX-License-Identifier: MPL-2.0
+// The agent of a data directory in this process, as under systemd.
+
+import { AppError } from '#base';
+import type { Layout } from '#bootstrap';
+import {
+  type KnownAgent,
+  type KnownProcess,
+  processIdentity,
+  readAgent,
+  removePidFile,
+  writePidFile,
+} from '#bootstrap';
+import type { CommandContext } from '../command.ts';
+import { runAgent } from './run-agent.ts';
+import { saveAgentContext } from './save-context.ts';
+
+export async function runInForeground(
+  context: CommandContext,
+  layout: Layout,
+  { agent, onStarted }: { readonly agent: KnownAgent; readonly onStarted?: () => Promise<void> },
+): Promise<number> {
+  const own: KnownProcess = { pid: process.pid, identity: processIdentity(process.pid) ?? '' };
+  await writePidFile(layout.pidFile, own);
+  try {
+    return await runAgent(context, agent.config, {
+      readAgain: () => readAgent(layout, context.env),
+      onStarted: async () => {
+        await onStarted?.();
+        // Without it the agent still works.
+        await saveAgentContext(context, layout, agent).catch((error: unknown) =>
+          context.ui.warn(`==> No context was saved for later commands: ${AppError.from(error).message}`),
+        );
+      },
+    });
+  } finally {
+    await removePidFile(layout.pidFile, own);
+  }
+}

@@ -1,0 +1,213 @@
+// SPDX-License-Identifier: MPL-2.0
+// An agent in this process, from its start to its end.
+
+import { cpus } from 'node:os';
+import type { Agent, ConfigSource, LoadedConfig, StartReason } from '#agent';
+import { formatText, LogHub, nullMetrics, readBuild, systemClock, systemRandom } from '#base';
+import { type ConfigOrigin, StatusFile, withoutBootstrapWarning } from '#bootstrap';
+import type { CompiledConfig } from '#config';
+import type { CommandContext } from '../command.ts';
+import type { FlagSpecs } from '../flags.ts';
+import { nomadVersion } from '../version.ts';
+import { onReloadSignal } from './reload-signal.ts';
+
+export const downgradeFlag: FlagSpecs = {
+  'allow-security-downgrade': {
+    kind: 'list',
+    hint: 'keys',
+    help: 'Protections that may be off although the stored data had them, separated by commas: acl.enabled,tls.http.',
+  },
+};
+
+/** Why an agent ends: `alone` when it has tried to join others often enough, or because it has to start again. */
+type AgentEnd = 'interrupted' | 'tasks' | 'alone' | 'left' | StartReason;
+
+export interface AgentRun {
+  /** the configuration as it is now */
+  readonly readAgain: () => LoadedConfig;
+  readonly origin?: ConfigOrigin;
+  /** called when the API answers */
+  readonly onStarted?: () => Promise<void>;
+  /** PUT /v1/agent/leave ends it */
+  readonly endsByApi?: true;
+}
+
+/** Until it is interrupted. */
+export async function runAgent(
+  context: CommandContext,
+  config: CompiledConfig,
+  run: AgentRun,
+): Promise<number> {
+  const end = await oneAgent(context, config, run);
+  if (end !== 'move' && end !== 'removed') return end === 'alone' ? 1 : 0;
+  if (end === 'move') {
+    context.ui.output('==> Another server joins: the state moves to etcd, and the agent starts again');
+    await moveToEtcd(context, config);
+  } else context.ui.output('==> The other servers have removed this one: it starts again, and joins them');
+  const { onStarted: _, ...again } = run;
+  return await runAgent(context, run.readAgain().config, again);
+}
+
+async function moveToEtcd({ ui }: CommandContext, config: CompiledConfig): Promise<void> {
+  const { managedOptions } = await import('#agent');
+  const { migrateState } = await import('#storage');
+  const hub = new LogHub(systemClock, 'info');
+  hub.addSink((entry) => void ui.write(formatText(entry)).catch(() => {}));
+  const log = hub.logger('state');
+  try {
+    const { rows, kept } = await migrateState(
+      { dataDir: config.dataDir, region: config.region, to: 'etcd', etcd: managedOptions(config) },
+      { clock: systemClock, random: systemRandom, log, metrics: nullMetrics },
+    );
+    log.info('state moved to etcd', { rows, old_state: kept });
+  } catch (error) {
+    // The old state is as it was: the region goes on with one server.
+    log.error('state not moved to etcd: no server can join', { error });
+  }
+}
+
+/** What the agent's options need beside the configuration. */
+export const thisProgram = {
+  version: { serai: readBuild().version, nomad: nomadVersion },
+  random: systemRandom,
+  cpus: cpus().length,
+};
+
+/** An agent that has not started by then waits for something, and its log says what. Milliseconds. */
+const heldMs = 5_000;
+
+async function oneAgent(context: CommandContext, config: CompiledConfig, run: AgentRun): Promise<AgentEnd> {
+  const { Agent, agentOptions, checkStart } = await import('#agent');
+  const { giveMemoryBackAtRest } = await import('#runtime');
+  const options = agentOptions(config, thisProgram);
+  const { errors, warnings } = await checkStart(options, systemClock);
+  for (const warning of warnings) context.ui.warn(`==> WARNING: ${warning}`);
+  if (errors.length > 0) throw new Error(`Error starting agent: ${errors.join('\n\n')}`);
+  const files =
+    config.files.length > 0
+      ? `==> Loaded configuration from ${config.files.join(', ')}`
+      : '==> No configuration files loaded';
+  context.ui.output(`${files}\n==> Starting Serai agent...`);
+  // Lines wait until the summary is out, so that it stays readable.
+  let held: string[] | undefined = [];
+  const write = (line: string): void => {
+    if (held) held.push(line);
+    else void context.ui.write(line).catch(() => {});
+  };
+  // Each small buffer that is kept holds the block that it was cut from; Node's own are eight times as large.
+  Buffer.poolSize = 8 * 1024;
+  const left = Promise.withResolvers<AgentEnd>();
+  const leave = run.endsByApi ? (): void => left.resolve('left') : undefined;
+  const status = new StatusFile(options.dataDir, run.origin, (error) =>
+    agent.log.warn('running configuration not saved: "serai up" cannot report it', { error }),
+  );
+  const source: ConfigSource = {
+    initial: config,
+    read: () => {
+      const loaded = run.readAgain();
+      return { ...loaded, warnings: withoutBootstrapWarning(loaded.warnings) };
+    },
+    toOptions: (each) => agentOptions(each, thisProgram),
+    onReload: (running, error) => status.reloaded(running, error),
+  };
+  const agent: Agent = new Agent(options, write, source, leave);
+  const release = (): void => {
+    if (held) void context.ui.write(held.join('')).catch(() => {});
+    held = undefined;
+  };
+  const late = systemClock.after(heldMs, release, { unref: true });
+  try {
+    await agent.start({ signal: context.signal, onWait: release });
+  } catch (error) {
+    for (const line of held ?? []) await context.ui.writeError(line);
+    throw new Error(`Error starting agent: ${error instanceof Error ? error.message : String(error)}`);
+  } finally {
+    late.cancel();
+  }
+  await status.started(config);
+  context.ui.output(summary(config, agent.nodeId));
+  await context.ui.write((held ?? []).join(''));
+  held = undefined;
+  const process = watchProcess(agent);
+  const resting = giveMemoryBackAtRest({ clock: systemClock });
+  await run.onStarted?.();
+  const end = await Promise.race([
+    untilInterrupted(context.signal).then((): AgentEnd => 'interrupted'),
+    process.endTasks.then((): AgentEnd => 'tasks'),
+    agent.givenUp.catch((): AgentEnd => 'alone'),
+    agent.mustStartAgain,
+    left.promise,
+  ]);
+  if (end === 'alone') context.ui.error('==> No server to join was found: the agent ends');
+  else if (end === 'interrupted' || end === 'tasks') context.ui.output('==> Caught signal, shutting down...');
+  else if (end === 'left') context.ui.output('==> Told to leave, shutting down...');
+  await status.remove();
+  await agent.stop({ tasks: end === 'tasks', leaves: end === 'left', signal: process.lastSignal() });
+  resting.cancel();
+  process.forget();
+  return end;
+}
+
+interface WatchedProcess {
+  readonly endTasks: Promise<true>;
+  /** SIGINT or SIGTERM, whichever came */
+  readonly lastSignal: () => NodeJS.Signals | undefined;
+  readonly forget: () => void;
+}
+
+/** SIGHUP reads the configuration again, SIGUSR2 asks for the end of agent and tasks. A bug ends the process with a line in the log; tasks outlive it. */
+function watchProcess(agent: Agent): WatchedProcess {
+  // The agent has logged why when it goes on with the old configuration.
+  const reload = (): void => void agent.reload().catch(() => {});
+  const onBug = (error: unknown): void => {
+    const { message, stack } = error instanceof Error ? error : new Error(String(error));
+    agent.log.error('internal error: the agent ends, its tasks go on', { error: message, stack });
+    process.exit(1);
+  };
+  const { promise: endTasks, resolve } = Promise.withResolvers<true>();
+  const end = (): void => resolve(true);
+  let last: NodeJS.Signals | undefined;
+  const remember = (signal: NodeJS.Signals): void => {
+    last = signal;
+  };
+  process.prependOnceListener('SIGINT', remember);
+  process.prependOnceListener('SIGTERM', remember);
+  const stopReloading = onReloadSignal(reload);
+  process.on('SIGUSR2', end);
+  process.on('uncaughtException', onBug);
+  return {
+    endTasks,
+    lastSignal: () => last,
+    forget: () => {
+      process.off('SIGINT', remember);
+      process.off('SIGTERM', remember);
+      stopReloading();
+      process.off('SIGUSR2', end);
+      process.off('uncaughtException', onBug);
+    },
+  };
+}
+
+function summary(config: CompiledConfig, nodeId: string | undefined): string {
+  const rows: [string, string][] = [
+    ['Advertise Addrs', `HTTP: ${config.advertised.http}; RPC: ${config.advertised.rpc}`],
+    [
+      'Bind Addrs',
+      `HTTP: [${config.bind.http.map((host) => `${host}:${config.ports.http}`).join(' ')}]; RPC: ${config.bind.rpc}:${config.ports.rpc}`,
+    ],
+    ['Client', String(config.client.enabled)],
+    ['Log Level', config.logLevel.toUpperCase()],
+    ['Node Id', nodeId ?? 'none'],
+    ['Region', `${config.region} (DC: ${config.datacenter})`],
+    ['Server', String(config.server.enabled)],
+    ['Version', `${readBuild().version} (speaks Nomad ${nomadVersion})`],
+  ];
+  const width = Math.max(...rows.map(([name]) => name.length));
+  const lines = rows.map(([name, value]) => `${name.padStart(width + 1)}: ${value}`);
+  return `==> Serai agent configuration:\n\n${lines.join('\n')}\n\n==> Serai agent started! Log data will stream in below:\n`;
+}
+
+function untilInterrupted(signal: AbortSignal): Promise<void> {
+  if (signal.aborted) return Promise.resolve();
+  return new Promise((resolve) => signal.addEventListener('abort', () => resolve(), { once: true }));
+}

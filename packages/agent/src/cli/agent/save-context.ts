@@ -1,0 +1,87 @@
+// SPDX-License-Identifier: MPL-2.0
+// The context of the command line, made by whoever starts a server with a CA of its own.
+
+import { existsSync } from 'node:fs';
+import { Secret } from '#base';
+import type { KnownAgent, Layout } from '#bootstrap';
+import { operatorToken } from '#bootstrap';
+import type { CommandContext } from '../command.ts';
+import { agentTransport } from '../connection/agent-transport.ts';
+import { whileTrustChanges } from '../connection/changing-trust.ts';
+import { saveContext } from '../connection/renewal.ts';
+import { backUpContext } from '../context/replaced-context.ts';
+import { contextDirectory, soundContext } from '../context/saved-context.ts';
+
+/**
+ * The directory of the context; undefined: this agent can't give one.
+ * @param again the command by which the user tries once more
+ */
+export async function saveAgentContext(
+  context: CommandContext,
+  layout: Layout,
+  agent: KnownAgent,
+  again = `serai up -data-dir=${layout.dataDir}`,
+): Promise<string | undefined> {
+  if (agent.role !== 'server') return undefined;
+  const { address } = agent;
+  if (!agent.ownCa) {
+    context.ui.warn(`==> tls.auto is off: give -address=${address} and its certificates to each command.`);
+    return undefined;
+  }
+  const directory = contextDirectory(context.env);
+  if (directory === undefined) {
+    context.ui.warn('==> Neither HOME nor SERAI_CONTEXT is set: no context is saved for later commands.');
+    return undefined;
+  }
+  const before = soundContext(context.env);
+  const others = [givenToken(context), before?.address === address ? before.token : undefined];
+  const found = agent.config.acl.enabled
+    ? await whileTrustChanges(context.clock, () =>
+        operatorToken(agent, layout, {
+          others: others.filter((token) => token !== undefined),
+          connect: agentTransport,
+        }),
+      )
+    : undefined;
+  if (found && found.token === undefined) {
+    // Who uses another server of the cluster goes on with that.
+    const usesAnother = before && before.address !== address && !existsSync(layout.operatorTokenFile);
+    if (!usesAnother) context.ui.warn(tokenNeeded(layout, { resetIndex: found.resetIndex, again }));
+    return undefined;
+  }
+  const token = found?.token;
+  const { region, serverName } = agent;
+  const wanted = { directory, address, region, serverName, dataDir: layout.dataDir };
+  const backup = await backUpContext(directory, { token, caFile: agent.files?.caCert ?? '' });
+  await whileTrustChanges(context.clock, () =>
+    saveContext({ ...wanted, ...(token === undefined ? {} : { token }) }),
+  );
+  if (before && before.address !== address) {
+    context.ui.warn(
+      `==> Commands now go to ${address}, no longer to ${before.address}; "serai up" with that agent's -data-dir turns them back.`,
+    );
+  }
+  if (backup !== undefined)
+    context.ui.warn(`==> The previous CLI context was replaced. To use its backup: SERAI_CONTEXT=${backup}`);
+  return directory;
+}
+
+function tokenNeeded(
+  { dataDir, operatorTokenFile }: Layout,
+  { resetIndex, again }: { readonly resetIndex: string; readonly again: string },
+): string {
+  const need = `==> Commands on this machine need a token of the cluster. To save what they need: NOMAD_TOKEN=<token> ${again}`;
+  if (!existsSync(operatorTokenFile)) return need;
+  return `${need}
+    The cluster does not know the one in ${operatorTokenFile}: it was deleted, or a snapshot of another cluster was restored.
+    When no management token is left, make a new one:
+      rm ${operatorTokenFile}
+      echo ${resetIndex || '<reset index>'} > ${dataDir}/server/acl-bootstrap-reset
+      ${again}`;
+}
+
+/** Of somebody who may use the cluster that this server has joined. */
+function givenToken({ env }: CommandContext): Secret | undefined {
+  const token = env['NOMAD_TOKEN'] ?? '';
+  return token === '' ? undefined : new Secret(token);
+}

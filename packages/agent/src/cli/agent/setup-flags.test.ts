@@ -1,0 +1,47 @@
+// SPDX-License-Identifier: MPL-2.0
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { AgentPlace } from '#bootstrap';
+import type { NetworkInfo } from '#config';
+import { parseFlags } from '../flags.ts';
+import { givenPlaceFlags, placeFlags, placeOf } from './setup-flags.ts';
+
+const network = (...addresses: string[]): NetworkInfo => ({
+  hostName: 'h',
+  addresses: addresses.map((address) => ({
+    name: 'eth0',
+    address,
+    family: 'IPv4',
+    prefix: 24,
+    loopback: false,
+  })),
+  defaultInterface: 'eth0',
+});
+const placed = (argv: readonly string[], net = network('10.0.0.7')): AgentPlace =>
+  placeOf(parseFlags(placeFlags, argv).flags, net);
+
+test('an agent listens where others reach it, on loopback only when there is nothing else', () => {
+  assert.deepEqual([placed([]).bind, placed([]).advertise], ['0.0.0.0', '']);
+  const alone = placed([], network());
+  assert.deepEqual([alone.bind, alone.advertise], ['127.0.0.1', '127.0.0.1']);
+  const own = placed(['-bind=127.0.0.5']);
+  assert.deepEqual([own.bind, own.advertise], ['127.0.0.5', '127.0.0.5']);
+  assert.equal(placed(['-bind=0.0.0.0'], network()).advertise, '127.0.0.1');
+});
+
+test('flags that can’t be meant are refused before anything is written', () => {
+  const cases: readonly [string[], RegExp][] = [
+    [['-bind=eth0'], /-bind takes an IP address/],
+    [['-http-port=0'], /-http-port must be between 1 and 65535/],
+    [['-rpc-port=70000'], /-rpc-port must be between/],
+    [['-http-port=4647'], /must differ/],
+    [['-region=a b'], /-region must be letters/],
+    [['-region='], /-region must be letters/],
+    [['-name=../x'], /-name must be letters/],
+    [['-node-pool=-x'], /-node-pool must be letters/],
+  ];
+  for (const [argv, message] of cases) assert.throws(() => placed(argv), message);
+  const { flags } = parseFlags(placeFlags, ['-region=eu', '-http-port=1']);
+  assert.deepEqual(givenPlaceFlags(flags), ['http-port', 'region']);
+});

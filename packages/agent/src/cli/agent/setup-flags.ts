@@ -1,0 +1,136 @@
+// SPDX-License-Identifier: MPL-2.0
+// Where an agent of "serai up" or "serai join" lives: the flags of both, and the settings that they mean.
+
+import { createServer, isIP } from 'node:net';
+import type { AgentPlace } from '#bootstrap';
+import { isLoopback, isUnspecified, joinHostPort, type NetworkInfo, privateOf, publicOf } from '#config';
+import { UsageError } from '../command.ts';
+import type { FlagSpecs, Flags } from '../flags.ts';
+
+export const dataDirFlag: FlagSpecs = {
+  'data-dir': {
+    kind: 'text',
+    hint: 'path',
+    help: 'Directory for the agent’s state, configuration and log. Default: /var/lib/serai for root, ~/.local/share/serai for other users.',
+  },
+};
+
+/** Flags that are written into the configuration, once. */
+export const placeFlags: FlagSpecs = {
+  bind: {
+    kind: 'text',
+    hint: 'address',
+    help: 'Address to listen on. Default: all addresses; 127.0.0.1 on a machine that has no other.',
+  },
+  'http-port': { kind: 'int', default: 4646, help: 'Port of the HTTP API.' },
+  'rpc-port': { kind: 'int', default: 4647, help: 'Port of the RPC between agents.' },
+  'serf-port': { kind: 'int', default: 4648, help: 'Port of the gossip between servers.' },
+  region: { kind: 'text', default: 'global', hint: 'region', help: 'Region of the cluster.' },
+  datacenter: { kind: 'text', default: 'dc1', hint: 'name', help: 'Datacenter of this machine.' },
+  name: { kind: 'text', hint: 'name', help: 'Name of the agent. Default: the host’s name.' },
+  'node-pool': { kind: 'text', hint: 'pool', help: 'Node pool of the client. Default: "default".' },
+  'raw-exec': {
+    kind: 'bool',
+    default: true,
+    help: 'Let the client run tasks of the raw_exec driver: as the agent’s user, without isolation.',
+  },
+};
+
+export const startFlags: FlagSpecs = {
+  foreground: { kind: 'bool', help: 'Run the agent here, until it is interrupted.' },
+  systemd: {
+    kind: 'bool',
+    help: 'Write the configuration, print a systemd unit that runs the agent, and start nothing.',
+  },
+};
+
+export const uiPortFlag: FlagSpecs = {
+  'ui-port': {
+    kind: 'int',
+    help: 'Port for browsers, on loopback. Default: 4649 with the usual -http-port, else none.',
+  },
+};
+
+const usualPorts = { http: 4646, ui: 4649 } as const;
+
+/** '': none */
+export function uiAddressOf(flags: Flags, { bind, ports }: AgentPlace): string {
+  const host = isLoopback(bind) ? bind : '127.0.0.1';
+  if (flags.has('ui-port')) return joinHostPort(host, port(flags, 'ui-port'));
+  const usual = ports.http === usualPorts.http && !Object.values(ports).includes(usualPorts.ui);
+  return usual ? joinHostPort(host, usualPorts.ui) : '';
+}
+
+const consulPorts: readonly number[] = [8500, 8501, 8600];
+
+/** Where the agent has its usual ports, and no Consul runs already. */
+export async function hasRoomForCatalog({ ports }: AgentPlace): Promise<boolean> {
+  if (ports.http !== usualPorts.http) return false;
+  for (const each of consulPorts) if (!(await isFree(each))) return false;
+  return true;
+}
+
+function isFree(each: number): Promise<boolean> {
+  const server = createServer();
+  return new Promise((resolve) => {
+    server.once('error', () => resolve(false));
+    server.listen(each, '127.0.0.1', () => server.close(() => resolve(true)));
+  });
+}
+
+/** Highest TCP port that a port flag accepts. Higher values are rejected. */
+const maxPort = 65_535;
+
+export function placeOf(flags: Flags, network: NetworkInfo): AgentPlace {
+  const others = [...privateOf(network), ...publicOf(network)];
+  const bind = flags.text('bind') || (others.length > 0 ? '0.0.0.0' : '127.0.0.1');
+  if (isIP(bind) === 0)
+    throw new UsageError(`-bind takes an IP address of this machine, not ${JSON.stringify(bind)}`);
+  const ports = {
+    http: port(flags, 'http-port'),
+    rpc: port(flags, 'rpc-port'),
+    serf: port(flags, 'serf-port'),
+  };
+  if (new Set(Object.values(ports)).size < 3)
+    throw new UsageError('-http-port, -rpc-port and -serf-port must differ');
+  const alone = isUnspecified(bind) && others.length === 0;
+  return {
+    region: word(flags, 'region'),
+    datacenter: word(flags, 'datacenter'),
+    name: flags.text('name') === '' ? '' : word(flags, 'name'),
+    nodePool: flags.text('node-pool') === '' ? '' : word(flags, 'node-pool'),
+    bind,
+    // The agent would not tell others a loopback address unasked.
+    advertise: isLoopback(bind) ? bind : alone ? '127.0.0.1' : '',
+    ports,
+    rawExec: flags.bool('raw-exec'),
+  };
+}
+
+function port(flags: Flags, name: string): number {
+  const value = flags.int(name);
+  if (value < 1 || value > maxPort) throw new UsageError(`-${name} must be between 1 and ${maxPort}`);
+  return value;
+}
+
+/** Names become parts of DNS names and of certificates. */
+function word(flags: Flags, name: string): string {
+  const value = flags.text(name);
+  if (/^[A-Za-z0-9]([A-Za-z0-9._-]{0,126}[A-Za-z0-9])?$/.test(value)) return value;
+  throw new UsageError(
+    `-${name} must be letters, digits, dots, dashes and underlines (at most 128), not ${JSON.stringify(value)}`,
+  );
+}
+
+/** Of those that only count when the configuration is written. */
+export function givenPlaceFlags(flags: Flags, more: readonly string[] = []): string[] {
+  return [...Object.keys(placeFlags), ...more].filter((name) => flags.has(name));
+}
+
+/** The `-new-config` flag of `serai up` and `serai join`. */
+export const newConfigFlag: FlagSpecs = {
+  'new-config': {
+    kind: 'bool',
+    help: 'Replace a missing serai.hcl of an existing agent with one made from these flags. Settings that you do not repeat return to their defaults.',
+  },
+};

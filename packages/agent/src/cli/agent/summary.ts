@@ -1,0 +1,98 @@
+// SPDX-License-Identifier: MPL-2.0
+// What "serai up" and "serai join" say at the end: what is on, where it is, what is not there yet.
+
+import type { KnownAgent, Layout, RunningAgent } from '#bootstrap';
+import { runsRawExec } from '#bootstrap';
+import { type CompiledConfig, expandAddressTemplate, joinHostPort, systemNetwork } from '#config';
+import { formatKeyValue } from '../output/ui.ts';
+
+export interface SummaryFacts {
+  readonly agent: KnownAgent;
+  readonly layout: Layout;
+  readonly running: RunningAgent;
+  /** directory of the saved context; undefined: none was saved */
+  readonly context: string | undefined;
+}
+
+export function summaryText({ agent, layout, running, context }: SummaryFacts): string {
+  const { config } = agent;
+  const { nodeId, nodeName, inheritsAcl = false } = running.readiness;
+  const roles = [config.server.enabled ? 'server' : '', config.client.enabled ? 'client' : ''].filter(
+    Boolean,
+  );
+  const rows: [string, string][] = [
+    ['Agent', `${nodeName} (${roles.join(' and ')}), pid ${running.process.pid}`],
+    ['Region', `${config.region}, datacenter ${config.datacenter}`],
+    ...(nodeId === '' ? [] : ([['Node', `${nodeId.slice(0, 8)}, ready`]] as [string, string][])),
+    ['HTTP API', `${agent.address}, ${secured(agent)}`],
+    ...(config.ui.address === ''
+      ? []
+      : ([['Web UI', `https://${config.ui.address}: serai ui -authenticate`]] as [string, string][])),
+    ['RPC', `${config.advertised.rpc}, ${rpcSecurity(config.tls)}`],
+    ...catalogRows(config),
+    ['Certificates', certificates(agent)],
+    ...(config.client.enabled ? ([['raw_exec', rawExec(config)]] as [string, string][]) : []),
+    ...(config.server.enabled
+      ? ([['Gossip', 'encrypted; with its key servers find each other']] as [string, string][])
+      : []),
+    ['Access control', accessControl(config.acl.enabled || inheritsAcl, context)],
+    ['Audit log', config.audit.enabled ? 'on: serai audit search' : 'OFF'],
+    ['Data', `${layout.dataDir} (keys and state for their owner only)`],
+    ['Configuration', config.files.join(', ') || 'command-line flags'],
+    ['Log', config.logFile || 'standard output of the agent'],
+    ...(context === undefined ? [] : ([['Commands use', `${context}/context.json`]] as [string, string][])),
+  ];
+  return formatKeyValue(rows);
+}
+
+function accessControl(enabled: boolean, context: string | undefined): string {
+  if (!enabled) return 'OFF: who reaches the HTTP API may do everything';
+  return context === undefined
+    ? 'on: every call needs a token'
+    : 'on: every call needs a token; commands here have one';
+}
+
+function rpcSecurity({ rpc, rpcUpgradeMode }: CompiledConfig['tls']): string {
+  if (!rpc) return 'NOT encrypted';
+  return rpcUpgradeMode ? 'TLS and plain connections (rpc_upgrade_mode)' : 'TLS, both ends verified';
+}
+
+function secured({ ownCa, config, files }: KnownAgent): string {
+  if (!files) return 'NOT encrypted';
+  return ownCa || config.tls.verifyHttpsClient ? 'TLS, certificate needed' : 'TLS';
+}
+
+function certificates({ ownCa, config }: KnownAgent): string {
+  if (ownCa) return 'of the cluster’s own CA, renewed by themselves';
+  return config.tls.certFile === '' ? 'none' : config.tls.certFile;
+}
+
+function rawExec(config: CompiledConfig): string {
+  return runsRawExec(config) ? 'on: its tasks run as the agent’s user, without isolation' : 'off';
+}
+
+function catalogRows({ catalog, tls, server }: CompiledConfig): [string, string][] {
+  if (!catalog.enabled) return [['Catalog', 'off']];
+  const { addresses, ports, acl } = catalog;
+  const listeners = (template: string, port: number, scheme = ''): string[] => {
+    const hosts = expandAddressTemplate(template, systemNetwork()).trim() || '127.0.0.1';
+    return port < 0 ? [] : hosts.split(/\s+/).map((host) => scheme + joinHostPort(host, port));
+  };
+  const http = [
+    ...listeners(addresses.http, ports.http, 'http://').map((url) => `${url} (no TLS)`),
+    ...(tls.http ? listeners(addresses.https || addresses.http, ports.https, 'https://') : []),
+  ];
+  // Servers decide about the catalog's ACLs.
+  const isOpen = server.enabled && (!acl.enabled || acl.defaultPolicy === 'allow');
+  if (isOpen && http.length > 0) http.push('OPEN to requests without a token');
+  return [
+    ['Catalog HTTP', http.join(', ') || 'off'],
+    ['Catalog DNS', listeners(addresses.dns, ports.dns).join(', ') || 'off'],
+  ];
+}
+
+export const nextSteps = `Next:
+  serai node status
+  serai job init -short && serai job run example.nomad.hcl
+  serai join-token create -role client     then "serai join <token>@<host>" there
+  serai down`;

@@ -1,0 +1,52 @@
+// SPDX-License-Identifier: MPL-2.0
+// Flags of operator debug.
+
+import type { FlagSpec, FlagSpecs } from '../../flags.ts';
+
+const unused = (): FlagSpec => ({
+  kind: 'text',
+  help: 'Taken and not used: Consul and Vault are not asked.',
+});
+
+const text = (hint: string, fallback: string, help: string): FlagSpec => ({
+  kind: 'text',
+  hint,
+  default: fallback,
+  help,
+});
+
+export const debugFlags: FlagSpecs = {
+  duration: text('time', '2m', 'How long to collect.'),
+  interval: text('time', '30s', 'Pause between two looks at the lists.'),
+  'log-level': text('level', 'DEBUG', 'The least important log lines to collect.'),
+  'log-include-location': {
+    kind: 'bool',
+    default: true,
+    help: 'Also where in the code a line comes from, where the agent knows it.',
+  },
+  'max-nodes': { kind: 'int', default: 10, help: 'The most clients to look at; 0 for all.' },
+  'node-id': text('ids', 'all', 'Clients by the beginnings of their ids, with commas; "all", or "none".'),
+  'node-class': { kind: 'text', hint: 'class', help: 'Only clients of this class.' },
+  'server-id': text('names', 'all', 'Servers by name, with commas; "all", "leader", or "none".'),
+  'event-topic': text('topics', 'none', 'Events to collect, like "Job,Node:*"; "all", or "none".'),
+  'event-index': { kind: 'int', help: 'The index from which events are collected.' },
+  'pprof-duration': text('time', '1s', 'Length of each profile.'),
+  'pprof-interval': text('time', '250ms', 'Pause between two rounds of profiles.'),
+  output: { kind: 'text', hint: 'directory', help: 'Leave a directory here instead of writing an archive.' },
+  stale: { kind: 'bool', help: 'Any server may answer, also while there is no leader.' },
+  verbose: { kind: 'bool', help: 'Accepted; the output is always complete.' },
+  'consul-http-addr': unused(),
+  'consul-token': unused(),
+  'consul-token-file': unused(),
+  'consul-auth': unused(),
+  'consul-ca-cert': unused(),
+  'consul-ca-path': unused(),
+  'consul-client-cert': unused(),
+  'consul-client-key': unused(),
+  'vault-address': unused(),
+  'vault-token': unused(),
+  'vault-ca-cert': unused(),
+  'vault-ca-path': unused(),
+  'vault-client-cert': unused(),
+  'vault-client-key': unused(),
+};

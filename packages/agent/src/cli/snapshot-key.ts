@@ -1,0 +1,28 @@
+// SPDX-License-Identifier: MPL-2.0
+// The encryption key of snapshot files, from a flag or the environment.
+
+import { Secret } from '#base';
+import type { CommandContext } from './command.ts';
+import { readDocument } from './common-flags.ts';
+import type { FlagSpecs, Flags } from './flags.ts';
+
+export const keyFileFlag = {
+  'key-file': {
+    kind: 'text',
+    hint: 'path',
+    help: 'File with the key of an encrypted snapshot: 32 bytes in base64, or a passphrase. SERAI_SNAPSHOT_KEY may hold it instead.',
+  },
+} satisfies FlagSpecs;
+
+/** undefined: none was given */
+export async function snapshotKey(
+  context: Pick<CommandContext, 'cwd' | 'env' | 'readInput'>,
+  keyFile: string,
+): Promise<Secret | undefined> {
+  const text =
+    keyFile === '' ? context.env['SERAI_SNAPSHOT_KEY'] : await readDocument(context, keyFile, 'key file');
+  return text === undefined || text.trim() === '' ? undefined : new Secret(text.trim());
+}
+
+export const snapshotKeyOf = (context: CommandContext, flags: Flags): Promise<Secret | undefined> =>
+  snapshotKey(context, flags.text('key-file'));

@@ -1,0 +1,80 @@
+// SPDX-License-Identifier: MPL-2.0
+// The process that holds the tasks of a Nomad client until they end.
+
+import { existsSync } from 'node:fs';
+import { readFile, rm, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { decode, int, list, ptr, str, struct } from '@serai/api';
+import type { Clock } from '#base';
+import { type LaunchDependencies, launch, runningProcess, selfCommand } from '#bootstrap';
+import type { AdoptedTask } from '#supervisor';
+import { holdTasks } from '#supervisor';
+
+/**
+ * Timeout in milliseconds for the process that takes over a Nomad client's tasks to start. It inspects each process
+ * first, which usually takes a second. After the timeout, the step fails.
+ */
+const startTimeoutMs = 30_000;
+const lookMs = 20;
+
+const names = { pid: 'taken-over.pid', tasks: 'taken-over.json', errors: 'taken-over.err' } as const;
+
+/** In place of one that a command has left that was interrupted. */
+export async function startHolder(
+  context: AdopterDependencies,
+  stateDir: string,
+  { processes, notes }: { readonly processes: readonly AdoptedTask[]; readonly notes: readonly string[] },
+): Promise<void> {
+  await endHolder(context, stateDir);
+  if (processes.length === 0) return;
+  for (const path of notes) await rm(path, { force: true });
+  const file = join(stateDir, names.tasks);
+  await writeFile(file, JSON.stringify(processes), { mode: 0o600 });
+  await launch(
+    {
+      argv: selfCommand(context.program, ['import', 'client', `-hold=${file}`]),
+      env: context.env,
+      pidFile: join(stateDir, names.pid),
+      errorFile: join(stateDir, names.errors),
+      ready: async () => notes.every((path) => existsSync(path)),
+      timeoutMs: startTimeoutMs,
+    },
+    context,
+  );
+}
+
+/** The tasks run on. An agent of ours that runs would take them for lost. */
+export async function endHolder({ clock, signal }: LaunchDependencies, stateDir: string): Promise<void> {
+  const pidFile = join(stateDir, names.pid);
+  for (let known = await runningProcess(pidFile); known; known = await runningProcess(pidFile)) {
+    process.kill(known.pid, 'SIGKILL');
+    await clock.sleep(lookMs, signal);
+  }
+  for (const name of Object.values(names)) await rm(join(stateDir, name), { force: true });
+}
+
+/** What starting the adopter process needs from the calling process. */
+export interface AdopterDependencies extends LaunchDependencies {
+  readonly env: Readonly<Record<string, string | undefined>>;
+  /** Path of the Serai launcher or script. */
+  readonly program?: string | undefined;
+}
+
+const processFields = { pid: int, startTicks: int };
+const TasksFile = list(
+  struct('AdoptedTask', {
+    ...processFields,
+    stateDir: str,
+    executor: struct('Executor', { ...processFields, socket: str }),
+    logger: ptr(struct('Logger', processFields)),
+  }),
+);
+
+/** The body of the adopter process: supervises the Nomad tasks listed in a file, and resolves when all have exited. */
+export async function runAdopter(tasksFile: string, clock: Clock): Promise<void> {
+  const tasks = decode(TasksFile, JSON.parse(await readFile(tasksFile, 'utf8')), tasksFile) ?? [];
+  await holdTasks(
+    tasks.map((task) => ({ ...task, logger: task.logger ?? undefined })),
+    clock,
+  );
+}

@@ -1,0 +1,71 @@
+// SPDX-License-Identifier: MPL-2.0
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import {
+  make,
+  NetworkResource,
+  Service,
+  ServiceCheck,
+  type Task,
+  type TaskGroup,
+  Template,
+} from '@serai/api';
+import { mockAlloc, mockJob } from '#testing';
+import { obstacleOf } from './blockers.ts';
+import type { NomadTask } from './nomad-state.ts';
+
+const process: NomadTask['driver'] = {
+  ReattachConfig: { Network: 'unix', Addr: '/tmp/plugin', Pid: 7 },
+  Pid: 8,
+  ContainerID: '',
+};
+
+function obstacle(
+  task: Partial<Task>,
+  group: Partial<TaskGroup> = {},
+  { driver = process, isHeld = true }: { driver?: NomadTask['driver']; isHeld?: boolean } = {},
+): string | undefined {
+  const job = mockJob();
+  const TaskGroups = (job.TaskGroups ?? []).map((each) => ({
+    ...each,
+    Networks: null,
+    Services: null,
+    ...group,
+    Tasks: (each.Tasks ?? []).map((one) => ({ ...one, Services: null, Templates: null, ...task, Name: 't' })),
+  }));
+  const alloc = mockAlloc({ Job: { ...job, TaskGroups }, TaskGroup: TaskGroups[0]?.Name ?? '' });
+  return obstacleOf({ alloc }, { name: 't', driver }, isHeld);
+}
+
+test('processes and containers go on, whoever looks after them', () => {
+  for (const Driver of ['raw_exec', 'exec', 'java']) assert.equal(obstacle({ Driver }), undefined, Driver);
+  const container = { ReattachConfig: null, Pid: 0, ContainerID: 'c1' };
+  assert.equal(obstacle({ Driver: 'docker' }, {}, { driver: container }), undefined);
+  assert.equal(
+    obstacle({ Driver: 'raw_exec' }, { Networks: [make(NetworkResource, { Mode: 'host' })] }),
+    undefined,
+  );
+});
+
+test('what only Nomad can end or enter is named', () => {
+  const Driver = 'exec';
+  assert.match(
+    obstacle({ Driver }, { Networks: [make(NetworkResource, { Mode: 'bridge' })] }) ?? '',
+    /made its network \("bridge"\)/,
+  );
+  assert.match(obstacle({ Driver: 'qemu' }) ?? '', /driver "qemu"/);
+  assert.match(obstacle({ Driver }, {}, { isHeld: false }) ?? '', /executor/);
+  const Checks = [make(ServiceCheck, { Type: 'script' })];
+  const scripts: readonly [Partial<Task>, Partial<TaskGroup>][] = [
+    [{ Services: [make(Service, { Checks })] }, {}],
+    [{ Templates: [make(Template, { ChangeMode: 'script' })] }, {}],
+    [{}, { Services: [make(Service, { Checks, TaskName: 't' })] }],
+  ];
+  for (const [task, group] of scripts) {
+    assert.match(obstacle({ Driver, ...task }, group) ?? '', /run scripts in the container/);
+    assert.equal(obstacle({ Driver: 'raw_exec', ...task }, group), undefined);
+  }
+  const ofOther = { Services: [make(Service, { Checks, TaskName: 'other' })] };
+  assert.equal(obstacle({ Driver }, ofOther), undefined);
+});

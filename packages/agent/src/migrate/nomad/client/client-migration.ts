@@ -1,0 +1,164 @@
+// SPDX-License-Identifier: MPL-2.0
+// Migrates a Nomad client's running tasks by converting its state to Serai's in the same data directory.
+
+import { existsSync } from 'node:fs';
+import { rename } from 'node:fs/promises';
+import { join } from 'node:path';
+import { make, TaskState } from '@serai/api';
+import { AppError, nullLogger, systemRandom } from '#base';
+import { AllocStore, emptySetup, type TaskRecord } from '#client';
+import type { DriverRegistry } from '#drivers';
+import { adoptedContainer, bareSetup, type TaskSetup } from '#drivers';
+import { type AdoptedTask, childOf, endHelper, helperOf, lookUpIdentity } from '#supervisor';
+import { byExecutor, definitionOf, obstacleOf } from './blockers.ts';
+import { type NomadAlloc, type NomadTask, readNomadState } from './nomad-state.ts';
+
+export interface TakeoverPlace {
+  /** of the agent */
+  readonly dataDir: string;
+  readonly stateDir: string;
+}
+
+/** A task found in a Nomad client's state, with the reason why it can't be migrated, if any. */
+export interface FoundTask {
+  readonly allocId: string;
+  readonly job: string;
+  readonly task: string;
+  readonly driver: string;
+  readonly pid: number;
+  /** why it can't go on under another agent; undefined: it can */
+  readonly problem: string | undefined;
+  readonly found: NomadTask;
+  readonly alloc: NomadAlloc;
+}
+
+/** File name of a Nomad client's database in its state directory. `.nomad` is appended after the migration. */
+export const databaseName = 'state.db';
+
+export class NomadClientTakeover {
+  readonly running: readonly FoundTask[];
+  readonly #place: TakeoverPlace;
+  readonly #allocs: readonly NomadAlloc[];
+
+  private constructor(place: TakeoverPlace, allocs: readonly NomadAlloc[], running: readonly FoundTask[]) {
+    this.#place = place;
+    this.#allocs = allocs;
+    this.running = running;
+  }
+
+  /** Changes nothing. @throws AppError when the old agent still runs, or there is none */
+  static async look(place: TakeoverPlace, drivers: DriverRegistry): Promise<NomadClientTakeover> {
+    const path = join(place.stateDir, databaseName);
+    if (!existsSync(path))
+      throw new AppError('not-found', `no Nomad client has run here: there is no ${path}`);
+    const allocs = await readNomadState(path);
+    const refusals = new Map<string, string | undefined>();
+    const refusalOf = async (driver: string): Promise<string | undefined> => {
+      if (!drivers.names.includes(driver)) return `there is no driver "${driver}"`;
+      const { health, description } = await drivers.get(driver).fingerprint(AbortSignal.timeout(10_000));
+      return health === 'healthy' ? undefined : `driver "${driver}" does not work here: ${description}`;
+    };
+    const running: FoundTask[] = [];
+    for (const alloc of allocs)
+      for (const found of alloc.tasks) {
+        if (!found.driver) continue;
+        const driver = definitionOf(alloc, found.name).task?.Driver ?? '';
+        if (!refusals.has(driver)) refusals.set(driver, await refusalOf(driver));
+        running.push({
+          allocId: alloc.alloc.ID,
+          job: alloc.alloc.JobID,
+          task: found.name,
+          driver,
+          pid: found.driver.Pid,
+          problem: refusals.get(driver) ?? obstacleOf(alloc, found, isHeld(found)),
+          found,
+          alloc,
+        });
+      }
+    return new NomadClientTakeover(place, allocs, running);
+  }
+
+  /** For `holdTasks`, which has to run before `commit`. */
+  get processes(): readonly AdoptedTask[] {
+    return this.running.flatMap((task) => this.#adopted(task) ?? []);
+  }
+
+  /** Where the holder's note of each process is, once it holds it. */
+  get notes(): readonly string[] {
+    return this.processes.map(({ stateDir }) => join(stateDir, 'pid'));
+  }
+
+  /**
+   * Ends what can't be taken over, and writes down the rest for the next agent. What Nomad has mounted stays: tasks have their secrets in
+   * there, and it goes with the directory of the allocation.
+   */
+  async commit(nowMs: number): Promise<void> {
+    const { stateDir } = this.#place;
+    const store = new AllocStore({ stateDir }, { log: nullLogger });
+    await store.load();
+    for (const task of this.running) if (task.problem !== undefined) endProcess(task.found);
+    for (const found of this.#allocs) {
+      const { alloc, deploymentStatus } = found;
+      const tasks: Record<string, TaskRecord> = {};
+      for (const task of found.tasks) tasks[task.name] = await this.#recordOf(found, task, nowMs);
+      await store.save({ alloc, tasks, deploymentStatus, setup: emptySetup });
+    }
+    await store.settled();
+    const database = join(stateDir, databaseName);
+    await rename(database, `${database}.nomad`);
+  }
+
+  async #recordOf(of: NomadAlloc, task: NomadTask, nowMs: number): Promise<TaskRecord> {
+    const restarts = { count: 0, startedMs: undefined };
+    const running = this.running.find(({ found }) => found === task);
+    if (!running) return { state: task.state, driverTask: null, restarts };
+    if (running.problem !== undefined)
+      return { state: make(TaskState, { ...task.state, State: 'pending' }), driverTask: null, restarts };
+    const { driver, allocId } = running;
+    const process = this.#adopted(running);
+    const handle = process
+      ? { version: 1, stateDir: process.stateDir, pid: process.pid, startTicks: process.startTicks }
+      : containerOf(of, task, nowMs);
+    // the agent collects the output of containers by itself
+    if (!process) {
+      endHelper(helperOf(task.loggerPid));
+      endHelper(helperOf(task.driver?.ReattachConfig?.Pid ?? 0));
+    }
+    const id = `${allocId}/${task.name}/${systemRandom.uuid().slice(0, 8)}`;
+    return { state: task.state, driverTask: { id, driver, handle, setup: await setupOf(task) }, restarts };
+  }
+
+  #adopted({ found, problem, driver, allocId }: FoundTask): AdoptedTask | undefined {
+    const executor = helperOf(found.driver?.ReattachConfig?.Pid ?? 0);
+    if (problem !== undefined || !found.driver || !executor || !byExecutor.has(driver)) return undefined;
+    return {
+      stateDir: join(this.#place.stateDir, 'tasks', allocId, found.name),
+      pid: found.driver.Pid,
+      // 0: it has ended, and its executor knows how
+      startTicks: childOf(executor, found.driver.Pid)?.startTicks ?? 0,
+      executor: { ...executor, socket: found.driver.ReattachConfig?.Addr ?? '' },
+      logger: helperOf(found.loggerPid),
+    };
+  }
+}
+
+const isHeld = ({ driver }: NomadTask): boolean => helperOf(driver?.ReattachConfig?.Pid ?? 0) !== undefined;
+
+function containerOf(of: NomadAlloc, { driver, name }: NomadTask, atMs: number): unknown {
+  const logs = definitionOf(of, name).task?.LogConfig;
+  if (!logs) throw new AppError('invalid', `task "${name}" has no settings for its logs`);
+  return adoptedContainer(driver?.ContainerID ?? '', { taskName: name, logs, atMs });
+}
+
+async function setupOf({ env, user }: NomadTask): Promise<TaskSetup> {
+  const identity = user === '' ? null : await lookUpIdentity(user).catch(() => null);
+  return { ...bareSetup, env, user: identity };
+}
+
+/** Its executor goes first, and says nothing any more. */
+function endProcess({ driver }: NomadTask): void {
+  const executor = helperOf(driver?.ReattachConfig?.Pid ?? 0);
+  const process = executor && childOf(executor, driver?.Pid ?? 0);
+  endHelper(executor);
+  endHelper(process);
+}

@@ -1,0 +1,127 @@
+// SPDX-License-Identifier: MPL-2.0
+// Rolls back a client migration, so that Nomad's client finds its state and its processes as it left them.
+
+import { existsSync } from 'node:fs';
+import { rename, rm } from 'node:fs/promises';
+import { join } from 'node:path';
+import { AppError, nullLogger } from '#base';
+import {
+  AllocDir,
+  type AllocRecord,
+  AllocStore,
+  clientDefaults,
+  type DriverTaskRecord,
+  stopParameters,
+} from '#client';
+import type { DriverRegistry } from '#drivers';
+import { DirectoryLock, nodeDisk } from '#engine';
+import { processOf } from '#supervisor';
+import { definitionOf } from './blockers.ts';
+import { databaseName, type TakeoverPlace } from './client-migration.ts';
+import { type NomadAlloc, readNomadState } from './nomad-state.ts';
+
+/** A task that runs under a Serai agent, as seen by a migration rollback. */
+export interface HeldTask {
+  readonly allocId: string;
+  readonly job: string;
+  readonly task: string;
+  readonly driver: string;
+  readonly pid: number;
+  /** false: it was started since, and Nomad knows nothing of it */
+  readonly isNomads: boolean;
+  readonly record: DriverTaskRecord;
+  /** how it wants to end */
+  readonly stop: { readonly signal: string; readonly timeoutMs: number };
+}
+
+/** What a rollback needs to stop the tasks that Nomad does not know. */
+export interface RollbackDependencies {
+  readonly drivers: DriverRegistry;
+  /** The directory that contains the allocation directories. */
+  readonly allocRoot: string;
+  /** Stops the remaining Serai tasks and removes their networks. */
+  readonly cleanUp: () => Promise<unknown>;
+}
+
+/** The rollback of a client migration. It locks the data directory against Serai agents until it is disposed. */
+export class NomadReturn implements Disposable {
+  readonly running: readonly HeldTask[];
+  readonly #place: TakeoverPlace;
+  readonly #lock: DirectoryLock;
+
+  private constructor(place: TakeoverPlace, running: readonly HeldTask[], lock: DirectoryLock) {
+    this.running = running;
+    this.#place = place;
+    this.#lock = lock;
+  }
+
+  /** Changes nothing. @throws AppError when nothing was taken over, or an agent runs */
+  static async look(place: TakeoverPlace): Promise<NomadReturn> {
+    const { dataDir, stateDir } = place;
+    const notes = join(stateDir, databaseName);
+    // both are there when a takeover or a return was interrupted
+    const path = existsSync(notes) && existsSync(join(stateDir, 'allocs')) ? notes : `${notes}.nomad`;
+    if (!existsSync(path))
+      throw new AppError('not-found', `nothing was taken over from Nomad here: there is no ${path}`);
+    const allocs = await readNomadState(path);
+    const lock = await DirectoryLock.acquire(nodeDisk, dataDir);
+    const { records } = await new AllocStore({ stateDir }, { log: nullLogger }).load();
+    return new NomadReturn(place, heldTasks(records, allocs), lock);
+  }
+
+  [Symbol.dispose](): void {
+    this.#lock.release();
+  }
+
+  /** Ends what Nomad does not know. Nobody may hold its tasks any more; may be done again after an interruption. */
+  async commit(dependencies: RollbackDependencies): Promise<void> {
+    const { stateDir } = this.#place;
+    const notes = join(stateDir, databaseName);
+    if (!existsSync(notes)) await rename(`${notes}.nomad`, notes);
+    for (const task of this.running)
+      if (task.isNomads)
+        await rm(join(stateDir, 'tasks', task.allocId, task.task), { recursive: true, force: true });
+      else await this.#end(task, dependencies);
+    await dependencies.cleanUp();
+    await rm(join(stateDir, 'allocs'), { recursive: true, force: true });
+  }
+
+  async #end(
+    { allocId, task, record, stop }: HeldTask,
+    { drivers, allocRoot }: RollbackDependencies,
+  ): Promise<void> {
+    const { stateDir } = this.#place;
+    const driver = drivers.get(record.driver);
+    const paths = new AllocDir({ allocRoot, stateRoot: join(stateDir, 'tasks'), allocId }).taskPaths(task);
+    try {
+      if (await driver.recover({ id: record.id, paths }, record.handle)) await driver.stop(record.id, stop);
+    } catch (error) {
+      if (AppError.from(error).code !== 'not-found') throw error;
+    }
+    await driver.destroy(record.id);
+  }
+}
+
+/** What runs, as an agent of ours has noted it, and whether Nomad has noted the same process. */
+function heldTasks(records: readonly AllocRecord[], allocs: readonly NomadAlloc[]): readonly HeldTask[] {
+  const known = new Map(
+    allocs.flatMap(({ alloc, tasks }) => tasks.map((task) => [`${alloc.ID}/${task.name}`, task.driver])),
+  );
+  return records.flatMap(({ alloc, tasks }) =>
+    Object.entries(tasks).flatMap(([task, { driverTask: record }]) => {
+      if (record === null) return [];
+      const { pid, containerId } = placeOf(record);
+      if (containerId === '' && !processOf(pid)) return [];
+      const nomads = known.get(`${alloc.ID}/${task}`);
+      const isNomads = containerId === '' ? nomads?.Pid === pid : nomads?.ContainerID === containerId;
+      const stop = stopParameters(definitionOf({ alloc }, task).task, clientDefaults.maxKillTimeoutMs);
+      const { ID: allocId, JobID: job } = alloc;
+      return [{ allocId, job, task, driver: record.driver, pid, isNomads, record, stop }];
+    }),
+  );
+}
+
+function placeOf({ handle }: DriverTaskRecord): { readonly pid: number; readonly containerId: string } {
+  const { pid = 0, containerId = '' } = (handle ?? {}) as { pid?: number; containerId?: string };
+  return { pid, containerId };
+}

@@ -1,0 +1,126 @@
+// SPDX-License-Identifier: MPL-2.0
+// Everything of a cluster of Nomad as lines for the servers that take it over (`importKinds`).
+
+import type { ImportKind } from '@serai/api';
+import { inParallel, type Json, type OldApi, part, pathPart, text } from './nomad-api.ts';
+
+export interface BundleOptions {
+  readonly region: string;
+  readonly rootKeys: readonly { readonly KeyID: string; readonly Key: string }[];
+}
+
+type Add = (kind: ImportKind, value: unknown) => void;
+
+/** In memory as text: the old cluster is asked as quickly as it answers. */
+export async function bundleOf(api: OldApi, options: BundleOptions): Promise<readonly Uint8Array[]> {
+  const lines: Uint8Array[] = [];
+  const add: Add = (kind, value) => lines.push(Buffer.from(`${JSON.stringify([kind, value])}\n`));
+  const versions = await addJobs(api, add);
+  await addNodes(api, add, versions);
+  await addSettings(api, add);
+  await addVolumes(api, add);
+  await addVariables(api, add);
+  await addAcls(api, add);
+  for (const key of options.rootKeys) add('rootKey', key);
+  for (const evaluation of await api.list('evaluations?namespace=*')) add('eval', evaluation);
+  for (const deployment of await api.list('deployments?namespace=*')) add('deployment', deployment);
+  const cluster = Buffer.from(
+    `${JSON.stringify(['cluster', { Region: options.region, Index: api.index }])}\n`,
+  );
+  return [cluster, ...lines];
+}
+
+const inNamespace = (of: Json): string => `namespace=${pathPart(text(of['Namespace']) || 'default')}`;
+
+const versionKey = (job: unknown): string =>
+  JSON.stringify(['Namespace', 'ID', 'CreateIndex', 'Version'].map((name) => part(job, name)));
+
+/** Returns which versions were sent. */
+async function addJobs(api: OldApi, add: Add): Promise<Set<string>> {
+  const sent = new Set<string>();
+  await inParallel(await api.list('jobs?namespace=*'), async (stub) => {
+    const path = `job/${pathPart(text(stub['ID']))}`;
+    const where = inNamespace(stub);
+    const [job, versions] = await Promise.all([
+      api.find<Json>(`${path}?${where}`),
+      api.find<Json>(`${path}/versions?${where}`),
+    ]);
+    if (!job) return;
+    add('job', job);
+    sent.add(versionKey(job));
+    if (stub['JobSummary']) add('summary', stub['JobSummary']);
+    for (const version of (versions?.['Versions'] ?? []) as readonly Json[]) {
+      if (sent.has(versionKey(version))) continue;
+      add('version', version);
+      sent.add(versionKey(version));
+    }
+    const submission = await api.find<Json>(`${path}/submission?${where}&version=${String(job['Version'])}`);
+    if (submission) add('submission', { ...submission, Namespace: job['Namespace'], JobID: job['ID'] });
+  });
+  return sent;
+}
+
+async function addNodes(api: OldApi, add: Add, versions: Set<string>): Promise<void> {
+  await inParallel(await api.list('nodes'), async ({ ID }) => {
+    const node = await api.find<Json>(`node/${text(ID)}`);
+    if (!node) return;
+    add('node', node);
+    for (const alloc of await api.list(`node/${text(ID)}/allocations`)) {
+      const job = alloc['Job'] as Json | undefined;
+      // A version that is remembered for its allocations alone, or of a job that was purged.
+      if (job && !versions.has(versionKey(job))) {
+        versions.add(versionKey(job));
+        add('version', job);
+      }
+      add('alloc', { ...alloc, Job: job && { CreateIndex: job['CreateIndex'], Version: job['Version'] } });
+    }
+  });
+  for (const { Namespace, Services } of await api.list('services?namespace=*')) {
+    await inParallel((Services ?? []) as readonly Json[], async ({ ServiceName }) => {
+      const where = `namespace=${pathPart(text(Namespace))}`;
+      for (const service of await api.list(`service/${pathPart(text(ServiceName))}?${where}`))
+        add('service', service);
+    });
+  }
+}
+
+async function addSettings(api: OldApi, add: Add): Promise<void> {
+  for (const namespace of await api.list('namespaces')) add('namespace', namespace);
+  for (const pool of await api.list('node/pools')) add('nodePool', pool);
+}
+
+async function addVolumes(api: OldApi, add: Add): Promise<void> {
+  await inParallel(await api.list('volumes?type=csi&namespace=*'), async (stub) => {
+    const path = `volume/csi/${pathPart(text(stub['ID']))}`;
+    const volume = await api.find<Json>(`${path}?${inNamespace(stub)}`);
+    if (volume) add('csiVolume', volume);
+  });
+}
+
+async function addVariables(api: OldApi, add: Add): Promise<void> {
+  await inParallel(await api.list('vars?namespace=*'), async (stub) => {
+    const path = text(stub['Path']).split('/').map(pathPart).join('/');
+    const variable = await api.find<Json>(`var/${path}?${inNamespace(stub)}`);
+    if (variable) add('variable', variable);
+  });
+}
+
+async function addAcls(api: OldApi, add: Add): Promise<void> {
+  const each = async (kind: ImportKind, list: string, one: (stub: Json) => string): Promise<void> => {
+    const stubs = await api.list(list).catch(withoutAcls);
+    await inParallel(stubs, async (stub) => {
+      const found = await api.find<Json>(one(stub));
+      if (found) add(kind, found);
+    });
+  };
+  await each('policy', 'acl/policies', ({ Name }) => `acl/policy/${pathPart(text(Name))}`);
+  await each('role', 'acl/roles', ({ ID }) => `acl/role/${text(ID)}`);
+  await each('token', 'acl/tokens', ({ AccessorID }) => `acl/token/${text(AccessorID)}`);
+  await each('authMethod', 'acl/auth-methods', ({ Name }) => `acl/auth-method/${pathPart(text(Name))}`);
+  await each('bindingRule', 'acl/binding-rules', ({ ID }) => `acl/binding-rule/${text(ID)}`);
+}
+
+function withoutAcls(error: unknown): readonly Json[] {
+  if (/ACL support disabled/i.test(String(error))) return [];
+  throw error;
+}

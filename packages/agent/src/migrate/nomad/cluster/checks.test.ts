@@ -1,0 +1,76 @@
+// SPDX-License-Identifier: MPL-2.0
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { nullLogger, systemClock } from '#base';
+import { DriverRegistry } from '#drivers';
+import { Supervisor } from '#supervisor';
+import { checksOf, type NewFacts, ownDrivers } from './checks.ts';
+import type { OldFacts } from './inventory.ts';
+
+const own: NewFacts = { region: 'global', acls: true, rpcTls: 'off', rpc: ['10.0.0.9:4647'] };
+const old: OldFacts = {
+  region: 'global',
+  servers: [{ name: 's1', version: '1.6.5', status: 'alive' }],
+  rpc: ['10.0.0.1:4647'],
+  acls: true,
+  tokenType: 'management',
+  tls: false,
+  nodes: [],
+  jobs: [],
+  running: new Map(),
+  csiVolumes: 0,
+  scheduler: {},
+};
+
+function found(level: 'mind' | 'stop', change: Partial<OldFacts>, to: Partial<NewFacts> = {}): string {
+  const findings = checksOf({ ...old, ...change }, { ...own, ...to }, [], {
+    byHand: false,
+    hasRootKeys: true,
+  });
+  return findings.flatMap((each) => (each.level === level ? [each.text] : [])).join('\n');
+}
+
+test('a cluster that can be taken over has nothing to mend', () => {
+  assert.equal(found('stop', {}), '');
+  assert.equal(found('mind', {}), '');
+});
+
+test('what would go wrong stops it, and says what to do', () => {
+  const server = (version: string): Partial<OldFacts> => ({
+    servers: [{ name: 's1', version, status: 'alive' }],
+  });
+  for (const version of ['1.7.0', '1.10.2', '2.0.0', '1.3.9', ''])
+    assert.match(found('stop', server(version)), /s1 runs Nomad .*: 1\.4 to 1\.6 can be taken over/, version);
+  assert.match(found('stop', { tokenType: 'client' }), /-token/);
+  assert.match(found('stop', { region: 'eu' }), /set region = "eu"/);
+  assert.match(found('stop', { tls: true }), /tls block/);
+  assert.match(found('stop', {}, { acls: false }), /acl \{ enabled = true \}/);
+  assert.match(found('stop', {}, { rpcTls: 'required' }), /rpc_upgrade_mode/);
+});
+
+test('jobs that use what is not here are named', () => {
+  const job = (ID: string, task: object, more: object = {}): Record<string, unknown> => ({
+    ID,
+    TaskGroups: [{ Tasks: [{ Driver: 'exec', ...task }], ...more }],
+  });
+  const jobs = [
+    job('plain', {}),
+    job('box', { Driver: 'lxc' }),
+    job('safe', { Vault: { Policies: ['a'] } }),
+    job('mesh', {}, { Services: [{ Connect: { SidecarService: {} } }] }),
+    { ...job('over', { Driver: 'lxc' }), Stop: true },
+  ];
+  const text = found('mind', { jobs, csiVolumes: 2 });
+  assert.match(text, /drivers of plugins \(box\)/);
+  assert.match(text, /Vault \(safe\)/);
+  assert.match(text, /Consul Connect \(mesh\)/);
+  assert.match(text, /2 CSI volumes: .*volume register/);
+});
+
+test('the drivers that come with Serai are known as such', () => {
+  const parts = { clock: systemClock, log: nullLogger };
+  const supervisor = new Supervisor({ cacheDir: '/nonexistent' }, parts);
+  const registry = new DriverRegistry({ plugins: {} }, { ...parts, supervisor, coreMhz: 0 });
+  assert.deepEqual([...ownDrivers].sort(), registry.names.filter((name) => !name.startsWith('mock')).sort());
+});

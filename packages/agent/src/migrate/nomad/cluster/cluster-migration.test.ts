@@ -1,0 +1,159 @@
+// SPDX-License-Identifier: MPL-2.0
+// The command is killed before and after each thing that it does to one of the clusters, and run again.
+
+import assert from 'node:assert/strict';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { type TestContext, test } from 'node:test';
+import { AppError, systemClock } from '#base';
+import type { Finding } from './checks.ts';
+import { Move, type MoveDependencies, type NewDoor, type OldDoor, undo } from './cluster-migration.ts';
+import type { OldFacts, OldNode } from './inventory.ts';
+import { Journal } from './journal.ts';
+
+const nodes = ['a', 'b'].map(
+  (id): OldNode => ({
+    id,
+    name: id,
+    status: 'ready',
+    version: '1.6.3',
+    address: `${id}:4646`,
+    secure: false,
+  }),
+);
+const oldServers = ['old:4647'];
+const newServers = ['new:4647'];
+
+/** Two clusters as far as the steps see them. */
+class Clusters {
+  scheduler: Readonly<Record<string, unknown>> = { SchedulerAlgorithm: 'spread' };
+  servers = new Map(nodes.map(({ id }) => [id, oldServers as readonly string[]]));
+  own = 'empty';
+  changes = 0;
+  /** the change that it does not live through, and whether that is done by then */
+  killedAt = { change: 0, isDone: false };
+
+  get facts(): OldFacts {
+    return {
+      region: 'global',
+      servers: [],
+      rpc: oldServers,
+      acls: false,
+      tokenType: '',
+      tls: false,
+      nodes,
+      jobs: [],
+      running: new Map([['a', ['1']]]),
+      csiVolumes: 0,
+      scheduler: this.scheduler,
+    };
+  }
+
+  get old(): OldDoor {
+    return {
+      facts: this.facts,
+      schedule: (config) => this.#change({ scheduler: config }),
+      bundle: async () => [],
+      servers: async ({ id }) => this.servers.get(id) ?? [],
+      setServers: ({ id }, servers) => this.#change({ servers: new Map([...this.servers, [id, servers]]) }),
+    };
+  }
+
+  get new(): NewDoor {
+    return {
+      facts: { region: 'global', acls: false, rpcTls: 'off', rpc: newServers },
+      import: async (_, { trial }) => {
+        if (this.own === 'imported') throw new AppError('conflict', 'this region has them already');
+        if (!trial) await this.#change({ own: 'imported' });
+        return { counts: {}, remarks: [] };
+      },
+      save: () => this.#change({}),
+      restore: () => this.#change({ own: 'empty' }),
+      knows: async () => this.own === 'imported',
+      reach: async () => {},
+      running: async () => new Set(this.own === 'imported' ? ['1'] : []),
+    };
+  }
+
+  async #change(change: Partial<Clusters>): Promise<void> {
+    const isLast = ++this.changes === this.killedAt.change;
+    if (isLast && !this.killedAt.isDone) throw new Error('killed');
+    Object.assign(this, change);
+    if (isLast) throw new Error('killed');
+  }
+}
+
+function scene(t: TestContext): {
+  clusters: Clusters;
+  run: (options?: Options) => Promise<boolean>;
+  back: () => Promise<void>;
+} {
+  const directory = mkdtempSync(join(tmpdir(), 'serai-move-'));
+  t.after(() => rmSync(directory, { recursive: true }));
+  const clusters = new Clusters();
+  const parts = async (): Promise<MoveDependencies> => ({
+    old: clusters.old,
+    own: clusters.new,
+    journal: await Journal.open(join(directory, 'journal.json'), 'http://old'),
+    clock: systemClock,
+    signal: new AbortController().signal,
+    say: () => {},
+  });
+  const run = async ({ findings = [], checkOnly = false }: Options = {}): Promise<boolean> => {
+    const reach = nodes.map((node) => ({ node, problem: undefined }));
+    const options = { findings, reach, checkOnly, waitMs: 1_000, snapshotPath: join(directory, 'snap') };
+    return await new Move(options, await parts()).run();
+  };
+  return { clusters, run, back: async () => await undo(await parts()) };
+}
+
+interface Options {
+  readonly findings?: readonly Finding[];
+  readonly checkOnly?: boolean;
+}
+
+/** Of a whole move: schedule, save, import, and each client. */
+const changesOfAll = 5;
+const kills = Array.from({ length: changesOfAll }, (_, i) => i + 1).flatMap((change) =>
+  [false, true].map((isDone) => ({ change, isDone })),
+);
+
+test('nothing is changed by checks, nor when one of them fails', async (t) => {
+  const { clusters, run } = scene(t);
+  assert.equal(await run({ checkOnly: true }), true);
+  assert.equal(await run({ findings: [{ level: 'stop', text: 'no' }] }), false);
+  assert.equal(clusters.changes, 0);
+  assert.equal(await run(), true);
+  assert.equal(clusters.changes, changesOfAll);
+});
+
+test('a move that was interrupted anywhere goes on to the same end', async (t) => {
+  for (const killedAt of kills) {
+    const { clusters, run } = scene(t);
+    clusters.killedAt = killedAt;
+    await assert.rejects(run(), /killed/);
+    assert.equal(await run(), true, JSON.stringify(killedAt));
+    assert.deepEqual([...clusters.servers.values()], [newServers, newServers]);
+    const { SchedulerAlgorithm, RejectJobRegistration } = clusters.scheduler;
+    assert.deepEqual([clusters.own, SchedulerAlgorithm, RejectJobRegistration], ['imported', 'spread', true]);
+  }
+});
+
+test('it is taken back from wherever it was interrupted, also when that is interrupted', async (t) => {
+  for (const killedAt of [...kills, { change: 99, isDone: false }]) {
+    const { clusters, run, back } = scene(t);
+    clusters.killedAt = killedAt;
+    await run().catch(() => {});
+    clusters.killedAt = { change: clusters.changes + 2, isDone: true };
+    await back().catch(() => {});
+    await back();
+    assert.deepEqual([...clusters.servers.values()], [oldServers, oldServers]);
+    const { SchedulerAlgorithm, RejectJobRegistration = false, PauseEvalBroker = false } = clusters.scheduler;
+    assert.deepEqual(
+      [clusters.own, SchedulerAlgorithm, RejectJobRegistration, PauseEvalBroker],
+      ['empty', 'spread', false, false],
+      JSON.stringify(killedAt),
+    );
+  }
+});

@@ -1,0 +1,107 @@
+// SPDX-License-Identifier: MPL-2.0
+// Both clusters behind their HTTP APIs.
+
+import { type ApiClient, routes } from '@serai/api';
+import { AppError } from '#base';
+import { openArchiveFile, saveArchive } from '#storage';
+import { type BundleOptions, bundleOf } from './bundle.ts';
+import { type Reach, urlOf } from './checks.ts';
+import type { NewDoor, OldDoor } from './cluster-migration.ts';
+import { type OldNode, readFacts } from './inventory.ts';
+import { inParallel, type Json, OldApi, part } from './nomad-api.ts';
+
+/** Timeout in milliseconds for a client agent's response during a migration from Nomad. After it, the request fails. */
+const agentTimeoutMs = 10_000;
+
+export async function oldCluster(
+  client: ApiClient,
+  { rootKeys, clientAt }: Pick<BundleOptions, 'rootKeys'> & { readonly clientAt: (url: string) => ApiClient },
+): Promise<OldDoor & { readonly agentOf: (node: OldNode) => OldApi }> {
+  const api = new OldApi(client);
+  const facts = await readFacts(api);
+  const agentOf = (node: OldNode): OldApi =>
+    new OldApi(clientAt(urlOf(node)), {
+      timeoutMs: agentTimeoutMs,
+    });
+  return {
+    facts,
+    agentOf,
+    schedule: (config) => api.put('operator/scheduler/configuration', config),
+    bundle: () => bundleOf(api, { region: facts.region, rootKeys }),
+    servers: async (node) => (await agentOf(node).find<readonly string[]>('agent/servers')) ?? [],
+    setServers: async (node, servers) => {
+      const query = servers.map((each) => `address=${encodeURIComponent(each)}`).join('&');
+      await agentOf(node).put(`agent/servers?${query}`);
+    },
+  };
+}
+
+/** Whether each client that is there can be told to turn elsewhere. */
+export async function reachOf({
+  facts,
+  agentOf,
+}: Pick<Awaited<ReturnType<typeof oldCluster>>, 'facts' | 'agentOf'>): Promise<readonly Reach[]> {
+  const there = facts.nodes.filter(({ status }) => status !== 'down');
+  return await inParallel(there, async (node) => ({ node, problem: await problemOf(agentOf(node)) }));
+}
+
+async function problemOf(agent: OldApi): Promise<string | undefined> {
+  try {
+    const self = await agent.find<Json>('agent/self');
+    // It asks the server in its own process, whatever it is told.
+    if (part(part(self, 'stats'), 'nomad') !== undefined)
+      return 'its agent is a server, too: after the import restart it with server { enabled = false }';
+    return undefined;
+  } catch (error) {
+    return `its agent does not answer: ${AppError.from(error).message}`;
+  }
+}
+
+export async function newCluster(client: ApiClient): Promise<NewDoor> {
+  const { config } = await client.value(routes.agent.self, {});
+  const { RPC } = await client.value(routes.agent.tls, {});
+  return {
+    facts: {
+      region: String(part(config, 'Region') ?? ''),
+      acls: part(part(config, 'ACL'), 'Enabled') === true,
+      rpcTls: RPC as 'off' | 'both' | 'required',
+      rpc: (await client.value(routes.status.peers, {})) ?? [],
+    },
+    import: async (lines, { trial }) => {
+      const report = await client.value(routes.operator.import, { query: { trial }, body: piecesOf(lines) });
+      return { counts: report.Counts ?? {}, remarks: report.Remarks ?? [] };
+    },
+    save: async (path) => void (await saveArchive(client, { path, stale: false, key: undefined })),
+    restore: async (path) => {
+      await client.value(routes.operator.snapshotRestore, { body: await openArchiveFile(path) });
+    },
+    knows: async (node) =>
+      ((await client.value(routes.nodes.list, {})) ?? []).some(({ ID }) => ID === node.id),
+    reach: async (node) => {
+      const signal = AbortSignal.timeout(agentTimeoutMs);
+      await client.value(routes.client.stats, { query: { node_id: node.id }, signal });
+    },
+    running: async () => {
+      const stubs = await client.value(routes.allocations.list, { options: { namespace: '*' } });
+      return new Set(
+        (stubs ?? []).filter(({ ClientStatus }) => ClientStatus === 'running').map(({ ID }) => ID),
+      );
+    },
+  };
+}
+
+/** In pieces of some size: each is a frame on its way. */
+async function* piecesOf(lines: readonly Uint8Array[]): AsyncGenerator<Uint8Array> {
+  const pieceBytes = 256 * 1024;
+  let waiting: Uint8Array[] = [];
+  let bytes = 0;
+  for (const line of lines) {
+    waiting.push(line);
+    bytes += line.length;
+    if (bytes < pieceBytes) continue;
+    yield Buffer.concat(waiting);
+    waiting = [];
+    bytes = 0;
+  }
+  if (bytes > 0) yield Buffer.concat(waiting);
+}

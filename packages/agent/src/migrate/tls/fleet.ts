@@ -1,0 +1,132 @@
+// SPDX-License-Identifier: MPL-2.0
+// The agents of a cluster, each asked over the protocol that it speaks at the moment.
+
+import type { ApiTransport } from '@serai/api';
+import { type AgentTls, ApiClient, routes } from '@serai/api';
+import { AppError } from '#base';
+
+export interface Agent {
+  readonly role: 'server' | 'client';
+  readonly name: string;
+  /** host:port of its HTTP port */
+  readonly address: string;
+  /** '' : no client mode */
+  readonly nodeId: string;
+}
+
+/** The cluster whose agents a `Fleet` manages. */
+export interface FleetOptions {
+  /** HTTP addresses of the servers. The first one lists the nodes. */
+  readonly servers: readonly string[];
+  readonly region: string;
+  readonly namespace: string;
+  readonly token: string;
+}
+
+/** Opens a connection to an agent's HTTP API. Over HTTPS, its certificate must have `serverName`. */
+export type FleetConnect = (
+  url: string,
+  serverName: string,
+) => { readonly send: ApiTransport; close(): void };
+
+export class Fleet {
+  readonly #connect: FleetConnect;
+  readonly #options: FleetOptions;
+  /** addresses that have spoken TLS */
+  readonly #secure = new Set<string>();
+  /** names of the certificates that agents have said they will show, by address */
+  readonly #names = new Map<string, string>();
+
+  constructor(options: FleetOptions, connect: FleetConnect) {
+    this.#connect = connect;
+    this.#options = options;
+  }
+
+  /** Servers first; an agent that is both is a server. */
+  async agents(): Promise<readonly Agent[]> {
+    const servers: Agent[] = [];
+    for (const given of this.#options.servers) {
+      const address = hostPort(given);
+      const self = await this.#ask(address, 'server', (client) => client.value(routes.agent.self, {}));
+      const stats = self.stats ?? {};
+      if (!stats['nomad'])
+        throw new Error(`the agent at ${given} is no server: give the address of one with -address`);
+      servers.push({
+        role: 'server',
+        name: self.member.Name || address,
+        address,
+        nodeId: stats['client']?.['node_id'] ?? '',
+      });
+    }
+    const first = servers[0]?.address ?? '';
+    const clients: Agent[] = [];
+    for (const stub of await this.nodes(first)) {
+      if (stub.Status === 'down' || servers.some(({ nodeId }) => nodeId === stub.ID)) continue;
+      const node = await this.#ask(first, 'server', (client) =>
+        client.value(routes.nodes.get, { params: { id: stub.ID } }),
+      );
+      // A node that speaks plain HTTP still says its address here.
+      const address = node.HTTPAddr || (node.Attributes?.['nomad.advertise.address'] ?? '');
+      clients.push({ role: 'client', name: stub.Name, address: hostPort(address), nodeId: stub.ID });
+    }
+    return [...servers, ...clients];
+  }
+
+  async nodes(server: string): Promise<readonly { ID: string; Name: string; Status: string }[]> {
+    return (await this.#ask(server, 'server', (client) => client.value(routes.nodes.list, {}))) ?? [];
+  }
+
+  /** In use, or `configured`: what its files say. */
+  async tls(agent: Agent, configured = false): Promise<AgentTls> {
+    const state = await this.#ask(agent.address, agent.role, (client) =>
+      client.value(routes.agent.tls, { query: { configured } }),
+    );
+    // Another domain than that of the region: still nothing but a name of its role.
+    const name = (state.Certificate?.Names ?? []).find((each) => each.startsWith(`${agent.role}.`));
+    if (name !== undefined && configured) this.#names.set(agent.address, name);
+    return state;
+  }
+
+  async reload(agent: Agent, overrides: { upgrade: boolean; grace: string }): Promise<void> {
+    const query = { rpc_upgrade_mode: overrides.upgrade, heartbeat_grace: overrides.grace };
+    await this.#ask(agent.address, agent.role, (client) => client.value(routes.agent.reload, { query }));
+  }
+
+  /** TLS where it is spoken; once it was, never plain again. */
+  async #ask<T>(address: string, role: Agent['role'], work: (client: ApiClient) => Promise<T>): Promise<T> {
+    try {
+      const answer = await this.#over({ address, role, secure: true }, work);
+      this.#secure.add(address);
+      return answer;
+    } catch (error) {
+      if (this.#secure.has(address) || !speaksNoTls(error)) throw error;
+      return await this.#over({ address, role, secure: false }, work);
+    }
+  }
+
+  async #over<T>(
+    to: { readonly address: string; readonly role: Agent['role']; readonly secure: boolean },
+    work: (client: ApiClient) => Promise<T>,
+  ): Promise<T> {
+    const { region, namespace, token } = this.#options;
+    // Agents are known by their role; which host it is was said by the servers.
+    const role = this.#names.get(to.address) ?? `${to.role}.${region || 'global'}.nomad`;
+    const url = `${to.secure ? 'https' : 'http'}://${to.address}`;
+    const own = this.#connect(url, role);
+    try {
+      return await work(new ApiClient({ region, namespace, token }, { transport: own.send }));
+    } finally {
+      own.close();
+    }
+  }
+}
+
+const hostPort = (address: string): string => address.replace(/^[a-z]+:\/\//, '').replace(/\/.*$/, '');
+
+/** What a plain port makes of a handshake. */
+const plainCodes = ['EPROTO', 'ERR_SSL_WRONG_VERSION_NUMBER', 'ERR_SSL_PACKET_LENGTH_TOO_LONG', 'ECONNRESET'];
+
+function speaksNoTls(error: unknown): boolean {
+  const { context } = AppError.from(error);
+  return plainCodes.includes(String(context['code'] ?? ''));
+}

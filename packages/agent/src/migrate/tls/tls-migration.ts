@@ -1,0 +1,209 @@
+// SPDX-License-Identifier: MPL-2.0
+// The steps from plain to TLS. Each looks first at what is so already: a migration that stopped goes on where it was.
+
+import type { AgentTls } from '@serai/api';
+import type { Clock } from '#base';
+import { until } from '../poll.ts';
+import type { Agent } from './fleet.ts';
+import { type OwnFiles, problemsOf } from './preflight.ts';
+
+export interface MigrationOptions {
+  /** a duration, for heartbeats while clients change */
+  readonly grace: string;
+  /** milliseconds for each agent to be well again */
+  readonly waitMs: number;
+  readonly dryRun: boolean;
+  readonly own: OwnFiles;
+}
+
+/** What the steps need of the agents. */
+export interface FleetDoor {
+  agents(): Promise<readonly Agent[]>;
+  nodes(server: string): Promise<readonly { ID: string; Name: string; Status: string }[]>;
+  tls(agent: Agent, configured?: boolean): Promise<AgentTls>;
+  reload(agent: Agent, overrides: { upgrade: boolean; grace: string }): Promise<void>;
+}
+
+export interface MigrationDependencies {
+  readonly fleet: FleetDoor;
+  readonly clock: Clock;
+  readonly signal: AbortSignal;
+  readonly say: (line: string) => void;
+}
+
+const steps = 6;
+
+export class Migration {
+  readonly #options: MigrationOptions;
+  readonly #deps: MigrationDependencies;
+  #step = 0;
+
+  constructor(options: MigrationOptions, dependencies: MigrationDependencies) {
+    this.#options = options;
+    this.#deps = dependencies;
+  }
+
+  /** False: something must be mended first; what was done stays. */
+  async run(): Promise<boolean> {
+    const agents = await this.#look();
+    const servers = agents.filter(({ role }) => role === 'server');
+    const clients = agents.filter(({ role }) => role === 'client');
+    if (!(await this.#check(agents))) return false;
+    if (this.#options.dryRun) return this.#plan(servers, clients);
+    await this.#openServers(servers, clients);
+    await this.#switchClients(servers, clients);
+    await this.#nothingPlain(servers);
+    await this.#demand(servers);
+    this.#deps.say(`\nTLS is required by ${servers.length} servers and used by ${clients.length} clients.`);
+    return true;
+  }
+
+  async #look(): Promise<readonly Agent[]> {
+    this.#title('Agents');
+    const agents = await this.#deps.fleet.agents();
+    for (const agent of agents) {
+      const state = await this.#deps.fleet.tls(agent);
+      this.#say(agent, `http ${state.HTTP ? 'TLS' : 'plain'}, rpc ${rpcWords[state.RPC] ?? state.RPC}`);
+    }
+    await this.#nameThoseThatAreDown(agents);
+    return agents;
+  }
+
+  /** They can't be asked. One that still speaks plain RPC will not find its way back. */
+  async #nameThoseThatAreDown(agents: readonly Agent[]): Promise<void> {
+    const [server] = agents;
+    const known = new Set(agents.map(({ nodeId }) => nodeId));
+    for (const { ID, Name, Status } of server ? await this.#deps.fleet.nodes(server.address) : []) {
+      if (Status !== 'down' || known.has(ID)) continue;
+      this.#deps.say(`  --  client ${Name}: down and left out; give it its tls block before it starts again`);
+    }
+  }
+
+  async #check(agents: readonly Agent[]): Promise<boolean> {
+    this.#title('Configuration and certificates');
+    const found = await problemsOf(agents, this.#options.own, (agent) => this.#deps.fleet.tls(agent, true));
+    for (const { agent, lines, ok } of found) for (const line of lines) this.#say(agent, line, ok);
+    const bad = found.filter(({ ok }) => !ok).length;
+    if (bad === 0) return true;
+    this.#deps.say(`\n${bad} of ${agents.length} agents are not ready. Nothing was changed.`);
+    return false;
+  }
+
+  #plan(servers: readonly Agent[], clients: readonly Agent[]): boolean {
+    const { grace } = this.#options;
+    this.#deps.say(
+      [
+        '\nWould then, without touching tasks:',
+        `  let ${names(servers)} take plain and TLS, heartbeats ${grace} late`,
+        `  switch ${names(clients)} one after the other`,
+        '  wait until no connection is plain',
+        `  let ${names(servers)} demand TLS, heartbeats as configured`,
+      ].join('\n'),
+    );
+    return true;
+  }
+
+  /** Servers take both while a client is still plain. */
+  async #openServers(servers: readonly Agent[], clients: readonly Agent[]): Promise<void> {
+    this.#title('Servers take plain and TLS');
+    const states = await Promise.all(clients.map((client) => this.#deps.fleet.tls(client)));
+    const allDone = states.every(({ RPC }) => RPC !== 'off');
+    for (const server of servers) {
+      const { RPC } = await this.#deps.fleet.tls(server);
+      if (RPC === 'both' || (RPC === 'required' && allDone)) {
+        this.#say(server, `${rpcWords[RPC]} already`);
+        continue;
+      }
+      await this.#deps.fleet.reload(server, { upgrade: true, grace: this.#options.grace });
+      const state = await this.#until(server, async () => {
+        const now = await this.#deps.fleet.tls(server);
+        return now.RPC === 'both' ? now : `rpc is ${rpcWords[now.RPC] ?? now.RPC}`;
+      });
+      this.#say(server, `rpc ${rpcWords['both']}, certificate ${serial(state)}, ${counted(state)}`);
+    }
+  }
+
+  async #switchClients(servers: readonly Agent[], clients: readonly Agent[]): Promise<void> {
+    this.#title('Clients, one after the other');
+    for (const client of clients) {
+      const before = await this.#deps.fleet.tls(client);
+      if (before.RPC === 'off') await this.#deps.fleet.reload(client, { upgrade: false, grace: '' });
+      const state = await this.#until(client, () => this.#switched(client));
+      await this.#until(client, () => this.#ready(servers, client));
+      const done = before.RPC === 'off' ? '' : 'already, ';
+      this.#say(client, `${done}certificate ${serial(state)}, ${counted(state)}, node ready`);
+    }
+  }
+
+  async #switched(client: Agent): Promise<AgentTls | string> {
+    const state = await this.#deps.fleet.tls(client);
+    if (state.RPC === 'off') return 'rpc is still plain';
+    const out = (state.Connections ?? []).find(({ Kind }) => Kind === 'rpc out');
+    if (!out || out.Encrypted === 0) return 'it has no TLS connection to a server';
+    return out.Plain > 0 ? `${out.Plain} connections to servers are still plain` : state;
+  }
+
+  async #ready(servers: readonly Agent[], client: Agent): Promise<true | string> {
+    const nodes = await this.#deps.fleet.nodes(servers[0]?.address ?? '');
+    const status = nodes.find(({ ID }) => ID === client.nodeId)?.Status ?? 'unknown';
+    return status === 'ready' ? true : `the node is ${status}`;
+  }
+
+  /** Somebody nobody thought of may be among the servers' connections. */
+  async #nothingPlain(servers: readonly Agent[]): Promise<void> {
+    this.#title('Nothing speaks plain any more');
+    for (const server of servers) {
+      const state = await this.#until(server, async () => {
+        const now = await this.#deps.fleet.tls(server);
+        const rpc = (now.PlainPeers ?? []).filter((peer) => peer.startsWith('rpc '));
+        return rpc.length === 0
+          ? now
+          : `plain connections from ${rpc.join(', ')}: switch those agents to TLS, or stop them`;
+      });
+      this.#say(server, counted(state));
+    }
+  }
+
+  async #demand(servers: readonly Agent[]): Promise<void> {
+    this.#title('Servers demand TLS, heartbeats as configured');
+    for (const server of servers) {
+      await this.#deps.fleet.reload(server, { upgrade: false, grace: '' });
+      await this.#until(server, async () => {
+        const { RPC } = await this.#deps.fleet.tls(server);
+        if (RPC === 'required') return true;
+        return 'it still takes plain connections: take rpc_upgrade_mode out of its tls block';
+      });
+      this.#say(server, `rpc ${rpcWords['required']}`);
+    }
+  }
+
+  #until<T>(agent: Agent, look: () => Promise<T | string>): Promise<Exclude<T, string>> {
+    const { clock, signal } = this.#deps;
+    return until(`${agent.role} ${agent.name}`, { clock, signal, forMs: this.#options.waitMs }, look);
+  }
+
+  #title(text: string): void {
+    this.#step += 1;
+    this.#deps.say(`${this.#step === 1 ? '' : '\n'}${this.#step}/${steps} ${text}`);
+  }
+
+  #say(agent: Agent, text: string, ok = true): void {
+    this.#deps.say(`  ${ok ? 'ok ' : 'BAD'} ${agent.role} ${agent.name} (${agent.address}): ${text}`);
+  }
+}
+
+const rpcWords: Readonly<Record<string, string>> = {
+  off: 'plain',
+  both: 'plain and TLS',
+  required: 'TLS only',
+};
+
+const names = (agents: readonly Agent[]): string => agents.map(({ name }) => name).join(', ') || 'none';
+const serial = (state: AgentTls): string => state.Certificate?.Serial ?? 'none';
+
+function counted(state: AgentTls): string {
+  const parts = (state.Connections ?? []).map(
+    ({ Kind, Plain, Encrypted }) => `${Kind}: ${Encrypted} TLS, ${Plain} plain`,
+  );
+  return parts.join('; ') || 'no connections';
+}

@@ -1,0 +1,32 @@
+// SPDX-License-Identifier: MPL-2.0
+
+import assert from 'node:assert/strict';
+import test from 'node:test';
+import { type MachineReading, troublesOf } from './host-health.ts';
+
+const mebibyte = 1024 * 1024;
+const well: MachineReading = {
+  directory: '/data/server',
+  diskBytes: 10_000 * mebibyte,
+  holdsEtcd: true,
+  memoryBytes: 1_000 * mebibyte,
+  heapPart: 0.5,
+  audit: undefined,
+};
+const told = (over: Partial<MachineReading>): string[] =>
+  troublesOf({ ...well, ...over }).map(({ Stops, Text }) => `${Stops ? 'stops' : 'soon'}: ${Text}`);
+
+test('what stops a server is told apart from what soon will', () => {
+  assert.deepEqual(told({}), []);
+  assert.deepEqual(told({ diskBytes: undefined }), [], 'a disk that does not say how full it is');
+  assert.deepEqual(told({ diskBytes: 0 }), ['stops: the disk of /data/server is full']);
+  assert.deepEqual(told({ diskBytes: 40 * mebibyte }), [
+    'soon: the disk of /data/server has only 40 MiB left',
+  ]);
+  assert.deepEqual(told({ diskBytes: 40 * mebibyte, holdsEtcd: false }), []);
+  assert.deepEqual(told({ memoryBytes: 20 * mebibyte }), [
+    'soon: the machine has only 20 MiB of memory left',
+  ]);
+  assert.match(told({ heapPart: 0.97 }).join(), /^soon: the agent has used up the memory/);
+  assert.deepEqual(told({ audit: 'the log is gone' }), ['stops: the log is gone']);
+});

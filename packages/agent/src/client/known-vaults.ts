@@ -1,8 +1,21 @@
 // SPDX-License-Identifier: MPL-2.0
-// The `vault` blocks of the configuration, which is read again while the client runs.
+// A client's `vault` blocks, which can be reloaded while it runs.
 
-import type { ClientVaultOptions } from './options.ts';
+import { type VaultServer } from '#vault';
 
+
+/** One `vault` block of a client's configuration. */
+export interface ClientVaultOptions {
+/** The cluster name that a job's `vault { cluster }` refers to, or `default`. */
+readonly name: string;
+readonly server: VaultServer;
+/** Mount path of the JWT auth method, such as `jwt-nomad`. */
+readonly jwtMount: string;
+/** Role for tasks that name none. Empty for the auth method's default. */
+readonly role: string;
+}
+
+/** The Vault clusters that a client is configured with. */
 export class KnownVaults {
   #list: readonly ClientVaultOptions[];
 
@@ -10,7 +23,7 @@ export class KnownVaults {
     this.#list = list;
   }
 
-  /** One that did not change is the same object as before. */
+  /** The current blocks. An unchanged block keeps its object identity across reloads. */
   get list(): readonly ClientVaultOptions[] {
     return this.#list;
   }

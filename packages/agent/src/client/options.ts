@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
 // What the composition root hands to the client: compiled configuration and the things it works with.
 
+import { type HostVolumeOptions } from './volumes/host-volumes.ts';
+import { type ClientVaultOptions } from './known-vaults.ts';
 import type { Socket } from 'node:net';
 import type { Clock, Logger, Metrics, Random, Secret } from '#base';
 import type { DeviceSource, TaskDriver } from '#drivers';
@@ -14,11 +16,6 @@ import type { ClientConsul } from './consul/build-consul.ts';
 import type { HostReader } from './host/host-reader.ts';
 import type { AskNode } from './task/disk-reader.ts';
 import { defaultTemplateSettings, type TemplateSettings } from './templates/settings.ts';
-
-export interface HostVolumeOptions {
-  readonly path: string;
-  readonly readOnly: boolean;
-}
 
 export interface HostNetworkOptions {
   /** addresses inside this network belong to it; empty: by interface */
@@ -48,16 +45,6 @@ export interface GcOptions {
   readonly maxAllocs: number;
   /** destroyed at the same time */
   readonly parallelDestroys: number;
-}
-
-export interface ClientVaultOptions {
-  /** of its block: `default`, or what `vault { cluster }` of a job says */
-  readonly name: string;
-  readonly server: VaultServer;
-  /** where tasks log in by their identity: `jwt-nomad` */
-  readonly jwtMount: string;
-  /** for tasks that name none; '' : the auth method's own default */
-  readonly role: string;
 }
 
 export interface ClientOptions {

@@ -1,17 +1,18 @@
 // SPDX-License-Identifier: MPL-2.0
-// How a volume is to be used, in the plugin's terms.
+// Converts a volume's access mode, attachment mode and mount options to a CSI VolumeCapability.
 
 import type { CSIMountOptions, Static } from '@serai/api';
 import { AppError } from '#base';
 import { accessModes, type WireCapability } from './messages.ts';
 
+/** How a CSI volume is accessed and mounted. */
 export interface VolumeUse {
   readonly AccessMode: string;
   readonly AttachmentMode: string;
   readonly MountOptions?: Static<typeof CSIMountOptions> | null;
 }
 
-/** @throws AppError `invalid` for a mode that there is not */
+/** Builds the CSI VolumeCapability message. @throws AppError `invalid` for an unknown access mode */
 export function wireCapability({ AccessMode, AttachmentMode, MountOptions }: VolumeUse): WireCapability {
   const mode = accessModes[AccessMode];
   if (mode === undefined)

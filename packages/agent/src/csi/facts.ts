@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What a plugin says about itself, as nodes tell it to their servers.
+// Fingerprints a CSI plugin: its name, version and capabilities.
 
 import {
   CSIControllerInfo as ControllerSchema,
@@ -13,6 +13,7 @@ import type { ValueOf } from '#grpc';
 import { controllerAbility, csiMethods, nodeAbility, pluginService } from './messages.ts';
 import { type PluginCaller, plainText } from './plugin-caller.ts';
 
+/** The name, version and capabilities that a CSI plugin reports. */
 export interface PluginFacts {
   readonly provider: string;
   readonly version: string;
@@ -29,7 +30,7 @@ const maxTopologyBytes = 4_096;
 
 type Abilities = ValueOf<(typeof csiMethods.controllerCapabilities)['answer']>;
 
-/** @throws AppError when it is not ready, or says what can't be */
+/** Probes a CSI plugin and reads its capabilities. @throws AppError if it is not ready or a response is invalid */
 export async function factsOf(
   plugin: PluginCaller,
   parts: { readonly controller: boolean; readonly node: boolean },
@@ -37,7 +38,7 @@ export async function factsOf(
 ): Promise<PluginFacts> {
   const { ready } = await plugin.ask(csiMethods.probe, signal);
   if (ready?.value === false)
-    throw new AppError('unavailable', `CSI plugin "${plugin.address.id}" says that it is not ready`);
+    throw new AppError('unavailable', `CSI plugin "${plugin.address.id}" reports that it is not ready`);
   const { name, version } = await plugin.ask(csiMethods.pluginInfo, signal);
   const { capabilities } = await plugin.ask(csiMethods.pluginCapabilities, signal);
   const offers = new Set(capabilities.map(({ service }) => service?.type));

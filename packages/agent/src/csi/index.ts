@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Client for Container Storage Interface (CSI) volume plugins: messages, limits, and errors that name the plugin. Must
-// not know about jobs, allocations or volume claims.
+// Volumes: the Container Storage Interface (CSI) client, a node's CSI plugins and mounts, static and dynamic host
+// volumes, and volume status. Must not know about endpoints, task runners or hooks.
 
 export * from './capability.ts';
 export * from './facts.ts';

@@ -4,7 +4,7 @@
 
 import { flag, pairs, part, parts, type Shape, text, texts, type ValueOf, whole } from '#grpc';
 
-/** A call: its path, and what goes and comes. */
+/** A CSI gRPC method with its request and response messages. */
 export interface CsiMethod<Q extends Shape = Shape, A extends Shape = Shape> {
   readonly service: 'Identity' | 'Controller' | 'Node';
   readonly name: string;
@@ -28,6 +28,7 @@ export const volumeCapability = {
   mount: part(2, { fsType: text(1), mountFlags: texts(2) }),
   accessMode: part(3, { mode: whole(1) }),
 };
+/** The CSI VolumeCapability message. */
 export type WireCapability = ValueOf<typeof volumeCapability>;
 
 const contentSource = {
@@ -41,6 +42,7 @@ const volume = {
   source: part(4, contentSource),
   topologies: parts(5, topology),
 };
+/** The CSI Volume message. */
 export type WireVolume = ValueOf<typeof volume>;
 const snapshot = {
   sizeBytes: whole(1),
@@ -49,9 +51,11 @@ const snapshot = {
   created: part(4, timestamp),
   ready: flag(5),
 };
+/** The CSI Snapshot message. */
 export type WireSnapshot = ValueOf<typeof snapshot>;
 const capacityRange = { requiredBytes: whole(1), limitBytes: whole(2) };
 
+/** The CSI methods that Serai calls. */
 export const csiMethods = {
   pluginInfo: call('Identity', 'GetPluginInfo', {
     request: nothing,
@@ -196,9 +200,9 @@ export const csiMethods = {
   }),
 } as const;
 
-/** What a plugin as a whole may offer. */
+/** Values of CSI's PluginCapability.Service.Type. */
 export const pluginService = { controller: 1, topology: 2 } as const;
-/** What a controller may offer. */
+/** Values of CSI's ControllerServiceCapability.RPC.Type. */
 export const controllerAbility = {
   createDelete: 1,
   publish: 2,
@@ -213,10 +217,10 @@ export const controllerAbility = {
   condition: 11,
   getVolume: 12,
 } as const;
-/** What the part on a node may offer. */
+/** Values of CSI's NodeServiceCapability.RPC.Type. */
 export const nodeAbility = { stage: 1, stats: 2, expand: 3, condition: 4 } as const;
 
-/** Access modes as jobs and volumes name them. */
+/** CSI access mode numbers by their names in jobs and volume specifications. */
 export const accessModes: Readonly<Record<string, number>> = {
   'single-node-writer': 1,
   'single-node-reader-only': 2,

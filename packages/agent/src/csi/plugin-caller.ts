@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Calls a plugin at its socket. All calls of the interface may be made again, so one that met a busy plugin is.
+// The gRPC client for a CSI plugin. CSI calls are idempotent, so they are retried while the plugin is busy.
 
 import { AppError, type Backoff, backoffMs, type Clock, type ErrorCode } from '#base';
 import {
@@ -13,10 +13,11 @@ import {
 } from '#grpc';
 import type { CsiMethod, WireCapability } from './messages.ts';
 
+/** The ID and socket of a CSI plugin. */
 export interface PluginAddress {
-  /** as jobs and operators call it */
+  /** The ID from the job's `csi_plugin` block. */
   readonly id: string;
-  /** absolute path of its socket */
+  /** Absolute path of the plugin's socket. */
   readonly socket: string;
 }
 
@@ -53,9 +54,10 @@ const codes: Readonly<Record<number, ErrorCode>> = {
   [grpcStatus.unauthenticated]: 'denied',
 };
 
-/** It does something else to the same volume, or is about to be there. */
+/** Statuses that mean that the plugin is busy with the same volume, or still starting. */
 const worthAnother: readonly number[] = [grpcStatus.aborted, grpcStatus.unavailable];
 
+/** A gRPC client for one CSI plugin. Its errors name the plugin and have secrets redacted. */
 export class PluginCaller {
   readonly address: PluginAddress;
   readonly #clock: Clock;
@@ -72,7 +74,7 @@ export class PluginCaller {
     session?.then((open) => open.close()).catch(() => {});
   }
 
-  /** About the plugin: asked once. @throws AppError */
+  /** Calls a method that takes no arguments, without retries. @throws AppError */
   async ask<Q extends Shape, A extends Shape>(
     method: CsiMethod<Q, A>,
     signal?: AbortSignal,
@@ -84,7 +86,7 @@ export class PluginCaller {
     }
   }
 
-  /** About a volume: until it is done, refused, or too late. @throws AppError that names plugin and call */
+  /** Calls a volume operation, retrying while the plugin is busy. @throws AppError that names the plugin and method */
   async work<Q extends Shape, A extends Shape>(
     method: CsiMethod<Q, A>,
     request: Partial<ValueOf<Q>>,
@@ -147,7 +149,7 @@ export class PluginCaller {
   }
 }
 
-/** Plugins like to repeat the command that failed, with the password in it. */
+/** Redacts the request's secrets from an error message. Plugins often quote the failed command, password included. */
 function withoutSecrets(said: string, request: object): string {
   const { secrets = {}, capability } = request as {
     readonly secrets?: Readonly<Record<string, string>>;
@@ -163,7 +165,7 @@ function withoutSecrets(said: string, request: object): string {
     .reduce((text, secret) => text.replaceAll(secret, '[redacted]'), said);
 }
 
-/** In one line, of bounded length, and without what could steer a terminal. */
+/** Sanitizes a plugin's message: one line of bounded length without control characters. */
 export function plainText(said: string): string {
   const line = said.replace(/[\p{Cc}\p{Cf}\s]+/gu, ' ').trim();
   return line.length > maxSaidLength ? `${line.slice(0, maxSaidLength)}…` : line;

@@ -10,11 +10,11 @@ const prefix = 'serai-sealed-2';
 /** Encrypts small secrets before they are stored in the state, and decrypts them. */
 export interface Sealer {
   /**
-   * @param purpose what the text is and whose: `token 4f1c…`. It opens for the same purpose only.
-   * @returns text that names its root key; another one each time
+   * Encrypts a string. The result names its root key, and differs on each call.
+   * @param purpose names the data and its owner, such as `token 4f1c…`; decryption needs the same value
    */
   seal(plain: string, purpose: string): string;
-  /** @throws AppError `invalid` when it was changed, is for another purpose, or its root key is gone. */
+  /** Decrypts a string. @throws AppError `invalid` if it was modified, has another purpose, or its root key is gone */
   open(sealed: string, purpose: string): string;
 }
 
@@ -24,6 +24,7 @@ export function rootKeyIdOf(sealed: string): string | undefined {
   return kind === prefix && id && body ? id : undefined;
 }
 
+/** An immutable set of root keys. It encrypts and signs with the active key, and decrypts with any. */
 export class KeyRing implements Sealer {
   readonly active: RootKey;
   readonly #keys: ReadonlyMap<string, RootKey>;
@@ -34,7 +35,7 @@ export class KeyRing implements Sealer {
     keys: { readonly active: RootKey; readonly all: Iterable<RootKey> },
     dependencies: {
       readonly random: Pick<Random, 'bytes'>;
-      /** what versions before the root keyring have sealed */
+      /** Decrypts data from versions that predate the root keyring. */
       readonly openOld?: (sealed: string, purpose: string) => Uint8Array | undefined;
     },
   ) {
@@ -66,20 +67,20 @@ export class KeyRing implements Sealer {
     }
     const key = this.#keys.get(id);
     if (!key)
-      throw new AppError('invalid', `no such key "${id}" in keyring: the ${purpose} can not be opened`);
+      throw new AppError('invalid', `no such key "${id}" in keyring: the ${purpose} cannot be decrypted`);
     const plain = openBytes(sealed.split('.')[2] ?? '', { key: key.dataKey, purpose });
     if (!plain) throw unopened(purpose);
     return plain.toString();
   }
 
-  /** The active key for new tokens; EdDSA where there is no key of the wanted kind. */
+  /** Returns the active signing key for an algorithm, falling back to EdDSA. */
   signingKey(algorithm: SigningAlgorithm): SigningKey {
     const { signing } = this.active;
     const found = signing.find((each) => each.algorithm === algorithm) ?? signing[0];
-    if (!found) throw new AppError('internal', 'the active root key signs nothing');
+    if (!found) throw new AppError('internal', 'the active root key has no signing key');
     return found;
   }
 }
 
 const unopened = (purpose: string): AppError =>
-  new AppError('invalid', `the ${purpose} can not be opened: it was changed, or sealed for something else`);
+  new AppError('invalid', `the ${purpose} cannot be decrypted: it was modified, or encrypted for another purpose`);

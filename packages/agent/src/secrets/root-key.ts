@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // A root key, which encrypts data and signs workload identities. It leaves memory only in wrapped form.
 
+import { decode,opt,str,struct } from '@serai/api';
 import { createPrivateKey, createPublicKey, generateKeyPair, type KeyObject } from 'node:crypto';
 import { promisify } from 'node:util';
 import { AppError, type Random } from '#base';
@@ -9,13 +10,15 @@ import { dataKeyBytes } from './sealed-text.ts';
 /** The algorithms for signing workload identities, in order of preference. */
 export type SigningAlgorithm = 'EdDSA' | 'RS256';
 
+/** A private key that signs workload identities. */
 export interface SigningKey {
-  /** `kid` of the tokens that it signs */
+  /** The `kid` of the tokens that it signs. */
   readonly id: string;
   readonly algorithm: SigningAlgorithm;
   readonly key: KeyObject;
 }
 
+/** A root key: one data encryption key and the signing keys that are rotated with it. */
 export interface RootKey {
   /** UUID */
   readonly id: string;
@@ -30,8 +33,9 @@ export interface PublicSigningKey {
   readonly jwk: object;
 }
 
-/** Smaller ones are refused by who must trust them. */
+/** Relying parties reject smaller RSA keys. */
 const rsaBits = 2048;
+const PackedRootKey = struct('root key', { data: str, ed25519: str, rsa: opt(str) });
 /** PKCS #8 around the 32 bytes of an Ed25519 key (RFC 8410). */
 const ed25519Prefix = Buffer.from('302e020100300506032b657004220420', 'hex');
 
@@ -94,13 +98,13 @@ export function packRootKey(key: RootKey): Uint8Array {
 /** Parses the bytes that `packRootKey` produced. @throws AppError `internal` if they are not a root key */
 export function unpackRootKey(id: string, bytes: Uint8Array): RootKey {
   try {
-    const parts = JSON.parse(Buffer.from(bytes).toString()) as Readonly<Record<string, string | undefined>>;
-    const part = (name: string): Buffer => Buffer.from(parts[name] ?? '', 'base64');
+    const packed = decode(PackedRootKey, JSON.parse(Buffer.from(bytes).toString()));
+    const part = (name: keyof typeof packed): Buffer => Buffer.from(packed[name] ?? '', 'base64');
     if (part('data').length !== dataKeyBytes) throw new Error('no data key');
     const rsa =
-      parts['rsa'] === undefined
-        ? undefined
-        : createPrivateKey({ key: part('rsa'), format: 'der', type: 'pkcs8' });
+    packed.rsa === undefined
+    ? undefined
+    : createPrivateKey({ key: part('rsa'), format: 'der', type: 'pkcs8' });
     return rootKeyOf(id, { dataKey: part('data'), seed: part('ed25519'), rsa });
   } catch {
     // The cause may quote the key.
@@ -108,6 +112,7 @@ export function unpackRootKey(id: string, bytes: Uint8Array): RootKey {
   }
 }
 
+/** Returns the public halves of a root key's signing keys. */
 export function publicKeysOf(key: RootKey): PublicSigningKey[] {
   return key.signing.map(({ id, algorithm, key: each }) => ({
     id,

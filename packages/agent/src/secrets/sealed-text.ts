@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Text and bytes at rest: AES-256-GCM (NIST SP 800-38D) with a random nonce for each.
+// Encryption at rest: AES-256-GCM (NIST SP 800-38D) with a random nonce per message.
 
 import { createCipheriv, createDecipheriv } from 'node:crypto';
 import type { Random } from '#base';

@@ -1,20 +1,21 @@
 // SPDX-License-Identifier: MPL-2.0
-// Calls to Vault or OpenBao, whose API is the same. Errors name path and status, never a token or a value.
+// The client for Vault and OpenBao, which share an API. Errors name the path and status, never a token or a value.
 
 import { AppError, type Clock, type Random, Secret } from '#base';
 import { type HttpAnswer, type VaultServer, VaultTransport } from './vault-transport.ts';
 
+/** A request to Vault. */
 export interface VaultCall {
-  /** below `/v1/`; it may have a query */
+  /** The path after `/v1/`, optionally with a query. */
   readonly path: string;
-  /** left out: POST with a body, GET without one */
+  /** Defaults to POST with a body, and GET without one. */
   readonly method?: 'GET' | 'LIST' | 'POST' | 'DELETE';
   readonly body?: object;
-  /** left out: the call needs none */
+  /** Omit for unauthenticated endpoints. */
   readonly token?: Secret;
-  /** instead of the server's own; '' : that one */
+  /** Overrides the configured namespace unless empty. */
   readonly namespace?: string;
-  /** The answer is wrapped: a token for one use opens it, for so long. */
+  /** Requests response wrapping with this TTL. */
   readonly wrapSeconds?: number;
   readonly signal?: AbortSignal;
 }
@@ -25,11 +26,12 @@ export interface VaultAuth {
   readonly accessor: string;
   readonly policies: readonly string[];
   readonly metadata: Readonly<Record<string, string>>;
-  /** Seconds; 0: it does not run out. */
+  /** 0 means that the token never expires. */
   readonly leaseSeconds: number;
   readonly renewable: boolean;
 }
 
+/** A parsed Vault response. */
 export interface VaultAnswer {
   readonly requestId: string;
   readonly data: Readonly<Record<string, unknown>>;
@@ -44,34 +46,35 @@ export interface VaultAnswer {
 export interface VaultDependencies {
   readonly clock: Pick<Clock, 'after' | 'sleep' | 'monotonicMs'>;
   readonly random: Pick<Random, 'float'>;
-  /** pauses before a call that failed is tried again, in milliseconds */
+  /** The delay in milliseconds before each retry. */
   readonly pausesMs?: readonly number[];
 }
 
-/** As Vault's own client does: two more tries, so that a change of the active node is not noticed. */
+/** Two retries, like Vault's own client, which hides a failover of the active node. */
 const usualPausesMs = [1_000, 1_000];
-/** A random part of a pause is added to it, so that those who failed together do not come back together. */
+/** Maximum jitter, as a fraction of the retry delay. */
 const pauseSpread = 0.5;
 
 /** The interface for making requests to Vault. */
 export interface VaultCaller {
   /**
-   * @throws AppError `unavailable` when it may go better later; `denied`, `not-found` and `invalid` when not. The message
-   * has Vault's own words.
+   * Sends a request. @throws AppError `unavailable` if a retry may help, else `denied`, `not-found` or `invalid`. The
+   * message quotes Vault's errors.
    */
   call(call: VaultCall): Promise<VaultAnswer>;
 }
 
 /** Maximum number of requests per second from one agent to one Vault cluster. Further ones wait. */
 const maxVaultCallsPerSecond = 500;
-/** So much of a second's calls may come at once. Milliseconds. */
+/** Burst size of the rate limit, in milliseconds' worth of requests. */
 const burstMs = 200;
 
+/** An HTTP client for one Vault cluster, with retries and a rate limit. */
 export class VaultClient implements VaultCaller {
   readonly #server: VaultServer;
   readonly #transport: VaultTransport;
   readonly #deps: VaultDependencies;
-  /** when the next call has its turn, on the monotonic clock */
+  /** Monotonic time at which the next request may be sent. */
   #nextMs = Number.NEGATIVE_INFINITY;
 
   constructor(server: VaultServer, dependencies: VaultDependencies) {
@@ -80,7 +83,7 @@ export class VaultClient implements VaultCaller {
     this.#transport = new VaultTransport(server, dependencies.clock);
   }
 
-  /** Connections that nobody uses are closed. */
+  /** Closes idle connections. */
   close(): void {
     this.#transport.close();
   }
@@ -132,7 +135,7 @@ export class VaultClient implements VaultCaller {
   }
 }
 
-/** 412: the node that answered lags behind. */
+/** Whether a status is transient. 412 means that the responding node is behind. */
 const isPassing = (status: number): boolean => status >= 500 || status === 412 || status === 429;
 
 function refusalOf({ status, text }: HttpAnswer, path: string): AppError {
@@ -143,19 +146,19 @@ function refusalOf({ status, text }: HttpAnswer, path: string): AppError {
       : status === 404
         ? 'not-found'
         : 'invalid';
-  const message = `vault answered ${status} to "${withoutQuery(path)}"${reasonOf(text)}`;
+  const message = `Vault returned ${status} for "${withoutQuery(path)}"${reasonOf(text)}`;
   return new AppError(code, message, { context: { vaultStatus: status } });
 }
 
 const withoutQuery = (path: string): string => path.split('?')[0] ?? '';
 
-/** Vault's own words about what it refuses. */
+/** Extracts the messages from a Vault error response. */
 function reasonOf(text: string): string {
   try {
     const { errors } = JSON.parse(text) as { errors?: readonly unknown[] };
     const words = (errors ?? [])
       .filter((each) => typeof each === 'string')
-      // a list of one is told as "1 error occurred:", a line break and a star
+      // Vault formats even one error as a multi-line list.
       .map((each) => each.replace(/\s+/g, ' ').trim());
     return words.length === 0 ? '' : `: ${words.join('; ').slice(0, 300)}`;
   } catch {
@@ -171,7 +174,7 @@ function answerOf(text: string, path: string): VaultAnswer {
   const wrap = fieldsOf(body['wrap_info']);
   return {
     requestId: textOf(body['request_id']),
-    // Some paths below sys/ answer without an envelope.
+    // Some sys/ endpoints respond without an envelope.
     data: fieldsOf(body['data']) ?? ('request_id' in body ? {} : body),
     auth: auth && authOf(auth),
     wrap: wrap && {
@@ -200,9 +203,9 @@ function parsed(text: string, path: string): Fields {
     const body = fieldsOf(JSON.parse(text));
     if (body) return body;
   } catch {
-    // told below
+    // Reported below.
   }
-  throw new AppError('invalid', `vault's answer to "${path}" is no JSON: is the address that of a vault?`);
+  throw new AppError('invalid', `the response for "${path}" is not JSON: check that the address is a Vault server`);
 }
 
 const fieldsOf = (value: unknown): Fields | undefined =>

@@ -9,13 +9,14 @@ export function isVaultRefusal(error: unknown): boolean {
   return ['denied', 'invalid', 'not-found'].includes(AppError.from(error).code);
 }
 
+/** The result of a Vault token lookup. */
 export interface VaultTokenFacts {
-  /** of the token role that it was made from; '' : none */
+  /** The token role that it was created from, or empty. */
   readonly role: string;
   readonly policies: readonly string[];
-  /** of the entity behind it: they count as well */
+  /** Policies inherited from its entity. */
   readonly identityPolicies: readonly string[];
-  /** Seconds; 0: without end. */
+  /** 0 means that it never expires. */
   readonly ttlSeconds: number;
   readonly creationTtlSeconds: number;
   readonly renewable: boolean;
@@ -32,6 +33,7 @@ function factsOf(data: Readonly<Record<string, unknown>>): VaultTokenFacts {
   };
 }
 
+/** Looks up the caller's own Vault token. */
 export async function lookUpSelf(vault: VaultCaller, token: Secret): Promise<VaultTokenFacts> {
   return factsOf((await vault.call({ path: 'auth/token/lookup-self', token })).data);
 }
@@ -47,7 +49,7 @@ export async function lookUpToken(
 
 interface OwnToken {
   readonly token: Secret;
-  /** '' : that of the server's options */
+  /** Empty for the configured namespace. */
   readonly namespace?: string;
   readonly signal?: AbortSignal;
 }
@@ -66,34 +68,37 @@ export async function renewSelf(
 export async function unwrapAuth(vault: VaultCaller, of: OwnToken): Promise<VaultAuth> {
   return authIn(
     await vault.call({ ...of, path: 'sys/wrapping/unwrap', body: {} }),
-    'had no token in what was wrapped',
+    'returned no token when unwrapping',
   );
 }
 
+/** Parameters of a login with Vault's JWT auth method. */
 export interface JwtLogin {
-  /** where the auth method is: `jwt-nomad` */
+  /** Mount path of the auth method, such as `jwt-nomad`. */
   readonly mount: string;
-  /** '' : the method's own default */
+  /** Empty for the auth method's default role. */
   readonly role: string;
   readonly jwt: string;
   readonly namespace?: string;
   readonly signal?: AbortSignal;
 }
 
+/** Logs in to Vault with a JWT and returns the new token. */
 export async function loginByJwt(vault: VaultCaller, login: JwtLogin): Promise<VaultAuth> {
   const { mount, role, jwt, ...call } = login;
   const body = { ...(role === '' ? {} : { role }), jwt };
   return authIn(
     await vault.call({ ...call, path: `auth/${mount}/login`, body }),
-    'gave no token for a login',
+    'returned no token for the login',
   );
 }
 
+/** Parameters for creating a response-wrapped Vault token. */
 export interface ChildToken {
-  /** '' : made by a root token without one */
+  /** The token role. It may be empty only for a root token. */
   readonly role: string;
   readonly body: object;
-  /** how long the wrapped token can be fetched */
+  /** TTL of the wrapping token. */
   readonly wrapSeconds: number;
   readonly namespace: string;
 }
@@ -110,7 +115,7 @@ export async function createWrapped(
   const path = role === '' ? 'auth/token/create' : `auth/token/create/${encodeURIComponent(role)}`;
   const { wrap } = await vault.call({ ...call, path, token });
   if (!wrap)
-    throw new AppError('invalid', 'Vault returned Secret with nil WrapInfo: its answer is not wrapped');
+    throw new AppError('invalid', 'Vault returned Secret with nil WrapInfo: the response is not wrapped');
   if (wrap.wrappedAccessor === '')
     throw new AppError(
       'invalid',
@@ -128,11 +133,12 @@ export async function revokeByAccessor(vault: VaultCaller, token: Secret, access
   }
 }
 
+/** Revokes the caller's own Vault token. */
 export async function revokeSelf(vault: VaultCaller, of: OwnToken): Promise<void> {
   await vault.call({ ...of, path: 'auth/token/revoke-self', body: {} });
 }
 
-/** What a token may do at a path: `read`, `update`, `root`, … */
+/** Returns a Vault token's capabilities on a path, such as `read`, `update` or `root`. */
 export async function capabilitiesOf(
   vault: VaultCaller,
   token: Secret,
@@ -144,6 +150,7 @@ export async function capabilitiesOf(
   return textsOf(data[path] ?? data['capabilities']);
 }
 
+/** The version, seal state and identity of a Vault cluster. */
 export interface VaultStatus {
   readonly version: string;
   readonly sealed: boolean;
@@ -151,6 +158,7 @@ export interface VaultStatus {
   readonly clusterName: string;
 }
 
+/** Reads `sys/seal-status`, which needs no token. */
 export async function vaultStatus(vault: VaultCaller, signal?: AbortSignal): Promise<VaultStatus> {
   const { data } = await vault.call({ path: 'sys/seal-status', ...(signal ? { signal } : {}) });
   return {
@@ -163,5 +171,5 @@ export async function vaultStatus(vault: VaultCaller, signal?: AbortSignal): Pro
 
 function authIn(answer: { readonly auth: VaultAuth | undefined }, otherwise: string): VaultAuth {
   if (answer.auth) return answer.auth;
-  throw new AppError('invalid', `vault ${otherwise}`);
+  throw new AppError('invalid', `Vault ${otherwise}`);
 }

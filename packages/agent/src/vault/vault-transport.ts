@@ -1,26 +1,28 @@
 // SPDX-License-Identifier: MPL-2.0
-// HTTP requests to one vault, or to another service whose API begins with /v1/, over connections that are kept.
+// Sends HTTP requests over pooled connections to Vault, or to another service whose API is under /v1/.
 
 import { AppError, type Clock, fetchHttp, HttpPool } from '#base';
 
+/** The address, namespace and TLS settings of a Vault server. */
 export interface VaultServer {
-  /** in messages; left out: vault */
+  /** Name of the service in error messages. Defaults to Vault. */
   readonly what?: string;
   /** `https://vault.example.com:8200` */
   readonly address: string;
-  /** '' : none */
+  /** Empty for none. */
   readonly namespace: string;
   readonly tls: {
-    /** PEM; undefined: what Node trusts */
+    /** CA certificates in PEM. Defaults to Node's trust store. */
     readonly ca?: string | undefined;
     readonly certificate?: string | undefined;
     readonly key?: string | undefined;
-    /** name that the certificate must have; '' : the host of the address */
+    /** The name to verify in the certificate. Empty for the host of the address. */
     readonly serverName: string;
     readonly skipVerify: boolean;
   };
 }
 
+/** The status and body of an HTTP response. */
 export interface HttpAnswer {
   readonly status: number;
   readonly text: string;
@@ -47,10 +49,11 @@ const maxVaultAnswerBytes = 4 * 1024 * 1024;
 const maxVaultConnections = 64;
 
 interface Received extends HttpAnswer {
-  /** of the active node, when a standby node sends us there */
+  /** The active node's URL, when a standby node redirects. */
   readonly location: string | undefined;
 }
 
+/** A connection pool for one Vault server. It follows a standby node's redirect once. */
 export class VaultTransport {
   readonly #server: VaultServer;
   readonly #clock: Pick<Clock, 'after'>;
@@ -73,17 +76,17 @@ export class VaultTransport {
     this.#pool.close();
   }
 
-  /** @throws AppError `unavailable` without an answer. */
+  /** Sends one request. @throws AppError `unavailable` if there is no response */
   async send(call: HttpCall): Promise<HttpAnswer> {
     const url = urlOf(this.#server.address, call.path);
     const answer = await this.#send(url, call);
     if (answer.status !== 307 || answer.location === undefined) return answer;
     const active = new URL(answer.location, url);
-    // The token goes along, so not to a place where everybody can read it.
+    // The request carries the token, so it must not be downgraded to plain HTTP.
     if (active.protocol !== url.protocol)
       throw new AppError(
         'invalid',
-        `vault at ${url.host} sends its callers on to ${active.origin}: not followed`,
+        `Vault at ${url.host} redirected to ${active.origin}: not followed, because the protocol differs`,
       );
     return await this.#send(active, call);
   }
@@ -100,24 +103,24 @@ export class VaultTransport {
         timeout: {
           clock: this.#clock,
           ms: vaultAnswerTimeoutMs,
-          error: () => new Error('no answer in time'),
+          error: () => new Error('the request timed out'),
         },
         mapError: ({ message }) =>
           new AppError(
             signal?.aborted ? 'canceled' : 'unavailable',
-            `${this.#server.what ?? 'vault'} at ${url.host} can not be asked: ${message || 'no connection'}`,
+            `${this.#server.what ?? 'Vault'} at ${url.host} is unreachable: ${message || 'no connection'}`,
           ),
       },
-      { maxBytes: maxVaultAnswerBytes, error: () => new Error('the answer is too large') },
+      { maxBytes: maxVaultAnswerBytes, error: () => new Error('the response is too large') },
     );
     return { status: response.status, text: response.body.toString(), location: response.headers.location };
   }
 }
 
-/** @throws AppError for a path that would lead out of Vault's API. */
+/** Builds a request URL. @throws AppError for a path that would escape Vault's API */
 function urlOf(address: string, path: string): URL {
   const [way = ''] = path.split('?');
   if (way.split('/').some((part) => /^(\.|%2e){1,2}$/i.test(part)))
-    throw new AppError('invalid', `${JSON.stringify(way)} is no path of a vault: it has "." or ".."`);
+    throw new AppError('invalid', `invalid Vault path ${JSON.stringify(way)}: it contains "." or ".."`);
   return new URL(`${address.replace(/\/+$/, '')}/v1/${path.replace(/^\/+/, '').replaceAll('#', '%23')}`);
 }

@@ -4,7 +4,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { AppError, Secret } from '#base';
-import type { ClientVaultOptions } from '#client';
+import type { ClientVaultOptions } from '#vault';
 import type { CompiledConfig } from '#config';
 import type { VaultClusterOptions, VaultWay } from '#server';
 import type { VaultServer } from '#vault';

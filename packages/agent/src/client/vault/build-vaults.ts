@@ -17,6 +17,7 @@ import { tokenFiles } from './token-record.ts';
 import { VaultLogins } from './vault-logins.ts';
 import { VaultSource } from './vault-source.ts';
 
+/** A client's Vault integration: the tokens of its tasks, and the source that templates read secrets from. */
 export interface ClientVaults {
   readonly vaults: TaskVaults;
   readonly source: SourceFactory;
@@ -27,6 +28,7 @@ type Dependencies = Pick<
   'rpc' | 'clock' | 'random' | 'metrics' | 'connectVault' | 'consul' | 'devices'
 >;
 
+/** Builds a client's Vault integration. */
 export function buildVaults(
   { region, vaultDefaultLeaseMs: defaultLeaseMs }: ClientOptions,
   dependencies: Dependencies,
@@ -73,7 +75,7 @@ export function detectorsOf(vaults: KnownVaults, dependencies: Dependencies): re
   ];
 }
 
-/** @param pausesMs between tries; left out: as usual */
+/** Returns a factory for Vault clients. `pausesMs` overrides the default retry delays. */
 function connector(
   { clock, random, connectVault }: Dependencies,
   pausesMs?: readonly number[],
@@ -85,6 +87,6 @@ function connector(
 const noBlock = (): never => {
   throw new AppError(
     'invalid',
-    'the template reads from Vault, and the task has no vault block: write vault { policies = ["…"] } into the task',
+    'the template reads from Vault, but the task has no vault block: add vault { policies = ["…"] } to the task',
   );
 };

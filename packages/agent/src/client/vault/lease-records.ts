@@ -2,32 +2,51 @@
 // Persists a task's leased secrets and certificates across agent restarts, since new ones would differ and trigger its
 // change mode. They are stored next to the task's directories, out of its reach.
 
+import { any,bool,decode,float,list,map,str,struct } from '@serai/api';
 import { createHash } from 'node:crypto';
 import { readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { writeFileAtomic } from '#base';
 import type { VaultAnswer } from '#vault';
 
+const StoredLease = struct('lease', {
+answer: struct('response', {
+requestId: str,
+data: map(any),
+leaseId: str,
+leaseSeconds: float,
+renewable: bool,
+warnings: list(str),
+}),
+sinceMs: float,
+});
+
+/** A stored Vault response with a lease or a certificate. */
 export interface LeaseRecord {
-  /** without `auth` and `wrap`: those are not leased */
+  /** The response, without `auth` and `wrap`. */
   readonly answer: VaultAnswer;
-  /** Unix milliseconds */
+  /** When it was received, in Unix milliseconds. */
   readonly sinceMs: number;
 }
 
+/** Storage for one task's leased secrets, keyed by the template dependency. */
 export interface LeaseRecords {
   load(key: string): Promise<LeaseRecord | undefined>;
   store(key: string, record: LeaseRecord): Promise<void>;
   forget(key: string): Promise<void>;
 }
 
+/** Stores lease records as files in `directory`. A missing or damaged file loads as undefined. */
 export function leaseFiles(directory: string): LeaseRecords {
   const pathOf = (key: string): string =>
     join(directory, `vault-lease-${createHash('sha256').update(key).digest('hex').slice(0, 32)}.json`);
   return {
     load: async (key) => {
       try {
-        return JSON.parse(await readFile(pathOf(key), 'utf8')) as LeaseRecord;
+        const { answer, sinceMs } = decode(StoredLease, JSON.parse(await readFile(pathOf(key), 'utf8')));
+        if (answer.data === null) return undefined;
+        const { data, warnings } = answer;
+        return { answer: { ...answer, data, warnings: warnings ?? [], auth: undefined, wrap: undefined }, sinceMs };
       } catch {
         return undefined;
       }

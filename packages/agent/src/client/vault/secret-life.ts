@@ -3,26 +3,27 @@
 
 import type { VaultAnswer } from '#vault';
 
-/** Parts of a lease between which a secret is read again that can't be renewed. */
+/** A non-renewable secret is read again between these fractions of its lease. */
 const readFrom = 0.85;
 const readTo = 0.95;
-/** … of a certificate's life. */
+/** A certificate is replaced between these fractions of its remaining lifetime. */
 const certificateFrom = 0.87;
 const certificateTo = 0.93;
-/** Least time between two reads, in milliseconds, whatever the vault says of a lease. */
+/** Minimum time in milliseconds between two reads of a secret, however short its lease. */
 const leastReadMs = 1_000;
 
+/** Inputs for computing when a secret is read again. */
 export interface SecretWait {
   readonly nowMs: number;
-  /** 0 ≤ x < 1 */
+  /** Jitter, 0 ≤ x < 1. */
   readonly random: number;
-  /** for what has no lease */
+  /** Refresh interval of secrets without a lease. */
   readonly defaultLeaseMs: number;
-  /** of a key-value engine: it names a lease, but a change is to be noticed before */
+  /** Whether the secret is in a KV engine, where the interval is capped at `defaultLeaseMs`. */
   readonly isKeyValue: boolean;
 }
 
-/** Milliseconds until the next read of something that is not renewed. */
+/** Returns the time in milliseconds until a non-renewable Vault secret is read again. */
 export function readAgainMs({ data, leaseSeconds }: VaultAnswer, of: SecretWait): number {
   const spread = readFrom + (readTo - readFrom) * of.random;
   const seconds = (name: string): number => Number(data[name] ?? 0) || 0;

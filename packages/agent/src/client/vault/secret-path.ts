@@ -5,13 +5,15 @@
 import { AppError, type Secret } from '#base';
 import { textOf, type VaultCaller } from '#vault';
 
+/** The Vault secrets engine that a path belongs to. */
 export interface Mount {
-  /** `secret/` */
+  /** Mount path with a trailing slash, such as `secret/`. */
   readonly path: string;
   readonly isKeyValue: boolean;
   readonly version: 1 | 2;
 }
 
+/** Looks up the secrets engine that serves a Vault path. */
 export async function mountOf(
   vault: VaultCaller,
   of: {
@@ -33,7 +35,7 @@ export async function mountOf(
       version: isKeyValue && options['version'] === '2' ? 2 : 1,
     };
   } catch (error) {
-    // Vaults of before have no such path; there is no version 2 either.
+    // Old Vault versions have neither this endpoint nor KV version 2.
     if (AppError.from(error).code !== 'not-found') throw error;
     return { path: '', isKeyValue: false, version: 1 };
   }

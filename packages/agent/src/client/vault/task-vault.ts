@@ -11,34 +11,36 @@ import { isFresh, nextStep, retryAfterMs } from './token-life.ts';
 import type { HeldToken, TokenRecords } from './token-record.ts';
 import type { VaultLogins } from './vault-logins.ts';
 
+/** Dependencies shared by the Vault token managers of all tasks. */
 export interface TaskVaultParts {
   readonly logins: VaultLogins;
   readonly clock: Clock;
   readonly random: Random;
   readonly metrics: Metrics;
   readonly records: TokenRecords;
-  /** the client stops */
+  /** Aborted when the client stops. */
   readonly stopping: AbortSignal;
 }
 
-/** Least time between two looks at a token that somebody doubts. Milliseconds. */
+/** Minimum time in milliseconds between two checks of a token that Vault has denied. */
 const doubtPauseMs = 10_000;
 
+/** Obtains, renews and replaces the Vault token of one task. */
 export class TaskVault {
   readonly #parts: TaskVaultParts;
   readonly #vault: Vault;
   readonly #log: Logger;
   readonly #end = new AbortController();
   readonly #signal: AbortSignal;
-  /** cuts the wait for the next look at the token short */
+  /** Shortens the wait until the next token check. */
   #hurry: (() => void) | undefined;
-  /** of the newest start; the others are over */
+  /** The context of the task's latest start. */
   #context: TaskContext;
   #held: HeldToken | undefined;
   #keeps = false;
-  /** what is under way with the vault: one thing at a time */
+  /** The renewal or login in progress. Only one runs at a time. */
   #step: Promise<void> | undefined;
-  /** what is told of a new token; undefined: the next start finds it */
+  /** Applies the change mode after a new token. Undefined while the task is not running. */
   #onNew: (() => Promise<void>) | undefined;
 
   constructor(context: TaskContext, vault: Vault, parts: TaskVaultParts) {
@@ -52,21 +54,21 @@ export class TaskVault {
   get caller(): VaultCaller {
     return this.#parts.logins.caller(this.#vault.Cluster ?? '');
   }
-  /** '' : that of the client's configuration */
+  /** The task's Vault namespace. Empty for the one in the client's configuration. */
   get namespace(): string {
     return this.#vault.Namespace;
   }
-  /** @throws AppError before the task has one. */
+  /** The current token. @throws AppError if the task has none yet */
   get token(): Secret {
     if (this.#held) return this.#held.token;
     throw new AppError('unavailable', 'the task has no Vault token yet');
   }
 
-  /** A token that is good for a start. Waits as long as the vault is away; ends with the signal of the context. */
+  /** Returns a token to start the task with. Retries while Vault is unavailable, until the context is aborted. */
   async ready(context: TaskContext): Promise<Secret> {
     this.#context = context;
     const { clock, random } = this.#parts;
-    this.#held ??= await this.#parts.records.load(context.paths);
+    this.#held ??= await this.#parts.records.load(context.paths.stateDir);
     for (let failures = 1; ; failures++) {
       try {
         if (!this.#held || !isFresh(this.#held, clock.nowMs()))
@@ -83,10 +85,10 @@ export class TaskVault {
     }
   }
 
-  /** The process runs: it is told of new tokens until the context's signal. */
+  /** While the task runs, passes each new token to `write` and applies the change mode. */
   async beside(context: TaskContext, run: TaskRun, write: (token: Secret) => Promise<void>): Promise<void> {
     this.#context = context;
-    this.#held ??= await this.#parts.records.load(context.paths);
+    this.#held ??= await this.#parts.records.load(context.paths.stateDir);
     const tell = async (): Promise<void> => {
       await write(this.token);
       if (context.signal.aborted) return;
@@ -101,33 +103,33 @@ export class TaskVault {
     this.#keep();
   }
 
-  /** The vault has refused it: it is looked at soon. */
+  /** Schedules an early check of the token, after Vault has denied a request. */
   doubt(): void {
     const hurry = this.#hurry;
     this.#hurry = undefined;
     hurry?.();
   }
 
-  /** The task is over. The vault is told, where nobody else would tell it. */
+  /** Stops renewing. Revokes a token that was obtained with a workload identity, since the servers don't know it. */
   close(): void {
     this.#end.abort();
     const held = this.#held;
     this.#held = undefined;
     if (!held || this.#parts.stopping.aborted || !this.#parts.logins.byIdentity(this.#context)) return;
-    // The end of a task waits for no vault.
+    // Stopping a task must not wait for Vault.
     void revokeSelf(this.caller, { token: held.token, namespace: this.namespace }).catch((error: unknown) => {
-      // It runs out by itself.
-      this.#log.debug('a vault token was not revoked', { reason: AppError.from(error).message });
+      // It expires on its own.
+      this.#log.debug('failed to revoke Vault token', { reason: AppError.from(error).message });
     });
   }
 
-  /** One loop for all starts of the task. */
+  /** Starts the renewal loop, which spans restarts of the task. */
   #keep(): void {
     if (this.#keeps || this.#signal.aborted) return;
     this.#keeps = true;
     this.#keepAlive()
       .catch((error: unknown) => {
-        if (!this.#signal.aborted) this.#log.error('vault token is not renewed any more', { error });
+        if (!this.#signal.aborted) this.#log.error('stopped renewing Vault token', { error });
       })
       .finally(() => {
         this.#keeps = false;
@@ -152,12 +154,12 @@ export class TaskVault {
         failures += 1;
         metrics.incr('nomad.client.vault.renew_token_error');
         const reason = AppError.from(error).message;
-        if (failures === 1) this.#log.warn('the vault token of the task waits for its vault', { reason });
+        if (failures === 1) this.#log.warn('failed to renew Vault token; retrying', { reason });
       }
     }
   }
 
-  /** … or a moment after somebody has doubted the token; undefined: only then. */
+  /** Resolves after `afterMs`, or shortly after `recheck`. With undefined, only after `recheck`. */
   #until(afterMs: number | undefined): Promise<void> {
     const { clock } = this.#parts;
     const signal = this.#signal;
@@ -181,7 +183,7 @@ export class TaskVault {
     });
   }
 
-  /** A token that the vault does not know any more, or will not renew, is replaced; the task hears of that alone. */
+  /** Renews the token, or replaces it if Vault won't. Only a replacement triggers the change mode. */
   #renewOrReplace(): Promise<void> {
     this.#step ??= this.#doStep().finally(() => {
       this.#step = undefined;
@@ -200,7 +202,7 @@ export class TaskVault {
       } catch (error) {
         if (signal.aborted || !isVaultRefusal(error)) throw error;
         this.#parts.metrics.incr('nomad.client.vault.renew_token_failure');
-        this.#log.info('the vault token of the task is replaced', { reason: AppError.from(error).message });
+        this.#log.info('replacing Vault token', { reason: AppError.from(error).message });
       }
     }
     await this.#hold(await this.#parts.logins.newToken(this.#context, this.#vault, signal), undefined);
@@ -210,18 +212,18 @@ export class TaskVault {
   async #hold(auth: VaultAuth, before: HeldToken | undefined): Promise<void> {
     const leaseMs = auth.leaseSeconds * 1_000;
     this.#held = {
-      // A renewal need not repeat it.
+      // A renewal response may omit the token.
       token: auth.token.reveal() === '' && before ? before.token : auth.token,
       leaseMs,
       firstLeaseMs: before?.firstLeaseMs ?? leaseMs,
       renewable: auth.renewable,
       sinceMs: this.#parts.clock.nowMs(),
     };
-    await this.#parts.records.store(this.#context.paths, this.#held);
+    await this.#parts.records.store(this.#context.paths.stateDir, this.#held);
   }
 }
 
-/** Never resolves. */
+/** Rejects when the signal is aborted, and never resolves. */
 function aborted(signal: AbortSignal): Promise<never> {
   return new Promise((_, reject) => {
     signal.addEventListener('abort', () => reject(AppError.from(signal.reason)), { once: true });

@@ -9,9 +9,10 @@ type Of = Pick<TaskContext, 'alloc' | 'task'>;
 
 const keyOf = ({ alloc, task }: Of): string => `${alloc.ID}/${task.Name}`;
 
+/** Registry of the Vault token managers of this client's tasks. */
 export class TaskVaults {
   readonly #parts: TaskVaultParts;
-  /** from the first start of a task to its end */
+  /** An entry lives from a task's first start until it is dead. */
   readonly #open = new Map<string, TaskVault>();
 
   constructor(parts: TaskVaultParts) {
@@ -25,12 +26,12 @@ export class TaskVaults {
     return found;
   }
 
-  /** undefined: the task has no vault block */
+  /** Returns a task's token manager, or undefined if it has no `vault` block. */
   find(of: Of): TaskVault | undefined {
     return this.#open.get(keyOf(of));
   }
 
-  /** What the task finds in VAULT_NAMESPACE. */
+  /** Returns the value of a task's VAULT_NAMESPACE. */
   namespaceOf(vault: Vault): string {
     return this.#parts.logins.namespaceOf(vault);
   }

@@ -4,27 +4,29 @@
 
 import { type JitteredBackoff, jitteredBackoffMs } from '#base';
 
+/** The lease of a Vault token or secret. */
 export interface TokenLife {
-  /** of the last answer about it; 0: it does not run out */
+  /** Duration from the latest response. 0 means that it never expires. */
   readonly leaseMs: number;
-  /** that it began with: a shorter one later means that its end is near */
+  /** The initial duration. A much shorter renewal means that the maximum TTL is near. */
   readonly firstLeaseMs: number;
   readonly renewable: boolean;
-  /** Unix milliseconds of that answer */
+  /** Time of the latest response, in Unix milliseconds. */
   readonly sinceMs: number;
 }
 
+/** What to do next with a lease, and after how long. */
 export type NextStep =
   | { readonly kind: 'none' }
   | { readonly kind: 'renew' | 'replace'; readonly afterMs: number };
 
-/** Parts of a lease between which it is renewed. */
+/** A token is renewed between these fractions of its lease. */
 const renewFrom = 1 / 3;
 const renewTo = 2 / 3;
-/** Parts of it between which a token is replaced that can't be renewed: late, since the task notices. */
+/** A non-renewable token is replaced between these fractions: late, because replacing it disturbs the task. */
 const replaceFrom = 0.8;
 const replaceTo = 0.9;
-/** What is overdue, e.g. since the agent was off, is done within this time, but not all at once. Milliseconds. */
+/** Overdue renewals, such as after an agent restart, are spread over this many milliseconds. */
 const overdueSpreadMs = 10_000;
 
 const retryBackoff: JitteredBackoff = { minMs: 5_000, maxMs: 300_000, jitter: [0.5, 1.5] };

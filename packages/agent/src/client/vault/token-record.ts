@@ -1,38 +1,47 @@
 // SPDX-License-Identifier: MPL-2.0
 // Persists a task's Vault token across agent restarts, next to the task's directories and out of its reach.
 
+import { bool,decode,float,ptr,str,struct } from '@serai/api';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { Secret, writeFileAtomic } from '#base';
-import type { TaskPaths } from '#drivers';
 import type { TokenLife } from './token-life.ts';
 
+const StoredToken = struct('token', {
+token: str,
+leaseMs: ptr(float),
+firstLeaseMs: ptr(float),
+renewable: bool,
+sinceMs: ptr(float),
+});
+
+/** A task's Vault token with its lease. */
 export interface HeldToken extends TokenLife {
   readonly token: Secret;
 }
 
-const pathOf = ({ stateDir }: TaskPaths): string => join(stateDir, 'vault-token.json');
+const pathOf = (stateDir: string): string => join(stateDir, 'vault-token.json');
 
+/** Storage for the Vault tokens of tasks, keyed by the task's state directory. */
 export interface TokenRecords {
-  store(paths: TaskPaths, held: HeldToken): Promise<void>;
-  /** undefined: there is none that can be read */
-  load(paths: TaskPaths): Promise<HeldToken | undefined>;
+  store(stateDir: string, token: HeldToken): Promise<void>;
+  /** Returns undefined if the record is missing or damaged. */
+  load(stateDir: string): Promise<HeldToken | undefined>;
 }
 
+/** Stores each task's Vault token in `vault-token.json`. */
 export const tokenFiles: TokenRecords = {
-  store: (paths, { token, ...life }) =>
-    writeFileAtomic(pathOf(paths), JSON.stringify({ ...life, token: token.reveal() })),
+  store: (stateDir, { token, ...life }) =>
+  writeFileAtomic(pathOf(stateDir), JSON.stringify({ ...life, token: token.reveal() })),
   load: loadToken,
 };
 
-async function loadToken(paths: TaskPaths): Promise<HeldToken | undefined> {
+async function loadToken(stateDir: string): Promise<HeldToken | undefined> {
   try {
-    const { token, ...life } = JSON.parse(await readFile(pathOf(paths), 'utf8')) as TokenLife & {
-      readonly token: string;
-    };
-    const numbers = [life.leaseMs, life.firstLeaseMs, life.sinceMs];
-    if (typeof token !== 'string' || token === '' || !numbers.every(Number.isFinite)) return undefined;
-    return { ...life, token: new Secret(token) };
+    const text = await readFile(pathOf(stateDir), 'utf8');
+    const { token, leaseMs, firstLeaseMs, renewable, sinceMs } = decode(StoredToken, JSON.parse(text));
+    if (token === '' || leaseMs === null || firstLeaseMs === null || sinceMs === null) return undefined;
+    return { leaseMs, firstLeaseMs, renewable, sinceMs, token: new Secret(token) };
   } catch {
     return undefined;
   }

@@ -9,7 +9,7 @@ import { identitiesOf } from '#secrets';
 import { loginByJwt, unwrapAuth, type VaultAuth, type VaultCaller } from '#vault';
 import type { IdentitySigner } from '../identity/identity-signer.ts';
 import type { KnownVaults } from '../known-vaults.ts';
-import type { ClientVaultOptions } from '../options.ts';
+import type { ClientVaultOptions } from '../known-vaults.ts';
 import type { TaskContext } from '../task-runner/task-hook.ts';
 
 /**
@@ -26,16 +26,17 @@ export interface VaultLoginParts {
   readonly identities: IdentitySigner;
 }
 
+/** Obtains Vault tokens for tasks, with the task's workload identity or from the servers. */
 export class VaultLogins {
   readonly #parts: VaultLoginParts;
-  /** by its block: another one is another way to the vault */
+  /** One client per `vault` block, so that a reloaded block gets a new connection. */
   readonly #callers = new WeakMap<ClientVaultOptions, VaultCaller>();
 
   constructor(parts: VaultLoginParts) {
     this.#parts = parts;
   }
 
-  /** @throws AppError when this client does not know it. */
+  /** Returns the client for a Vault cluster. @throws AppError if the cluster is not configured */
   caller(cluster: string): VaultCaller {
     const block = this.#options(cluster);
     const caller = this.#callers.get(block) ?? this.#parts.connect(block.server);
@@ -47,7 +48,7 @@ export class VaultLogins {
     return own || this.#options(cluster ?? '').server.namespace;
   }
 
-  /** Servers keep no accessor of a token that a task got by its identity: the client ends that. */
+  /** Whether a task logs in with its workload identity. The client, not the servers, revokes such a token. */
   byIdentity({ alloc, task }: TaskContext): boolean {
     const name = `vault_${task.Vault?.Cluster || 'default'}`;
     return identitiesOf(alloc, task.Name).some((each) => each.Name === name);
@@ -72,7 +73,7 @@ export class VaultLogins {
       if (code === 'unavailable' || code === 'canceled') throw error;
       throw new AppError(
         code,
-        `the task can't log in to Vault${role === '' ? '' : ` with role ${JSON.stringify(role)}`}: ${message}. \`serai vault setup -check\` says what Vault lacks`,
+        `the task can't log in to Vault${role === '' ? '' : ` with role ${JSON.stringify(role)}`}: ${message}. Run \`serai vault setup -check\` to see what is missing`,
       );
     });
   }
@@ -96,7 +97,7 @@ export class VaultLogins {
     }
     const wrapping = Tasks?.[task.Name];
     if (wrapping) return new Secret(wrapping);
-    throw new AppError('invalid', `the servers made no token for task ${JSON.stringify(task.Name)}`);
+    throw new AppError('invalid', `the servers returned no Vault token for task ${JSON.stringify(task.Name)}`);
   }
 
   #options(cluster: string): ClientVaultOptions {
@@ -105,7 +106,7 @@ export class VaultLogins {
     if (found) return found;
     throw new AppError(
       'unsupported',
-      `this client does not know vault ${JSON.stringify(name)}: write vault { enabled = true, address = "…" } into its configuration`,
+      `Vault cluster ${JSON.stringify(name)} is not configured on this client: add vault { enabled = true, address = "…" } to its configuration`,
     );
   }
 }

@@ -10,8 +10,7 @@ import type { VaultAnswer } from '#vault';
 import type { LeaseRecord, LeaseRecords } from './lease-records.ts';
 import { certificateMs, readAgainMs } from './secret-life.ts';
 import { doubledPath, fullPath, type Mount } from './secret-path.ts';
-import type { TaskVault } from './task-vault.ts';
-import { VaultSource } from './vault-source.ts';
+import { type VaultSession, VaultSource } from './vault-source.ts';
 
 const minute = 60_000;
 
@@ -42,7 +41,7 @@ function scene(t: TestContext): Scene {
     token: vault.root,
     namespace: '',
     doubt: () => void doubts++,
-  } as unknown as TaskVault;
+  } as unknown as VaultSession;
   const make = (): VaultSource =>
     new VaultSource({
       vault: () => own,

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
 // Secrets for the templates of one task, read with the task's own token.
 
+import { type VaultCaller } from '#vault';
+import { type Secret } from '#base';
 import { X509Certificate } from 'node:crypto';
 import { AppError, type Clock, type Logger, type Random, shellWord } from '#base';
 import type { Dependency, Reading, TemplateSource, VaultCertificate, VaultSecret } from '#template';
@@ -8,12 +10,20 @@ import { isVaultRefusal, textOf, textsOf, type VaultAnswer, type VaultCall } fro
 import type { LeaseRecords } from './lease-records.ts';
 import { certificateMs, readAgainMs, type SecretWait } from './secret-life.ts';
 import { doubledPath, fullPath, type Mount, mountOf } from './secret-path.ts';
-import type { TaskVault } from './task-vault.ts';
 import { nextStep } from './token-life.ts';
 
+/** A task's authenticated access to Vault. */
+export interface VaultSession {
+readonly caller: VaultCaller;
+readonly token: Secret;
+readonly namespace: string;
+/** Schedules an early check of the token, after Vault has denied a request. */
+doubt(): void;
+}
+
 export interface VaultSourceParts {
-  /** @throws AppError for a task without a vault block */
-  readonly vault: () => TaskVault;
+  /** Returns the task's session. @throws AppError for a task without a `vault` block */
+  readonly vault: () => VaultSession;
   readonly leases: LeaseRecords;
   readonly defaultLeaseMs: number;
   readonly clock: Clock;
@@ -23,10 +33,11 @@ export interface VaultSourceParts {
 
 type VaultDependency = Extract<Dependency, { readonly kind: `vault.${string}` }>;
 
+/** Serves a task's `secret`, `secrets` and `pkiCert` template functions, and renews their leases. */
 export class VaultSource implements TemplateSource {
   readonly #parts: VaultSourceParts;
   readonly #mounts = new Map<string, Mount>();
-  /** paths whose mistake is told */
+  /** Paths for which the doubled `data/` warning was logged. */
   readonly #told = new Set<string>();
   #index = 0;
 
@@ -50,7 +61,7 @@ export class VaultSource implements TemplateSource {
     } catch (error) {
       const cause = AppError.from(error);
       if (cause.code !== 'denied') throw error;
-      // Its token may be the reason, and have ended before its time.
+      // The token may have been revoked early.
       this.#parts.vault().doubt();
       throw new AppError('denied', `${cause.message}: ${this.#permit(of)}`, { cause });
     }
@@ -88,7 +99,7 @@ export class VaultSource implements TemplateSource {
         : await this.#ask(of, signal);
       if (known) await this.#renew(known.answer, signal);
       else if (answer.leaseId !== '') await leases.store(key, { answer, sinceMs: clock.nowMs() });
-      // Each answer has an id of its own; what is read again and is the same is no news.
+      // Every response has a new request ID, so only the data and the lease are compared.
       const text = JSON.stringify([answer.data, answer.leaseId]);
       if (text !== last) yield this.#reading(secretOf(answer));
       last = text;
@@ -114,7 +125,7 @@ export class VaultSource implements TemplateSource {
     return { answer, isKeyValue };
   }
 
-  /** `vault kv put secret/data/x`, as guides have it, stores at secret/data/data/x. What is plainly meant is given. */
+  /** Falls back to secret/data/data/x, which is where the common mistake `vault kv put secret/data/x` stores a secret. */
   async #misplaced(path: string, mount: Mount, signal: AbortSignal): Promise<VaultAnswer> {
     const doubled = doubledPath(path, mount);
     const found = doubled && (await this.#call({ path: doubled, signal }).catch(() => undefined));
@@ -122,7 +133,7 @@ export class VaultSource implements TemplateSource {
     if (found) {
       if (!this.#told.has(path))
         this.#parts.log.warn(
-          'a secret lies elsewhere than its template says: it was stored with "data/" in its path',
+          'found the secret at a different path than the template names: it was stored with an extra "data/"',
           {
             asked: path,
             found: doubled,
@@ -162,7 +173,7 @@ export class VaultSource implements TemplateSource {
     }
   }
 
-  /** Returns when it will not be renewed any more. */
+  /** Renews a lease, and returns when it can no longer be renewed. */
   async #keepLease(answer: VaultAnswer, signal: AbortSignal): Promise<void> {
     const { clock, random } = this.#parts;
     const firstLeaseMs = answer.leaseSeconds * 1_000;
@@ -178,7 +189,7 @@ export class VaultSource implements TemplateSource {
       } catch (error) {
         signal.throwIfAborted();
         if (isVaultRefusal(error)) return;
-        // Some of the lease is left for another try; what is past its end is asked for anew.
+        // Retry while the lease lasts. After that, the secret is read again.
         if (clock.nowMs() > life.sinceMs + life.leaseMs) return;
       }
     }
@@ -219,7 +230,7 @@ export class VaultSource implements TemplateSource {
   }
 }
 
-/** without `?version=2` */
+/** Strips a query such as `?version=2`. */
 const mountKey = (path: string): string => path.split('?')[0] ?? '';
 
 function orNothing(error: unknown): undefined {
@@ -255,7 +266,7 @@ function certificateOf({ data }: VaultAnswer, path: string): VaultCertificate {
   if (Cert === '')
     throw new AppError(
       'invalid',
-      `${path} gave no certificate: pkiCert takes the path of a role, as "pki/issue/web"`,
+      `${path} returned no certificate: pkiCert takes the path of a role, such as "pki/issue/web"`,
     );
   return { Cert, Key: textOf(data['private_key']), CA: textOf(data['issuing_ca']) };
 }

@@ -4,28 +4,34 @@
 
 import type { ClientHostVolumeConfig, Static } from '@serai/api';
 import { AppError, type Clock, type Logger, TaskSet } from '#base';
-import type { HostReader } from '../host/host-reader.ts';
-import type { HostVolumeOptions } from '../options.ts';
 import type { MadeVolumes } from './made-volumes.ts';
 import type { MadeVolume, VolumeOrder, VolumePlugins } from './volume-plugins.ts';
 
 /** Interval in milliseconds at which host volume paths and the plugin directory are checked. */
 export const volumePeriodMs = 30_000;
 
+/** A `host_volume` block of the client's configuration. */
+export interface HostVolumeOptions {
+readonly path: string;
+readonly readOnly: boolean;
+}
+
+/** The host volumes that a node advertises, by name. */
 export type OfferedVolumes = Readonly<Record<string, Static<typeof ClientHostVolumeConfig>>>;
 
 export interface HostVolumesDependencies {
   readonly clock: Clock;
   readonly log: Logger;
-  readonly host: Pick<HostReader, 'exists'>;
+  readonly host: { exists(path: string): Promise<boolean> };
   readonly made: MadeVolumes;
   readonly plugins: Pick<VolumePlugins, 'versions'>;
-  /** other volumes are offered than before, or other plugins are there */
+  /** Called when the advertised volumes or plugins change. */
   readonly onChange: () => void;
-  /** for the node's list of events */
+  /** Records a node event. */
   readonly onEvent: (message: string, details: Readonly<Record<string, string>>) => void;
 }
 
+/** Tracks which of this node's static and dynamic host volumes are available. */
 export class HostVolumes {
   readonly #configured: Readonly<Record<string, HostVolumeOptions>>;
   readonly #deps: HostVolumesDependencies;
@@ -42,12 +48,12 @@ export class HostVolumes {
     this.#work = new TaskSet(dependencies.log);
   }
 
-  /** As the node is registered with them. */
+  /** The available volumes, in the form in which the node registers them. */
   get offered(): OfferedVolumes {
     return Object.fromEntries(Object.entries(this.#all()).filter(([name]) => !this.#missing.has(name)));
   }
 
-  /** `plugins.host_volume.<name>.version` */
+  /** The node attributes `plugins.host_volume.<name>.version`. */
   get attributes(): Readonly<Record<string, string>> {
     return this.#attributes;
   }
@@ -67,10 +73,10 @@ export class HostVolumes {
     await this.#work.stop();
   }
 
-  /** Makes one, or makes it as it is wanted now. */
+  /** Creates or updates a dynamic host volume. */
   async put(order: VolumeOrder): Promise<MadeVolume> {
     if (Object.hasOwn(this.#configured, order.Name))
-      throw new AppError('conflict', `its configuration has a host_volume ${JSON.stringify(order.Name)}`);
+      throw new AppError('conflict', `the client configuration already has a host_volume ${JSON.stringify(order.Name)}`);
     const made = await this.#deps.made.put(order);
     this.#missing.delete(order.Name);
     this.#deps.onChange();
@@ -82,7 +88,7 @@ export class HostVolumes {
     this.#deps.onChange();
   }
 
-  /** What the operator has written wins. */
+  /** All volumes by name. A static volume shadows a dynamic one. */
   #all(): OfferedVolumes {
     const made = this.#deps.made.ready.map(({ id, name, path, readOnly }) => [
       name,
@@ -95,7 +101,7 @@ export class HostVolumes {
     return Object.fromEntries([...made, ...configured]);
   }
 
-  /** One after another: a network share that does not answer holds up one thread, not all. True when something changed. */
+  /** Checks the paths one at a time, so that a hung network share blocks only one thread. Returns whether anything changed. */
   async #look(): Promise<boolean> {
     let changed = await this.#lookForPlugins();
     for (const { Name: name, Path: path } of Object.values(this.#all())) {

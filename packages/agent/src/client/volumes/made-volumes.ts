@@ -1,9 +1,14 @@
 // SPDX-License-Identifier: MPL-2.0
 // Persists this node's dynamic host volumes in a file, so that they survive agent restarts.
 
+import { decode,float,list,NodeVolumeOrder,str,struct } from '@serai/api';
 import { readFile } from 'node:fs/promises';
 import { AppError, type Clock, type Logger, writeFileAtomic } from '#base';
 import type { MadeVolume, VolumeOrder, VolumePlugins } from './volume-plugins.ts';
+
+const StoredVolumes = list(
+struct('volume', { order: NodeVolumeOrder, made: struct('result', { path: str, bytes: float }) }),
+);
 
 interface MadeRecord {
   readonly order: VolumeOrder;
@@ -17,16 +22,17 @@ export interface MadeVolumesDependencies {
   readonly log: Logger;
 }
 
-/** How long the start of an agent waits for plugins that make their volumes ready again. */
+/** Time in milliseconds that agent startup waits for plugins to restore their volumes. */
 const restoreWaitMs = 10_000;
 
+/** Creates, deletes and persists this node's dynamic host volumes. */
 export class MadeVolumes {
   readonly #path: string;
   readonly #deps: MadeVolumesDependencies;
   readonly #records = new Map<string, MadeRecord>();
-  /** ids of those that are there */
+  /** IDs of the volumes that are ready for use. */
   readonly #ready = new Set<string>();
-  /** one change after another */
+  /** Serializes changes. */
   #turn: Promise<unknown> = Promise.resolve();
 
   constructor(path: string, dependencies: MadeVolumesDependencies) {
@@ -50,7 +56,7 @@ export class MadeVolumes {
       }));
   }
 
-  /** A reboot may have taken mounts away: plugins make them again. `onLate`: one became ready after this had returned. */
+  /** Has the plugins restore all volumes, since a reboot removes mounts. Calls `onLate` if they finish after this returns. */
   async restore(onLate: () => void): Promise<void> {
     for (const record of await this.#load()) this.#records.set(record.order.ID, record);
     const restored = Promise.all([...this.#records.values()].map((record) => this.#prepare(record)));
@@ -72,7 +78,7 @@ export class MadeVolumes {
         ({ order: other }) => other.Name === order.Name && other.ID !== order.ID,
       );
       if (taken)
-        throw new AppError('conflict', `it has a volume named ${JSON.stringify(order.Name)} already`);
+        throw new AppError('conflict', `the node already has a volume named ${JSON.stringify(order.Name)}`);
       let made: MadeVolume | undefined;
       try {
         made = await this.#make(order);
@@ -91,13 +97,13 @@ export class MadeVolumes {
     });
   }
 
-  /** Deleting one that is not known does nothing: it may have been tried before. */
+  /** Deletes a volume. An unknown ID is ignored, so the call can be retried. */
   async delete(id: string): Promise<void> {
     await this.#inTurn(async () => {
       const record = this.#records.get(id);
       if (!record) return;
       const { order, made } = record;
-      // what was registered is not ours to delete
+      // The data of a registered volume is left in place.
       if (order.PluginID !== '') await this.#deps.plugins.delete(order, made.path);
       this.#records.delete(id);
       this.#ready.delete(id);
@@ -108,15 +114,15 @@ export class MadeVolumes {
   async #make(order: VolumeOrder): Promise<MadeVolume> {
     if (order.PluginID !== '') return await this.#deps.plugins.create(order);
     if (!(await this.#deps.exists(order.HostPath)))
-      throw new AppError('invalid', `${order.HostPath} does not exist there`);
+      throw new AppError('invalid', `${order.HostPath} does not exist on the node`);
     return { path: order.HostPath, bytes: 0 };
   }
 
-  /** What a plugin has begun. The failure before it is the one to tell. */
+  /** Cleans up after a failed creation. It only logs its own failure, so that the original error is reported. */
   async #undo(order: VolumeOrder, made: MadeVolume | undefined): Promise<void> {
     if (order.PluginID === '') return;
     await this.#deps.plugins.delete(order, made?.path ?? '').catch((error: unknown) => {
-      this.#deps.log.warn('what is left of a volume could not be deleted', { volume: order.Name, error });
+      this.#deps.log.warn('failed to clean up a partially created volume', { volume: order.Name, error });
     });
   }
 
@@ -125,7 +131,7 @@ export class MadeVolumes {
       if (order.PluginID !== '') await this.#deps.plugins.create(order);
       this.#ready.add(order.ID);
     } catch (error) {
-      this.#deps.log.error('a volume could not be made ready again', { volume: order.Name, error });
+      this.#deps.log.error('failed to restore a volume', { volume: order.Name, error });
     }
   }
 
@@ -133,7 +139,7 @@ export class MadeVolumes {
     const text = await readFile(this.#path, 'utf8').catch(() => '');
     if (text === '') return [];
     try {
-      return JSON.parse(text) as readonly MadeRecord[];
+      return decode(StoredVolumes, JSON.parse(text)) ?? [];
     } catch (cause) {
       throw new AppError(
         'internal',

@@ -17,6 +17,7 @@ export function openVolumes(
   return { volumes: openHostVolumes(options, deps), csi };
 }
 
+/** Builds a client's host volume manager. */
 export function openHostVolumes(
   options: Pick<
     ClientOptions,

@@ -10,24 +10,26 @@ import { AppError, type Clock } from '#base';
 import { isVolumePlugin } from '#model';
 import type { Supervisor } from '#supervisor';
 
+/** The servers' request to create or register a dynamic host volume on a node. */
 export type VolumeOrder = Static<typeof NodeVolumeOrder>;
 
+/** The location and size of a host volume that a plugin has created. */
 export interface MadeVolume {
-  /** absolute */
+  /** Absolute path on the node. */
   readonly path: string;
-  /** 0: without a limit */
+  /** Capacity, or 0 for unlimited. */
   readonly bytes: number;
 }
 
 export interface VolumePluginsOptions {
-  /** where volumes are put */
+  /** Directory in which volumes are created. */
   readonly volumesDir: string;
-  /** where programs are looked for */
+  /** Directory with the plugin executables. */
   readonly pluginDir: string;
 }
 
 export interface VolumePluginsDependencies {
-  /** without it only `mkdir` works */
+  /** Runs plugin executables. Without it, only `mkdir` works. */
   readonly supervisor: Pick<Supervisor, 'open'> | undefined;
   readonly clock: Clock;
 }
@@ -45,10 +47,11 @@ const builtIn = 'mkdir';
 const builtInVersion = '0.0.1';
 const programPath = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
 
+/** Discovers and runs dynamic host volume plugins. */
 export class VolumePlugins {
   readonly #options: VolumePluginsOptions;
   readonly #deps: VolumePluginsDependencies;
-  /** versions of programs that have told them */
+  /** Cached plugin versions by name. */
   readonly #known = new Map<string, string>();
 
   constructor(options: VolumePluginsOptions, dependencies: VolumePluginsDependencies) {
@@ -56,7 +59,7 @@ export class VolumePlugins {
     this.#deps = dependencies;
   }
 
-  /** Versions by name. Programs are asked once; one that does not answer is none. */
+  /** Returns plugin versions by name. A plugin whose fingerprint fails is left out. */
   async versions(): Promise<Readonly<Record<string, string>>> {
     const names = await this.#programs();
     for (const name of this.#known.keys()) if (!names.includes(name)) this.#known.delete(name);
@@ -68,7 +71,7 @@ export class VolumePlugins {
     return { ...Object.fromEntries(this.#known), [builtIn]: builtInVersion };
   }
 
-  /** May be called again for a volume that is there: then it stays as it is, or is made ready once more. */
+  /** Creates a volume. It is idempotent, and is also used to restore an existing volume. */
   async create(order: VolumeOrder): Promise<MadeVolume> {
     if (order.PluginID === builtIn) return await this.#makeDirectory(order);
     const output = await this.#run(order.PluginID, { operation: 'create', env: this.#variables(order) });
@@ -76,7 +79,7 @@ export class VolumePlugins {
     if (typeof path !== 'string' || !path.startsWith('/') || typeof bytes !== 'number')
       throw new AppError(
         'internal',
-        `volume plugin ${order.PluginID} must answer {"path": "/…", "bytes": 0}, not ${output.trim().slice(0, 200)}`,
+        `volume plugin ${order.PluginID} must print {"path": "/…", "bytes": 0}, not ${output.trim().slice(0, 200)}`,
       );
     return { path, bytes };
   }
@@ -90,7 +93,7 @@ export class VolumePlugins {
     await this.#run(order.PluginID, { operation: 'delete', env });
   }
 
-  /** Named for its id: a name may hold anything. */
+  /** Uses the ID, because a name may contain any characters. */
   #directoryOf({ ID }: VolumeOrder): string {
     return join(this.#options.volumesDir, ID);
   }
@@ -99,10 +102,10 @@ export class VolumePlugins {
     const path = this.#directoryOf(order);
     const { mode = '0700', uid, gid } = order.Parameters ?? {};
     if (!/^0?[0-7]{3}$/.test(mode))
-      throw new AppError('invalid', `mode = ${JSON.stringify(mode)} is none: write "0755"`);
+      throw new AppError('invalid', `invalid mode ${JSON.stringify(mode)}: use an octal mode such as "0755"`);
     const owner = [uid, gid].map((id) => (id === undefined ? -1 : Number(id)));
     if (owner.some((id) => !Number.isInteger(id) || id < -1))
-      throw new AppError('invalid', 'uid and gid of a volume are numbers');
+      throw new AppError('invalid', "a volume's uid and gid must be numbers");
     // Tasks reach volumes by mounts. Local users must not reach the setuid binaries that a container may leave in them.
     await mkdir(this.#options.volumesDir, { recursive: true, mode: 0o700 });
     const isNew = await mkdir(path).then(
@@ -112,7 +115,7 @@ export class VolumePlugins {
         throw error;
       },
     );
-    // what its tasks have made of it since is theirs
+    // An existing directory keeps the owner and mode that tasks gave it.
     if (isNew) {
       await chmod(path, Number.parseInt(mode, 8));
       const [toUid = -1, toGid = -1] = owner;
@@ -159,13 +162,13 @@ export class VolumePlugins {
     };
   }
 
-  /** What it writes to its output. @throws AppError with what it writes to stderr */
+  /** Runs a plugin and returns its standard output. @throws AppError that quotes its standard error */
   async #run(
     name: string,
     call: { readonly operation: string; readonly env: Readonly<Record<string, string>> },
   ): Promise<string> {
     const { supervisor, clock } = this.#deps;
-    // checked here again, whatever the servers say: a name must not lead out of the directory
+    // The servers check this too, but a name must never escape the plugin directory.
     if (!isVolumePlugin(name) || !(await this.#programs()).includes(name) || !supervisor)
       throw new AppError('not-found', `there is no volume plugin ${JSON.stringify(name)} on this node`);
     const path = join(this.#options.pluginDir, name);
@@ -196,7 +199,7 @@ export class VolumePlugins {
       const said = complaint.trim().split('\n').slice(-3).join('; ');
       throw new AppError(
         'unavailable',
-        `volume plugin ${name} ended with ${exitCode}${said === '' ? '' : `: ${said}`}`,
+        `volume plugin ${name} exited with code ${exitCode}${said === '' ? '' : `: ${said}`}`,
       );
     } finally {
       timer.cancel();
@@ -209,15 +212,15 @@ function parseAnswer(name: string, output: string): object {
     const value: unknown = JSON.parse(output);
     if (typeof value === 'object' && value !== null) return value;
   } catch {
-    // told below
+    // Reported below.
   }
   throw new AppError(
     'internal',
-    `volume plugin ${name} must answer with JSON, not ${output.trim().slice(0, 200)}`,
+    `volume plugin ${name} must print JSON, not ${output.trim().slice(0, 200)}`,
   );
 }
 
-/** All of it is read, so that the program can go on; what is too much is left out. */
+/** Drains a stream so that the plugin never blocks, and returns its first bytes as a string. */
 async function textOf(stream: AsyncIterable<Buffer>): Promise<string> {
   const pieces: Buffer[] = [];
   let length = 0;

@@ -15,22 +15,24 @@ export interface WorkloadClaims {
   readonly iat: number;
   readonly jti: string;
   readonly nomad_namespace: string;
-  /** a dispatched or periodic job has its parent's */
+  /** For a dispatched or periodic job, the parent's ID. */
   readonly nomad_job_id: string;
   /** Namespace and job in one value, for a Vault role's `user_claim`: see `jobClaim`. */
   readonly serai_job?: string;
   readonly nomad_allocation_id: string;
-  /** missing in the identity of a service */
+  /** Absent from a service's identity. */
   readonly nomad_task?: string;
   readonly nomad_service?: string;
-  /** of a task's vault block, where that names one */
+  /** The role in the task's `vault` block, if it has one. */
   readonly vault_role?: string;
 }
 
 /** Name of the workload identity that every task has, and the only one that this cluster's API accepts. */
 export const defaultIdentityName = 'default';
+/** The audience of the default workload identity. */
 export const defaultAudience = 'nomadproject.io';
 
+/** The task and `identity` block to build claims for. */
 export interface IdentityRequest {
   readonly alloc: Allocation;
   readonly taskName: string;
@@ -40,13 +42,15 @@ export interface IdentityRequest {
   readonly operatorClaims?: Readonly<Record<string, string>>;
 }
 
+/** The issue time, ID and issuer of a workload identity token. */
 export interface ClaimStamp {
   readonly nowMs: number;
   readonly tokenId: string;
-  /** server.oidc_issuer; '' : none */
+  /** The value of `server.oidc_issuer`, or empty. */
   readonly issuer: string;
 }
 
+/** Builds the JWT claims of a workload identity. */
 export function claimsOf(request: IdentityRequest, stamp: ClaimStamp): WorkloadClaims {
   const { alloc, taskName, identity, region } = request;
   const name = nameOf(identity);
@@ -90,7 +94,7 @@ export const reservedClaims: ReadonlySet<string> = new Set([
   ...['vault_role', 'vault_namespace', 'consul_namespace'],
 ]);
 
-/** In the identity that the task logs in to its vault by. */
+/** Adds `vault_role` to the identity that the task logs in to Vault with. */
 function vaultClaims({ alloc, taskName, identity }: IdentityRequest): Pick<WorkloadClaims, 'vault_role'> {
   const vault = findTaskGroup(alloc.Job, alloc.TaskGroup)?.Tasks?.find(
     ({ Name }) => Name === taskName,
@@ -99,6 +103,7 @@ function vaultClaims({ alloc, taskName, identity }: IdentityRequest): Pick<Workl
   return isOfVault && vault.Role ? { vault_role: vault.Role } : {};
 }
 
+/** Returns the name of a workload identity, or `default` if it has none. */
 export const nameOf = ({ Name }: Pick<WorkloadIdentity, 'Name'>): string => Name || defaultIdentityName;
 
 /** The identity's `extra_claims`, interpolated. */
@@ -126,7 +131,7 @@ function extraClaims(request: IdentityRequest, jobId: string): object {
   return Object.fromEntries(filled) as object;
 }
 
-/** The identities of a task as its job has them; the default one is always there. */
+/** Returns a task's workload identities, always including the default one. */
 export function identitiesOf(alloc: Allocation, taskName: string): readonly WorkloadIdentity[] {
   const task = findTaskGroup(alloc.Job, alloc.TaskGroup)?.Tasks?.find(({ Name }) => Name === taskName);
   if (!task) return [];

@@ -4,15 +4,17 @@
 import { defaultAudience } from './claims.ts';
 import { openToken, type TokenRules } from './token.ts';
 
+/** The node name and node pool that a client introduction token admits. */
 export interface Introduction {
-  /** of the node; '' : whichever */
+  /** Empty for any name. */
   readonly name: string;
   readonly pool: string;
 }
 
-/** No identity of a task has it: theirs begin with the region. */
+/** Prefix of the subject. A workload identity's subject starts with the region instead. */
 const subject = 'node-introduction';
 
+/** Builds the JWT claims of a client introduction token. */
 export function introductionClaims({ name, pool }: Introduction, region: string): object {
   return {
     sub: [subject, region, pool, name].join(':'),
@@ -40,6 +42,6 @@ export function verifyIntroduction(
     alloc !== undefined ||
     !String(sub).startsWith(`${subject}:`)
   )
-    return 'it introduces no node';
-  return sub === [subject, rules.region, pool, name].join(':') ? { name, pool } : 'it is of another region';
+    return 'it is not an introduction token';
+  return sub === [subject, rules.region, pool, name].join(':') ? { name, pool } : 'it is for another region';
 }

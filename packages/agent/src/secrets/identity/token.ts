@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// JSON Web Tokens (RFC 7519) with the two algorithms that root keys have. Nothing in a token decides how it is checked:
-// the key that it names does.
+// Signs and verifies JSON Web Tokens (RFC 7519) with EdDSA or RS256. The key decides the algorithm, never the token's
+// header.
 
 import { createPublicKey, type JsonWebKey, sign, verify } from 'node:crypto';
 import type { PublicSigningKey, SigningKey } from '../root-key.ts';
@@ -8,7 +8,7 @@ import type { WorkloadClaims } from './claims.ts';
 
 /** Maximum length in characters of a workload identity token. Longer strings are not treated as one. */
 export const maxTokenLength = 16_384;
-/** Clocks of one cluster may differ by this much. Seconds. */
+/** Tolerated clock skew in seconds. */
 const leewaySeconds = 30;
 
 /** Maximum number of verified workload identity tokens remembered per key. The oldest is verified again on its next use. */
@@ -24,29 +24,33 @@ const verifiedTokens = new WeakMap<PublicSigningKey, Map<string, Claims>>();
 
 const encoded = (value: object): string => Buffer.from(JSON.stringify(value)).toString('base64url');
 
+/** Signs claims and returns the JWT. */
 export function signToken(claims: object, by: SigningKey): string {
   const text = `${encoded({ alg: by.algorithm, kid: by.id, typ: 'JWT' })}.${encoded(claims)}`;
   const signature = sign(by.algorithm === 'RS256' ? 'sha256' : null, Buffer.from(text), by.key);
   return `${text}.${signature.toString('base64url')}`;
 }
 
+/** What a JWT is verified against. */
 export interface TokenRules {
   readonly key: (keyId: string) => PublicSigningKey | undefined;
   readonly nowMs: number;
-  /** must be among those that the token is for */
+  /** Must be among the token's audiences. */
   readonly audience: string;
 }
 
+/** The result of verifying a workload identity token. */
 export type Verified =
   | { readonly kind: 'valid'; readonly claims: WorkloadClaims }
-  /** `reason` is for the log, never for who showed the token */
+  /** `reason` is for the log, and is never returned to the caller. */
   | { readonly kind: 'refused'; readonly reason: string };
 
-/** Whether a text has the form of a token at all: ACL secrets are UUIDs, which never do. */
+/** Whether a string has the form of a JWT. ACL secrets are UUIDs, which never do. */
 export function looksLikeToken(text: string): boolean {
   return text.length <= maxTokenLength && /^[\w-]+\.[\w-]+\.[\w-]+$/.test(text);
 }
 
+/** Verifies a workload identity token. */
 export function verifyToken(token: string, rules: TokenRules): Verified {
   const claims = openToken(token, rules);
   if (typeof claims === 'string') return { kind: 'refused', reason: claims };
@@ -58,13 +62,13 @@ export function verifyToken(token: string, rules: TokenRules): Verified {
 
 /** Verifies a JWT's signature, audience and expiry. Returns its claims, or the reason for rejection as a string. */
 export function openToken(token: string, rules: TokenRules): Claims | string {
-  if (!looksLikeToken(token)) return 'it is no token';
+  if (!looksLikeToken(token)) return 'it is not a JWT';
   const header = parsed(token.slice(0, token.indexOf('.')));
   if (!header) return 'it is not readable';
   const keyId = header['kid'];
   const key = typeof keyId === 'string' ? rules.key(keyId) : undefined;
   if (!key) return 'its key is unknown';
-  if (header['alg'] !== key.algorithm) return 'its algorithm is not that of its key';
+  if (header['alg'] !== key.algorithm) return "its algorithm does not match its key's";
   const claims = signedClaims(token, key);
   return typeof claims === 'string' ? claims : (wrongClaim(claims, rules) ?? claims);
 }
@@ -95,9 +99,9 @@ function wrongClaim(claims: Claims, rules: TokenRules): string | undefined {
   if (exp !== undefined && !(typeof exp === 'number' && exp + leewaySeconds > nowSeconds))
     return 'it has expired';
   if (!(typeof nbf === 'number' && nbf - leewaySeconds <= nowSeconds)) return 'it is not valid yet';
-  // Identities of Nomad up to 1.6 are for the cluster alone and say nothing; ours always say whom they are for.
+  // Identities from Nomad up to 1.6 have no audience, and are only for the cluster. Ours always have one.
   const isForUs = aud === undefined || (Array.isArray(aud) && aud.includes(rules.audience));
-  return isForUs ? undefined : 'it is meant for somebody else';
+  return isForUs ? undefined : 'it is for another audience';
 }
 
 function parsed(part: string): Readonly<Record<string, unknown>> | undefined {

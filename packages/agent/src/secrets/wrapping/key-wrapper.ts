@@ -1,28 +1,31 @@
 // SPDX-License-Identifier: MPL-2.0
 // Wraps root keys for storage with the sealing key, which is kept outside the state, either locally or in Vault.
 
+/** Encrypts and decrypts root keys with one sealing key. */
 export interface KeyWrapper {
-  /** tells sealing keys apart without telling anything of them; stands beside what it wrapped */
+  /** Identifies the sealing key without revealing it. It is stored next to each wrapped key. */
   readonly id: string;
   wrap(plain: Uint8Array, purpose: string): Promise<string>;
-  /** @throws AppError `invalid` when it was changed or wrapped by another key, `unavailable` when its keeper is away. */
+  /** @throws AppError `invalid` if the data was modified or wrapped with another key, `unavailable` if Vault is down */
   unwrap(wrapped: string, purpose: string): Promise<Uint8Array>;
-  /** what versions before the root keyring have sealed with it directly; undefined: not with this key */
+  /** Decrypts data from versions that predate the root keyring. Returns undefined if another key encrypted it. */
   openOld?(sealed: string, purpose: string): Uint8Array | undefined;
 }
 
+/** The sealing keys that a server has loaded. */
 export interface Wrapping {
-  /** wraps what is new */
+  /** The key that wraps new root keys. */
   readonly active: KeyWrapper;
-  /** these and the active one open what is there */
+  /** All keys that may unwrap stored root keys. */
   readonly all: readonly KeyWrapper[];
-  /** The sealing keys themselves, for a server that joins; undefined: a vault has them, and the joiner asks there. */
+  /** Exports the keys for a joining server. Returns undefined if they are in Vault. */
   readonly exportKeys: () => string | undefined;
 }
 
+/** Loads sealing keys from a file, the environment or Vault's transit engine. */
 export interface WrappingSource {
-  /** Looks anew each time. `mayMake`: nothing is sealed yet, so a missing key may be made. */
+  /** Reads the current keys. With `mayMake`, which is for an empty state, a missing key is generated. */
   open(options: { readonly mayMake: boolean }): Promise<Wrapping>;
-  /** Called now and then, for what a keeper forgets otherwise. */
+  /** Called periodically to renew credentials, such as a Vault token. */
   keepAlive?(): Promise<void>;
 }

@@ -6,13 +6,15 @@ import type { WrappingSource } from './key-wrapper.ts';
 import { givenSealingKeys, sealingKeyFile } from './sealing-key.ts';
 import { type TransitOptions, transitWrapping } from './transit-key.ts';
 
+/** Where a server's sealing key is stored. */
 export type WrappingOptions =
   | { readonly kind: 'file'; readonly path: string }
-  /** one or more keys in base64, on lines of their own or parted by commas */
+  /** One or more base64 keys, separated by newlines or commas. */
   | { readonly kind: 'given'; readonly keys: Secret }
-  /** `file`: sealing keys from the time before the vault; they still open what they sealed */
+  /** `file` has the keys from before the move to Vault, which still unwrap older root keys. */
   | { readonly kind: 'transit'; readonly transit: TransitOptions; readonly file: string };
 
+/** Returns the source of sealing keys that the options select. */
 export function wrappingSource(
   options: WrappingOptions,
   dependencies: { readonly clock: Clock; readonly random: Random; readonly log: Logger },

@@ -4,6 +4,7 @@
 import { chmod, readFile } from 'node:fs/promises';
 import { AppError, makeDurableDirectory } from '#base';
 
+/** Creates a directory if needed, and sets its mode to 0700. */
 export async function privateDirectory(path: string): Promise<void> {
   await makeDurableDirectory(path, 0o700);
   await chmod(path, 0o700);

@@ -11,9 +11,10 @@ import { privateDirectory, readPrivate } from './private-file.ts';
 
 /** Maximum number of sealing keys, each of which is tried when none matches by ID. More are rejected. */
 const maxSealingKeys = 16;
-/** Hex digits of a key's id: a piece of a SHA-256 over it. */
+/** Length of a sealing key's ID, in hex digits of its SHA-256. */
 const idDigits = 16;
 
+/** Returns a key wrapper for a sealing key that is held in memory. */
 export function localKey(key: Uint8Array, random: Pick<Random, 'bytes'>): KeyWrapper {
   const id = createHash('sha256').update('serai sealing key\0').update(key).digest('hex').slice(0, idDigits);
   return {
@@ -24,7 +25,7 @@ export function localKey(key: Uint8Array, random: Pick<Random, 'bytes'>): KeyWra
       if (plain) return plain;
       throw new AppError(
         'invalid',
-        `the ${purpose} can not be opened: it was changed, or sealed with another sealing key`,
+        `the ${purpose} cannot be decrypted: it was modified, or encrypted with another sealing key`,
       );
     },
     openOld: (sealed, purpose) => openBytes(sealed, { key, purpose }),
@@ -60,7 +61,7 @@ const linesOf = (keys: readonly Uint8Array[]): string =>
 export function givenSealingKeys(keys: Secret, random: Pick<Random, 'bytes'>): WrappingSource {
   const read = (): Wrapping =>
     wrappingOf(
-      readSealingKeys(keys.reveal().replaceAll(',', '\n'), 'the sealing key that was given'),
+      readSealingKeys(keys.reveal().replaceAll(',', '\n'), 'the provided sealing key'),
       random,
     );
   return { open: async () => read() };
@@ -78,7 +79,7 @@ export function sealingKeyFile(path: string, random: Pick<Random, 'bytes'>): Wra
     if (!mayMake) {
       throw new AppError(
         'invalid',
-        `"${path}" is missing, and without it nothing that this cluster keeps sealed can be opened, its CA included: restore the file from a backup`,
+        `"${path}" is missing, and the cluster's encrypted data, including its CA, cannot be decrypted without it: restore the file from a backup`,
       );
     }
     const key = random.bytes(dataKeyBytes);
@@ -90,7 +91,7 @@ export function sealingKeyFile(path: string, random: Pick<Random, 'bytes'>): Wra
 
 /** Stores the sealing keys that another server exported, before a joining server's first start. */
 export async function installSealingKeys(path: string, text: string): Promise<void> {
-  const keys = readSealingKeys(text, 'what the other server sent');
+  const keys = readSealingKeys(text, "the other server's response");
   await privateDirectory(dirname(path));
   await writeFileAtomic(path, linesOf(keys));
 }

@@ -5,16 +5,17 @@ import { AppError, type Clock, type Logger, type Random, type Secret } from '#ba
 import { renewSelf, VaultClient, type VaultServer } from '#vault';
 import type { KeyWrapper, Wrapping, WrappingSource } from './key-wrapper.ts';
 
+/** Settings for wrapping root keys with Vault's transit engine. */
 export interface TransitOptions extends VaultServer {
   readonly token: Secret;
-  /** where the engine is mounted: `transit` */
+  /** Mount path of the engine, such as `transit`. */
   readonly mountPath: string;
   readonly keyName: string;
-  /** the token lives on by itself, or somebody else renews it */
+  /** Set if the token does not expire, or is renewed elsewhere. */
   readonly disableRenewal: boolean;
 }
 
-/** Calls that fail because the vault is away are tried again after these pauses. Milliseconds. */
+/** The delay in milliseconds before each retry while Vault is unavailable. */
 const pausesMs = [250, 1_000, 3_000, 5_000];
 
 export interface TransitDependencies {
@@ -39,14 +40,14 @@ function transitKey(options: TransitOptions, vault: VaultClient): KeyWrapper {
       const marked = Buffer.concat([Buffer.from(`${purpose}\0`), plain]);
       const { ciphertext } = await call('encrypt', { plaintext: marked.toString('base64') });
       if (typeof ciphertext === 'string' && ciphertext !== '') return ciphertext;
-      throw new AppError('invalid', 'vault wrapped nothing: is this a transit engine?');
+      throw new AppError('invalid', 'Vault returned no ciphertext: check that the mount is a transit engine');
     },
     unwrap: async (wrapped, purpose) => {
       const { plaintext } = await call('decrypt', { ciphertext: wrapped });
       const marked = Buffer.from(typeof plaintext === 'string' ? plaintext : '', 'base64');
       const mark = Buffer.from(`${purpose}\0`);
       if (marked.subarray(0, mark.length).equals(mark)) return marked.subarray(mark.length);
-      throw new AppError('invalid', `vault unwrapped something that is not the ${purpose}`);
+      throw new AppError('invalid', `the data that Vault decrypted is not the ${purpose}`);
     },
   };
 }
@@ -69,7 +70,7 @@ export function transitWrapping(
       try {
         await renewSelf(vault, options);
       } catch (error) {
-        dependencies.log.warn('the token for the vault was not renewed', {
+        dependencies.log.warn('failed to renew the Vault token for the transit engine', {
           reason: AppError.from(error).message,
         });
       }

@@ -21,20 +21,21 @@ import { defaultVault } from './vault-clusters.ts';
 type Request = RequestOf<typeof Node_DeriveVaultToken>;
 type Reply = ReplyOf<typeof Node_DeriveVaultToken>;
 
-/** Tasks of one call: more than a group has is a mistake. */
+/** Maximum number of tasks in one request for Vault tokens. Larger requests are rejected. */
 export const maxDerivedTokens = 1_000;
-/** How long a client may take to fetch what was made for it, in seconds. */
+/** TTL in seconds of the wrapping token that a client receives. */
 const wrapSeconds = 60;
 
+/** Returns the endpoint `Node.DeriveVaultToken`. */
 export function vaultEndpoints(context: VaultContext): readonly Endpoint[] {
   return [
-    // Clients read what went wrong in the answer, not in the error of the call.
+    // Clients expect failures in the response body, not as RPC errors.
     endpoint(Node_DeriveVaultToken, async (args) => {
       try {
         return reply(context, { Tasks: await deriveTokens(context, args) });
       } catch (error) {
         const { message, code } = AppError.from(error);
-        context.log.warn('no vault tokens for tasks', { alloc_id: args.AllocID, reason: message });
+        context.log.warn('failed to derive Vault tokens', { alloc_id: args.AllocID, reason: message });
         return reply(context, { Error: { Err: message, Recoverable: code === 'unavailable' } });
       }
     }),
@@ -56,7 +57,7 @@ interface Wanted {
 
 const refused = (text: string): AppError => new AppError('invalid', text);
 
-/** What is asked for, when the node may ask for it. @throws AppError with Nomad's texts. */
+/** Validates a node's request for Vault tokens and returns the tasks. @throws AppError with Nomad's messages */
 export function wantedTokens(state: StateReader, args: Request): readonly Wanted[] {
   const { NodeID: nodeId, SecretID: secret, AllocID: allocId } = args;
   const names = args.Tasks ?? [];
@@ -91,7 +92,7 @@ async function deriveTokens(context: VaultContext, args: Request): Promise<Recor
   try {
     for (const each of made) if (each.status === 'rejected') throw each.reason;
     await context.writes.write('vault tokens', (tx) => {
-      // It may have ended meanwhile: then nobody would revoke them.
+      // If the allocation has stopped meanwhile, nothing would revoke the tokens.
       wantedTokens(tx, args);
       addVaultAccessors(
         tx,

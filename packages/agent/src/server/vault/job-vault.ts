@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: MPL-2.0
-// What a job needs to get secrets from a vault and does not say: the identity that its tasks log in by. Pure.
+// Adds the implicit `vault` blocks and workload identities that a job needs to read from Vault. Pure.
 
 import { type Job, make, type Task, type Template, Vault, type WorkloadIdentity } from '@serai/api';
 import type { VaultClusterOptions, VaultIdentity } from './options.ts';
 
-/** `undefined`: jobs can't use this vault. */
+/** Looks up a Vault cluster by name. Returns undefined if it is not configured. */
 export type FindVault = (name: string) => VaultClusterOptions | undefined;
 
-/** A job that comes a second time stays as it is. */
+/** Returns the job with implicit `vault` blocks and Vault identities added. It is idempotent. */
 export function withVaultIdentities(job: Job, find: FindVault): Job {
   const groups = (job.TaskGroups ?? []).map((group) => ({
     ...group,
@@ -26,7 +26,7 @@ function withBlock(task: Task, { VaultNamespace: namespace }: Job, find: FindVau
   }
   const reads = (task.Templates ?? []).some(readsVault);
   if (!reads || find('')?.way.kind !== 'identity') return task;
-  // Its templates get what they ask for; the task itself asked for no token.
+  // Only the templates need the token, so the task itself does not receive it.
   const block = { Namespace: namespace, ChangeMode: 'noop', ChangeSignal: 'SIGHUP', DisableFile: true };
   return { ...task, Vault: make(Vault, block) };
 }
@@ -42,6 +42,7 @@ function withIdentity(task: Task, find: FindVault): Task {
     : { ...task, Identities: [...others, workloadIdentity(Name, cluster.way.identity)] };
 }
 
+/** Returns the name of the workload identity with which tasks log in to a Vault cluster. */
 export const vaultIdentityName = (cluster: string): string => `vault_${cluster || 'default'}`;
 
 /**
@@ -68,7 +69,7 @@ function workloadIdentity(Name: string, identity: VaultIdentity): WorkloadIdenti
 
 const vaultFunction = /\b(secret|secrets|pkiCert)\s+["`$(]/;
 
-/** Its text asks for a secret between its delimiters. */
+/** Whether an embedded template calls `secret`, `secrets` or `pkiCert`. */
 export function readsVault({ EmbeddedTmpl: text, LeftDelim, RightDelim }: Template): boolean {
   if (!vaultFunction.test(text)) return false;
   const [, ...actions] = text.split(LeftDelim || '{{');

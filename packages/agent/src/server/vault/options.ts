@@ -1,39 +1,42 @@
 // SPDX-License-Identifier: MPL-2.0
-// What a server knows of the vaults that tasks get secrets from.
+// A server's configuration of Vault clusters.
 
 import type { Secret } from '#base';
 import type { VaultServer } from '#vault';
 
-/** The identity by which tasks log in. Its name is `vault_<cluster>`. */
+/** The default workload identity with which tasks log in to Vault. Its name is `vault_<cluster>`. */
 export interface VaultIdentity {
   readonly audience: readonly string[];
-  /** 0: it does not expire */
+  /** 0 means that it never expires. */
   readonly ttlMs: number;
   readonly env: boolean;
   readonly file: boolean;
   readonly extraClaims: Readonly<Record<string, string>>;
 }
 
+/** One `vault` block of a server's configuration. */
 export interface VaultClusterOptions {
-  /** of its block: `default`, or what `vault { cluster }` of a job says */
+  /** The cluster name that a job's `vault { cluster }` refers to, or `default`. */
   readonly name: string;
   readonly server: VaultServer;
-  /** Tasks log in themselves, or servers have tokens made for them. */
+  /** How tasks get their tokens. */
   readonly way: VaultWay;
-  /** the way of before, for jobs that were submitted then */
+  /** Token-based authentication for jobs that were submitted before the move to workload identity. */
   readonly legacy?: TokenWay | undefined;
 }
 
+/** How tasks authenticate to Vault: with a workload identity, or with a token that the servers derive. */
 export type VaultWay =
   | { readonly kind: 'identity'; readonly identity: VaultIdentity }
   | {
       readonly kind: 'token';
       readonly token: Secret;
-      /** token role that tasks' tokens are made from; '' : the one that the server's own is from */
+      /** The role for task tokens. Empty for the role of the server's own token. */
       readonly role: string;
-      /** false: whoever submits a job shows a token that has its policies */
+      /** If false, a job's submitter must present a token with the job's policies. */
       readonly allowUnauthenticated: boolean;
       readonly taskTokenTtlMs: number;
     };
 
+/** Settings of the legacy Vault authentication, in which servers derive task tokens from their own. */
 export type TokenWay = Extract<VaultWay, { kind: 'token' }>;

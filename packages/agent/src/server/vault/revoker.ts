@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// The leader revokes tasks' tokens once their allocation is over or their node is lost. A vault that is away gets the rest
-// later; nobody waits for it.
+// The leader revokes a task's Vault token once its allocation is terminal or its node is down. Failures are retried in
+// the background.
 
 import type { Allocation, Node } from '@serai/api';
 import { AppError, type TaskSet } from '#base';
@@ -14,11 +14,11 @@ import {
 } from '#state';
 import type { VaultContext } from './context.ts';
 
-/** Tokens that are revoked at the same time. */
+/** Maximum number of concurrent Vault token revocations. The rest wait. */
 const maxRevokesAtOnce = 64;
-/** Between two attempts for those that could not be revoked. Milliseconds. */
+/** Delay in milliseconds before a failed revocation is retried. */
 const revokeAgainMs = 300_000;
-/** A random part of the pause is added to it. */
+/** Maximum jitter, as a fraction of that delay. */
 const pauseSpread = 0.1;
 
 type Result = { readonly accessor: string; readonly outcome: 'revoked' | 'kept' | 'run out' };
@@ -27,10 +27,11 @@ interface Waiting {
   readonly row: VaultAccessorRow;
   /** Unix milliseconds */
   readonly sinceMs: number;
-  /** … before which it is not tried again */
+  /** Earliest time of the next attempt. */
   nextMs: number;
 }
 
+/** The leader duty that revokes the Vault tokens of terminal allocations and down nodes. */
 export class VaultRevoker {
   readonly #context: VaultContext;
   readonly #tasks: TaskSet;
@@ -45,7 +46,7 @@ export class VaultRevoker {
     this.#tasks = tasks;
   }
 
-  /** Tokens that wait for their end. */
+  /** Number of tokens waiting to be revoked. */
   get waiting(): number {
     return this.#waiting.size;
   }
@@ -88,7 +89,7 @@ export class VaultRevoker {
     });
   }
 
-  /** All whose time has come; or a wait until there are some. */
+  /** Revokes the tokens that are due, or waits until one is. */
   async #round(signal: AbortSignal): Promise<void> {
     const { clock, writes } = this.#context;
     this.#news = new AbortController();
@@ -107,7 +108,7 @@ export class VaultRevoker {
       const done = results.filter(({ outcome }) => outcome !== 'kept').map(({ accessor }) => accessor);
       if (done.length > 0) await writes.write('vault tokens ended', (tx) => deleteVaultAccessors(tx, done));
       for (const accessor of done) this.#waiting.delete(accessor);
-      // A vault that does not answer one call has no use for a thousand.
+      // If a whole batch failed, Vault is probably down.
       if (done.length === 0) break;
     }
     this.#postpone(due);
@@ -118,7 +119,7 @@ export class VaultRevoker {
     const left = due.flatMap((accessor) => this.#waiting.get(accessor) ?? []);
     if (left.length === 0) return;
     for (const each of left) each.nextMs = clock.nowMs() + revokeAgainMs * (1 + random.float() * pauseSpread);
-    log.warn('tokens of tasks that are over could not be revoked yet', { tokens: left.length });
+    log.warn('failed to revoke Vault tokens of stopped tasks; retrying later', { tokens: left.length });
   }
 
   async #revoke(accessor: string): Promise<Result> {
@@ -131,8 +132,8 @@ export class VaultRevoker {
       metrics.incr('nomad.nomad.vault.distributed_tokens_revoked');
       return { accessor, outcome: 'revoked' };
     } catch (error) {
-      log.debug('a vault token was not revoked', { reason: AppError.from(error).message });
-      // Nobody renews it since its task has ended.
+      log.debug('failed to revoke Vault token', { reason: AppError.from(error).message });
+      // Nothing renews the token after its task has stopped, so it expires after its TTL.
       const isOver = clock.nowMs() - waiting.sinceMs > waiting.row.TtlMs;
       return { accessor, outcome: isOver ? 'run out' : 'kept' };
     } finally {

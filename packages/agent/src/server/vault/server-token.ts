@@ -1,18 +1,20 @@
 // SPDX-License-Identifier: MPL-2.0
-// Whether a server's own token can make tokens for tasks: asked before the first one is needed.
+// Validates that a server's Vault token can create task tokens, before the first one is needed.
 
 import { AppError, type Secret } from '#base';
 import { capabilitiesOf, isVaultRefusal, lookUpSelf, type VaultCaller, type VaultTokenFacts } from '#vault';
 
+/** A server's Vault token that has passed validation. */
 export interface CheckedToken {
-  /** '' : a root token makes tokens without one */
+  /** The role for task tokens. It may be empty for a root token. */
   readonly role: string;
   readonly isRoot: boolean;
-  /** Seconds left; 0: without end. */
+  /** Remaining lifetime. 0 means that it never expires. */
   readonly ttlSeconds: number;
   readonly creationTtlSeconds: number;
 }
 
+/** The Vault token to validate, and the settings that decide which capabilities it needs. */
 export interface TokenRules {
   readonly token: Secret;
   /** vault.create_from_role */
@@ -22,7 +24,7 @@ export interface TokenRules {
 
 const wrong = (text: string): AppError => new AppError('invalid', text);
 
-/** @throws AppError with what to change. */
+/** Validates a server's Vault token, its capabilities and its role. @throws AppError that says what to change */
 export async function checkServerToken(vault: VaultCaller, rules: TokenRules): Promise<CheckedToken> {
   const facts = await lookUpSelf(vault, rules.token);
   const isRoot = facts.policies.includes('root');
@@ -30,7 +32,7 @@ export async function checkServerToken(vault: VaultCaller, rules: TokenRules): P
   const role = rules.role || facts.role;
   if (!isRoot && role === '') {
     throw wrong(
-      'token role name must be set when not using a root token: write the role that tasks get their tokens from into vault.create_from_role; `serai vault setup -legacy` makes one',
+      'token role name must be set when not using a root token: set vault.create_from_role to the role for task tokens; `serai vault setup -legacy` creates one',
     );
   }
   if (!isRoot) await checkCapabilities(vault, rules, role);
@@ -43,9 +45,9 @@ function checkFacts({ renewable, ttlSeconds, creationTtlSeconds }: VaultTokenFac
     if (creationTtlSeconds > 0 && !renewable) throw wrong('Vault token has a TTL but is not renewable');
     return;
   }
-  if (!renewable) throw wrong('Vault token is not renewable or root: make one with -period=72h');
-  if (creationTtlSeconds === 0) throw wrong('invalid lease duration of zero: make a token with -period=72h');
-  if (ttlSeconds === 0) throw wrong('token TTL is zero: it runs out now');
+  if (!renewable) throw wrong('Vault token is not renewable or root: create one with -period=72h');
+  if (creationTtlSeconds === 0) throw wrong('invalid lease duration of zero: create a token with -period=72h');
+  if (ttlSeconds === 0) throw wrong('token TTL is zero: it is about to expire');
 }
 
 async function checkCapabilities(vault: VaultCaller, rules: TokenRules, role: string): Promise<void> {
@@ -58,7 +60,7 @@ async function checkCapabilities(vault: VaultCaller, rules: TokenRules, role: st
   ];
   for (const [path, capability] of needed) {
     const has = await capabilitiesOf(vault, rules.token, path).catch((error: unknown) => {
-      // The token may not ask what it may do: the first task will tell.
+      // The token can't read its own capabilities, so a missing one shows up with the first task.
       if (isVaultRefusal(error)) return undefined;
       throw error;
     });
@@ -75,7 +77,7 @@ async function checkRole(vault: VaultCaller, token: Secret, role: string): Promi
   const { data } = await vault.call({ path, token }).catch((error: unknown) => {
     if (AppError.from(error).code !== 'not-found') throw error;
     throw wrong(
-      `Role ${JSON.stringify(role)} does not exist: make it, or name another in vault.create_from_role`,
+      `Role ${JSON.stringify(role)} does not exist: create it, or set vault.create_from_role to another`,
     );
   });
   const seconds = (...names: readonly string[]): number =>

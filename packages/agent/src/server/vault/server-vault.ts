@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// One vault as a server uses it: its token is checked, kept alive, and makes and revokes the tokens of tasks. A server runs
-// on while its vault is away.
+// Validates and renews a server's Vault token, and uses it to create and revoke task tokens. The server keeps running
+// while Vault is unavailable.
 
 import {
   AppError,
@@ -29,7 +29,7 @@ import {
 import type { TokenWay } from './options.ts';
 import { type CheckedToken, checkServerToken } from './server-token.ts';
 
-/** Between two attempts to get in touch at first. Milliseconds. */
+/** Delay in milliseconds between attempts to validate the server's token. */
 const vaultContactMs = 30_000;
 /** Delay after a failed renewal. */
 const renewBackoff: JitteredBackoff = { minMs: 5_000, maxMs: 30_000, factor: 1.25, jitter: [1, 2] };
@@ -47,13 +47,14 @@ type Contact =
   | { readonly kind: 'failed'; readonly reason: string }
   | { readonly kind: 'ready'; readonly token: CheckedToken };
 
-/** Times of the server's own token, in Unix milliseconds; 0: there was none. */
+/** When the server's Vault token expires, was last renewed and is next renewed, in Unix milliseconds, or 0. */
 export interface TokenTimes {
   expiresMs: number;
   renewedMs: number;
   nextMs: number;
 }
 
+/** Creates and revokes task tokens in one Vault cluster with the server's own token, which it keeps renewed. */
 export class ServerVault {
   readonly way: TokenWay;
   readonly #deps: ServerVaultDependencies;
@@ -67,7 +68,7 @@ export class ServerVault {
     this.#work = new TaskSet(dependencies.log);
   }
 
-  /** Returns at once: a vault that is away must not keep the agent from starting. */
+  /** Starts validation and renewal in the background, so that an unavailable Vault does not block agent startup. */
   start(): void {
     this.#work.run('vault token', (signal) => this.#keepToken(signal));
   }
@@ -76,7 +77,7 @@ export class ServerVault {
     await this.#work.stop();
   }
 
-  /** @returns a token that opens the new one once, and its accessor. @throws AppError */
+  /** Creates a task token. Returns a single-use wrapping token and the accessor. @throws AppError */
   async create(
     child: Omit<ChildToken, 'role'>,
   ): Promise<{ readonly wrapping: Secret; readonly accessor: string }> {
@@ -90,7 +91,7 @@ export class ServerVault {
     }
   }
 
-  /** A root token without a role has no other way to make periodic tokens. */
+  /** Whether requests must set a period, because there is no role that does. */
   get makesPeriodic(): boolean {
     return this.#ready().role === '';
   }
@@ -100,7 +101,7 @@ export class ServerVault {
     await revokeByAccessor(this.#deps.vault, this.way.token, accessor);
   }
 
-  /** With this server's token. */
+  /** Sends a request with the server's token and returns the response data. */
   async ask(call: Omit<VaultCall, 'token'>): Promise<VaultAnswer['data']> {
     const { data } = await this.#deps.vault.call({ ...call, token: this.way.token });
     return data;
@@ -126,7 +127,7 @@ export class ServerVault {
       const token = await this.#establish(signal);
       if (token.creationTtlSeconds === 0) return;
       await this.#renew(token, signal);
-      // The vault said no: only another token or another policy helps, and the operator may be at it.
+      // Vault rejected the renewal. Retry in case the operator fixes the token's policy.
       await this.#deps.clock.sleep(vaultContactMs, signal);
     }
   }
@@ -138,20 +139,20 @@ export class ServerVault {
         const token = await checkServerToken(vault, this.way);
         this.#contact = { kind: 'ready', token };
         this.times.expiresMs = token.ttlSeconds === 0 ? 0 : clock.nowMs() + token.ttlSeconds * 1_000;
-        log.info('vault token is good', { role: token.role, ttl_seconds: token.ttlSeconds });
+        log.info('validated Vault token', { role: token.role, ttl_seconds: token.ttlSeconds });
         return token;
       } catch (error) {
         signal.throwIfAborted();
         const reason = AppError.from(error).message;
         const told = this.#contact.kind === 'failed' && this.#contact.reason === reason;
         this.#contact = { kind: 'failed', reason };
-        if (!told) log.error('no tokens for tasks can be had from vault; trying again', { reason });
+        if (!told) log.error('failed to validate Vault token; retrying', { reason });
       }
       await clock.sleep(vaultContactMs * (1 + random.float() / 10), signal);
     }
   }
 
-  /** Returns when it can't be renewed any more. */
+  /** Renews the token, and returns when Vault rejects a renewal. */
   async #renew(token: CheckedToken, signal: AbortSignal): Promise<void> {
     const { vault, clock, random, log, metrics } = this.#deps;
     let endMs = clock.nowMs() + token.ttlSeconds * 1_000;
@@ -173,7 +174,7 @@ export class ServerVault {
         signal.throwIfAborted();
         metrics.incr('nomad.nomad.vault.renew_failed');
         const reason = AppError.from(error).message;
-        log.warn('the vault token was not renewed', { reason, left_ms: Math.max(0, endMs - clock.nowMs()) });
+        log.warn('failed to renew Vault token', { reason, left_ms: Math.max(0, endMs - clock.nowMs()) });
         if (isVaultRefusal(error)) {
           this.#contact = { kind: 'failed', reason };
           return;
@@ -186,7 +187,7 @@ export class ServerVault {
   }
 }
 
-/** Grows with each failure, and leaves time for another before the end; past the end there is no hurry. */
+/** Returns the backoff after failed token renewals, capped to leave time for another attempt before expiry. */
 export function renewBackoffMs(failures: number, leftMs: number, random: number): number {
   if (leftMs <= 0) return withJitter(2 * renewBackoff.maxMs, renewBackoff.jitter, random);
   const grown = jitteredBackoffMs(renewBackoff, failures, random);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// All vaults that a server knows, by the name of their block. They can be replaced while it runs.
+// The Vault clusters of a server, which can be reloaded while it runs.
 
 import { AppError, type Clock, type Logger, type Metrics, type Random } from '#base';
 import { type VaultAnswer, type VaultCall, type VaultCaller, VaultClient, type VaultServer } from '#vault';
@@ -11,17 +11,18 @@ export interface VaultClustersDependencies {
   readonly random: Random;
   readonly log: Logger;
   readonly metrics: Metrics;
-  /** left out: over HTTP */
+  /** Creates the client for a cluster. Defaults to HTTP. */
   readonly connect?: ((server: VaultServer) => VaultCaller) | undefined;
 }
 
-/** A job that says nothing means this one. */
+/** Name of the Vault cluster for jobs that name none. */
 export const defaultVault = 'default';
 
+/** A server's Vault clusters by name, with a token issuer for each that uses token-based authentication. */
 export class VaultClusters {
   readonly #deps: VaultClustersDependencies;
   #options: readonly VaultClusterOptions[];
-  /** those whose tokens servers make */
+  /** Token issuers by cluster name. */
   #makers = new Map<string, ServerVault>();
   #started = false;
 
@@ -42,23 +43,23 @@ export class VaultClusters {
     return [...this.#makers.values()];
   }
 
-  /** @throws AppError when no tokens are made for tasks of this one. */
+  /** Returns a cluster's token issuer. @throws AppError if the server has no token for it */
   maker(name: string): ServerVault {
     const found = this.#makers.get(name || defaultVault);
     if (found) return found;
     throw new AppError(
       'invalid',
-      `the servers have no token for vault ${JSON.stringify(name || defaultVault)}: submit the job again, so that its tasks log in by their identity`,
+      `the servers have no token for Vault cluster ${JSON.stringify(name || defaultVault)}: submit the job again so that its tasks use workload identity`,
     );
   }
 
-  /** With the servers' own token, in the vault that a job means that says nothing. @throws AppError */
+  /** Sends a request to the default cluster with the server's token. @throws AppError */
   async ask(call: Omit<VaultCall, 'token'>): Promise<VaultAnswer['data']> {
     const found = this.#makers.get(defaultVault);
     if (!found)
       throw new AppError(
         'invalid',
-        'the servers have no token for Vault: give one in the vault block, or as VAULT_TOKEN',
+        'the servers have no token for Vault: set one in the vault block or in VAULT_TOKEN',
       );
     return await found.ask(call);
   }
@@ -74,7 +75,7 @@ export class VaultClusters {
     await Promise.all(this.makers.map((maker) => maker.stop()));
   }
 
-  /** What is in use goes on until the new is there. */
+  /** Applies reloaded options. The old issuers stop only after the new ones have started. */
   async configure(options: readonly VaultClusterOptions[]): Promise<void> {
     if (isSame(this.#options, options)) return;
     const before = this.makers;
@@ -94,7 +95,7 @@ export class VaultClusters {
   }
 }
 
-/** Tokens are compared by what they are, too: a new one is the usual reason for a reload. */
+/** Compares options including the token values, since a new token is the usual reason for a reload. */
 function isSame(before: readonly VaultClusterOptions[], after: readonly VaultClusterOptions[]): boolean {
   const texts = (options: readonly VaultClusterOptions[]): string =>
     JSON.stringify(

@@ -1,21 +1,21 @@
 // SPDX-License-Identifier: MPL-2.0
-// A CA of Vault's signs the certificate by which the region's own CA signs. Its key stays with the servers.
+// Has Vault's PKI engine sign the region's intermediate CA certificate. The private key stays on the servers.
 
 import { AppError } from '#base';
 import type { VaultClusters } from './vault-clusters.ts';
 
-/** Whoever signs certificates of CAs. */
+/** An external CA that signs the region's intermediate CA certificate. */
 export interface CaSigner {
-  /** the same text, the same signer */
+  /** Identifies the signer. A new name means a different CA. */
   readonly name: string;
-  /** @returns the certificate and those above it up to the root, PEM. @throws AppError */
+  /** Signs a CSR and returns the chain up to the root in PEM. @throws AppError */
   readonly sign: (requestPem: string, commonName: string) => Promise<string>;
 }
 
-/** As long as certificates of this kind live elsewhere; Vault gives less when its engine allows less. */
+/** The requested lifetime of one year. Vault shortens it to the engine's maximum. */
 const askedTtl = '8760h';
 
-/** @param path of the PKI engine */
+/** Returns a signer that uses the Vault PKI engine mounted at `path`. */
 export function vaultSigner(path: string, vaults: () => VaultClusters, ttl = askedTtl): CaSigner {
   const mount = path.replace(/^\/+|\/+$/g, '');
   const signing = [mount, 'root', 'sign-intermediate'].join('/');
@@ -28,7 +28,7 @@ export function vaultSigner(path: string, vaults: () => VaultClusters, ttl = ask
       const chain = [data['certificate'], ...above, data['issuing_ca']].filter(
         (each): each is string => typeof each === 'string' && each !== '',
       );
-      if (chain.length < 2) throw new AppError('internal', `Vault's answer to ${signing} has no certificate`);
+      if (chain.length < 2) throw new AppError('internal', `Vault's response for ${signing} has no certificate`);
       return [...new Set(chain.map((each) => each.trim()))].join('\n');
     },
   };

@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: MPL-2.0
-// How a volume is: its row, and what its node offers.
+// Computes the state of a dynamic host volume from its node.
 
 import { type HostVolume, hostVolumeStates, type Node } from '@serai/api';
 import type { StateReader } from '#state';
 
+/** Returns a dynamic host volume with its `State` set to ready, pending or unavailable. */
 export function shownVolume(state: StateReader, volume: HostVolume): HostVolume {
   return { ...volume, State: stateOf(state.node(volume.NodeID), volume) };
 }

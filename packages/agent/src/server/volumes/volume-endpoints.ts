@@ -22,6 +22,7 @@ import type { VolumeContext } from './context.ts';
 import { shownVolume } from './shown-volume.ts';
 import { putVolume, removeVolume } from './volume-writes.ts';
 
+/** Returns the `HostVolume.*` and `TaskGroupHostVolumeClaim.*` endpoints. */
 export function volumeEndpoints(context: VolumeContext): readonly Endpoint[] {
   return [
     endpoint(HostVolume_Create, (args, rpc) => putVolume(context, { args, rpc, made: true })),

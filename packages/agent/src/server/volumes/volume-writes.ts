@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Making, registering and deleting volumes of nodes. The row is written first, so that a name is taken once; then the node
-// does its part.
+// Creates, registers and deletes dynamic host volumes. The row is written before the node is called, which reserves the
+// name.
 
 import {
   ClientHostVolume_Create,
@@ -25,14 +25,14 @@ import { shownVolume } from './shown-volume.ts';
 
 type VolumeCall = Args<typeof HostVolume_Create>;
 
-/** `made`: by a plugin of the node; else it is there already. */
+/** Handles `HostVolume.Create` if `made` is set, and otherwise `HostVolume.Register`, for a path that already exists. */
 export async function putVolume(
   context: VolumeContext,
   { args, rpc, made }: { readonly args: VolumeCall; readonly rpc: ServerCall; readonly made: boolean },
 ): Promise<Reply<typeof HostVolume_Create>> {
   const given = args.Volume;
   const namespace = given?.Namespace || namespaceOf(args);
-  // What is written, not what the request says beside it.
+  // Authorize against the volume's namespace, not the request's.
   rpc.guard.require((made ? HostVolume_Create : HostVolume_Register).access.capability, namespace);
   if (!given) throw new AppError('invalid', 'missing volume: the body is {"Volume": {…}}');
   const errors = validateHostVolume(given, { made });
@@ -70,17 +70,17 @@ export async function putVolume(
   }
 }
 
-/** An id stands for a change of that volume. */
+/** Returns the volume that a request with an ID updates. */
 function existing(state: StateReader, given: HostVolume): HostVolume {
   const found = state.get('hostVolumes', given.ID);
   if (!found || found.Namespace !== given.Namespace)
     throw new AppError(
       'not-found',
-      `there is no volume ${given.ID} to change: leave the id out to make a new one`,
+      `there is no volume ${given.ID} to update: omit the ID to create a new one`,
     );
   for (const field of ['Name', 'PluginID', 'NodeID'] as const)
     if (given[field] !== '' && given[field] !== found[field])
-      throw new AppError('invalid', `a volume keeps its ${field}: it is ${JSON.stringify(found[field])}`);
+      throw new AppError('invalid', `a volume's ${field} cannot be changed: it is ${JSON.stringify(found[field])}`);
   return found;
 }
 
@@ -98,7 +98,7 @@ function placeFor(context: VolumeContext, state: StateReader, volume: HostVolume
   const reasons = [...found.refused].map(([reason, count]) => `${count} × ${reason}`).join(', ');
   throw new AppError(
     'invalid',
-    `no node can have the volume: ${reasons === '' ? 'there are none' : reasons}`,
+    `no node can host the volume: ${reasons === '' ? 'there are no nodes' : reasons}`,
     {
       status: 500,
     },
@@ -135,6 +135,7 @@ function isReadOnly({ RequestedCapabilities: capabilities }: HostVolume): boolea
   return modes.length > 0 && modes.every(({ AccessMode }) => AccessMode === 'single-node-reader-only');
 }
 
+/** Handles `HostVolume.Delete`. With `Force`, the volume is removed from the state even if its node fails to delete it. */
 export async function removeVolume(
   context: VolumeContext,
   args: Args<typeof HostVolume_Delete>,
@@ -166,18 +167,18 @@ export async function removeVolume(
     if (!args.Force)
       throw new AppError(
         code,
-        `its node did not delete the volume: ${message}. -force forgets it nevertheless`,
+        `the node failed to delete the volume: ${message}. Use -force to remove it from the state anyway`,
         {
           cause: error,
         },
       );
-    context.log.warn('volume was forgotten without its node', { volume_id: volume.ID, error });
+    context.log.warn('removed a volume from the state without deleting it on its node', { volume_id: volume.ID, error });
   }
   const { index } = await context.writes.write('delete host volume', (tx) => deleteHostVolume(tx, volume.ID));
   return { Index: index };
 }
 
-/** Allocations on its node whose tasks may have it mounted. */
+/** Returns the IDs of the allocations that may have the volume mounted. */
 function usersOf(state: StateReader, { NodeID, Name }: HostVolume): string[] {
   return state
     .allocsByNode(NodeID)

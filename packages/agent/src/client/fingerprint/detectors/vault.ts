@@ -5,7 +5,7 @@
 import type { Clock, Random } from '#base';
 import { type VaultCaller, vaultStatus } from '#vault';
 import type { KnownVaults } from '../../known-vaults.ts';
-import type { ClientVaultOptions } from '../../options.ts';
+import type { ClientVaultOptions } from '../../known-vaults.ts';
 import type { Fingerprinter } from '../fingerprinter.ts';
 
 /** Between two looks as long as one is missing. Milliseconds. */

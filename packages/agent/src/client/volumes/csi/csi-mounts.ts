@@ -18,13 +18,13 @@ const claimWaitTimeoutMs = 600_000;
 const claimBackoff: Backoff = { minMs: 1_000, maxMs: 8_000 };
 /** Timeout in milliseconds for a CSI volume claim, which includes attaching the volume. After it, the call fails. */
 const claimTimeoutMs = 130_000;
-/** How long a plugin may take to be there, for who wants to mount something. */
+/** Time in milliseconds that a mount waits for its plugin to start. */
 const pluginWaitMs = 60_000;
-/** How often is looked for what is still mounted though its allocation is gone. */
+/** Interval in milliseconds between searches for mounts whose allocation is gone. */
 const tidyPeriodMs = 30_000;
 /** Delay before a failed release of a volume is retried. */
 const releaseBackoff: Backoff = { minMs: 500, maxMs: tidyPeriodMs };
-/** Answers by which a plugin says that there is nothing to undo. */
+/** Whether a plugin's error means that there is nothing to undo. */
 const isGone = (error: unknown): boolean => error instanceof AppError && error.code === 'not-found';
 
 export interface CsiMountsDependencies {
@@ -35,20 +35,22 @@ export interface CsiMountsDependencies {
   readonly log: Logger;
   readonly node: () => { readonly region: string; readonly nodeId: string; readonly secretId: string };
   readonly bootId: string;
-  /** its tasks run, or will */
+  /** Whether an allocation is running or about to run. */
   readonly isAlive: (allocId: string) => boolean;
-  /** for the node's list of events */
+  /** Records a node event. */
   readonly onEvent: (message: string, details: Readonly<Record<string, string>>) => void;
 }
 
+/** A request to mount a CSI volume for an allocation. */
 export interface MountWish extends CsiRequest {
   readonly allocId: string;
   readonly namespace: string;
   readonly signal: AbortSignal;
-  /** what it waits for */
+  /** Reports progress to the user as a task event. */
   readonly tell: (text: string) => void;
 }
 
+/** A request to expand the file system of a mounted CSI volume to `bytes`. */
 export interface LargerVolume {
   readonly bytes: number;
   readonly use: VolumeUse;
@@ -58,18 +60,19 @@ export interface LargerVolume {
 interface Claimed {
   readonly volume: CSIVolume;
   readonly publishContext: Readonly<Record<string, string>>;
-  /** its file system has to be as large; 0: it is */
+  /** Size to expand the file system to, or 0. */
   readonly expandBytes: number;
 }
 
+/** Claims, mounts, expands and releases the CSI volumes of this node's allocations. */
 export class CsiMounts {
   readonly #deps: CsiMountsDependencies;
   readonly #work: TaskSet;
-  /** by volume: one after another, so that its last user is known */
+  /** Serializes operations per volume, so that its last user is known. */
   readonly #turns = new Map<string, Promise<unknown>>();
-  /** what was told about mounts that stay */
+  /** Mounts whose failed release was already reported as a node event. */
   readonly #complaints = new Set<string>();
-  /** something could not be given back since the last look */
+  /** Whether a release has failed since the last cleanup. */
   #hasFailed = false;
   readonly #failed = new Notifier();
 
@@ -83,7 +86,7 @@ export class CsiMounts {
     this.#work.run('CSI volumes', (signal) => this.#keepTidy(signal));
   }
 
-  /** Others may wait for a volume that could not be given back: its plugin or the servers are often there in a moment. */
+  /** Runs the cleanup periodically, and with backoff after a failure, since other allocations may be waiting for the volume. */
   async #keepTidy(signal: AbortSignal): Promise<void> {
     for (let failures = 0; !signal.aborted; failures = this.#hasFailed ? failures + 1 : 0) {
       if (!this.#hasFailed) await this.#untilNeeded(signal);
@@ -104,7 +107,7 @@ export class CsiMounts {
     await this.#work.stop();
   }
 
-  /** Where it is on the node. @throws AppError `unavailable` */
+  /** Returns the host path of a mounted volume. @throws AppError `unavailable` */
   mounted(allocId: string, name: string): { readonly path: string; readonly readOnly: boolean } {
     const { book, plugins, bootId } = this.#deps;
     const record = book.get(allocId, name);
@@ -113,7 +116,7 @@ export class CsiMounts {
     return { path: join(plugins.mountDir(record.pluginId), record.target), readOnly: record.readOnly };
   }
 
-  /** Does nothing when it is mounted already: the agent was away, and the tasks go on. */
+  /** Claims, stages and publishes a volume. Does nothing if it is still mounted from before an agent restart. */
   async mount(wish: MountWish): Promise<void> {
     const { book, bootId } = this.#deps;
     const known = book.get(wish.allocId, wish.name);
@@ -155,12 +158,12 @@ export class CsiMounts {
           bytes: expandBytes,
           use: wish.request,
           secrets: volume.Secrets ?? {},
-        }).catch((error: unknown) => wish.tell(`It is as large as before: ${AppError.from(error).message}`));
+        }).catch((error: unknown) => wish.tell(`Failed to expand the volume: ${AppError.from(error).message}`));
       await book.put({ ...record, mountedIn: bootId });
     });
   }
 
-  /** For the servers: the storage has more room for it. Bytes that it has now. @throws AppError */
+  /** Expands a mounted volume's file system after the storage has grown. Returns its size in bytes. @throws AppError */
   async enlarge(allocId: string, volumeId: string, wish: LargerVolume): Promise<number> {
     const { book, bootId, plugins } = this.#deps;
     const record = book.of(allocId).find((each) => each.volumeId === volumeId);
@@ -182,12 +185,12 @@ export class CsiMounts {
     return capacityBytes;
   }
 
-  /** All that an allocation has. What fails is tried again later. */
+  /** Releases all volumes of an allocation. Failures are retried later. */
   async release(allocId: string, signal?: AbortSignal): Promise<void> {
     for (const record of this.#deps.book.of(allocId)) await this.#release(record, signal);
   }
 
-  /** For the servers, which ask for one that is over. @throws AppError when it is still there afterwards */
+  /** Unmounts a terminal allocation's volume at the servers' request. @throws AppError if it stays mounted */
   async detach(allocId: string, volumeId: string): Promise<void> {
     if (this.#deps.isAlive(allocId))
       throw new AppError('conflict', `allocation ${allocId} still uses volume ${volumeId}`);
@@ -195,7 +198,7 @@ export class CsiMounts {
       if (record.volumeId === volumeId) await this.#inTurn(record, () => this.#unmount(record));
   }
 
-  /** What allocations have left that are gone, or ended while no agent was there. */
+  /** Releases the volumes of allocations that are gone, or that stopped while the agent was down. */
   async tidy(signal: AbortSignal): Promise<void> {
     const { book, isAlive } = this.#deps;
     for (const record of book.all())
@@ -208,9 +211,9 @@ export class CsiMounts {
     const complaint = `${allocId}/${record.name}`;
     try {
       await this.#inTurn(record, async () => {
-        // Somebody else may have done it while this waited.
+        // It may have been released while this call waited.
         const now = this.#deps.book.get(allocId, record.name);
-        // … or its agent was killed before it was noted, and it goes on.
+        // The allocation may also turn out to be running after an agent restart.
         if (!now || this.#deps.isAlive(allocId)) return;
         await this.#unmount(now);
         await this.#unclaim(now, signal);
@@ -304,7 +307,7 @@ export class CsiMounts {
     );
   }
 
-  /** In the order of the specification. What was never mounted is gone at once, also when the plugin is. */
+  /** Unpublishes, then unstages. A volume that was never mounted needs no plugin. */
   async #unmount(record: MountRecord): Promise<void> {
     if (record.pluginId === '') return;
     const { plugins, book } = this.#deps;
@@ -357,10 +360,10 @@ function unlessGone(error: unknown): void {
   if (!isGone(error)) throw error;
 }
 
-/** Never what is in it: a plugin that left something mounted there would lose its files. */
+/** Removes a directory only if it is empty, so that a volume that is still mounted keeps its files. */
 async function removeEmpty(path: string): Promise<void> {
   await rmdir(path).catch(async (error: NodeJS.ErrnoException) => {
-    // the place of a block device is a file
+    // A block device's target is a file.
     if (error.code === 'ENOTDIR') await rm(path).catch(() => {});
   });
 }

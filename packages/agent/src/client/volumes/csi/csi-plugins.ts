@@ -8,19 +8,20 @@ import { AppError, type Clock, type Logger, TaskSet } from '#base';
 import { factsOf, PluginCaller, type PluginFacts, plainText } from '#csi';
 import { Notifier } from '../../notifier.ts';
 
-/** How often a plugin is asked whether it is well. */
+/** Interval in milliseconds between health probes of a CSI plugin. */
 const healthPeriodMs = 30_000;
-/** Before a plugin that has just started is asked again. */
+/** Delay in milliseconds between probes of a plugin that is starting. */
 const startPauseMs = 250;
 
+/** The task that runs a CSI plugin. */
 export interface PluginTask {
-  /** as jobs and operators call it */
+  /** The ID from the job's `csi_plugin` block. */
   readonly pluginId: string;
   readonly type: 'node' | 'controller' | 'monolith';
   readonly allocId: string;
-  /** absolute, on the node */
+  /** Absolute host path of the plugin's socket. */
   readonly socket: string;
-  /** where it sees the folder in which it mounts volumes */
+  /** The mount directory as the plugin sees it. */
   readonly mountBase: string;
 }
 
@@ -28,27 +29,28 @@ export interface PluginTask {
 export interface RunningPlugin extends PluginTask {
   readonly caller: PluginCaller;
   facts: PluginFacts;
-  /** '' : it is well */
+  /** Why the plugin is unhealthy. Empty if it is healthy. */
   problem: string;
-  /** when that changed; RFC 3339 */
+  /** When its health last changed, in RFC 3339. */
   sinceIso: string;
 }
 
 export interface CsiPluginsDependencies {
   readonly clock: Clock;
   readonly log: Logger;
-  /** the servers have to know */
+  /** Called when the node must be registered again. */
   readonly onChange: () => void;
 }
 
 type Infos = Readonly<Record<string, CSIInfo>>;
 
+/** Registry of the CSI plugins that run on this node. It probes their health. */
 export class CsiPlugins {
   readonly #root: string;
   readonly #deps: CsiPluginsDependencies;
   readonly #work: TaskSet;
   readonly #changed = new Notifier();
-  /** the newest last: while a job is updated there may be two of one plugin */
+  /** Oldest first. A plugin can have two instances while its job is updated. */
   #running: readonly RunningPlugin[] = [];
 
   constructor(stateDir: string, dependencies: CsiPluginsDependencies) {
@@ -57,12 +59,12 @@ export class CsiPlugins {
     this.#work = new TaskSet(dependencies.log);
   }
 
-  /** Short: the path of a socket may have 107 bytes. */
+  /** Returns a plugin task's socket directory. The name is short because socket paths are limited to 107 bytes. */
   socketDir(allocId: string, taskName: string): string {
     return join(this.#root, shortName(`${allocId}/${taskName}`));
   }
 
-  /** Where volumes of a plugin are mounted: the same for each of its tasks, so that the next one can unmount them. */
+  /** Returns the directory for a plugin's mounts. All its tasks share it, so that a replacement can unmount them. */
   mountDir(pluginId: string): string {
     return join(this.#root, 'mounts', shortName(pluginId));
   }
@@ -72,7 +74,7 @@ export class CsiPlugins {
     for (const { caller } of this.#running) caller.close();
   }
 
-  /** Resolves when the plugin answers. @throws AppError that says why it did not in that time */
+  /** Registers a plugin once it responds. @throws AppError with the last failure after the timeout */
   async add(
     task: PluginTask,
     { timeoutMs, signal }: { timeoutMs: number; signal: AbortSignal },
@@ -108,7 +110,7 @@ export class CsiPlugins {
     this.#tell();
   }
 
-  /** As the node is registered with them. */
+  /** The plugins in the form in which the node registers them. */
   get infos(): { readonly controllers: Infos; readonly nodes: Infos } {
     const infos = (has: (plugin: RunningPlugin) => boolean, part: 'controller' | 'node'): Infos =>
       Object.fromEntries(this.#running.filter(has).map((plugin) => [plugin.pluginId, infoOf(plugin, part)]));
@@ -118,17 +120,17 @@ export class CsiPlugins {
     };
   }
 
-  /** The part that mounts. @throws AppError `unavailable` */
+  /** Returns the instance that serves the CSI node service. @throws AppError `unavailable` */
   mounter(pluginId: string): RunningPlugin {
     return this.#find(pluginId, ({ type }) => type !== 'controller');
   }
 
-  /** The part that attaches. @throws AppError `unavailable` */
+  /** Returns the instance that serves the CSI controller service. @throws AppError `unavailable` */
   controller(pluginId: string): RunningPlugin {
     return this.#find(pluginId, ({ type, facts }) => type !== 'node' && facts.controller !== null);
   }
 
-  /** After a restart of the agent plugins are there a moment after their users. @throws AppError `unavailable` */
+  /** Waits for a node plugin, which may register after its users when the agent restarts. @throws AppError `unavailable` */
   async untilMounter(
     pluginId: string,
     { timeoutMs, signal }: { readonly timeoutMs: number; readonly signal: AbortSignal },
@@ -162,7 +164,7 @@ export class CsiPlugins {
     const { clock, log } = this.#deps;
     while (!signal.aborted) {
       await clock.sleep(healthPeriodMs, signal).catch(() => {});
-      // the task has ended, or the agent does
+      // The task or the agent is stopping.
       if (signal.aborted) return;
       const before = JSON.stringify([plugin.facts, plugin.problem]);
       try {

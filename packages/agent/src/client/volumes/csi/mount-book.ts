@@ -2,32 +2,51 @@
 // A write-ahead record of this node's CSI mounts, so that an agent killed at any point knows what to undo. It holds no
 // secrets, since unmounting needs none.
 
+import { bool,decode,list,str,struct } from '@serai/api';
 import { readFile } from 'node:fs/promises';
 import { AppError, writeFileAtomic } from '#base';
 
+const StoredMounts = list(
+struct('mount', {
+allocId: str,
+namespace: str,
+name: str,
+volumeId: str,
+pluginId: str,
+externalId: str,
+staging: str,
+target: str,
+readOnly: bool,
+isStaged: bool,
+mountedIn: str,
+}),
+);
+
+/** The stored state of one CSI volume mount of one allocation. */
 export interface MountRecord {
   readonly allocId: string;
   readonly namespace: string;
-  /** as the group calls it */
+  /** The label of the group's `volume` block. */
   readonly name: string;
   readonly volumeId: string;
-  /** '' : the servers have not answered yet, so nothing was mounted */
+  /** Empty until the claim has succeeded, in which case nothing is mounted. */
   readonly pluginId: string;
   readonly externalId: string;
-  /** below the folder of the plugin */
+  /** `staging` and `target` are relative to the plugin's mount directory. */
   readonly staging: string;
   readonly target: string;
   readonly readOnly: boolean;
-  /** the plugin wants to be told when the last user is gone */
+  /** Whether the volume must be unstaged after its last user is gone. */
   readonly isStaged: boolean;
-  /** boot in which all of it succeeded; '' : it may be half done */
+  /** The boot ID under which the mount completed. Empty while it may be incomplete. */
   readonly mountedIn: string;
 }
 
+/** Persists this node's CSI mounts in a file. */
 export class MountBook {
   readonly #path: string;
   readonly #records = new Map<string, MountRecord>();
-  /** one write after another */
+  /** Serializes writes. */
   #saving: Promise<void> = Promise.resolve();
 
   constructor(path: string) {
@@ -38,10 +57,10 @@ export class MountBook {
     const text = await readFile(this.#path, 'utf8').catch(() => '');
     if (text === '') return;
     try {
-      for (const record of JSON.parse(text) as readonly MountRecord[])
+      for (const record of decode(StoredMounts, JSON.parse(text)) ?? [])
         this.#records.set(keyOf(record), record);
     } catch (cause) {
-      const help = `${this.#path} is damaged: unmount what is below the folder "csi" beside it, then delete the file`;
+      const help = `${this.#path} is damaged: unmount everything under the "csi" directory next to it, then delete the file`;
       throw new AppError('internal', help, { cause });
     }
   }
@@ -58,7 +77,7 @@ export class MountBook {
     return this.#records.get(keyOf({ allocId, name }));
   }
 
-  /** Others that have the same volume on this node. */
+  /** Returns the mounts of other allocations that share this one's staging directory. */
   sharers(record: MountRecord): readonly MountRecord[] {
     return this.all().filter(
       (other) =>

@@ -8,12 +8,14 @@ import { CsiMounts, type CsiMountsDependencies } from './csi-mounts.ts';
 import { CsiPlugins, type CsiPluginsDependencies } from './csi-plugins.ts';
 import { MountBook } from './mount-book.ts';
 
+/** A client's CSI plugin registry and mount managers. */
 export interface CsiVolumes {
   readonly plugins: CsiPlugins;
   readonly mounts: CsiMounts;
   readonly mounter: Mounter;
 }
 
+/** Builds a client's CSI support, with its state under `stateDir`. */
 export function openCsiVolumes(
   stateDir: string,
   deps: CsiPluginsDependencies &

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// The leader ends claims that no node will give back: of allocations that never got their volume, and of nodes that are lost.
-// Once in a while also those that a node should have given back long ago.
+// The leader releases CSI claims that no node will release: those of allocations that never mounted their volume, and
+// those of lost nodes. Garbage collection also releases claims that a live node has left behind.
 
 import type { Allocation, Node } from '@serai/api';
 import type { TaskSet } from '#base';
@@ -9,14 +9,15 @@ import { deleteCsiClaim, type RowChange, type StateSnapshot, upsertNodeEvents } 
 import type { VolumeContext } from '../context.ts';
 import { isOver, releaseClaim } from './claims.ts';
 
-/** Before storage that could not detach a volume is asked again. Milliseconds. */
+/** Delay in milliseconds before a failed detach is retried. */
 const retryMs = 30_000;
 
+/** The leader duty that releases the CSI claims of terminal allocations and lost nodes. */
 export class CsiClaimWatcher {
   readonly #context: VolumeContext;
   readonly #tasks: TaskSet;
   #running = false;
-  /** something changed while a round was under way */
+  /** Whether another pass is needed after the current one. */
   #again = false;
 
   constructor(context: VolumeContext, tasks: TaskSet) {
@@ -40,7 +41,7 @@ export class CsiClaimWatcher {
     if (matters) this.#kick();
   }
 
-  /** Also asks nodes that are there what they still have of allocations that are over. */
+  /** Runs a pass that also has live nodes unmount the volumes of long-terminal allocations. */
   async collect(signal: AbortSignal): Promise<void> {
     await this.#round({ signal, asksNodes: true });
   }
@@ -64,7 +65,7 @@ export class CsiClaimWatcher {
     });
   }
 
-  /** One volume after another: storage is slow, and has its own limits. True: nothing failed. */
+  /** Releases claims one at a time, since storage is slow and rate-limited. Returns whether all succeeded. */
   async #round({
     signal,
     asksNodes,
@@ -101,7 +102,7 @@ export class CsiClaimWatcher {
     return isDone;
   }
 
-  /** For those who wonder why the volume is elsewhere: an event of the node that had it. */
+  /** Records a node event that explains why the volume was detached. */
   async #note({ VolumeID, AllocID, NodeID }: CsiClaimRow): Promise<void> {
     const event = {
       message: `CSI volume "${VolumeID}" was taken from this node, which is lost`,
@@ -114,7 +115,7 @@ export class CsiClaimWatcher {
     );
   }
 
-  /** A node that is there takes its time to give it back, or never will. */
+  /** Whether an allocation has been terminal for longer than the claim GC threshold. */
   #isLongOver(state: StateSnapshot, { AllocID }: CsiClaimRow): boolean {
     const { clock, options } = this.#context;
     const endedMs = (state.alloc(AllocID)?.ModifyTime ?? 0) / 1e6;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// A node asks for a volume of one of its allocations, and gives it back. In between the storage may have it attached there.
+// Claims and releases CSI volumes for allocations, attaching them to and detaching them from nodes.
 
 import {
   type CSIInfo,
@@ -27,7 +27,7 @@ import type { VolumeContext } from '../context.ts';
 import { askController } from './controllers.ts';
 import { secretsOf } from './volume-writes.ts';
 
-/** The node learns the secrets of volumes that its own allocations ask for, and of no others. */
+/** Handles `CSIVolume.Claim`. A node receives only the secrets of volumes that its own allocations request. */
 export async function claimVolume(
   context: VolumeContext,
   args: Args<typeof CSIVolume_Claim>,
@@ -41,7 +41,7 @@ export async function claimVolume(
   const wish = csiRequestsOf(alloc).find(({ volumeId }) => volumeId === args.VolumeID);
   const row = wish && state.csiVolume(alloc.Namespace, wish.volumeId);
   if (!wish || !row) throw new AppError('not-found', `volume not found: ${args.VolumeID}`);
-  if (isTerminal(alloc)) throw new AppError('conflict', `allocation ${alloc.ID} is over`);
+  if (isTerminal(alloc)) throw new AppError('conflict', `allocation ${alloc.ID} is terminal`);
   const info = node.CSINodePlugins?.[row.Volume.PluginID];
   const attaches = attachesVolumes(state, row.Volume.PluginID);
   const nodeName = info?.NodeInfo?.ID ?? args.ExternalNodeID;
@@ -54,7 +54,7 @@ export async function claimVolume(
     ExternalNodeID: attaches ? nodeName : '',
     State: 'published',
   } as const;
-  // First, so that it is detached whatever becomes of the rest.
+  // Written first, so that the volume is detached later even if the rest fails.
   const { index } = await context.writes.write('claim CSI volume', (tx) => publishCsiClaim(tx, claim));
   const MountOptions = wish.request.MountOptions ?? row.Volume.MountOptions;
   const Secrets = secretsOf(context, row);
@@ -80,7 +80,7 @@ export async function claimVolume(
   };
 }
 
-/** Whether controllers of the plugin attach volumes to nodes. What one of them can, all can. */
+/** Whether a CSI plugin's controllers attach volumes to nodes. One controller is taken to speak for all. */
 export function attachesVolumes(state: StateReader, pluginId: string): boolean {
   for (const node of state.eachByIndex('nodes', 'csi', 'yes')) {
     const info: CSIInfo | undefined = node.CSIControllerPlugins?.[pluginId];
@@ -89,6 +89,7 @@ export function attachesVolumes(state: StateReader, pluginId: string): boolean {
   return false;
 }
 
+/** Handles `CSIVolume.Unpublish`, from a node that has unmounted a volume or from a user who detaches it. */
 export async function unpublishVolume(
   context: VolumeContext,
   args: Args<typeof CSIVolume_Unpublish>,
@@ -99,10 +100,10 @@ export async function unpublishVolume(
   const state = context.store.snapshot();
   const Namespace = state.alloc(given.AllocationID)?.Namespace ?? namespaceOf(args);
   const allowed = rpc.guard.own({ Namespace, NodeID: given.NodeID });
-  if (given.NodeID === '') throw new AppError('invalid', 'missing node: which one to detach it from');
+  if (given.NodeID === '') throw new AppError('invalid', 'missing node: specify the node to detach the volume from');
   const row = allowed && state.csiVolume(Namespace, VolumeID);
   const isUser = given.AllocationID === '';
-  // A node may say twice that it is done with a volume, also after it was deregistered.
+  // A node may repeat the call, even after the volume was deregistered.
   if (!row) {
     if (isUser) throw new AppError('not-found', `volume not found: ${VolumeID}`);
     return metaAt(context.store.index);
@@ -131,15 +132,15 @@ function refuseRunning(
     );
 }
 
-/** Its tasks have ended, or nobody can say any more. */
+/** Whether an allocation's tasks have stopped, or it no longer exists. */
 export function isOver(state: StateReader, allocId: string): boolean {
   const alloc = state.alloc(allocId);
   return alloc === undefined || isClientTerminal(alloc);
 }
 
 /**
- * Unmounted by its node, detached by the storage, free: in this order, and each step is known to the next leader.
- * `isUnmounted`: the node says so. @throws AppError when a step fails; it can be tried again.
+ * Releases a CSI claim: unmounts, detaches, then deletes it. Each step is stored, so that a new leader can resume.
+ * `isUnmounted` skips the first step. @throws AppError if a step fails; the call can be retried
  */
 export async function releaseClaim(
   context: VolumeContext,
@@ -192,7 +193,7 @@ async function unmountAt(
   await callNode(context, { nodeId: node.ID, from, to, args, rpc: { signal: of.signal } });
 }
 
-/** The storage attaches a volume to a node once, for all its allocations there. */
+/** Whether another allocation on the node still uses the volume, which is attached once per node. */
 function isNeededThere(state: StateReader, { Namespace, VolumeID, AllocID, NodeID }: CsiClaimRow): boolean {
   return state
     .csiClaims(Namespace, VolumeID)

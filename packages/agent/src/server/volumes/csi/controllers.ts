@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Asks a controller of a plugin, on whichever node one answers.
+// Calls a CSI plugin's controller on any node that runs a healthy one.
 
 import { make, type RpcMethod } from '@serai/api';
 import { AppError } from '#base';
@@ -9,16 +9,16 @@ import { callNode } from '../../cluster/to-node.ts';
 import type { Args, Reply } from '../../core/endpoint.ts';
 import type { VolumeContext } from '../context.ts';
 
-/** Controllers that are asked when one can't be reached. */
+/** Maximum number of CSI controllers tried for one call while they are unreachable. After that, the call fails. */
 const maxControllers = 3;
 
-/** As servers call it, and as the node does. */
+/** A CSI controller RPC, as its server-side and client-side methods. */
 export interface ControllerCall<M extends RpcMethod> {
   readonly from: M;
   readonly to: RpcMethod;
 }
 
-/** @throws AppError `unavailable` without a healthy controller; else what the plugin says */
+/** Calls a random healthy controller of a CSI plugin. @throws AppError `unavailable` if there is none, or the plugin's error */
 export async function askController<M extends RpcMethod>(
   context: VolumeContext,
   { from, to }: ControllerCall<M>,
@@ -50,7 +50,7 @@ export async function askController<M extends RpcMethod>(
       })) as Reply<M>;
     } catch (error) {
       failure = AppError.from(error);
-      // What the plugin says counts. Another one may be reached where this one can't.
+      // An error from the plugin is final. After any other, the next controller may be reachable.
       if (hasReason(failure, 'csi-plugin-failed') || of.signal.aborted) break;
     }
   }

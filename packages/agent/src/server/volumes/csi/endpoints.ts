@@ -27,11 +27,12 @@ import { type Endpoint, endpoint } from '../../core/endpoint.ts';
 import { namespaceOf, query } from '../../core/query.ts';
 import type { VolumeContext } from '../context.ts';
 import { claimVolume, unpublishVolume } from './claims.ts';
-import { csiPlugins, withAllocations } from './plugins.ts';
-import { csiVolumeStub, shownCsiVolume } from './shown-volume.ts';
+import { csiPlugins } from './plugins.ts';
+import { csiVolumeStub, shownCsiVolume, withAllocations } from './shown-volume.ts';
 import { createSnapshots, deleteSnapshots, listExternal, listSnapshots } from './snapshots.ts';
 import { createVolumes, deleteVolumes, deregisterVolumes, registerVolumes } from './volume-writes.ts';
 
+/** Returns the `CSIVolume.*` and `CSIPlugin.*` endpoints. */
 export function csiEndpoints(context: VolumeContext): readonly Endpoint[] {
   return [
     endpoint(CSIVolume_Register, (args, rpc) => registerVolumes(context, args, rpc)),

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Volumes become larger: in the storage first, then the file system on each node that has it mounted. Other nodes do that when
-// they mount it the next time.
+// Expands CSI volumes: first in the storage, then the file system on each node that has the volume mounted. Other nodes
+// expand it on their next mount.
 
 import { type CSIPlugin, type CSIVolume, CSIVolumeClaim, csiCalls, make } from '@serai/api';
 import { AppError } from '#base';
@@ -11,13 +11,13 @@ import { askController } from './controllers.ts';
 import { csiPlugins } from './plugins.ts';
 
 interface Wish {
-  /** as it is known */
+  /** The volume as it is stored. */
   readonly row: CsiVolumeRow;
   readonly secrets: Readonly<Record<string, string>>;
   readonly signal: AbortSignal;
 }
 
-/** What it has afterwards. @throws AppError when it can't be had */
+/** Expands a CSI volume in the storage if needed. Returns its capacity and the size that nodes must expand to. @throws AppError */
 export async function makeLarger(
   context: VolumeContext,
   {
@@ -34,7 +34,7 @@ export async function makeLarger(
   if (most > 0 && most < capacity && most !== mostBefore)
     throw new AppError(
       'invalid',
-      `volume ${row.ID} has ${capacity} bytes, and none becomes smaller: capacity_max can't be ${most}`,
+      `volume ${row.ID} has ${capacity} bytes and cannot shrink: capacity_max can't be ${most}`,
     );
   if (least <= capacity || least === leastBefore) return same;
   const state = context.store.snapshot();
@@ -42,7 +42,7 @@ export async function makeLarger(
   if (by === 'nobody')
     throw new AppError(
       'unsupported',
-      `CSI plugin ${JSON.stringify(pluginId)} can't make volumes larger: it has ${capacity} bytes, less than the capacity_min of ${least}`,
+      `CSI plugin ${JSON.stringify(pluginId)} can't expand volumes: this one has ${capacity} bytes, less than the capacity_min of ${least}`,
     );
   if (by === 'nodes') return { capacity: least, nodeBytes: least };
   const [use] = state.csiClaims(row.Namespace, row.ID);
@@ -68,7 +68,7 @@ function expandsBy(plugin: CSIPlugin | undefined): 'controller' | 'nodes' | 'nob
   return nodes.some(({ NodeInfo }) => NodeInfo?.SupportsExpand) ? 'nodes' : 'nobody';
 }
 
-/** Where it is mounted now. It may be asked again. @throws AppError `unavailable` that names the nodes that could not */
+/** Expands a CSI volume's file system wherever it is mounted. It can be retried. @throws AppError `unavailable` naming the failed nodes */
 export async function tellNodes(context: VolumeContext, { row, secrets, signal }: Wish): Promise<void> {
   const { ID, Namespace, NodeBytes = 0, Volume } = row;
   if (NodeBytes === 0) return;
@@ -100,6 +100,6 @@ export async function tellNodes(context: VolumeContext, { row, secrets, signal }
   if (failures.length === 0) return;
   throw new AppError(
     'unavailable',
-    `volume ${ID} has ${NodeBytes} bytes now, but its file system is not as large yet. Send the same again, or restart its job. ${failures.join('; ')}`,
+    `volume ${ID} has ${NodeBytes} bytes now, but its file system was not expanded. Repeat the request, or restart its job. ${failures.join('; ')}`,
   );
 }

@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
-// The volume plugins of the region: as the nodes tell of them, and as jobs want them. Nothing is stored of them beside that.
+// Computes the status of the region's CSI plugins from nodes and jobs. Plugins have no table of their own.
 
 import {
-  type Allocation,
   type CSIInfo,
   type CSIPlugin,
   CSIPlugin as CSIPluginSchema,
@@ -13,7 +12,6 @@ import {
 } from '@serai/api';
 import { isServerTerminal, isSystemLike } from '#model';
 import type { StateReader } from '#state';
-import { allocListStub } from '../../lists/alloc-stub.ts';
 
 type JobList = Record<string, Record<string, { Namespace: string; ID: string; Expected: number }>>;
 
@@ -27,7 +25,7 @@ interface Gathered {
   modifyIndex: number;
 }
 
-/** By id, in their order. `only`: this one. */
+/** Returns the region's CSI plugins sorted by ID, or just the one named by `only`. */
 export function csiPlugins(state: StateReader, only?: string): ReadonlyMap<string, CSIPlugin> {
   const found = new Map<string, Gathered>();
   const of = (
@@ -69,7 +67,7 @@ export function csiPlugins(state: StateReader, only?: string): ReadonlyMap<strin
   return new Map(ids.map((id) => [id, pluginOf(found.get(id) as Gathered)]));
 }
 
-/** A node that is away can't say that its plugins are, too. */
+/** Marks a plugin as unhealthy while its node is not ready, since the node can't report that itself. */
 function asSeen({ Status }: Node, info: CSIInfo): CSIInfo {
   return Status === 'ready' || !info.Healthy
     ? info
@@ -121,23 +119,11 @@ function pluginOf(from: Gathered): CSIPlugin {
 const healthy = (infos: Readonly<Record<string, CSIInfo>>): number =>
   Object.values(infos).filter(({ Healthy }) => Healthy).length;
 
-/** As many as the jobs want; those of a job that is gone count as long as they answer. */
+/** Returns the number of instances that jobs specify, or the number of healthy ones if that is larger. */
 function expectedOf(jobs: JobList, infos: Readonly<Record<string, CSIInfo>>): number {
   const wanted = Object.values(jobs).flatMap((ofNamespace) => Object.values(ofNamespace));
   return Math.max(
     healthy(infos),
     wanted.reduce((sum, { Expected }) => sum + Expected, 0),
   );
-}
-
-/** With the allocations that run it, as far as the caller may see them. */
-export function withAllocations(
-  state: StateReader,
-  plugin: CSIPlugin,
-  visible: (allocs: readonly Allocation[]) => readonly Allocation[],
-): CSIPlugin {
-  const infos = [...Object.values(plugin.Controllers ?? {}), ...Object.values(plugin.Nodes ?? {})];
-  const ids = [...new Set(infos.map(({ AllocID }) => AllocID))];
-  const allocs = visible(ids.flatMap((id) => state.alloc(id) ?? []));
-  return { ...plugin, Allocations: allocs.map((alloc) => allocListStub(alloc)) };
 }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// How a volume of a plugin is told: without secrets, with its plugin's health and who uses it.
+// Builds the API views of CSI volumes and plugins, with health and users added and secrets removed.
 
 import { type Allocation, type CSIPlugin, CSIVolListStub, type CSIVolume, make } from '@serai/api';
 import type { CsiClaimRow, CsiVolumeRow } from '#model';
@@ -34,11 +34,24 @@ function healthOf(volume: CSIVolume, plugin: CSIPlugin | undefined): Health {
   };
 }
 
-/** As it is used now; '' while nobody does. */
+/** Returns the modes of the current claims, which are empty while the volume is unused. */
 function modesOf([claim]: readonly CsiClaimRow[]): Pick<CSIVolume, 'AccessMode' | 'AttachmentMode'> {
   return { AccessMode: claim?.AccessMode ?? '', AttachmentMode: claim?.AttachmentMode ?? '' };
 }
 
+/** Returns a CSI plugin with those of its allocations that the caller may see. */
+export function withAllocations(
+state: StateReader,
+plugin: CSIPlugin,
+visible: (allocs: readonly Allocation[]) => readonly Allocation[],
+): CSIPlugin {
+const infos = [...Object.values(plugin.Controllers ?? {}), ...Object.values(plugin.Nodes ?? {})];
+const ids = [...new Set(infos.map(({ AllocID }) => AllocID))];
+const allocs = visible(ids.flatMap((id) => state.alloc(id) ?? []));
+return { ...plugin, Allocations: allocs.map((alloc) => allocListStub(alloc)) };
+}
+
+/** Returns a CSI volume as the API shows it: with plugin health and claims, and without secrets. */
 export function shownCsiVolume(
   state: StateReader,
   { Namespace, ID, Volume }: CsiVolumeRow,
@@ -70,6 +83,7 @@ export function shownCsiVolume(
   };
 }
 
+/** Returns a CSI volume's entry in a list response. */
 export function csiVolumeStub(
   state: StateReader,
   row: CsiVolumeRow,

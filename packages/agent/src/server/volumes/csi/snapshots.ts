@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What only the storage knows: all its volumes, and their snapshots. Nothing of it is stored here.
+// Endpoints that pass through to the storage provider: its volume list, and snapshots. Nothing is stored in the state.
 
 import {
   type CSISnapshot,
@@ -16,9 +16,10 @@ import type { VolumeContext } from '../context.ts';
 import { askController } from './controllers.ts';
 import { secretsOf } from './volume-writes.ts';
 
-/** Snapshots in one request. */
+/** Maximum number of CSI snapshots in one request. Larger requests are rejected. */
 const maxSnapshots = 100;
 
+/** Handles `CSIVolume.ListExternal`: lists the volumes that the storage provider has. */
 export async function listExternal(
   context: VolumeContext,
   args: Args<typeof CSIVolume_ListExternal>,
@@ -32,6 +33,7 @@ export async function listExternal(
   return { ...metaAt(context.store.index), Volumes: Entries ?? [], NextToken };
 }
 
+/** Handles `CSIVolume.ListSnapshots`. */
 export async function listSnapshots(
   context: VolumeContext,
   args: Args<typeof CSIVolume_ListSnapshots>,
@@ -47,6 +49,7 @@ export async function listSnapshots(
   return { ...metaAt(context.store.index), Snapshots, NextToken };
 }
 
+/** Handles `CSIVolume.CreateSnapshot`. */
 export async function createSnapshots(
   context: VolumeContext,
   args: Args<typeof CSIVolume_CreateSnapshot>,
@@ -59,7 +62,7 @@ export async function createSnapshots(
     if (!row) throw new AppError('not-found', `volume not found: ${wanted.SourceVolumeID}`);
     const { PluginID, ExternalID } = row.Volume;
     if (wanted.PluginID !== '' && wanted.PluginID !== PluginID)
-      throw new AppError('invalid', `volume ${row.ID} is of plugin ${PluginID}, not ${wanted.PluginID}`);
+      throw new AppError('invalid', `volume ${row.ID} belongs to plugin ${PluginID}, not ${wanted.PluginID}`);
     const answer = await askController(context, csiCalls.createSnapshot, {
       pluginId: PluginID,
       signal,
@@ -75,6 +78,7 @@ export async function createSnapshots(
   return { ...metaAt(context.store.index), Snapshots: made };
 }
 
+/** Handles `CSIVolume.DeleteSnapshot`. */
 export async function deleteSnapshots(
   context: VolumeContext,
   args: Args<typeof CSIVolume_DeleteSnapshot>,

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
-// Registering, making and deleting volumes of plugins.
+// Registers, creates, deregisters and deletes CSI volumes.
 
+import { decode,map,str } from '@serai/api';
 import {
   type CSIVolume,
   CSIVolume_Create,
@@ -23,16 +24,18 @@ import { makeLarger, tellNodes } from './larger.ts';
 import { csiPlugins } from './plugins.ts';
 import { shownCsiVolume } from './shown-volume.ts';
 
-/** Volumes in one request. */
+/** Maximum number of CSI volumes in one request. Larger requests are rejected. */
 const maxVolumes = 100;
 
 type Secrets = Readonly<Record<string, string>>;
 
+/** Decrypts a CSI volume's secrets. */
 export function secretsOf(context: VolumeContext, row: CsiVolumeRow): Secrets {
   if (row.SealedSecrets === '') return {};
-  return JSON.parse(context.keyring.open(row.SealedSecrets, csiSecretsPurpose(row))) as Secrets;
+  return decode(map(str), JSON.parse(context.keyring.open(row.SealedSecrets, csiSecretsPurpose(row)))) ?? {};
 }
 
+/** Handles `CSIVolume.Register`: adds or updates volumes that already exist in the storage. */
 export async function registerVolumes(
   context: VolumeContext,
   args: Args<typeof CSIVolume_Register>,
@@ -47,6 +50,7 @@ export async function registerVolumes(
   return { Index: index };
 }
 
+/** Handles `CSIVolume.Create`: creates volumes in the storage and registers them, or updates existing ones. */
 export async function createVolumes(
   context: VolumeContext,
   args: Args<typeof CSIVolume_Create>,
@@ -98,7 +102,7 @@ async function create(context: VolumeContext, volume: CSIVolume, { signal }: Ser
   });
 }
 
-/** What a volume has from the day it was made. */
+/** Returns the fields that are fixed when a volume is created. */
 const madeOf = ({ ExternalID, Context, Topologies, SnapshotID, CloneID }: CSIVolume) => ({
   ExternalID,
   Context,
@@ -107,7 +111,7 @@ const madeOf = ({ ExternalID, Context, Topologies, SnapshotID, CloneID }: CSIVol
   CloneID,
 });
 
-/** It is known already, and may become larger. */
+/** Updates a registered volume, expanding it if needed. */
 async function change(
   context: VolumeContext,
   of: { readonly before: CsiVolumeRow; readonly volume: CSIVolume; readonly rpc: ServerCall },
@@ -115,7 +119,7 @@ async function change(
   const { before, volume } = of;
   const { signal } = of.rpc;
   const { ExternalID, PluginID, RequestedCapacityMin, RequestedCapacityMax } = before.Volume;
-  // Another one: that is refused when it is stored.
+  // A different external ID or plugin is rejected by the state operation.
   if (volume.ExternalID !== ExternalID || volume.PluginID !== PluginID) return await store(context, volume);
   const says = volume.RequestedCapacityMin + volume.RequestedCapacityMax > 0;
   const wanted = says ? volume : { ...volume, RequestedCapacityMin, RequestedCapacityMax };
@@ -126,7 +130,7 @@ async function change(
   return stored;
 }
 
-/** All of them, before anything is done. @throws AppError */
+/** Authorizes and validates all volumes of a request before any is changed. @throws AppError */
 function checked(
   context: VolumeContext,
   {
@@ -142,7 +146,7 @@ function checked(
   const state = context.store.snapshot();
   const given = args.Volumes ?? [];
   const volumes = given.map((volume) => ({ ...volume, Namespace: volume.Namespace || namespaceOf(args) }));
-  // What is written, not what the request says beside it.
+  // Authorize against the volumes' namespaces, not the request's.
   const { capability } = (made ? CSIVolume_Create : CSIVolume_Register).access;
   rpc.guard.require(capability, volumes[0]?.Namespace ?? namespaceOf(args));
   for (const { Namespace } of volumes) rpc.guard.require(capability, Namespace);
@@ -163,7 +167,7 @@ function checked(
   return volumes;
 }
 
-/** A plugin with a controller knows whether the volume exists and can do what is asked of it. */
+/** Has the plugin's controller, if it has one, confirm that the volume exists with the requested capabilities. */
 async function validateAtPlugin(context: VolumeContext, volume: CSIVolume, rpc: ServerCall): Promise<void> {
   const plugin = csiPlugins(context.store.snapshot(), volume.PluginID).get(volume.PluginID);
   if (!plugin?.ControllerRequired) return;
@@ -187,7 +191,7 @@ async function store(context: VolumeContext, volume: CSIVolume, nodeBytes = 0): 
   const state = context.store.snapshot();
   const plugin = csiPlugins(state, volume.PluginID).get(volume.PluginID);
   const before = state.csiVolume(Namespace, ID);
-  // Who changes something else need not have the secrets at hand.
+  // An update without secrets keeps the stored ones.
   const SealedSecrets =
     Secrets && Object.keys(Secrets).length > 0
       ? context.keyring.seal(JSON.stringify(Secrets), csiSecretsPurpose(volume))
@@ -224,6 +228,7 @@ async function store(context: VolumeContext, volume: CSIVolume, nodeBytes = 0): 
   return { row, index };
 }
 
+/** Handles `CSIVolume.Deregister`: removes volumes from the state, but not from the storage. */
 export async function deregisterVolumes(
   context: VolumeContext,
   args: Args<typeof CSIVolume_Deregister>,
@@ -236,6 +241,7 @@ export async function deregisterVolumes(
   return { Index: index };
 }
 
+/** Handles `CSIVolume.Delete`: deletes unused volumes from the storage and the state. */
 export async function deleteVolumes(
   context: VolumeContext,
   args: Args<typeof CSIVolume_Delete>,

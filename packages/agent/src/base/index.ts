@@ -3,6 +3,7 @@
 // Nomad's objects.
 
 export * from './async/backoff.ts';
+export { Notifier } from './async/notifier.ts';
 export * from './clock.ts';
 export * from './errors.ts';
 export * from './fs/atomic-write.ts';

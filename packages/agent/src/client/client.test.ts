@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { AppError } from '#base';
 import { ClientBench, FakeDriver, fakeAlloc, fakeTask, restartPolicy } from '#testing';
-import { volumePeriodMs } from './volumes/host-volumes.ts';
+import { volumePeriodMs } from '#volumes';
 
 const second = 1_000_000_000;
 

@@ -7,6 +7,8 @@ import type { HostStats, Node } from '@serai/api';
 import { Lifecycle, type Logger, makeDirectory, must, Semaphore, TaskSet } from '#base';
 import { noInsight, type Router } from '#rpc';
 import { isMigrateToken } from '#secrets';
+import { KnownVaults } from '#vault';
+import type { HostVolumes } from '#volumes';
 import { allocHooks } from './alloc-runner/hooks/list.ts';
 import { Allocs } from './allocs.ts';
 import { maxChecksAtOnce } from './checks/check-runner.ts';
@@ -21,7 +23,6 @@ import type { HostReader } from './host/host-reader.ts';
 import { systemHost } from './host/system-host.ts';
 import { IdentitySigner } from './identity/identity-signer.ts';
 import { TaskApi } from './identity/task-api.ts';
-import { KnownVaults } from './known-vaults.ts';
 import { buildNetworks, type ClientNetworks } from './networks/build-networks.ts';
 import { DynamicMeta } from './node/dynamic-meta.ts';
 import { introductionOf } from './node/introduction.ts';
@@ -43,9 +44,8 @@ import { taskHooks } from './task-runner/hooks/list.ts';
 import { clusterSources } from './templates/nomad-source-factory.ts';
 import { noEvaluator } from './templates/settings.ts';
 import { buildVaults, detectorsOf } from './vault/build-vaults.ts';
-import type { CsiVolumes } from './volumes/csi/open.ts';
-import type { HostVolumes } from './volumes/host-volumes.ts';
 import { openVolumes } from './volumes/open.ts';
+import type { CsiVolumes } from './volumes/open-csi.ts';
 
 /** The parts that exist while the client runs. */
 interface Parts {

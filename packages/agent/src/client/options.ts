@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
 // What the composition root hands to the client: compiled configuration and the things it works with.
 
-import { type HostVolumeOptions } from './volumes/host-volumes.ts';
-import { type ClientVaultOptions } from './known-vaults.ts';
 import type { Socket } from 'node:net';
 import type { Clock, Logger, Metrics, Random, Secret } from '#base';
 import type { DeviceSource, TaskDriver } from '#drivers';
@@ -10,7 +8,8 @@ import type { NetworkMachine, NetworkOptions } from '#network';
 import type { AgentInsight, RpcCaller } from '#rpc';
 import type { Supervisor } from '#supervisor';
 import type { TemplateEvaluator } from '#template';
-import type { VaultCaller, VaultServer } from '#vault';
+import type { ClientVaultOptions, VaultCaller, VaultServer } from '#vault';
+import type { HostVolumeOptions } from '#volumes';
 import type { TaskDownloads } from './artifacts/task-downloads.ts';
 import type { ClientConsul } from './consul/build-consul.ts';
 import type { HostReader } from './host/host-reader.ts';

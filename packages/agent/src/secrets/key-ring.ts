@@ -2,8 +2,8 @@
 // The unwrapped root keys in memory. The set is replaced atomically.
 
 import { AppError, type Random } from '#base';
+import { openBytes, sealBytes } from './encryption.ts';
 import type { RootKey, SigningAlgorithm, SigningKey } from './root-key.ts';
-import { openBytes, sealBytes } from './sealed-text.ts';
 
 const prefix = 'serai-sealed-2';
 
@@ -83,4 +83,7 @@ export class KeyRing implements Sealer {
 }
 
 const unopened = (purpose: string): AppError =>
-  new AppError('invalid', `the ${purpose} cannot be decrypted: it was modified, or encrypted for another purpose`);
+  new AppError(
+    'invalid',
+    `the ${purpose} cannot be decrypted: it was modified, or encrypted for another purpose`,
+  );

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: MPL-2.0
 // A root key, which encrypts data and signs workload identities. It leaves memory only in wrapped form.
 
-import { decode,opt,str,struct } from '@serai/api';
 import { createPrivateKey, createPublicKey, generateKeyPair, type KeyObject } from 'node:crypto';
 import { promisify } from 'node:util';
+import { decode, opt, str, struct } from '@serai/api';
 import { AppError, type Random } from '#base';
-import { dataKeyBytes } from './sealed-text.ts';
+import { dataKeyBytes } from './encryption.ts';
 
 /** The algorithms for signing workload identities, in order of preference. */
 export type SigningAlgorithm = 'EdDSA' | 'RS256';
@@ -102,9 +102,9 @@ export function unpackRootKey(id: string, bytes: Uint8Array): RootKey {
     const part = (name: keyof typeof packed): Buffer => Buffer.from(packed[name] ?? '', 'base64');
     if (part('data').length !== dataKeyBytes) throw new Error('no data key');
     const rsa =
-    packed.rsa === undefined
-    ? undefined
-    : createPrivateKey({ key: part('rsa'), format: 'der', type: 'pkcs8' });
+      packed.rsa === undefined
+        ? undefined
+        : createPrivateKey({ key: part('rsa'), format: 'der', type: 'pkcs8' });
     return rootKeyOf(id, { dataKey: part('data'), seed: part('ed25519'), rsa });
   } catch {
     // The cause may quote the key.

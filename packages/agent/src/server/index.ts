@@ -22,4 +22,3 @@ export type { PkiOptions } from './pki/options.ts';
 export { serverEndpoints, serverStreams } from './register.ts';
 export type { SearchOptions } from './search/options.ts';
 export { Server } from './server.ts';
-export type { VaultClusterOptions, VaultWay } from './vault/options.ts';

@@ -8,6 +8,7 @@ import type { Engine } from '#engine';
 import type { TlsStore } from '#pki';
 import type { AgentInsight, YamuxLimits } from '#rpc';
 import type { TableSet } from '#state';
+import type { VaultClusterOptions, VaultClustersDependencies } from '#vault';
 import type { ServerGossip } from './cluster/gossip-view.ts';
 import type { Peers } from './cluster/peers.ts';
 import type { StateMembers } from './cluster/state-members.ts';
@@ -19,8 +20,6 @@ import type { HeartbeatOptions } from './nodes/heartbeats.ts';
 import type { IntroductionOptions } from './nodes/options.ts';
 import type { PkiOptions } from './pki/options.ts';
 import type { SearchOptions } from './search/options.ts';
-import type { VaultClusterOptions } from './vault/options.ts';
-import type { VaultClustersDependencies } from './vault/vault-clusters.ts';
 
 export interface ServerOptions extends CoreOptions {
   /** address of the RPC listener; null: none, everybody who calls is in this process */

@@ -17,6 +17,7 @@ import {
 } from '#rpc';
 import type { Introduction } from '#secrets';
 import { StateStore, WriteLoop } from '#state';
+import { VaultClusters, vaultSigner } from '#vault';
 import { type AgentRequest, authorize } from './authz/authorize.ts';
 import { Authority } from './authz/authorizer.ts';
 import { type Caller, nobody } from './authz/caller.ts';
@@ -50,8 +51,6 @@ import { Pki } from './pki/pki.ts';
 import { registerEndpoints, registerJoin } from './register.ts';
 import { type ServerGauges, serverGauges } from './server-gauges.ts';
 import { VariableLocks } from './variables/variable-locks.ts';
-import { VaultClusters } from './vault/vault-clusters.ts';
-import { vaultSigner } from './vault/vault-signer.ts';
 
 export class Server {
   readonly #options: ServerOptions;

@@ -1,7 +1,21 @@
 // SPDX-License-Identifier: MPL-2.0
-// Vault and OpenBao: the HTTP client, token operations, and the setup of auth methods and roles. Must not know about
-// servers, clients or the state.
+// Vault and OpenBao: the HTTP client, the setup of auth methods and roles, the token that servers derive task tokens from
+// (`servers/`), and the tokens and leases of tasks (`tasks/`). Must not know about endpoints, task runners or the state.
 
+export { type CaSigner, vaultSigner } from './servers/ca-signer.ts';
+export {
+  operatorClaims,
+  readsVault,
+  vaultIdentityName,
+  withVaultIdentities,
+} from './servers/job-identities.ts';
+export type { VaultClusterOptions, VaultWay } from './servers/options.ts';
+export { defaultVault, VaultClusters, type VaultClustersDependencies } from './servers/vault-clusters.ts';
+export { type ClientVaultOptions, KnownVaults } from './tasks/client-config.ts';
+export { leaseFiles } from './tasks/lease-store.ts';
+export { isFresh, nextStep, retryAfterMs } from './tasks/token-lifetime.ts';
+export { type HeldToken, type TokenRecords, tokenFiles } from './tasks/token-store.ts';
+export { VaultSource } from './tasks/vault-source.ts';
 export * from './vault-client.ts';
 export { vaultOf } from './vault-environment.ts';
 export {

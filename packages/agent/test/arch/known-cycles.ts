@@ -38,7 +38,7 @@ export const knownPartCycles: Cycles = [
     'client/devices',
     'client/fingerprint',
     'client/identity',
-    'client/known-vaults.ts',
+    'vault/tasks/client-config.ts',
     'client/node',
     'client/options.ts',
     'client/services',

@@ -4,10 +4,8 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { AppError, Secret } from '#base';
-import type { ClientVaultOptions } from '#vault';
 import type { CompiledConfig } from '#config';
-import type { VaultClusterOptions, VaultWay } from '#server';
-import type { VaultServer } from '#vault';
+import type { ClientVaultOptions, VaultClusterOptions, VaultServer, VaultWay } from '#vault';
 
 type VaultBlock = CompiledConfig['vault'];
 

@@ -2,9 +2,8 @@
 // One allocation on this node. Thin: the plan (alloc-plan.ts) says what to do, the task runners do it.
 
 import type { Allocation, AllocDeploymentStatus, CheckQueryResult, TaskState } from '@serai/api';
-import { AppError, type Logger, TaskSet } from '#base';
+import { AppError, type Logger, Notifier, TaskSet } from '#base';
 import { findTaskGroup, isServerTerminal } from '#model';
-import { Notifier } from '../notifier.ts';
 import { AllocServices } from '../services/alloc-services.ts';
 import { servedAlloc } from '../services/served-alloc.ts';
 import { type AllocRecord, type AllocSetup, emptySetup } from '../store/alloc-record.ts';

@@ -2,10 +2,9 @@
 // Syncs this node's services to the local Consul agent. They are registered while their tasks run and removed
 // afterwards, including those that an earlier agent process left behind.
 
-import { AppError, type Backoff, backoffMs, type Clock, type Logger, TaskSet } from '#base';
+import { AppError, type Backoff, backoffMs, type Clock, type Logger, Notifier, TaskSet } from '#base';
 import type { CheckOutcome } from '#checks';
 import type { PlannedCheck } from '../checks/planned-check.ts';
-import { Notifier } from '../notifier.ts';
 import type { ConsulBook } from '../services/alloc-services.ts';
 import type { PlannedService } from '../services/service-plan.ts';
 import type { ConsulAgent } from './consul-agent.ts';

@@ -3,9 +3,9 @@
 
 import { type CSISnapshot, CSISnapshot as CSISnapshotSchema, csiCalls, make } from '@serai/api';
 import { AppError } from '#base';
-import { csiMethods, type PluginCaller, type WireSnapshot, type WireVolume, wireCapability } from '#csi';
 import type { Router } from '#rpc';
-import type { CsiVolumes } from '../volumes/csi/open.ts';
+import { csiMethods, type PluginCaller, type WireSnapshot, type WireVolume, wireCapability } from '#volumes';
+import type { CsiVolumes } from '../volumes/open-csi.ts';
 import type { Timed } from './timed.ts';
 
 export function registerCsi(

@@ -2,7 +2,7 @@
 
 import { ClientHostVolume_Create, ClientHostVolume_Delete } from '@serai/api';
 import type { Router } from '#rpc';
-import type { HostVolumes } from '../volumes/host-volumes.ts';
+import type { HostVolumes } from '#volumes';
 import type { Timed } from './timed.ts';
 
 export function registerHostVolumes(

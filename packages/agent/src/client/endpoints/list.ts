@@ -4,12 +4,12 @@
 import type { HostStats } from '@serai/api';
 import type { Clock, Logger, Metrics } from '#base';
 import type { AgentInsight, Router } from '#rpc';
+import type { HostVolumes } from '#volumes';
 import type { AllocRunner } from '../alloc-runner/alloc-runner.ts';
 import type { Allocs } from '../allocs.ts';
 import type { Collector } from '../gc/collector.ts';
 import type { DynamicMeta } from '../node/dynamic-meta.ts';
-import type { CsiVolumes } from '../volumes/csi/open.ts';
-import type { HostVolumes } from '../volumes/host-volumes.ts';
+import type { CsiVolumes } from '../volumes/open-csi.ts';
 import { registerAgent } from './agent.ts';
 import { checkNode, registerAllocations } from './allocations.ts';
 import { registerClientStats } from './client-stats.ts';

@@ -4,7 +4,7 @@
 import { type FSWatcher, watch } from 'node:fs';
 import type { FileHandle } from 'node:fs/promises';
 import type { Clock } from '#base';
-import { Notifier } from '../notifier.ts';
+import { Notifier } from '#base';
 
 /**
  * Maximum number of bytes read at a time from a followed file, which bounds the memory per reader. The rest follows in

@@ -4,9 +4,8 @@ import { mkdir, mkdtemp, readdir, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { AppError, nullLogger } from '#base';
+import { AppError, Notifier, nullLogger } from '#base';
 import { ClientBench, fakeAlloc, fakeTask } from '#testing';
-import { Notifier } from '../notifier.ts';
 import { Orphans } from '../orphans.ts';
 
 async function endedAllocs(bench: ClientBench, names: readonly string[]): Promise<string[]> {

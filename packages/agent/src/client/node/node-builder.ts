@@ -3,11 +3,10 @@
 
 import type { Node, NodeReservedResources, NodeResources } from '@serai/api';
 import { instanceAttribute, make, Node as NodeSchema, Resources } from '@serai/api';
+import type { CsiPlugins, OfferedVolumes } from '#volumes';
 import type { DriverState } from '../fingerprint/driver-fingerprints.ts';
 import type { Fingerprint } from '../fingerprint/fingerprinter.ts';
 import type { ClientOptions } from '../options.ts';
-import type { CsiPlugins } from '../volumes/csi/csi-plugins.ts';
-import type { OfferedVolumes } from '../volumes/host-volumes.ts';
 import type { NodeIdentity } from './node-identity.ts';
 
 export interface NodeInput {

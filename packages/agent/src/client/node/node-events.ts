@@ -3,9 +3,8 @@
 
 import type { NodeEvent } from '@serai/api';
 import { make, Node_EmitEvents, NodeEvent as NodeEventSchema } from '@serai/api';
-import { type Clock, type Logger, type Random, TaskSet } from '#base';
+import { type Clock, type Logger, Notifier, type Random, TaskSet } from '#base';
 import type { RpcCaller } from '#rpc';
-import { Notifier } from '../notifier.ts';
 import { retryMs, spread } from './retry.ts';
 
 /** Maximum number of node events queued for the servers. The oldest are dropped first, as on the servers. */

@@ -5,9 +5,8 @@
 
 import type { Node, NodeUpdateResponse } from '@serai/api';
 import { instanceAttribute, make, Node_Register, Node_UpdateStatus } from '@serai/api';
-import { AppError, type Clock, type Logger, type Metrics, type Random, TaskSet } from '#base';
+import { AppError, type Clock, type Logger, type Metrics, Notifier, type Random, TaskSet } from '#base';
 import { hasReason, type RpcCaller } from '#rpc';
-import { Notifier } from '../notifier.ts';
 import { devRetryMs, firstHeartbeatMs, heartbeatRetryMs, retryBackoffMs, retryMs, spread } from './retry.ts';
 
 const nsPerMs = 1_000_000;

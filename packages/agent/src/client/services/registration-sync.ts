@@ -8,10 +8,9 @@ import {
   ServiceRegistration_DeleteByID,
   ServiceRegistration_Upsert,
 } from '@serai/api';
-import { AppError, type Clock, type Logger, type Random, TaskSet } from '#base';
+import { AppError, type Clock, type Logger, Notifier, type Random, TaskSet } from '#base';
 import { hasReason, type RpcCaller } from '#rpc';
 import { reportTimeoutMs, retryBackoffMs, retryMs, spread } from '../node/retry.ts';
-import { Notifier } from '../notifier.ts';
 
 /** Maximum number of service registrations in one RPC. The rest is sent in the next. */
 export const maxRegistrationsPerCall = 100;

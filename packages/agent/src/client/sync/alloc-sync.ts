@@ -4,10 +4,9 @@
 
 import type { Allocation } from '@serai/api';
 import { make, Node_UpdateAlloc } from '@serai/api';
-import { AppError, type Clock, type Logger, type Random, TaskSet } from '#base';
+import { AppError, type Clock, type Logger, Notifier, type Random, TaskSet } from '#base';
 import type { RpcCaller } from '#rpc';
 import { reportTimeoutMs, retryBackoffMs, retryMs, spread } from '../node/retry.ts';
-import { Notifier } from '../notifier.ts';
 
 /** Time in milliseconds for which non-urgent allocation changes, such as events, are batched. */
 export const syncTickMs = 200;

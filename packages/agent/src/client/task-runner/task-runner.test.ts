@@ -22,12 +22,12 @@ import {
   restartPolicy,
   VirtualClock,
 } from '#testing';
+import { tokenFiles } from '#vault';
 import { IdentitySigner } from '../identity/identity-signer.ts';
 import type { TaskRecord } from '../store/alloc-record.ts';
 import { AllocDir } from '../task/alloc-dir.ts';
 import { defaultTemplateSettings, noEvaluator } from '../templates/settings.ts';
 import { TaskVaults } from '../vault/task-vaults.ts';
-import { tokenFiles } from '../vault/token-record.ts';
 import { VaultLogins } from '../vault/vault-logins.ts';
 import { taskHooks } from './hooks/list.ts';
 import { TaskRunner } from './task-runner.ts';

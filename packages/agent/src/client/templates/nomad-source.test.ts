@@ -3,9 +3,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { make, Variable, VariableMetadata, Variables_List, Variables_Read } from '@serai/api';
-import { AppError } from '#base';
+import { AppError, Notifier } from '#base';
 import { FakeRpc } from '#testing';
-import { Notifier } from '../notifier.ts';
 import { maxOpenVariables, NomadSource } from './nomad-source.ts';
 
 const dependency = {

@@ -2,9 +2,8 @@
 // Tracks the templates of one task and their dependencies, and sends a template to the evaluator when its data has changed
 // and all of it is known.
 
-import { AppError, type Clock } from '#base';
+import { AppError, type Clock, Notifier } from '#base';
 import type { Dependency, RenderRequest, RenderResult, StoredValue } from '#template';
-import { Notifier } from '../notifier.ts';
 import type { DependencyWatcher, WatchFailure } from './dependency-watcher.ts';
 import { forTemplate, type TaskBudget } from './memory-budget.ts';
 

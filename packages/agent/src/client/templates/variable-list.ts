@@ -2,8 +2,8 @@
 // Watches all variables under a prefix with one blocking query, which runs only while there are waiters.
 
 import type { VariableMetadata } from '@serai/api';
+import { Notifier } from '#base';
 import type { Reading } from '#template';
-import { Notifier } from '../notifier.ts';
 
 /** Answers once there is something newer than the index. */
 type AskList = (index: number, signal: AbortSignal) => Promise<Reading>;

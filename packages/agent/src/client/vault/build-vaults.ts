@@ -2,20 +2,17 @@
 // Builds the client's Vault integration.
 
 import { AppError } from '#base';
-import { type VaultCaller, VaultClient, type VaultServer } from '#vault';
+import type { KnownVaults } from '#vault';
+import { leaseFiles, tokenFiles, type VaultCaller, VaultClient, type VaultServer, VaultSource } from '#vault';
 import { deviceFingerprinters } from '../devices/fingerprinter.ts';
 import { fingerprinters } from '../fingerprint/detectors/list.ts';
 import { vaultFingerprinter } from '../fingerprint/detectors/vault.ts';
 import type { Fingerprinter } from '../fingerprint/fingerprinter.ts';
 import type { IdentitySigner } from '../identity/identity-signer.ts';
-import type { KnownVaults } from '../known-vaults.ts';
 import type { ClientDependencies, ClientOptions } from '../options.ts';
 import type { SourceFactory } from '../templates/task-sources.ts';
-import { leaseFiles } from './lease-records.ts';
 import { TaskVaults } from './task-vaults.ts';
-import { tokenFiles } from './token-record.ts';
 import { VaultLogins } from './vault-logins.ts';
-import { VaultSource } from './vault-source.ts';
 
 /** A client's Vault integration: the tokens of its tasks, and the source that templates read secrets from. */
 export interface ClientVaults {

@@ -4,11 +4,19 @@
 
 import type { Vault } from '@serai/api';
 import { AppError, type Clock, type Logger, type Metrics, type Random, type Secret, type Timer } from '#base';
-import { isVaultRefusal, renewSelf, revokeSelf, type VaultAuth, type VaultCaller } from '#vault';
+import type { HeldToken, TokenRecords } from '#vault';
+import {
+  isFresh,
+  isVaultRefusal,
+  nextStep,
+  renewSelf,
+  retryAfterMs,
+  revokeSelf,
+  type VaultAuth,
+  type VaultCaller,
+} from '#vault';
 import { taskEvents } from '../task/task-events.ts';
 import type { TaskContext, TaskRun } from '../task-runner/task-hook.ts';
-import { isFresh, nextStep, retryAfterMs } from './token-life.ts';
-import type { HeldToken, TokenRecords } from './token-record.ts';
 import type { VaultLogins } from './vault-logins.ts';
 
 /** Dependencies shared by the Vault token managers of all tasks. */

@@ -6,10 +6,9 @@ import { make, Node_DeriveVaultToken, type Vault } from '@serai/api';
 import { AppError, Secret } from '#base';
 import type { RpcCaller } from '#rpc';
 import { identitiesOf } from '#secrets';
+import type { ClientVaultOptions, KnownVaults } from '#vault';
 import { loginByJwt, unwrapAuth, type VaultAuth, type VaultCaller } from '#vault';
 import type { IdentitySigner } from '../identity/identity-signer.ts';
-import type { KnownVaults } from '../known-vaults.ts';
-import type { ClientVaultOptions } from '../known-vaults.ts';
 import type { TaskContext } from '../task-runner/task-hook.ts';
 
 /**
@@ -97,7 +96,10 @@ export class VaultLogins {
     }
     const wrapping = Tasks?.[task.Name];
     if (wrapping) return new Secret(wrapping);
-    throw new AppError('invalid', `the servers returned no Vault token for task ${JSON.stringify(task.Name)}`);
+    throw new AppError(
+      'invalid',
+      `the servers returned no Vault token for task ${JSON.stringify(task.Name)}`,
+    );
   }
 
   #options(cluster: string): ClientVaultOptions {

@@ -16,12 +16,12 @@ import {
   mockTaskGroup,
   VirtualClock,
 } from '#testing';
+import type { HeldToken, TokenRecords } from '#vault';
 import { IdentitySigner } from '../identity/identity-signer.ts';
 import type { AllocDir } from '../task/alloc-dir.ts';
 import { vaultHook } from '../task-runner/hooks/vault.ts';
 import type { TaskContext, TaskHook } from '../task-runner/task-hook.ts';
 import { TaskVaults } from './task-vaults.ts';
-import type { HeldToken, TokenRecords } from './token-record.ts';
 import { VaultLogins } from './vault-logins.ts';
 
 const minute = 60_000;

@@ -2,11 +2,9 @@
 // The volumes of a client, built from its options.
 
 import { dirname, join } from 'node:path';
+import { HostVolumes, type HostVolumesDependencies, MadeVolumes, VolumePlugins } from '#volumes';
 import type { ClientDependencies, ClientOptions } from '../options.ts';
-import { type CsiVolumes, openCsiVolumes } from './csi/open.ts';
-import { HostVolumes, type HostVolumesDependencies } from './host-volumes.ts';
-import { MadeVolumes } from './made-volumes.ts';
-import { VolumePlugins } from './volume-plugins.ts';
+import { type CsiVolumes, openCsiVolumes } from './open-csi.ts';
 
 /** Builds a client's host volume and CSI volume managers. */
 export function openVolumes(

@@ -5,7 +5,7 @@
 import { createHash } from 'node:crypto';
 import { dirname } from 'node:path';
 import { AppError, type Random, type Secret, writeFileAtomic } from '#base';
-import { dataKeyBytes, openBytes, sealBytes } from '../sealed-text.ts';
+import { dataKeyBytes, openBytes, sealBytes } from '../encryption.ts';
 import type { KeyWrapper, Wrapping, WrappingSource } from './key-wrapper.ts';
 import { privateDirectory, readPrivate } from './private-file.ts';
 
@@ -60,10 +60,7 @@ const linesOf = (keys: readonly Uint8Array[]): string =>
 /** Returns a wrapping source for sealing keys that are passed in directly, from the environment or a test. */
 export function givenSealingKeys(keys: Secret, random: Pick<Random, 'bytes'>): WrappingSource {
   const read = (): Wrapping =>
-    wrappingOf(
-      readSealingKeys(keys.reveal().replaceAll(',', '\n'), 'the provided sealing key'),
-      random,
-    );
+    wrappingOf(readSealingKeys(keys.reveal().replaceAll(',', '\n'), 'the provided sealing key'), random);
   return { open: async () => read() };
 }
 

@@ -6,7 +6,7 @@ import { createServer, type IncomingMessage, type ServerResponse } from 'node:ht
 import type { AddressInfo } from 'node:net';
 import { type TestContext, test } from 'node:test';
 import { nullLogger, Secret, systemClock, systemRandom } from '#base';
-import { openBytes, sealBytes } from '../sealed-text.ts';
+import { openBytes, sealBytes } from '../encryption.ts';
 import { givenSealingKeys } from './sealing-key.ts';
 import { type TransitOptions, transitWrapping } from './transit-key.ts';
 

@@ -12,10 +12,10 @@ import {
   withImpliedConstraints,
 } from '#model';
 import type { StateReader } from '#state';
+import type { VaultClusters } from '#vault';
+import { withVaultIdentities } from '#vault';
 import { anonymousId } from '../authz/caller.ts';
 import type { CoreContext } from '../core/context.ts';
-import { withVaultIdentities } from '../vault/job-vault.ts';
-import type { VaultClusters } from '../vault/vault-clusters.ts';
 import type { Findings, Submitter } from './rule.ts';
 import { admissionRules } from './rules.ts';
 import { type VaultRights, vaultRightsOf } from './vault-rights.ts';

@@ -4,8 +4,8 @@
 import type { Job } from '@serai/api';
 import type { Slices } from '#base';
 import type { StateReader } from '#state';
+import type { VaultClusters } from '#vault';
 import type { CoreOptions } from '../core/options.ts';
-import type { VaultClusters } from '../vault/vault-clusters.ts';
 import type { VaultRights } from './vault-rights.ts';
 
 export interface Findings {

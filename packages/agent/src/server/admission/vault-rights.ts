@@ -3,7 +3,7 @@
 
 import type { Job } from '@serai/api';
 import { AppError, Secret } from '#base';
-import { defaultVault, type VaultClusters } from '../vault/vault-clusters.ts';
+import { defaultVault, type VaultClusters } from '#vault';
 
 export type VaultRight =
   | { readonly kind: 'known'; readonly policies: readonly string[] }

@@ -6,9 +6,8 @@ import { isDeepStrictEqual } from 'node:util';
 import { type CSIInfo, CSIPlugin, type HostVolume, type Job, make, type Node } from '@serai/api';
 import type { CsiClaimRow, CsiVolumeRow } from '#model';
 import type { RowChange, StateReader } from '#state';
-import { csiPlugins } from '../volumes/csi/plugins.ts';
-import { shownCsiVolume } from '../volumes/csi/shown-volume.ts';
-import { shownVolume } from '../volumes/shown-volume.ts';
+import { csiPlugins, shownVolume } from '#volumes';
+import { shownCsiVolume } from '../volumes/csi/views.ts';
 import type { Event } from './event.ts';
 
 /** `type`: of the write's other events, which those of plugins share */

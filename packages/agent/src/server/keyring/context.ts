@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 
+import type { VaultClusters } from '#vault';
 import type { CoreContext } from '../core/context.ts';
-import type { VaultClusters } from '../vault/vault-clusters.ts';
 import type { Keyring } from './keyring.ts';
 
 /** Dependencies of the keyring endpoints and workload identities. */

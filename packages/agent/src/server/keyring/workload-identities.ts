@@ -23,8 +23,8 @@ import {
   type WorkloadClaims,
 } from '#secrets';
 import { rootKeys, type StateReader } from '#state';
+import { operatorClaims } from '#vault';
 import type { WorkloadIdentity as ProvenWorkload } from '../authz/authorizer.ts';
-import { operatorClaims } from '../vault/job-vault.ts';
 import type { KeyringContext } from './context.ts';
 
 /** Identities that one call may ask for: a client asks for those of one task at a time. */

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
 
+import type { VaultClusters } from '#vault';
 import type { ServerGossip } from '../cluster/gossip-view.ts';
 import type { Fitness } from '../cluster/leadership/fitness.ts';
 import type { RegionServers } from '../cluster/region-servers.ts';
@@ -14,7 +15,6 @@ import type { EvalBroker } from '../evals/eval-broker.ts';
 import type { Keyring } from '../keyring/keyring.ts';
 import type { HeartbeatOptions, Heartbeats } from '../nodes/heartbeats.ts';
 import type { VariableLocks } from '../variables/variable-locks.ts';
-import type { VaultClusters } from '../vault/vault-clusters.ts';
 
 /** Dependencies of the leader's duties. */
 export interface LeaderContext extends CoreContext {

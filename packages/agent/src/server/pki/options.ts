@@ -6,7 +6,7 @@ import type { Clock, Logger, Metrics, Random } from '#base';
 import type { TlsRules, TlsStore } from '#pki';
 import type { Sealer } from '#secrets';
 import type { StateStore, WriteLoop } from '#state';
-import type { CaSigner } from '../vault/vault-signer.ts';
+import type { CaSigner } from '#vault';
 
 export interface PkiOptions {
   /** `<data_dir>/server/pki`: this server's own certificate */

@@ -27,7 +27,7 @@ import {
   type StateReader,
   trustedRoots,
 } from '#state';
-import type { CaSigner } from '../vault/vault-signer.ts';
+import type { CaSigner } from '#vault';
 import { type BroughtCa, pemOf, readBroughtCa } from './brought-ca.ts';
 import type { KeyVault } from './key-vault.ts';
 import type { PkiDependencies, PkiPlace } from './options.ts';

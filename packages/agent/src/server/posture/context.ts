@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: MPL-2.0
 
 import type { AgentFacts } from '@serai/api';
+import type { VaultClusters } from '#vault';
 import type { Authority } from '../authz/authorizer.ts';
 import type { RegionServers } from '../cluster/region-servers.ts';
 import type { ServerCalls } from '../cluster/server-calls.ts';
 import type { CatalogAuthority } from '../consul/acl/token-resolver.ts';
 import type { CoreContext } from '../core/context.ts';
-import type { VaultClusters } from '../vault/vault-clusters.ts';
 
 /** Dependencies of the posture endpoints. */
 export interface PostureContext extends CoreContext {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 
+import type { VaultClusters } from '#vault';
 import type { CoreContext } from '../core/context.ts';
-import type { VaultClusters } from './vault-clusters.ts';
 
 /** Dependencies of the code that derives and revokes Vault tokens. */
 export interface VaultContext extends CoreContext {

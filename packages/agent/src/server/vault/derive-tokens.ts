@@ -13,10 +13,10 @@ import {
 import { AppError, type Secret } from '#base';
 import { findTaskGroup, isClientTerminal } from '#model';
 import { addVaultAccessors, type NewVaultAccessor, type StateReader } from '#state';
+import { defaultVault } from '#vault';
 import { type Endpoint, endpoint } from '../core/endpoint.ts';
 import { metaAt } from '../core/query.ts';
 import type { VaultContext } from './context.ts';
-import { defaultVault } from './vault-clusters.ts';
 
 type Request = RequestOf<typeof Node_DeriveVaultToken>;
 type Reply = ReplyOf<typeof Node_DeriveVaultToken>;

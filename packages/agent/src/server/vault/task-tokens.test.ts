@@ -14,7 +14,7 @@ import {
 } from '@serai/api';
 import { AppError, Secret } from '#base';
 import { FakeVault, mockJob, mockTask, mockTaskGroup, TestCluster, VirtualClock } from '#testing';
-import type { VaultWay } from './options.ts';
+import type { VaultWay } from '#vault';
 
 const server = { address: 'http://vault', namespace: '', tls: { serverName: '', skipVerify: false } };
 const hour = 3_600_000;

@@ -16,10 +16,10 @@ import {
 import { AppError } from '#base';
 import { namespaceIdToken, paginate } from '#model';
 import { deleteVolumeClaim } from '#state';
+import { shownVolume } from '#volumes';
 import { type Endpoint, endpoint } from '../core/endpoint.ts';
 import { query } from '../core/query.ts';
 import type { VolumeContext } from './context.ts';
-import { shownVolume } from './shown-volume.ts';
 import { putVolume, removeVolume } from './volume-writes.ts';
 
 /** Returns the `HostVolume.*` and `TaskGroupHostVolumeClaim.*` endpoints. */

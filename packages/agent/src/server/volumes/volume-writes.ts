@@ -17,11 +17,11 @@ import { AppError } from '#base';
 import { formatErrors, isTerminal, validateHostVolume } from '#model';
 import { chooseVolumeNode } from '#scheduler';
 import { deleteHostVolume, putHostVolume, type StateReader } from '#state';
+import { shownVolume } from '#volumes';
 import { callNode } from '../cluster/to-node.ts';
 import type { Args, Reply, ServerCall } from '../core/endpoint.ts';
 import { metaAt, namespaceOf } from '../core/query.ts';
 import type { VolumeContext } from './context.ts';
-import { shownVolume } from './shown-volume.ts';
 
 type VolumeCall = Args<typeof HostVolume_Create>;
 
@@ -80,7 +80,10 @@ function existing(state: StateReader, given: HostVolume): HostVolume {
     );
   for (const field of ['Name', 'PluginID', 'NodeID'] as const)
     if (given[field] !== '' && given[field] !== found[field])
-      throw new AppError('invalid', `a volume's ${field} cannot be changed: it is ${JSON.stringify(found[field])}`);
+      throw new AppError(
+        'invalid',
+        `a volume's ${field} cannot be changed: it is ${JSON.stringify(found[field])}`,
+      );
   return found;
 }
 
@@ -172,7 +175,10 @@ export async function removeVolume(
           cause: error,
         },
       );
-    context.log.warn('removed a volume from the state without deleting it on its node', { volume_id: volume.ID, error });
+    context.log.warn('removed a volume from the state without deleting it on its node', {
+      volume_id: volume.ID,
+      error,
+    });
   }
   const { index } = await context.writes.write('delete host volume', (tx) => deleteHostVolume(tx, volume.ID));
   return { Index: index };

@@ -15,8 +15,8 @@ import {
 } from 'node:fs';
 import { createServer, type ServerHttp2Stream } from 'node:http2';
 import { join } from 'node:path';
-import { csiMethods } from '#csi';
 import { decodeMessage, encodeMessage, grpcStatus, type Shape } from '#grpc';
+import { csiMethods } from '#volumes';
 
 const [folder = '', nodeId = ''] = process.argv.slice(2);
 const endpoint = process.env['CSI_ENDPOINT'] ?? '';

@@ -6,9 +6,9 @@ import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { must, nullLogger, seededRandom, systemClock } from '#base';
 import { type Dependency, type Rendered, TaskTemplate, type VaultCertificate } from '#template';
 import { VirtualClock } from '#testing';
-import type { LeaseRecord } from '../../../src/client/vault/lease-records.ts';
 import type { TaskVault } from '../../../src/client/vault/task-vault.ts';
-import { VaultSource } from '../../../src/client/vault/vault-source.ts';
+import type { LeaseRecord } from '../../../src/vault/tasks/lease-store.ts';
+import { VaultSource } from '../../../src/vault/tasks/vault-source.ts';
 import type { TestedVault } from './vault-suite.ts';
 
 const hour = 3_600_000;

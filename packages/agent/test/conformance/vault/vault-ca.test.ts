@@ -8,8 +8,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { must, nullLogger, nullMetrics, systemClock, systemRandom } from '#base';
 import { activeAuthority, trustedRoots } from '#state';
 import { PkiServer } from '#testing';
-import { VaultClusters } from '../../../src/server/vault/vault-clusters.ts';
-import { vaultSigner } from '../../../src/server/vault/vault-signer.ts';
+import { vaultSigner } from '../../../src/vault/servers/ca-signer.ts';
+import { VaultClusters } from '../../../src/vault/servers/vault-clusters.ts';
 import { peerProgram } from '../../e2e/stage/peers.ts';
 import { VaultProgram } from '../../e2e/stage/vault-program.ts';
 

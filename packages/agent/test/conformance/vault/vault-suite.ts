@@ -18,7 +18,7 @@ import {
   type VaultCaller,
   vaultStatus,
 } from '#vault';
-import { fullPath, mountOf } from '../../../src/client/vault/secret-path.ts';
+import { fullPath, mountOf } from '../../../src/vault/tasks/secret-path.ts';
 import { certificateCase } from './certificate-case.ts';
 
 export interface TestedVault {

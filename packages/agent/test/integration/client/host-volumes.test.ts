@@ -19,8 +19,8 @@ import { make, NodeVolumeOrder } from '@serai/api';
 import { nullLogger, systemClock } from '#base';
 import { Supervisor } from '#supervisor';
 import { systemHost } from '../../../src/client/host/system-host.ts';
-import type { HostVolumes } from '../../../src/client/volumes/host-volumes.ts';
 import { openHostVolumes } from '../../../src/client/volumes/open.ts';
+import type { HostVolumes } from '../../../src/volumes/host/host-volumes.ts';
 
 const plugin = `#!/bin/sh
 set -eu

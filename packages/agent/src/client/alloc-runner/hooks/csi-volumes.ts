@@ -4,7 +4,7 @@
 
 import { csiRequests } from '#model';
 import { taskEvents } from '../../task/task-events.ts';
-import type { CsiVolumes } from '../../volumes/csi/open.ts';
+import type { CsiVolumes } from '../../volumes/open-csi.ts';
 import type { AllocHook } from '../alloc-hook.ts';
 
 export interface CsiHookNeeds {

@@ -3,9 +3,8 @@
 // tasks keep running.
 
 import type { Clock, Random } from '#base';
+import type { ClientVaultOptions, KnownVaults } from '#vault';
 import { type VaultCaller, vaultStatus } from '#vault';
-import type { KnownVaults } from '../../known-vaults.ts';
-import type { ClientVaultOptions } from '../../known-vaults.ts';
 import type { Fingerprinter } from '../fingerprinter.ts';
 
 /** Between two looks as long as one is missing. Milliseconds. */

@@ -9,7 +9,7 @@ import { formatDuration } from '@serai/api';
 import { AppError } from '#base';
 import type { Mount, TaskSetup } from '#drivers';
 import { taskEvents } from '../../task/task-events.ts';
-import type { CsiVolumes } from '../../volumes/csi/open.ts';
+import type { CsiVolumes } from '../../volumes/open-csi.ts';
 import type { TaskContext, TaskHook } from '../task-hook.ts';
 
 const socketName = 'csi.sock';

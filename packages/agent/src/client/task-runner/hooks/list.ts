@@ -9,7 +9,7 @@ import type { IdentitySigner } from '../../identity/identity-signer.ts';
 import type { TaskApi } from '../../identity/task-api.ts';
 import type { TemplateNeeds } from '../../templates/task-templates.ts';
 import type { TaskVaults } from '../../vault/task-vaults.ts';
-import type { CsiVolumes } from '../../volumes/csi/open.ts';
+import type { CsiVolumes } from '../../volumes/open-csi.ts';
 import type { TaskHook } from '../task-hook.ts';
 import { type ArtifactNeeds, artifactsHook } from './artifacts.ts';
 import { csiPluginHook } from './csi-plugin.ts';

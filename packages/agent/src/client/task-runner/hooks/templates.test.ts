@@ -9,7 +9,7 @@ import { PassThrough } from 'node:stream';
 import { type TestContext, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { make, type Template, Template as TemplateSchema } from '@serai/api';
-import { AppError, nullLogger, seededRandom } from '#base';
+import { AppError, Notifier, nullLogger, seededRandom } from '#base';
 import { bareSetup, type ExecSession, type TaskSetup } from '#drivers';
 import type { Dependency, Reading, TemplateEvaluator, TemplateSource } from '#template';
 import {
@@ -21,7 +21,6 @@ import {
   mockTask,
   VirtualClock,
 } from '#testing';
-import { Notifier } from '../../notifier.ts';
 import { AllocDir } from '../../task/alloc-dir.ts';
 import { defaultTemplateSettings, type TemplateSettings } from '../../templates/settings.ts';
 import { maxUnpacedRenderings } from '../../templates/task-renderer.ts';

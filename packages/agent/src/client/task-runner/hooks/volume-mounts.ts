@@ -9,7 +9,7 @@ import type { Mount } from '#drivers';
 import { allocIndex } from '#model';
 import type { HostReader } from '../../host/host-reader.ts';
 import { taskEnv } from '../../task/env-builder.ts';
-import type { CsiVolumes } from '../../volumes/csi/open.ts';
+import type { CsiVolumes } from '../../volumes/open-csi.ts';
 import type { TaskContext, TaskHook } from '../task-hook.ts';
 
 export const volumeMountsHook = ({

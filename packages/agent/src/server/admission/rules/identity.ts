@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 import type { Task } from '@serai/api';
 import { nameOf, reservedClaims } from '#secrets';
-import { operatorClaims, vaultIdentityName } from '../../vault/job-vault.ts';
+import { operatorClaims, vaultIdentityName } from '#vault';
 import type { AdmissionRule, Cluster } from '../rule.ts';
 
 /** A job ID that acts as a pattern once Vault has put it into the path of a templated policy. */

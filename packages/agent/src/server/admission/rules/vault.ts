@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
 import type { Task } from '@serai/api';
-import { readsVault } from '../../vault/job-vault.ts';
-import { defaultVault } from '../../vault/vault-clusters.ts';
+import { defaultVault, readsVault } from '#vault';
 import type { AdmissionRule, Cluster, Findings } from '../rule.ts';
 import type { VaultRight } from '../vault-rights.ts';
 

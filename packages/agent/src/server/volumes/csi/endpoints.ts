@@ -23,13 +23,13 @@ import {
 } from '@serai/api';
 import { idToken, namespaceIdToken, paginate } from '#model';
 import { csiVolumeKey } from '#state';
+import { csiPlugins } from '#volumes';
 import { type Endpoint, endpoint } from '../../core/endpoint.ts';
 import { namespaceOf, query } from '../../core/query.ts';
 import type { VolumeContext } from '../context.ts';
 import { claimVolume, unpublishVolume } from './claims.ts';
-import { csiPlugins } from './plugins.ts';
-import { csiVolumeStub, shownCsiVolume, withAllocations } from './shown-volume.ts';
 import { createSnapshots, deleteSnapshots, listExternal, listSnapshots } from './snapshots.ts';
+import { csiVolumeStub, shownCsiVolume, withAllocations } from './views.ts';
 import { createVolumes, deleteVolumes, deregisterVolumes, registerVolumes } from './volume-writes.ts';
 
 /** Returns the `CSIVolume.*` and `CSIPlugin.*` endpoints. */

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
 // Registers, creates, deregisters and deletes CSI volumes.
 
-import { decode,map,str } from '@serai/api';
 import {
   type CSIVolume,
   CSIVolume_Create,
@@ -10,19 +9,22 @@ import {
   CSIVolume_Register,
   CSIVolume as CSIVolumeSchema,
   csiCalls,
+  decode,
   make,
+  map,
+  str,
 } from '@serai/api';
 import { AppError } from '#base';
 import { type CsiVolumeRow, formatErrors, validateCsiVolume } from '#model';
 import { deleteCsiVolume, putCsiVolume } from '#state';
+import { csiPlugins } from '#volumes';
 import type { Args, Reply, ServerCall } from '../../core/endpoint.ts';
 import { metaAt, namespaceOf } from '../../core/query.ts';
 import { csiSecretsPurpose } from '../../keyring/sealed-fields.ts';
 import type { VolumeContext } from '../context.ts';
 import { askController } from './controllers.ts';
-import { makeLarger, tellNodes } from './larger.ts';
-import { csiPlugins } from './plugins.ts';
-import { shownCsiVolume } from './shown-volume.ts';
+import { makeLarger, tellNodes } from './expand.ts';
+import { shownCsiVolume } from './views.ts';
 
 /** Maximum number of CSI volumes in one request. Larger requests are rejected. */
 const maxVolumes = 100;

@@ -4,10 +4,10 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { AppError, nullLogger, nullMetrics, Secret, seededRandom } from '#base';
 import { FakeVault, VirtualClock } from '#testing';
-import type { VaultCaller } from '#vault';
+import type { VaultCaller } from '../vault-client.ts';
 import type { TokenWay } from './options.ts';
 import { checkServerToken } from './server-token.ts';
-import { renewBackoffMs, ServerVault } from './server-vault.ts';
+import { renewBackoffMs, ServerVault } from './token-issuer.ts';
 
 const facts = { policies: ['nomad-server'], renewable: true, ttl: 100, creation_ttl: 259_200, role: '' };
 const role = { renewable: true, token_period: 259_200, token_explicit_max_ttl: 0 };

@@ -15,11 +15,11 @@ import {
   VolumeRequest,
 } from '@serai/api';
 import { AppError, nullLogger } from '#base';
-import type { CsiMethod } from '#csi';
 import { FakeRpc, until, VirtualClock } from '#testing';
 import { CsiMounts } from './csi-mounts.ts';
 import type { CsiPlugins } from './csi-plugins.ts';
-import { MountBook } from './mount-book.ts';
+import type { CsiMethod } from './messages.ts';
+import { MountBook } from './mount-store.ts';
 
 const mib = 1024 * 1024;
 

@@ -6,9 +6,9 @@ import { type TestContext, test } from 'node:test';
 import { AppError, nullLogger, seededRandom } from '#base';
 import type { Dependency, VaultSecret } from '#template';
 import { FakeVault, VirtualClock } from '#testing';
-import type { VaultAnswer } from '#vault';
-import type { LeaseRecord, LeaseRecords } from './lease-records.ts';
-import { certificateMs, readAgainMs } from './secret-life.ts';
+import type { VaultAnswer } from '../vault-client.ts';
+import type { LeaseRecord, LeaseRecords } from './lease-store.ts';
+import { certificateMs, readAgainMs } from './secret-lifetime.ts';
 import { doubledPath, fullPath, type Mount } from './secret-path.ts';
 import { type VaultSession, VaultSource } from './vault-source.ts';
 

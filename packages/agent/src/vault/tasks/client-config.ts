@@ -1,18 +1,17 @@
 // SPDX-License-Identifier: MPL-2.0
 // A client's `vault` blocks, which can be reloaded while it runs.
 
-import { type VaultServer } from '#vault';
-
+import type { VaultServer } from '../vault-transport.ts';
 
 /** One `vault` block of a client's configuration. */
 export interface ClientVaultOptions {
-/** The cluster name that a job's `vault { cluster }` refers to, or `default`. */
-readonly name: string;
-readonly server: VaultServer;
-/** Mount path of the JWT auth method, such as `jwt-nomad`. */
-readonly jwtMount: string;
-/** Role for tasks that name none. Empty for the auth method's default. */
-readonly role: string;
+  /** The cluster name that a job's `vault { cluster }` refers to, or `default`. */
+  readonly name: string;
+  readonly server: VaultServer;
+  /** Mount path of the JWT auth method, such as `jwt-nomad`. */
+  readonly jwtMount: string;
+  /** Role for tasks that name none. Empty for the auth method's default. */
+  readonly role: string;
 }
 
 /** The Vault clusters that a client is configured with. */

@@ -14,6 +14,7 @@ import {
   TaskSet,
   withJitter,
 } from '#base';
+import type { VaultAnswer, VaultCall, VaultCaller } from '../vault-client.ts';
 import {
   type ChildToken,
   createWrapped,
@@ -21,11 +22,8 @@ import {
   lookUpToken,
   renewSelf,
   revokeByAccessor,
-  type VaultAnswer,
-  type VaultCall,
-  type VaultCaller,
   type VaultTokenFacts,
-} from '#vault';
+} from '../vault-tokens.ts';
 import type { TokenWay } from './options.ts';
 import { type CheckedToken, checkServerToken } from './server-token.ts';
 

@@ -11,7 +11,7 @@ import {
 import { AppError } from '#base';
 import type { ValueOf } from '#grpc';
 import { controllerAbility, csiMethods, nodeAbility, pluginService } from './messages.ts';
-import { type PluginCaller, plainText } from './plugin-caller.ts';
+import { type PluginCaller, plainText } from './plugin-client.ts';
 
 /** The name, version and capabilities that a CSI plugin reports. */
 export interface PluginFacts {

@@ -3,7 +3,7 @@
 // templates may omit.
 
 import { AppError, type Secret } from '#base';
-import { textOf, type VaultCaller } from '#vault';
+import { textOf, type VaultCaller } from '../vault-client.ts';
 
 /** The Vault secrets engine that a path belongs to. */
 export interface Mount {

@@ -4,9 +4,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type Job, make, type Task, Template, Vault } from '@serai/api';
 import { mockJob, mockTask, mockTaskGroup, TestCluster } from '#testing';
-import { admitSpecification, checkJob } from '../admission/admission.ts';
-import { readsVault } from './job-vault.ts';
-import type { VaultClusterOptions } from './options.ts';
+import type { VaultClusterOptions } from '#vault';
+import { readsVault } from '#vault';
+import { admitSpecification, checkJob } from './admission.ts';
 
 const server = { address: 'http://vault', namespace: '', tls: { serverName: '', skipVerify: false } };
 const identity = { audience: ['vault.io'], ttlMs: 3_600_000, env: false, file: false, extraClaims: {} };

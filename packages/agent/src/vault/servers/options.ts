@@ -2,7 +2,7 @@
 // A server's configuration of Vault clusters.
 
 import type { Secret } from '#base';
-import type { VaultServer } from '#vault';
+import type { VaultServer } from '../vault-transport.ts';
 
 /** The default workload identity with which tasks log in to Vault. Its name is `vault_<cluster>`. */
 export interface VaultIdentity {

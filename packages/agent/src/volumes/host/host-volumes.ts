@@ -4,7 +4,7 @@
 
 import type { ClientHostVolumeConfig, Static } from '@serai/api';
 import { AppError, type Clock, type Logger, TaskSet } from '#base';
-import type { MadeVolumes } from './made-volumes.ts';
+import type { MadeVolumes } from './dynamic-volumes.ts';
 import type { MadeVolume, VolumeOrder, VolumePlugins } from './volume-plugins.ts';
 
 /** Interval in milliseconds at which host volume paths and the plugin directory are checked. */
@@ -12,8 +12,8 @@ export const volumePeriodMs = 30_000;
 
 /** A `host_volume` block of the client's configuration. */
 export interface HostVolumeOptions {
-readonly path: string;
-readonly readOnly: boolean;
+  readonly path: string;
+  readonly readOnly: boolean;
 }
 
 /** The host volumes that a node advertises, by name. */
@@ -76,7 +76,10 @@ export class HostVolumes {
   /** Creates or updates a dynamic host volume. */
   async put(order: VolumeOrder): Promise<MadeVolume> {
     if (Object.hasOwn(this.#configured, order.Name))
-      throw new AppError('conflict', `the client configuration already has a host_volume ${JSON.stringify(order.Name)}`);
+      throw new AppError(
+        'conflict',
+        `the client configuration already has a host_volume ${JSON.stringify(order.Name)}`,
+      );
     const made = await this.#deps.made.put(order);
     this.#missing.delete(order.Name);
     this.#deps.onChange();

@@ -3,10 +3,14 @@
 
 import { join } from 'node:path';
 import { readBootId, type Supervisor } from '#supervisor';
-import { Mounter } from '../../host/mounter.ts';
-import { CsiMounts, type CsiMountsDependencies } from './csi-mounts.ts';
-import { CsiPlugins, type CsiPluginsDependencies } from './csi-plugins.ts';
-import { MountBook } from './mount-book.ts';
+import {
+  CsiMounts,
+  type CsiMountsDependencies,
+  CsiPlugins,
+  type CsiPluginsDependencies,
+  MountBook,
+} from '#volumes';
+import { Mounter } from '../host/mounter.ts';
 
 /** A client's CSI plugin registry and mount managers. */
 export interface CsiVolumes {

@@ -2,23 +2,23 @@
 // Persists a task's leased secrets and certificates across agent restarts, since new ones would differ and trigger its
 // change mode. They are stored next to the task's directories, out of its reach.
 
-import { any,bool,decode,float,list,map,str,struct } from '@serai/api';
 import { createHash } from 'node:crypto';
 import { readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
+import { any, bool, decode, float, list, map, str, struct } from '@serai/api';
 import { writeFileAtomic } from '#base';
-import type { VaultAnswer } from '#vault';
+import type { VaultAnswer } from '../vault-client.ts';
 
 const StoredLease = struct('lease', {
-answer: struct('response', {
-requestId: str,
-data: map(any),
-leaseId: str,
-leaseSeconds: float,
-renewable: bool,
-warnings: list(str),
-}),
-sinceMs: float,
+  answer: struct('response', {
+    requestId: str,
+    data: map(any),
+    leaseId: str,
+    leaseSeconds: float,
+    renewable: bool,
+    warnings: list(str),
+  }),
+  sinceMs: float,
 });
 
 /** A stored Vault response with a lease or a certificate. */
@@ -46,7 +46,10 @@ export function leaseFiles(directory: string): LeaseRecords {
         const { answer, sinceMs } = decode(StoredLease, JSON.parse(await readFile(pathOf(key), 'utf8')));
         if (answer.data === null) return undefined;
         const { data, warnings } = answer;
-        return { answer: { ...answer, data, warnings: warnings ?? [], auth: undefined, wrap: undefined }, sinceMs };
+        return {
+          answer: { ...answer, data, warnings: warnings ?? [], auth: undefined, wrap: undefined },
+          sinceMs,
+        };
       } catch {
         return undefined;
       }

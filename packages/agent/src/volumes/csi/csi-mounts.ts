@@ -5,13 +5,13 @@
 import { mkdir, rm, rmdir } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { type CSIVolume, CSIVolume_Claim, CSIVolume_Unpublish, CSIVolumeClaim, make } from '@serai/api';
-import { AppError, type Backoff, backoffMs, type Clock, type Logger, TaskSet } from '#base';
-import { csiMethods, type VolumeUse, wireCapability } from '#csi';
+import { AppError, type Backoff, backoffMs, type Clock, type Logger, Notifier, TaskSet } from '#base';
 import type { CsiRequest } from '#model';
 import type { RpcCaller } from '#rpc';
-import { Notifier } from '../../notifier.ts';
+import { type VolumeUse, wireCapability } from './capability.ts';
 import { type CsiPlugins, type RunningPlugin, shortName } from './csi-plugins.ts';
-import type { MountBook, MountRecord } from './mount-book.ts';
+import { csiMethods } from './messages.ts';
+import type { MountBook, MountRecord } from './mount-store.ts';
 
 /** Timeout in milliseconds for an allocation to wait until another one releases a CSI volume. After it, the claim fails. */
 const claimWaitTimeoutMs = 600_000;
@@ -158,7 +158,9 @@ export class CsiMounts {
           bytes: expandBytes,
           use: wish.request,
           secrets: volume.Secrets ?? {},
-        }).catch((error: unknown) => wish.tell(`Failed to expand the volume: ${AppError.from(error).message}`));
+        }).catch((error: unknown) =>
+          wish.tell(`Failed to expand the volume: ${AppError.from(error).message}`),
+        );
       await book.put({ ...record, mountedIn: bootId });
     });
   }

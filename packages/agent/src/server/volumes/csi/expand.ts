@@ -5,10 +5,10 @@
 import { type CSIPlugin, type CSIVolume, CSIVolumeClaim, csiCalls, make } from '@serai/api';
 import { AppError } from '#base';
 import type { CsiVolumeRow } from '#model';
+import { csiPlugins } from '#volumes';
 import { callNode } from '../../cluster/to-node.ts';
 import type { VolumeContext } from '../context.ts';
 import { askController } from './controllers.ts';
-import { csiPlugins } from './plugins.ts';
 
 interface Wish {
   /** The volume as it is stored. */

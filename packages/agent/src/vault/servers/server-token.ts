@@ -2,7 +2,8 @@
 // Validates that a server's Vault token can create task tokens, before the first one is needed.
 
 import { AppError, type Secret } from '#base';
-import { capabilitiesOf, isVaultRefusal, lookUpSelf, type VaultCaller, type VaultTokenFacts } from '#vault';
+import type { VaultCaller } from '../vault-client.ts';
+import { capabilitiesOf, isVaultRefusal, lookUpSelf, type VaultTokenFacts } from '../vault-tokens.ts';
 
 /** A server's Vault token that has passed validation. */
 export interface CheckedToken {
@@ -46,7 +47,8 @@ function checkFacts({ renewable, ttlSeconds, creationTtlSeconds }: VaultTokenFac
     return;
   }
   if (!renewable) throw wrong('Vault token is not renewable or root: create one with -period=72h');
-  if (creationTtlSeconds === 0) throw wrong('invalid lease duration of zero: create a token with -period=72h');
+  if (creationTtlSeconds === 0)
+    throw wrong('invalid lease duration of zero: create a token with -period=72h');
   if (ttlSeconds === 0) throw wrong('token TTL is zero: it is about to expire');
 }
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Decides how long a Vault response stays valid and when a template reads it again. Pure.
 
-import type { VaultAnswer } from '#vault';
+import type { VaultAnswer } from '../vault-client.ts';
 
 /** A non-renewable secret is read again between these fractions of its lease. */
 const readFrom = 0.85;

@@ -4,9 +4,9 @@
 import { createHash } from 'node:crypto';
 import { join } from 'node:path';
 import { type CSIInfo, CSIInfo as CSIInfoSchema, make } from '@serai/api';
-import { AppError, type Clock, type Logger, TaskSet } from '#base';
-import { factsOf, PluginCaller, type PluginFacts, plainText } from '#csi';
-import { Notifier } from '../../notifier.ts';
+import { AppError, type Clock, type Logger, Notifier, TaskSet } from '#base';
+import { PluginCaller, plainText } from './plugin-client.ts';
+import { factsOf, type PluginFacts } from './plugin-info.ts';
 
 /** Interval in milliseconds between health probes of a CSI plugin. */
 const healthPeriodMs = 30_000;

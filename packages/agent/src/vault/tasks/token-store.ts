@@ -1,18 +1,18 @@
 // SPDX-License-Identifier: MPL-2.0
 // Persists a task's Vault token across agent restarts, next to the task's directories and out of its reach.
 
-import { bool,decode,float,ptr,str,struct } from '@serai/api';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { bool, decode, float, ptr, str, struct } from '@serai/api';
 import { Secret, writeFileAtomic } from '#base';
-import type { TokenLife } from './token-life.ts';
+import type { TokenLife } from './token-lifetime.ts';
 
 const StoredToken = struct('token', {
-token: str,
-leaseMs: ptr(float),
-firstLeaseMs: ptr(float),
-renewable: bool,
-sinceMs: ptr(float),
+  token: str,
+  leaseMs: ptr(float),
+  firstLeaseMs: ptr(float),
+  renewable: bool,
+  sinceMs: ptr(float),
 });
 
 /** A task's Vault token with its lease. */
@@ -32,7 +32,7 @@ export interface TokenRecords {
 /** Stores each task's Vault token in `vault-token.json`. */
 export const tokenFiles: TokenRecords = {
   store: (stateDir, { token, ...life }) =>
-  writeFileAtomic(pathOf(stateDir), JSON.stringify({ ...life, token: token.reveal() })),
+    writeFileAtomic(pathOf(stateDir), JSON.stringify({ ...life, token: token.reveal() })),
   load: loadToken,
 };
 

@@ -1,24 +1,24 @@
 // SPDX-License-Identifier: MPL-2.0
 // Secrets for the templates of one task, read with the task's own token.
 
-import { type VaultCaller } from '#vault';
-import { type Secret } from '#base';
 import { X509Certificate } from 'node:crypto';
-import { AppError, type Clock, type Logger, type Random, shellWord } from '#base';
+import { AppError, type Clock, type Logger, type Random, type Secret, shellWord } from '#base';
 import type { Dependency, Reading, TemplateSource, VaultCertificate, VaultSecret } from '#template';
-import { isVaultRefusal, textOf, textsOf, type VaultAnswer, type VaultCall } from '#vault';
-import type { LeaseRecords } from './lease-records.ts';
-import { certificateMs, readAgainMs, type SecretWait } from './secret-life.ts';
+import type { VaultCaller } from '../vault-client.ts';
+import { textOf, textsOf, type VaultAnswer, type VaultCall } from '../vault-client.ts';
+import { isVaultRefusal } from '../vault-tokens.ts';
+import type { LeaseRecords } from './lease-store.ts';
+import { certificateMs, readAgainMs, type SecretWait } from './secret-lifetime.ts';
 import { doubledPath, fullPath, type Mount, mountOf } from './secret-path.ts';
-import { nextStep } from './token-life.ts';
+import { nextStep } from './token-lifetime.ts';
 
 /** A task's authenticated access to Vault. */
 export interface VaultSession {
-readonly caller: VaultCaller;
-readonly token: Secret;
-readonly namespace: string;
-/** Schedules an early check of the token, after Vault has denied a request. */
-doubt(): void;
+  readonly caller: VaultCaller;
+  readonly token: Secret;
+  readonly namespace: string;
+  /** Schedules an early check of the token, after Vault has denied a request. */
+  doubt(): void;
 }
 
 export interface VaultSourceParts {

@@ -2,9 +2,10 @@
 // The Vault clusters of a server, which can be reloaded while it runs.
 
 import { AppError, type Clock, type Logger, type Metrics, type Random } from '#base';
-import { type VaultAnswer, type VaultCall, type VaultCaller, VaultClient, type VaultServer } from '#vault';
+import { type VaultAnswer, type VaultCall, type VaultCaller, VaultClient } from '../vault-client.ts';
+import type { VaultServer } from '../vault-transport.ts';
 import type { VaultClusterOptions } from './options.ts';
-import { ServerVault } from './server-vault.ts';
+import { ServerVault } from './token-issuer.ts';
 
 export interface VaultClustersDependencies {
   readonly clock: Clock;

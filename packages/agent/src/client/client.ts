@@ -7,7 +7,7 @@ import type { HostStats, Node } from '@serai/api';
 import { Lifecycle, type Logger, makeDirectory, must, Semaphore, TaskSet } from '#base';
 import { noInsight, type Router } from '#rpc';
 import { isMigrateToken } from '#secrets';
-import { KnownVaults } from '#vault';
+import { ClientVaultConfig } from '#vault';
 import type { HostVolumes } from '#volumes';
 import { allocHooks } from './alloc-runner/hooks/list.ts';
 import { Allocs } from './allocs.ts';
@@ -43,7 +43,7 @@ import { openSecrets } from './task/secrets-mounts.ts';
 import { taskHooks } from './task-runner/hooks/list.ts';
 import { clusterSources } from './templates/nomad-source-factory.ts';
 import { noEvaluator } from './templates/settings.ts';
-import { buildVaults, detectorsOf } from './vault/build-vaults.ts';
+import { buildVaults, clientFingerprinters } from './vault/build-vaults.ts';
 import { openVolumes } from './volumes/open.ts';
 import type { CsiVolumes } from './volumes/open-csi.ts';
 
@@ -75,7 +75,7 @@ export class Client {
   readonly #orphans: Orphans;
   readonly #taskApi: TaskApi | undefined;
   readonly #network: ClientNetworks;
-  readonly #vaults: KnownVaults;
+  readonly #vaults: ClientVaultConfig;
   #parts: Parts | undefined;
   #node: Node | undefined;
   #startedMs = 0;
@@ -94,7 +94,7 @@ export class Client {
     this.#lifecycle = new Lifecycle(this.#log);
     this.#work = new TaskSet(this.#log);
     this.#orphans = new Orphans({ supervisor: dependencies.supervisor, log: this.#log });
-    this.#vaults = new KnownVaults(options.vaults);
+    this.#vaults = new ClientVaultConfig(options.vaults);
     this.#network = buildNetworks(options, dependencies, this.#log.child('network'));
     const { serveTask: serve } = dependencies;
     this.#taskApi = serve && new TaskApi({ serve, log: this.#log.child('task_api') });
@@ -311,7 +311,7 @@ export class Client {
       clock,
       log,
       host: this.#host,
-      fingerprinters: [...detectorsOf(this.#vaults, this.#deps), ...this.#network.fingerprinters],
+      fingerprinters: [...clientFingerprinters(this.#vaults, this.#deps), ...this.#network.fingerprinters],
       drivers: new DriverFingerprints(this.#driverAllowed, { drivers, clock, log }),
       onChange: (how) => this.#nodeChanged(how),
       onDriverChange: ({ driver, description, healthy }) =>

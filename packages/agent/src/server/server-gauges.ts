@@ -52,7 +52,7 @@ export function serverGauges(
 
 /** Milliseconds from now, or since then; 0 where there is no such moment. */
 function vaultTimes(vaults: ServerContext['vaults'], nowMs: number): readonly (readonly [string, number])[] {
-  const { expiresMs = 0, renewedMs = 0, nextMs = 0 } = vaults.makers[0]?.times ?? {};
+  const { expiresMs = 0, renewedMs = 0, nextMs = 0 } = vaults.issuers[0]?.times ?? {};
   const left = (atMs: number): number => (atMs === 0 ? 0 : Math.max(0, atMs - nowMs));
   return [
     ['ttl', left(expiresMs)],

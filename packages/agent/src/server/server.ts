@@ -15,7 +15,7 @@ import {
   type RpcCaller,
   RpcListener,
 } from '#rpc';
-import type { Introduction } from '#secrets';
+import type { NodeIntroduction } from '#secrets';
 import { StateStore, WriteLoop } from '#state';
 import { VaultClusters, vaultSigner } from '#vault';
 import { type AgentRequest, authorize } from './authz/authorize.ts';
@@ -109,7 +109,7 @@ export class Server {
   }
 
   /** For the client of this agent, which may have to register with another server. */
-  introduce(node: Introduction): string {
+  introduce(node: NodeIntroduction): string {
     return introduce(this.#context, node, introductionDefaults.defaultTtlMs);
   }
 

@@ -3,7 +3,7 @@
 // test/conformance/vault.
 
 import { AppError, type Clock, Secret } from '#base';
-import type { VaultAnswer, VaultAuth, VaultCall, VaultCaller } from '#vault';
+import type { VaultResponse, VaultAuth, VaultRequest, VaultCaller } from '#vault';
 
 interface FakeToken {
   readonly accessor: string;
@@ -18,9 +18,9 @@ interface FakeToken {
   expiresMs: number;
 }
 
-type Handler = (call: VaultCall, rest: string) => Partial<VaultAnswer>;
+type Handler = (call: VaultRequest, rest: string) => Partial<VaultResponse>;
 
-const nothing: VaultAnswer = {
+const nothing: VaultResponse = {
   requestId: 'fake',
   data: {},
   auth: undefined,
@@ -85,7 +85,7 @@ export class FakeVault implements VaultCaller {
     this.#tokens.delete(text);
   }
 
-  async call(call: VaultCall): Promise<VaultAnswer> {
+  async call(call: VaultRequest): Promise<VaultResponse> {
     call.signal?.throwIfAborted();
     this.calls.push({ path: call.path, atMs: this.#clock.nowMs() });
     if (this.failure) throw this.failure;
@@ -187,7 +187,7 @@ export class FakeVault implements VaultCaller {
     return { policies, identity_policies: identityPolicies, renewable, role, ttl, creation_ttl: period };
   }
 
-  #own({ token }: VaultCall): FakeToken {
+  #own({ token }: VaultRequest): FakeToken {
     return this.#known(token?.reveal() ?? '');
   }
 

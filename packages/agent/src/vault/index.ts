@@ -9,12 +9,12 @@ export {
   vaultIdentityName,
   withVaultIdentities,
 } from './servers/job-identities.ts';
-export type { VaultClusterOptions, VaultWay } from './servers/options.ts';
-export { defaultVault, VaultClusters, type VaultClustersDependencies } from './servers/vault-clusters.ts';
-export { type ClientVaultOptions, KnownVaults } from './tasks/client-config.ts';
-export { leaseFiles } from './tasks/lease-store.ts';
-export { isFresh, nextStep, retryAfterMs } from './tasks/token-lifetime.ts';
-export { type HeldToken, type TokenRecords, tokenFiles } from './tasks/token-store.ts';
+export type { VaultClusterOptions, VaultAuthMode } from './servers/options.ts';
+export { defaultVaultCluster, VaultClusters, type VaultClustersDependencies } from './servers/vault-clusters.ts';
+export { type ClientVaultOptions, ClientVaultConfig } from './tasks/client-config.ts';
+export { fileLeaseStore } from './tasks/lease-store.ts';
+export { isLeaseFresh, nextLeaseStep, vaultBackoffMs } from './tasks/token-lifetime.ts';
+export { type TaskVaultToken, type VaultTokenStore, fileTokenStore } from './tasks/token-store.ts';
 export { VaultSource } from './tasks/vault-source.ts';
 export * from './vault-client.ts';
 export { vaultOf } from './vault-environment.ts';
@@ -26,4 +26,4 @@ export {
   type VaultSetup,
 } from './vault-setup.ts';
 export * from './vault-tokens.ts';
-export { type HttpAnswer, type VaultServer, VaultTransport } from './vault-transport.ts';
+export { type RawHttpResponse, type VaultServer, VaultTransport } from './vault-transport.ts';

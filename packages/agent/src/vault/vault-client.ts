@@ -2,10 +2,10 @@
 // The client for Vault and OpenBao, which share an API. Errors name the path and status, never a token or a value.
 
 import { AppError, type Clock, type Random, Secret } from '#base';
-import { type HttpAnswer, type VaultServer, VaultTransport } from './vault-transport.ts';
+import { type RawHttpResponse, type VaultServer, VaultTransport } from './vault-transport.ts';
 
 /** A request to Vault. */
-export interface VaultCall {
+export interface VaultRequest {
   /** The path after `/v1/`, optionally with a query. */
   readonly path: string;
   /** Defaults to POST with a body, and GET without one. */
@@ -32,7 +32,7 @@ export interface VaultAuth {
 }
 
 /** A parsed Vault response. */
-export interface VaultAnswer {
+export interface VaultResponse {
   readonly requestId: string;
   readonly data: Readonly<Record<string, unknown>>;
   readonly auth: VaultAuth | undefined;
@@ -47,13 +47,13 @@ export interface VaultDependencies {
   readonly clock: Pick<Clock, 'after' | 'sleep' | 'monotonicMs'>;
   readonly random: Pick<Random, 'float'>;
   /** The delay in milliseconds before each retry. */
-  readonly pausesMs?: readonly number[];
+  readonly retryDelaysMs?: readonly number[];
 }
 
 /** Two retries, like Vault's own client, which hides a failover of the active node. */
-const usualPausesMs = [1_000, 1_000];
+const defaultRetryDelaysMs = [1_000, 1_000];
 /** Maximum jitter, as a fraction of the retry delay. */
-const pauseSpread = 0.5;
+const retryJitter = 0.5;
 
 /** The interface for making requests to Vault. */
 export interface VaultCaller {
@@ -61,7 +61,7 @@ export interface VaultCaller {
    * Sends a request. @throws AppError `unavailable` if a retry may help, else `denied`, `not-found` or `invalid`. The
    * message quotes Vault's errors.
    */
-  call(call: VaultCall): Promise<VaultAnswer>;
+  call(call: VaultRequest): Promise<VaultResponse>;
 }
 
 /** Maximum number of requests per second from one agent to one Vault cluster. Further ones wait. */
@@ -88,22 +88,22 @@ export class VaultClient implements VaultCaller {
     this.#transport.close();
   }
 
-  async call(call: VaultCall): Promise<VaultAnswer> {
+  async call(call: VaultRequest): Promise<VaultResponse> {
     const { status, text } = await this.#answered(call);
     if (status < 300) return answerOf(text, call.path);
-    throw refusalOf({ status, text }, call.path);
+    throw errorOf({ status, text }, call.path);
   }
 
-  async #answered(call: VaultCall): Promise<HttpAnswer> {
-    const { clock, random, pausesMs = usualPausesMs } = this.#deps;
-    for (const pauseMs of pausesMs) {
+  async #answered(call: VaultRequest): Promise<RawHttpResponse> {
+    const { clock, random, retryDelaysMs = defaultRetryDelaysMs } = this.#deps;
+    for (const pauseMs of retryDelaysMs) {
       await this.#turn(call.signal);
       const answer = await this.#once(call).catch((error: unknown) => {
         if (call.signal?.aborted || AppError.from(error).code !== 'unavailable') throw error;
         return undefined;
       });
-      if (answer && !isPassing(answer.status)) return answer;
-      await clock.sleep(pauseMs * (1 + random.float() * pauseSpread), call.signal);
+      if (answer && !isTransient(answer.status)) return answer;
+      await clock.sleep(pauseMs * (1 + random.float() * retryJitter), call.signal);
     }
     await this.#turn(call.signal);
     return await this.#once(call);
@@ -116,7 +116,7 @@ export class VaultClient implements VaultCaller {
     if (this.#nextMs > nowMs) await clock.sleep(this.#nextMs - nowMs, signal);
   }
 
-  #once({ path, method, body, token, namespace = '', wrapSeconds, signal }: VaultCall): Promise<HttpAnswer> {
+  #once({ path, method, body, token, namespace = '', wrapSeconds, signal }: VaultRequest): Promise<RawHttpResponse> {
     const inNamespace = namespace || this.#server.namespace;
     const lists = method === 'LIST';
     return this.#transport.send({
@@ -136,10 +136,10 @@ export class VaultClient implements VaultCaller {
 }
 
 /** Whether a status is transient. 412 means that the responding node is behind. */
-const isPassing = (status: number): boolean => status >= 500 || status === 412 || status === 429;
+const isTransient = (status: number): boolean => status >= 500 || status === 412 || status === 429;
 
-function refusalOf({ status, text }: HttpAnswer, path: string): AppError {
-  const code = isPassing(status)
+function errorOf({ status, text }: RawHttpResponse, path: string): AppError {
+  const code = isTransient(status)
     ? 'unavailable'
     : status === 403
       ? 'denied'
@@ -168,32 +168,32 @@ function reasonOf(text: string): string {
 
 type Fields = Readonly<Record<string, unknown>>;
 
-function answerOf(text: string, path: string): VaultAnswer {
+function answerOf(text: string, path: string): VaultResponse {
   const body = parsed(text, path);
   const auth = fieldsOf(body['auth']);
   const wrap = fieldsOf(body['wrap_info']);
   return {
-    requestId: textOf(body['request_id']),
+    requestId: stringOrEmpty(body['request_id']),
     // Some sys/ endpoints respond without an envelope.
     data: fieldsOf(body['data']) ?? ('request_id' in body ? {} : body),
     auth: auth && authOf(auth),
     wrap: wrap && {
-      token: new Secret(textOf(wrap['token'])),
-      wrappedAccessor: textOf(wrap['wrapped_accessor']),
+      token: new Secret(stringOrEmpty(wrap['token'])),
+      wrappedAccessor: stringOrEmpty(wrap['wrapped_accessor']),
     },
-    leaseId: textOf(body['lease_id']),
-    leaseSeconds: numberOf(body['lease_duration']),
+    leaseId: stringOrEmpty(body['lease_id']),
+    leaseSeconds: numberOrZero(body['lease_duration']),
     renewable: body['renewable'] === true,
-    warnings: textsOf(body['warnings']),
+    warnings: stringsOrEmpty(body['warnings']),
   };
 }
 
 const authOf = (auth: Fields): VaultAuth => ({
-  token: new Secret(textOf(auth['client_token'])),
-  accessor: textOf(auth['accessor']),
-  policies: textsOf(auth['policies']),
+  token: new Secret(stringOrEmpty(auth['client_token'])),
+  accessor: stringOrEmpty(auth['accessor']),
+  policies: stringsOrEmpty(auth['policies']),
   metadata: (fieldsOf(auth['metadata']) ?? {}) as Readonly<Record<string, string>>,
-  leaseSeconds: numberOf(auth['lease_duration']),
+  leaseSeconds: numberOrZero(auth['lease_duration']),
   renewable: auth['renewable'] === true,
 });
 
@@ -210,7 +210,7 @@ function parsed(text: string, path: string): Fields {
 
 const fieldsOf = (value: unknown): Fields | undefined =>
   typeof value === 'object' && value !== null && !Array.isArray(value) ? (value as Fields) : undefined;
-export const textOf = (value: unknown): string => (typeof value === 'string' ? value : '');
-export const numberOf = (value: unknown): number => (typeof value === 'number' ? value : 0);
-export const textsOf = (value: unknown): readonly string[] =>
+export const stringOrEmpty = (value: unknown): string => (typeof value === 'string' ? value : '');
+export const numberOrZero = (value: unknown): number => (typeof value === 'number' ? value : 0);
+export const stringsOrEmpty = (value: unknown): readonly string[] =>
   Array.isArray(value) ? value.filter((each) => typeof each === 'string') : [];

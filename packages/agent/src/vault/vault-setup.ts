@@ -4,7 +4,7 @@
 
 import { createPublicKey, type JsonWebKey } from 'node:crypto';
 import { AppError, type Secret } from '#base';
-import { textOf, type VaultCaller } from './vault-client.ts';
+import { stringOrEmpty, type VaultCaller } from './vault-client.ts';
 
 export interface VaultSetup {
   /** auth method: `jwt-nomad` */
@@ -89,7 +89,7 @@ export async function* identitySetup(
   const vault = new Vault(caller, token);
   const { mount, role } = setup;
   const accessor = async (): Promise<string> =>
-    textOf(((await vault.read('sys/auth'))?.[`${mount}/`] as Fields | undefined)?.['accessor']);
+    stringOrEmpty(((await vault.read('sys/auth'))?.[`${mount}/`] as Fields | undefined)?.['accessor']);
   yield {
     what: `auth method ${mount}`,
     lacks: (await accessor()) === '' ? 'missing' : '',
@@ -123,7 +123,7 @@ const repairCommand = (mount: string, role: string): string =>
 async function rolesKeyedOnJobId(vault: Vault, mount: string): Promise<readonly string[]> {
   const found: string[] = [];
   for (const name of listOf((await vault.read(`auth/${mount}/role`, 'LIST'))?.['keys'])) {
-    const claim = textOf((await vault.read(`auth/${mount}/role/${name}`))?.['user_claim']);
+    const claim = stringOrEmpty((await vault.read(`auth/${mount}/role/${name}`))?.['user_claim']);
     // With user_claim_json_pointer, as in Nomad's tutorial, the claim has a leading slash.
     if (claim === 'nomad_job_id' || claim === '/nomad_job_id') found.push(name);
   }
@@ -146,7 +146,7 @@ export async function unsafeVaultRoles(
   const found: UnsafeVaultRole[] = [];
   const { data: methods } = await caller.call({ path: 'sys/auth', token });
   for (const [path, method] of Object.entries(methods)) {
-    if (!['jwt', 'oidc'].includes(textOf((method as Fields | null)?.['type']))) continue;
+    if (!['jwt', 'oidc'].includes(stringOrEmpty((method as Fields | null)?.['type']))) continue;
     const mount = path.replace(/\/$/, '');
     for (const role of await rolesKeyedOnJobId(vault, mount))
       found.push({
@@ -212,7 +212,7 @@ async function roleStep(vault: Vault, { audience, mount, role }: VaultSetup): Pr
     period,
   };
   const step = await vault.step(`role ${role}`, { path, body }, checked);
-  if (!textOf(found?.['user_claim']).endsWith('nomad_job_id')) return step;
+  if (!stringOrEmpty(found?.['user_claim']).endsWith('nomad_job_id')) return step;
   return {
     ...step,
     lacks: keyedOnJobId,
@@ -240,7 +240,7 @@ async function policyStep(vault: Vault, setup: VaultSetup, accessor: string): Pr
     rule(`${keyValue}/metadata/${own}/*`, 'list'),
     ...reads.map((each) => rule(each, 'read')),
   ];
-  const before = textOf((await vault.read(path))?.['policy']).trim();
+  const before = stringOrEmpty((await vault.read(path))?.['policy']).trim();
   if (before.startsWith('{'))
     throw new AppError(
       'invalid',

@@ -2,15 +2,15 @@
 // Operations on Vault tokens.
 
 import { AppError, type Secret } from '#base';
-import { numberOf, textOf, textsOf, type VaultAuth, type VaultCaller } from './vault-client.ts';
+import { numberOrZero, stringOrEmpty, stringsOrEmpty, type VaultAuth, type VaultCaller } from './vault-client.ts';
 
 /** Whether Vault definitively rejected a request, so that retrying can't help. */
-export function isVaultRefusal(error: unknown): boolean {
+export function isVaultRejection(error: unknown): boolean {
   return ['denied', 'invalid', 'not-found'].includes(AppError.from(error).code);
 }
 
 /** The result of a Vault token lookup. */
-export interface VaultTokenFacts {
+export interface VaultTokenInfo {
   /** The token role that it was created from, or empty. */
   readonly role: string;
   readonly policies: readonly string[];
@@ -22,29 +22,29 @@ export interface VaultTokenFacts {
   readonly renewable: boolean;
 }
 
-function factsOf(data: Readonly<Record<string, unknown>>): VaultTokenFacts {
+function tokenInfoOf(data: Readonly<Record<string, unknown>>): VaultTokenInfo {
   return {
-    role: textOf(data['role']),
-    policies: textsOf(data['policies']),
-    identityPolicies: textsOf(data['identity_policies']),
-    ttlSeconds: numberOf(data['ttl']),
-    creationTtlSeconds: numberOf(data['creation_ttl']),
+    role: stringOrEmpty(data['role']),
+    policies: stringsOrEmpty(data['policies']),
+    identityPolicies: stringsOrEmpty(data['identity_policies']),
+    ttlSeconds: numberOrZero(data['ttl']),
+    creationTtlSeconds: numberOrZero(data['creation_ttl']),
     renewable: data['renewable'] === true,
   };
 }
 
 /** Looks up the caller's own Vault token. */
-export async function lookUpSelf(vault: VaultCaller, token: Secret): Promise<VaultTokenFacts> {
-  return factsOf((await vault.call({ path: 'auth/token/lookup-self', token })).data);
+export async function lookUpSelf(vault: VaultCaller, token: Secret): Promise<VaultTokenInfo> {
+  return tokenInfoOf((await vault.call({ path: 'auth/token/lookup-self', token })).data);
 }
 
 /** Looks up the Vault token `of`, authenticating with `token`. */
 export async function lookUpToken(
   vault: VaultCaller,
   { token, of }: { readonly token: Secret; readonly of: Secret },
-): Promise<VaultTokenFacts> {
+): Promise<VaultTokenInfo> {
   const body = { token: of.reveal() };
-  return factsOf((await vault.call({ path: 'auth/token/lookup', token, body })).data);
+  return tokenInfoOf((await vault.call({ path: 'auth/token/lookup', token, body })).data);
 }
 
 interface OwnToken {
@@ -94,7 +94,7 @@ export async function loginByJwt(vault: VaultCaller, login: JwtLogin): Promise<V
 }
 
 /** Parameters for creating a response-wrapped Vault token. */
-export interface ChildToken {
+export interface ChildTokenRequest {
   /** The token role. It may be empty only for a root token. */
   readonly role: string;
   readonly body: object;
@@ -107,10 +107,10 @@ export interface ChildToken {
  * Creates a response-wrapped Vault token. Returns the wrapping token and the accessor with which the new token can be
  * revoked.
  */
-export async function createWrapped(
+export async function createWrappedToken(
   vault: VaultCaller,
   token: Secret,
-  { role, ...call }: ChildToken,
+  { role, ...call }: ChildTokenRequest,
 ): Promise<{ readonly wrapping: Secret; readonly accessor: string }> {
   const path = role === '' ? 'auth/token/create' : `auth/token/create/${encodeURIComponent(role)}`;
   const { wrap } = await vault.call({ ...call, path, token });
@@ -139,7 +139,7 @@ export async function revokeSelf(vault: VaultCaller, of: OwnToken): Promise<void
 }
 
 /** Returns a Vault token's capabilities on a path, such as `read`, `update` or `root`. */
-export async function capabilitiesOf(
+export async function vaultCapabilities(
   vault: VaultCaller,
   token: Secret,
   path: string,
@@ -147,7 +147,7 @@ export async function capabilitiesOf(
   // `path` is what versions below 0.11 read.
   const body = { paths: [path], path };
   const { data } = await vault.call({ path: 'sys/capabilities-self', token, body });
-  return textsOf(data[path] ?? data['capabilities']);
+  return stringsOrEmpty(data[path] ?? data['capabilities']);
 }
 
 /** The version, seal state and identity of a Vault cluster. */
@@ -162,10 +162,10 @@ export interface VaultStatus {
 export async function vaultStatus(vault: VaultCaller, signal?: AbortSignal): Promise<VaultStatus> {
   const { data } = await vault.call({ path: 'sys/seal-status', ...(signal ? { signal } : {}) });
   return {
-    version: textOf(data['version']),
+    version: stringOrEmpty(data['version']),
     sealed: data['sealed'] === true,
-    clusterId: textOf(data['cluster_id']),
-    clusterName: textOf(data['cluster_name']),
+    clusterId: stringOrEmpty(data['cluster_id']),
+    clusterName: stringOrEmpty(data['cluster_name']),
   };
 }
 

@@ -23,7 +23,7 @@ export interface VaultServer {
 }
 
 /** The status and body of an HTTP response. */
-export interface HttpAnswer {
+export interface RawHttpResponse {
   readonly status: number;
   readonly text: string;
 }
@@ -39,16 +39,16 @@ interface HttpCall {
 /**
  * Timeout in milliseconds for a response from Vault, the same as in Vault's own client. After it, the request fails.
  */
-const vaultAnswerTimeoutMs = 60_000;
+const vaultResponseTimeoutMs = 60_000;
 /**
  * Maximum size in bytes of a response from Vault, far more than secrets and certificates need. Larger ones fail the
  * request.
  */
-const maxVaultAnswerBytes = 4 * 1024 * 1024;
+const maxVaultResponseBytes = 4 * 1024 * 1024;
 /** Maximum number of concurrent connections to one Vault cluster. Further requests wait. */
 const maxVaultConnections = 64;
 
-interface Received extends HttpAnswer {
+interface Received extends RawHttpResponse {
   /** The active node's URL, when a standby node redirects. */
   readonly location: string | undefined;
 }
@@ -77,7 +77,7 @@ export class VaultTransport {
   }
 
   /** Sends one request. @throws AppError `unavailable` if there is no response */
-  async send(call: HttpCall): Promise<HttpAnswer> {
+  async send(call: HttpCall): Promise<RawHttpResponse> {
     const url = urlOf(this.#server.address, call.path);
     const answer = await this.#send(url, call);
     if (answer.status !== 307 || answer.location === undefined) return answer;
@@ -102,7 +102,7 @@ export class VaultTransport {
         signal,
         timeout: {
           clock: this.#clock,
-          ms: vaultAnswerTimeoutMs,
+          ms: vaultResponseTimeoutMs,
           error: () => new Error('the request timed out'),
         },
         mapError: ({ message }) =>
@@ -111,7 +111,7 @@ export class VaultTransport {
             `${this.#server.what ?? 'Vault'} at ${url.host} is unreachable: ${message || 'no connection'}`,
           ),
       },
-      { maxBytes: maxVaultAnswerBytes, error: () => new Error('the response is too large') },
+      { maxBytes: maxVaultResponseBytes, error: () => new Error('the response is too large') },
     );
     return { status: response.status, text: response.body.toString(), location: response.headers.location };
   }

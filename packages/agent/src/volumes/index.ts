@@ -6,17 +6,17 @@ export * from './csi/capability.ts';
 export { CsiMounts, type CsiMountsDependencies } from './csi/csi-mounts.ts';
 export { CsiPlugins, type CsiPluginsDependencies } from './csi/csi-plugins.ts';
 export * from './csi/messages.ts';
-export { MountBook } from './csi/mount-store.ts';
+export { CsiMountStore } from './csi/mount-store.ts';
 export * from './csi/plugin-client.ts';
 export * from './csi/plugin-info.ts';
 export { csiPlugins } from './csi/plugin-status.ts';
-export { MadeVolumes } from './host/dynamic-volumes.ts';
+export { DynamicHostVolumes } from './host/dynamic-volumes.ts';
 export {
   type HostVolumeOptions,
   HostVolumes,
   type HostVolumesDependencies,
-  type OfferedVolumes,
+  type AdvertisedHostVolumes,
   volumePeriodMs,
 } from './host/host-volumes.ts';
-export { VolumePlugins } from './host/volume-plugins.ts';
-export { shownVolume } from './host/volume-state.ts';
+export { HostVolumePlugins } from './host/volume-plugins.ts';
+export { withHostVolumeState } from './host/volume-state.ts';

@@ -5,7 +5,7 @@ import { readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { AppError, Secret } from '#base';
 import type { CompiledConfig } from '#config';
-import type { TransitOptions, WrappingOptions } from '#secrets';
+import type { TransitOptions, SealingKeyOptions } from '#secrets';
 import type { KeyringOptions } from '#server';
 
 type KeyringBlock = CompiledConfig['keyring'][string];
@@ -22,7 +22,7 @@ export function keyringOptions(config: CompiledConfig, dataDir: string): Keyring
   };
 }
 
-function wrappingOptions(config: CompiledConfig, file: string): WrappingOptions {
+function wrappingOptions(config: CompiledConfig, file: string): SealingKeyOptions {
   const { sealingKey } = config.server;
   // A block that does not say whether it is active is, when it is the only one.
   const blocks = Object.entries(config.keyring);

@@ -5,7 +5,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { AppError, Secret } from '#base';
 import type { CompiledConfig } from '#config';
-import type { ClientVaultOptions, VaultClusterOptions, VaultServer, VaultWay } from '#vault';
+import type { ClientVaultOptions, VaultClusterOptions, VaultServer, VaultAuthMode } from '#vault';
 
 type VaultBlock = CompiledConfig['vault'];
 
@@ -23,12 +23,12 @@ export function serverVaults(config: CompiledConfig): readonly VaultClusterOptio
   return enabledBlocks(config).map(([name, block]) => ({
     name,
     server: vaultServer(block),
-    way: wayOf(block),
+    auth: wayOf(block),
     legacy: block.defaultIdentity.aud.length > 0 ? tokenWay(block) : undefined,
   }));
 }
 
-function wayOf(block: VaultBlock): VaultWay {
+function wayOf(block: VaultBlock): VaultAuthMode {
   const { defaultIdentity: given } = block;
   const byToken = given.aud.length > 0 ? undefined : tokenWay(block);
   if (byToken) return byToken;
@@ -42,7 +42,7 @@ function wayOf(block: VaultBlock): VaultWay {
   return { kind: 'identity', identity };
 }
 
-function tokenWay(block: VaultBlock): Extract<VaultWay, { kind: 'token' }> | undefined {
+function tokenWay(block: VaultBlock): Extract<VaultAuthMode, { kind: 'token' }> | undefined {
   // Files and pipes leave an end of line.
   const token = block.token?.reveal().trim() ?? '';
   if (token === '') return undefined;

@@ -4,7 +4,7 @@
 import { type CSISnapshot, CSISnapshot as CSISnapshotSchema, csiCalls, make } from '@serai/api';
 import { AppError } from '#base';
 import type { Router } from '#rpc';
-import { csiMethods, type PluginCaller, type WireSnapshot, type WireVolume, wireCapability } from '#volumes';
+import { csiMethods, type CsiPluginClient, type CsiWireSnapshot, type CsiWireVolume, csiWireCapability } from '#volumes';
 import type { CsiVolumes } from '../volumes/open-csi.ts';
 import type { Timed } from './timed.ts';
 
@@ -19,7 +19,7 @@ export function registerCsi(
   const at = async <T>(
     name: string,
     of: { readonly ControllerNodeID: string; readonly PluginID: string },
-    work: (plugin: PluginCaller) => Promise<T>,
+    work: (plugin: CsiPluginClient) => Promise<T>,
   ): Promise<T> =>
     await deps.timed(`csi_controller.${name}`, async () => {
       deps.checkNode(of.ControllerNodeID);
@@ -51,7 +51,7 @@ export function registerCsi(
 type At = <T>(
   name: string,
   of: { readonly ControllerNodeID: string; readonly PluginID: string },
-  work: (plugin: PluginCaller) => Promise<T>,
+  work: (plugin: CsiPluginClient) => Promise<T>,
 ) => Promise<T>;
 
 function registerAttaching(router: Router, at: At): void {
@@ -61,7 +61,7 @@ function registerAttaching(router: Router, at: At): void {
         const { publishContext } = await plugin.work(csiMethods.controllerPublish, {
           volumeId: args.VolumeID,
           nodeId: args.ClientCSINodeID,
-          capability: wireCapability(args),
+          capability: csiWireCapability(args),
           readOnly: args.ReadOnly,
           secrets: args.Secrets ?? {},
           context: args.VolumeContext ?? {},
@@ -147,7 +147,7 @@ function registerMaking(router: Router, at: At): void {
         const { capacityBytes, nodeExpansionRequired } = await plugin.work(csiMethods.expandVolume, {
           volumeId: args.ExternalVolumeID,
           capacity: { requiredBytes: RequiredBytes, limitBytes: LimitBytes },
-          capability: args.AccessMode === '' ? undefined : wireCapability(args),
+          capability: args.AccessMode === '' ? undefined : csiWireCapability(args),
           secrets: args.Secrets ?? {},
         });
         return { CapacityBytes: capacityBytes, NodeExpansionRequired: nodeExpansionRequired };
@@ -222,17 +222,17 @@ function unlessGone(error: unknown): void {
 function capabilitiesOf({
   VolumeCapabilities,
   MountOptions,
-}: Pick<Parameters<typeof wireCapability>[0], 'MountOptions'> & {
+}: Pick<Parameters<typeof csiWireCapability>[0], 'MountOptions'> & {
   readonly VolumeCapabilities:
     | readonly { readonly AccessMode: string; readonly AttachmentMode: string }[]
     | null;
-}): ReturnType<typeof wireCapability>[] {
+}): ReturnType<typeof csiWireCapability>[] {
   return (VolumeCapabilities ?? []).map((each) =>
-    wireCapability({ ...each, ...(MountOptions ? { MountOptions } : {}) }),
+    csiWireCapability({ ...each, ...(MountOptions ? { MountOptions } : {}) }),
   );
 }
 
-const externalStub = (volume: WireVolume) => ({
+const externalStub = (volume: CsiWireVolume) => ({
   ExternalID: volume.id,
   CapacityBytes: volume.capacityBytes,
   VolumeContext: volume.context,
@@ -253,7 +253,7 @@ const statusOf = (
   Status: status?.condition?.message ?? '',
 });
 
-const snapshotFields = (snapshot: WireSnapshot) => ({
+const snapshotFields = (snapshot: CsiWireSnapshot) => ({
   ID: snapshot.id,
   ExternalSourceVolumeID: snapshot.sourceVolumeId,
   SizeBytes: snapshot.sizeBytes,

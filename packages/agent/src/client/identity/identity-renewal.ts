@@ -4,7 +4,7 @@
 
 import type { WorkloadIdentity } from '@serai/api';
 import { AppError, type Clock, type Logger, type Random } from '#base';
-import { nameOf } from '#secrets';
+import { workloadIdentityName } from '#secrets';
 import type { TaskContext, TaskRun } from '../task-runner/task-hook.ts';
 import type { IdentitySigner } from './identity-signer.ts';
 import { askedIdentities, issueIdentities } from './task-identities.ts';
@@ -68,7 +68,7 @@ async function tell(
   const restarts = changed.find(({ ChangeMode }) => ChangeMode === 'restart');
   try {
     if (restarts) {
-      task.restart(`Identity "${nameOf(restarts)}" was renewed`);
+      task.restart(`Identity "${workloadIdentityName(restarts)}" was renewed`);
       return;
     }
     const signals = changed.filter(({ ChangeMode }) => ChangeMode === 'signal');

@@ -4,7 +4,7 @@
 
 import type { Task, WorkloadIdentity } from '@serai/api';
 import type { TaskSetup } from '#drivers';
-import { defaultIdentityName, nameOf } from '#secrets';
+import { defaultIdentityName, workloadIdentityName } from '#secrets';
 import { taskEnv } from '../task/env-builder.ts';
 import type { TaskContext } from '../task-runner/task-hook.ts';
 import type { IdentitySigner } from './identity-signer.ts';
@@ -28,11 +28,11 @@ export async function issueIdentities(
   const env: Record<string, string> = {};
   const asked = askedIdentities(task);
   if (asked.length === 0) return env;
-  const names = asked.map(nameOf);
+  const names = asked.map(workloadIdentityName);
   const signed = await signer.sign({ alloc, taskName: task.Name, names }, signal);
   const { replace } = taskEnv(setup.env, context);
   for (const identity of asked) {
-    const name = nameOf(identity);
+    const name = workloadIdentityName(identity);
     const token = signed.find((each) => each.name === name)?.token ?? '';
     // for the user that the task runs as, and nobody else
     const secret = { data: Buffer.from(token), owner: setup.user ?? undefined };
@@ -47,7 +47,7 @@ const variableOf = (name: string): string =>
   name === defaultIdentityName ? 'NOMAD_TOKEN' : `NOMAD_TOKEN_${name.replace(/[^A-Za-z0-9_]/g, '_')}`;
 
 function fileOf(identity: WorkloadIdentity): string {
-  const name = nameOf(identity);
+  const name = workloadIdentityName(identity);
   if (identity.Filepath) return identity.Filepath;
   return name === defaultIdentityName ? 'secrets/nomad_token' : `secrets/nomad_${name}.jwt`;
 }

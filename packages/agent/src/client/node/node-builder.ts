@@ -3,7 +3,7 @@
 
 import type { Node, NodeReservedResources, NodeResources } from '@serai/api';
 import { instanceAttribute, make, Node as NodeSchema, Resources } from '@serai/api';
-import type { CsiPlugins, OfferedVolumes } from '#volumes';
+import type { CsiPlugins, AdvertisedHostVolumes } from '#volumes';
 import type { DriverState } from '../fingerprint/driver-fingerprints.ts';
 import type { Fingerprint } from '../fingerprint/fingerprinter.ts';
 import type { ClientOptions } from '../options.ts';
@@ -20,7 +20,7 @@ export interface NodeInput {
   readonly https: boolean;
   readonly fingerprint: Fingerprint;
   readonly volumes: {
-    readonly offered: OfferedVolumes;
+    readonly offered: AdvertisedHostVolumes;
     readonly attributes: Readonly<Record<string, string>>;
   };
   readonly plugins: CsiPlugins['infos'];

@@ -22,7 +22,7 @@ import {
   restartPolicy,
   VirtualClock,
 } from '#testing';
-import { tokenFiles } from '#vault';
+import { fileTokenStore } from '#vault';
 import { IdentitySigner } from '../identity/identity-signer.ts';
 import type { TaskRecord } from '../store/alloc-record.ts';
 import { AllocDir } from '../task/alloc-dir.ts';
@@ -77,7 +77,7 @@ async function setUp(options: SetUpOptions) {
     clock,
     random,
     metrics: nullMetrics,
-    records: tokenFiles,
+    records: fileTokenStore,
     stopping: new AbortController().signal,
   });
   const reaped: string[] = [];

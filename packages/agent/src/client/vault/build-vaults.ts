@@ -2,8 +2,8 @@
 // Builds the client's Vault integration.
 
 import { AppError } from '#base';
-import type { KnownVaults } from '#vault';
-import { leaseFiles, tokenFiles, type VaultCaller, VaultClient, type VaultServer, VaultSource } from '#vault';
+import type { ClientVaultConfig } from '#vault';
+import { fileLeaseStore, fileTokenStore, type VaultCaller, VaultClient, type VaultServer, VaultSource } from '#vault';
 import { deviceFingerprinters } from '../devices/fingerprinter.ts';
 import { fingerprinters } from '../fingerprint/detectors/list.ts';
 import { vaultFingerprinter } from '../fingerprint/detectors/vault.ts';
@@ -34,7 +34,7 @@ export function buildVaults(
     identities,
     stopping,
   }: {
-    readonly known: KnownVaults;
+    readonly known: ClientVaultConfig;
     readonly identities: IdentitySigner;
     readonly stopping: AbortSignal;
   },
@@ -47,11 +47,11 @@ export function buildVaults(
     rpc,
     identities,
   });
-  const vaults = new TaskVaults({ logins, clock, random, metrics, records: tokenFiles, stopping });
+  const vaults = new TaskVaults({ logins, clock, random, metrics, records: fileTokenStore, stopping });
   const source: SourceFactory = (context) =>
     new VaultSource({
       vault: () => vaults.find(context) ?? noBlock(),
-      leases: leaseFiles(context.paths.stateDir),
+      leases: fileLeaseStore(context.paths.stateDir),
       defaultLeaseMs,
       clock,
       random,
@@ -61,7 +61,7 @@ export function buildVaults(
 }
 
 /** Returns all of a client's fingerprinters: the standard ones, plus those for devices, Vault and Consul. */
-export function detectorsOf(vaults: KnownVaults, dependencies: Dependencies): readonly Fingerprinter[] {
+export function clientFingerprinters(vaults: ClientVaultConfig, dependencies: Dependencies): readonly Fingerprinter[] {
   const connect = connector(dependencies, []);
   const consul = dependencies.consul ? [dependencies.consul.fingerprinter] : [];
   return [
@@ -72,12 +72,12 @@ export function detectorsOf(vaults: KnownVaults, dependencies: Dependencies): re
   ];
 }
 
-/** Returns a factory for Vault clients. `pausesMs` overrides the default retry delays. */
+/** Returns a factory for Vault clients. `retryDelaysMs` overrides the default retry delays. */
 function connector(
   { clock, random, connectVault }: Dependencies,
-  pausesMs?: readonly number[],
+  retryDelaysMs?: readonly number[],
 ): (server: VaultServer) => VaultCaller {
-  const tools = { clock, random, ...(pausesMs ? { pausesMs } : {}) };
+  const tools = { clock, random, ...(retryDelaysMs ? { retryDelaysMs } : {}) };
   return connectVault ?? ((server) => new VaultClient(server, tools));
 }
 

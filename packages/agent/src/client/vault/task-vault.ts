@@ -4,13 +4,13 @@
 
 import type { Vault } from '@serai/api';
 import { AppError, type Clock, type Logger, type Metrics, type Random, type Secret, type Timer } from '#base';
-import type { HeldToken, TokenRecords } from '#vault';
+import type { TaskVaultToken, VaultTokenStore } from '#vault';
 import {
-  isFresh,
-  isVaultRefusal,
-  nextStep,
+  isLeaseFresh,
+  isVaultRejection,
+  nextLeaseStep,
   renewSelf,
-  retryAfterMs,
+  vaultBackoffMs,
   revokeSelf,
   type VaultAuth,
   type VaultCaller,
@@ -20,47 +20,47 @@ import type { TaskContext, TaskRun } from '../task-runner/task-hook.ts';
 import type { VaultLogins } from './vault-logins.ts';
 
 /** Dependencies shared by the Vault token managers of all tasks. */
-export interface TaskVaultParts {
+export interface TaskVaultDependencies {
   readonly logins: VaultLogins;
   readonly clock: Clock;
   readonly random: Random;
   readonly metrics: Metrics;
-  readonly records: TokenRecords;
+  readonly records: VaultTokenStore;
   /** Aborted when the client stops. */
   readonly stopping: AbortSignal;
 }
 
 /** Minimum time in milliseconds between two checks of a token that Vault has denied. */
-const doubtPauseMs = 10_000;
+const recheckDelayMs = 10_000;
 
 /** Obtains, renews and replaces the Vault token of one task. */
 export class TaskVault {
-  readonly #parts: TaskVaultParts;
+  readonly #deps: TaskVaultDependencies;
   readonly #vault: Vault;
   readonly #log: Logger;
   readonly #end = new AbortController();
   readonly #signal: AbortSignal;
   /** Shortens the wait until the next token check. */
-  #hurry: (() => void) | undefined;
+  #wakeEarly: (() => void) | undefined;
   /** The context of the task's latest start. */
   #context: TaskContext;
-  #held: HeldToken | undefined;
+  #current: TaskVaultToken | undefined;
   #keeps = false;
   /** The renewal or login in progress. Only one runs at a time. */
   #step: Promise<void> | undefined;
   /** Applies the change mode after a new token. Undefined while the task is not running. */
   #onNew: (() => Promise<void>) | undefined;
 
-  constructor(context: TaskContext, vault: Vault, parts: TaskVaultParts) {
+  constructor(context: TaskContext, vault: Vault, deps: TaskVaultDependencies) {
     this.#context = context;
     this.#vault = vault;
-    this.#parts = parts;
+    this.#deps = deps;
     this.#log = context.log;
-    this.#signal = AbortSignal.any([this.#end.signal, parts.stopping]);
+    this.#signal = AbortSignal.any([this.#end.signal, deps.stopping]);
   }
 
   get caller(): VaultCaller {
-    return this.#parts.logins.caller(this.#vault.Cluster ?? '');
+    return this.#deps.logins.caller(this.#vault.Cluster ?? '');
   }
   /** The task's Vault namespace. Empty for the one in the client's configuration. */
   get namespace(): string {
@@ -68,18 +68,18 @@ export class TaskVault {
   }
   /** The current token. @throws AppError if the task has none yet */
   get token(): Secret {
-    if (this.#held) return this.#held.token;
+    if (this.#current) return this.#current.token;
     throw new AppError('unavailable', 'the task has no Vault token yet');
   }
 
   /** Returns a token to start the task with. Retries while Vault is unavailable, until the context is aborted. */
   async ready(context: TaskContext): Promise<Secret> {
     this.#context = context;
-    const { clock, random } = this.#parts;
-    this.#held ??= await this.#parts.records.load(context.paths.stateDir);
+    const { clock, random } = this.#deps;
+    this.#current ??= await this.#deps.records.load(context.paths.stateDir);
     for (let failures = 1; ; failures++) {
       try {
-        if (!this.#held || !isFresh(this.#held, clock.nowMs()))
+        if (!this.#current || !isLeaseFresh(this.#current, clock.nowMs()))
           await Promise.race([this.#renewOrReplace(), aborted(context.signal)]);
         this.#keep();
         return this.token;
@@ -88,7 +88,7 @@ export class TaskVault {
         const { code, message } = AppError.from(error);
         if (!['unavailable', 'timeout'].includes(code)) throw error;
         if (failures === 1) context.emit(taskEvents.template(`Waiting for Vault: ${message}`));
-        await clock.sleep(retryAfterMs(failures, random.float()), context.signal);
+        await clock.sleep(vaultBackoffMs(failures, random.float()), context.signal);
       }
     }
   }
@@ -96,7 +96,7 @@ export class TaskVault {
   /** While the task runs, passes each new token to `write` and applies the change mode. */
   async beside(context: TaskContext, run: TaskRun, write: (token: Secret) => Promise<void>): Promise<void> {
     this.#context = context;
-    this.#held ??= await this.#parts.records.load(context.paths.stateDir);
+    this.#current ??= await this.#deps.records.load(context.paths.stateDir);
     const tell = async (): Promise<void> => {
       await write(this.token);
       if (context.signal.aborted) return;
@@ -112,20 +112,20 @@ export class TaskVault {
   }
 
   /** Schedules an early check of the token, after Vault has denied a request. */
-  doubt(): void {
-    const hurry = this.#hurry;
-    this.#hurry = undefined;
-    hurry?.();
+  recheck(): void {
+    const wakeEarly = this.#wakeEarly;
+    this.#wakeEarly = undefined;
+    wakeEarly?.();
   }
 
   /** Stops renewing. Revokes a token that was obtained with a workload identity, since the servers don't know it. */
   close(): void {
     this.#end.abort();
-    const held = this.#held;
-    this.#held = undefined;
-    if (!held || this.#parts.stopping.aborted || !this.#parts.logins.byIdentity(this.#context)) return;
+    const current = this.#current;
+    this.#current = undefined;
+    if (!current || this.#deps.stopping.aborted || !this.#deps.logins.byIdentity(this.#context)) return;
     // Stopping a task must not wait for Vault.
-    void revokeSelf(this.caller, { token: held.token, namespace: this.namespace }).catch((error: unknown) => {
+    void revokeSelf(this.caller, { token: current.token, namespace: this.namespace }).catch((error: unknown) => {
       // It expires on its own.
       this.#log.debug('failed to revoke Vault token', { reason: AppError.from(error).message });
     });
@@ -145,13 +145,13 @@ export class TaskVault {
   }
 
   async #keepAlive(): Promise<void> {
-    const { clock, random, metrics } = this.#parts;
+    const { clock, random, metrics } = this.#deps;
     for (let failures = 0; ; ) {
-      const step = this.#held
-        ? nextStep(this.#held, clock.nowMs(), random.float())
+      const step = this.#current
+        ? nextLeaseStep(this.#current, clock.nowMs(), random.float())
         : { kind: 'replace', afterMs: 0 };
       const waitsMs =
-        failures > 0 ? retryAfterMs(failures, random.float()) : 'afterMs' in step ? step.afterMs : undefined;
+        failures > 0 ? vaultBackoffMs(failures, random.float()) : 'afterMs' in step ? step.afterMs : undefined;
       const mayRunOut = this.#vault.AllowTokenExpiration === true && step.kind !== 'renew';
       await this.#until(mayRunOut ? undefined : waitsMs);
       try {
@@ -169,7 +169,7 @@ export class TaskVault {
 
   /** Resolves after `afterMs`, or shortly after `recheck`. With undefined, only after `recheck`. */
   #until(afterMs: number | undefined): Promise<void> {
-    const { clock } = this.#parts;
+    const { clock } = this.#deps;
     const signal = this.#signal;
     return new Promise((resolve, reject) => {
       let timer: Timer | undefined;
@@ -186,8 +186,8 @@ export class TaskVault {
       };
       signal.addEventListener('abort', onAbort, { once: true });
       if (afterMs !== undefined) wakeAfter(afterMs);
-      this.#hurry =
-        afterMs !== undefined && afterMs < doubtPauseMs ? undefined : () => wakeAfter(doubtPauseMs);
+      this.#wakeEarly =
+        afterMs !== undefined && afterMs < recheckDelayMs ? undefined : () => wakeAfter(recheckDelayMs);
     });
   }
 
@@ -201,33 +201,33 @@ export class TaskVault {
 
   async #doStep(): Promise<void> {
     const signal = this.#signal;
-    const held = this.#held;
-    if (held && nextStep(held, this.#parts.clock.nowMs(), 0).kind !== 'replace') {
+    const current = this.#current;
+    if (current && nextLeaseStep(current, this.#deps.clock.nowMs(), 0).kind !== 'replace') {
       try {
-        const { token } = held;
-        await this.#hold(await renewSelf(this.caller, { token, namespace: this.namespace, signal }), held);
+        const { token } = current;
+        await this.#hold(await renewSelf(this.caller, { token, namespace: this.namespace, signal }), current);
         return;
       } catch (error) {
-        if (signal.aborted || !isVaultRefusal(error)) throw error;
-        this.#parts.metrics.incr('nomad.client.vault.renew_token_failure');
+        if (signal.aborted || !isVaultRejection(error)) throw error;
+        this.#deps.metrics.incr('nomad.client.vault.renew_token_failure');
         this.#log.info('replacing Vault token', { reason: AppError.from(error).message });
       }
     }
-    await this.#hold(await this.#parts.logins.newToken(this.#context, this.#vault, signal), undefined);
+    await this.#hold(await this.#deps.logins.newToken(this.#context, this.#vault, signal), undefined);
     await this.#onNew?.();
   }
 
-  async #hold(auth: VaultAuth, before: HeldToken | undefined): Promise<void> {
+  async #hold(auth: VaultAuth, before: TaskVaultToken | undefined): Promise<void> {
     const leaseMs = auth.leaseSeconds * 1_000;
-    this.#held = {
+    this.#current = {
       // A renewal response may omit the token.
       token: auth.token.reveal() === '' && before ? before.token : auth.token,
       leaseMs,
       firstLeaseMs: before?.firstLeaseMs ?? leaseMs,
       renewable: auth.renewable,
-      sinceMs: this.#parts.clock.nowMs(),
+      sinceMs: this.#deps.clock.nowMs(),
     };
-    await this.#parts.records.store(this.#context.paths.stateDir, this.#held);
+    await this.#deps.records.store(this.#context.paths.stateDir, this.#current);
   }
 }
 

@@ -3,7 +3,7 @@
 
 import type { Vault } from '@serai/api';
 import type { TaskContext } from '../task-runner/task-hook.ts';
-import { TaskVault, type TaskVaultParts } from './task-vault.ts';
+import { TaskVault, type TaskVaultDependencies } from './task-vault.ts';
 
 type Of = Pick<TaskContext, 'alloc' | 'task'>;
 
@@ -11,17 +11,17 @@ const keyOf = ({ alloc, task }: Of): string => `${alloc.ID}/${task.Name}`;
 
 /** Registry of the Vault token managers of this client's tasks. */
 export class TaskVaults {
-  readonly #parts: TaskVaultParts;
+  readonly #deps: TaskVaultDependencies;
   /** An entry lives from a task's first start until it is dead. */
   readonly #open = new Map<string, TaskVault>();
 
-  constructor(parts: TaskVaultParts) {
-    this.#parts = parts;
+  constructor(deps: TaskVaultDependencies) {
+    this.#deps = deps;
   }
 
   of(context: TaskContext, vault: Vault): TaskVault {
     const key = keyOf(context);
-    const found = this.#open.get(key) ?? new TaskVault(context, vault, this.#parts);
+    const found = this.#open.get(key) ?? new TaskVault(context, vault, this.#deps);
     this.#open.set(key, found);
     return found;
   }
@@ -33,7 +33,7 @@ export class TaskVaults {
 
   /** Returns the value of a task's VAULT_NAMESPACE. */
   namespaceOf(vault: Vault): string {
-    return this.#parts.logins.namespaceOf(vault);
+    return this.#deps.logins.namespaceOf(vault);
   }
 
   close(of: Of): void {

@@ -6,7 +6,7 @@ import { make, Node_DeriveVaultToken, type Vault } from '@serai/api';
 import { AppError, Secret } from '#base';
 import type { RpcCaller } from '#rpc';
 import { identitiesOf } from '#secrets';
-import type { ClientVaultOptions, KnownVaults } from '#vault';
+import type { ClientVaultOptions, ClientVaultConfig } from '#vault';
 import { loginByJwt, unwrapAuth, type VaultAuth, type VaultCaller } from '#vault';
 import type { IdentitySigner } from '../identity/identity-signer.ts';
 import type { TaskContext } from '../task-runner/task-hook.ts';
@@ -17,9 +17,9 @@ import type { TaskContext } from '../task-runner/task-hook.ts';
  */
 const deriveTimeoutMs = 90_000;
 
-export interface VaultLoginParts {
+export interface VaultLoginDependencies {
   readonly region: string;
-  readonly vaults: Pick<KnownVaults, 'list'>;
+  readonly vaults: Pick<ClientVaultConfig, 'list'>;
   readonly connect: (vault: ClientVaultOptions['server']) => VaultCaller;
   readonly rpc: RpcCaller;
   readonly identities: IdentitySigner;
@@ -27,18 +27,18 @@ export interface VaultLoginParts {
 
 /** Obtains Vault tokens for tasks, with the task's workload identity or from the servers. */
 export class VaultLogins {
-  readonly #parts: VaultLoginParts;
+  readonly #deps: VaultLoginDependencies;
   /** One client per `vault` block, so that a reloaded block gets a new connection. */
   readonly #callers = new WeakMap<ClientVaultOptions, VaultCaller>();
 
-  constructor(parts: VaultLoginParts) {
-    this.#parts = parts;
+  constructor(deps: VaultLoginDependencies) {
+    this.#deps = deps;
   }
 
   /** Returns the client for a Vault cluster. @throws AppError if the cluster is not configured */
   caller(cluster: string): VaultCaller {
     const block = this.#options(cluster);
-    const caller = this.#callers.get(block) ?? this.#parts.connect(block.server);
+    const caller = this.#callers.get(block) ?? this.#deps.connect(block.server);
     this.#callers.set(block, caller);
     return caller;
   }
@@ -64,7 +64,7 @@ export class VaultLogins {
     const { jwtMount: mount, role: usual } = this.#options(cluster);
     const names = [`vault_${cluster}`];
     const of = { alloc: context.alloc, taskName: context.task.Name, names };
-    const [identity] = await this.#parts.identities.sign(of, signal);
+    const [identity] = await this.#deps.identities.sign(of, signal);
     const role = vault.Role || usual;
     const login = { mount, role, jwt: identity?.token ?? '', namespace, signal };
     return await loginByJwt(caller, login).catch((error: unknown) => {
@@ -79,14 +79,14 @@ export class VaultLogins {
 
   async #derive({ alloc, task, node }: TaskContext, signal: AbortSignal): Promise<Secret> {
     const args = make(Node_DeriveVaultToken.request, {
-      Region: this.#parts.region,
+      Region: this.#deps.region,
       NodeID: node.ID,
       SecretID: node.SecretID,
       AllocID: alloc.ID,
       Tasks: [task.Name],
       AuthToken: node.SecretID,
     });
-    const { Tasks, Error: failure } = await this.#parts.rpc.call(Node_DeriveVaultToken, args, {
+    const { Tasks, Error: failure } = await this.#deps.rpc.call(Node_DeriveVaultToken, args, {
       signal,
       timeoutMs: deriveTimeoutMs,
     });
@@ -104,7 +104,7 @@ export class VaultLogins {
 
   #options(cluster: string): ClientVaultOptions {
     const name = cluster || 'default';
-    const found = this.#parts.vaults.list.find((each) => each.name === name);
+    const found = this.#deps.vaults.list.find((each) => each.name === name);
     if (found) return found;
     throw new AppError(
       'unsupported',

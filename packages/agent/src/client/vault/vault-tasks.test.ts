@@ -16,7 +16,7 @@ import {
   mockTaskGroup,
   VirtualClock,
 } from '#testing';
-import type { HeldToken, TokenRecords } from '#vault';
+import type { TaskVaultToken, VaultTokenStore } from '#vault';
 import { IdentitySigner } from '../identity/identity-signer.ts';
 import type { AllocDir } from '../task/alloc-dir.ts';
 import { vaultHook } from '../task-runner/hooks/vault.ts';
@@ -116,18 +116,18 @@ function scene(t: TestContext, block: Partial<Vault> = {}): Scene {
   };
 }
 
-function inMemory(): TokenRecords {
-  let held: HeldToken | undefined;
+function inMemory(): VaultTokenStore {
+  let current: TaskVaultToken | undefined;
   return {
     store: async (_, token) => {
-      held = token;
+      current = token;
     },
-    load: async () => held,
+    load: async () => current,
   };
 }
 
 function vaultsOf(
-  { clock, vault, records }: Pick<Scene, 'clock' | 'vault'> & { readonly records: TokenRecords },
+  { clock, vault, records }: Pick<Scene, 'clock' | 'vault'> & { readonly records: VaultTokenStore },
   stopping: AbortSignal,
 ): TaskVaults {
   const rpc = new FakeRpc();

@@ -8,7 +8,7 @@ import {
   type CsiMountsDependencies,
   CsiPlugins,
   type CsiPluginsDependencies,
-  MountBook,
+  CsiMountStore,
 } from '#volumes';
 import { Mounter } from '../host/mounter.ts';
 
@@ -28,7 +28,7 @@ export function openCsiVolumes(
     },
 ): CsiVolumes {
   const plugins = new CsiPlugins(stateDir, deps);
-  const book = new MountBook(join(stateDir, 'csi-volumes.json'));
-  const mounts = new CsiMounts({ ...deps, plugins, book, bootId: readBootId() });
+  const store = new CsiMountStore(join(stateDir, 'csi-volumes.json'));
+  const mounts = new CsiMounts({ ...deps, plugins, store, bootId: readBootId() });
   return { plugins, mounts, mounter: new Mounter(deps.supervisor) };
 }

@@ -2,7 +2,7 @@
 // The volumes of a client, built from its options.
 
 import { dirname, join } from 'node:path';
-import { HostVolumes, type HostVolumesDependencies, MadeVolumes, VolumePlugins } from '#volumes';
+import { HostVolumes, type HostVolumesDependencies, DynamicHostVolumes, HostVolumePlugins } from '#volumes';
 import type { ClientDependencies, ClientOptions } from '../options.ts';
 import { type CsiVolumes, openCsiVolumes } from './open-csi.ts';
 
@@ -26,7 +26,7 @@ export function openHostVolumes(
 ): HostVolumes {
   const { clock, log, host, supervisor } = deps;
   const beside = dirname(options.allocDir);
-  const plugins = new VolumePlugins(
+  const plugins = new HostVolumePlugins(
     {
       volumesDir: options.hostVolumesDir || join(beside, 'host_volumes'),
       pluginDir: options.hostVolumePluginDir || join(beside, 'host_volume_plugins'),
@@ -34,6 +34,6 @@ export function openHostVolumes(
     { supervisor, clock },
   );
   const exists = (path: string): Promise<boolean> => host.exists(path);
-  const made = new MadeVolumes(join(options.stateDir, 'host-volumes.json'), { plugins, exists, clock, log });
+  const made = new DynamicHostVolumes(join(options.stateDir, 'host-volumes.json'), { plugins, exists, clock, log });
   return new HostVolumes(options.hostVolumes, { ...deps, made, plugins });
 }

@@ -51,9 +51,9 @@ export interface ClaimStamp {
 }
 
 /** Builds the JWT claims of a workload identity. */
-export function claimsOf(request: IdentityRequest, stamp: ClaimStamp): WorkloadClaims {
+export function workloadClaimsOf(request: IdentityRequest, stamp: ClaimStamp): WorkloadClaims {
   const { alloc, taskName, identity, region } = request;
-  const name = nameOf(identity);
+  const name = workloadIdentityName(identity);
   const jobId = alloc.Job?.ParentID || alloc.JobID;
   const nowSeconds = Math.floor(stamp.nowMs / 1000);
   const ttlSeconds = Math.ceil((identity.TTL ?? 0) / 1e9);
@@ -99,12 +99,12 @@ function vaultClaims({ alloc, taskName, identity }: IdentityRequest): Pick<Workl
   const vault = findTaskGroup(alloc.Job, alloc.TaskGroup)?.Tasks?.find(
     ({ Name }) => Name === taskName,
   )?.Vault;
-  const isOfVault = vault && nameOf(identity) === `vault_${vault.Cluster || 'default'}`;
+  const isOfVault = vault && workloadIdentityName(identity) === `vault_${vault.Cluster || 'default'}`;
   return isOfVault && vault.Role ? { vault_role: vault.Role } : {};
 }
 
 /** Returns the name of a workload identity, or `default` if it has none. */
-export const nameOf = ({ Name }: Pick<WorkloadIdentity, 'Name'>): string => Name || defaultIdentityName;
+export const workloadIdentityName = ({ Name }: Pick<WorkloadIdentity, 'Name'>): string => Name || defaultIdentityName;
 
 /** The identity's `extra_claims`, interpolated. */
 function extraClaims(request: IdentityRequest, jobId: string): object {

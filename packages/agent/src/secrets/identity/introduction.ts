@@ -2,10 +2,10 @@
 // The claims of a client introduction token, with which an operator admits a new node. They have Nomad's names.
 
 import { defaultAudience } from './claims.ts';
-import { openToken, type TokenRules } from './token.ts';
+import { verifyJwt, type JwtVerifyOptions } from './token.ts';
 
 /** The node name and node pool that a client introduction token admits. */
-export interface Introduction {
+export interface NodeIntroduction {
   /** Empty for any name. */
   readonly name: string;
   readonly pool: string;
@@ -15,7 +15,7 @@ export interface Introduction {
 const subject = 'node-introduction';
 
 /** Builds the JWT claims of a client introduction token. */
-export function introductionClaims({ name, pool }: Introduction, region: string): object {
+export function introductionClaims({ name, pool }: NodeIntroduction, region: string): object {
   return {
     sub: [subject, region, pool, name].join(':'),
     aud: [defaultAudience],
@@ -30,9 +30,9 @@ export function introductionClaims({ name, pool }: Introduction, region: string)
  */
 export function verifyIntroduction(
   token: string,
-  rules: Omit<TokenRules, 'audience'> & { readonly region: string },
-): Introduction | string {
-  const opened = openToken(token, { ...rules, audience: defaultAudience });
+  rules: Omit<JwtVerifyOptions, 'audience'> & { readonly region: string },
+): NodeIntroduction | string {
+  const opened = verifyJwt(token, { ...rules, audience: defaultAudience });
   if (typeof opened === 'string') return opened;
   const { sub, nomad_node_pool: pool, nomad_node_name: name, nomad_allocation_id: alloc } = opened;
   // Jobs may add claims to the identities of their tasks.

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { generateKeyPairSync } from 'node:crypto';
 import { test } from 'node:test';
 import type { PublicSigningKey, SigningKey } from '../root-key.ts';
-import { openToken, signToken } from './token.ts';
+import { verifyJwt, signToken } from './token.ts';
 
 function keyPair() {
   const { privateKey, publicKey } = generateKeyPairSync('ed25519');
@@ -18,11 +18,11 @@ test('a token that was verified before is still checked against its key, expiry 
   const { signing, published } = keyPair();
   const token = signToken({ nbf: 0, exp: 100, aud: ['us'] }, signing);
   const rules = { key: () => published, nowMs: 0, audience: 'us' };
-  assert.equal(typeof openToken(token, rules), 'object');
-  assert.equal(openToken(token, rules), openToken(token, rules), 'the claims are remembered');
-  assert.equal(openToken(token, { ...rules, nowMs: 1_000_000 }), 'it has expired');
-  assert.equal(openToken(token, { ...rules, audience: 'them' }), 'it is meant for somebody else');
-  assert.equal(openToken(token, { ...rules, key: () => undefined }), 'its key is unknown');
+  assert.equal(typeof verifyJwt(token, rules), 'object');
+  assert.equal(verifyJwt(token, rules), verifyJwt(token, rules), 'the claims are remembered');
+  assert.equal(verifyJwt(token, { ...rules, nowMs: 1_000_000 }), 'it has expired');
+  assert.equal(verifyJwt(token, { ...rules, audience: 'them' }), 'it is meant for somebody else');
+  assert.equal(verifyJwt(token, { ...rules, key: () => undefined }), 'its key is unknown');
   const other = keyPair().published;
-  assert.equal(openToken(token, { ...rules, key: () => other }), 'its signature is wrong');
+  assert.equal(verifyJwt(token, { ...rules, key: () => other }), 'its signature is wrong');
 });

@@ -32,7 +32,7 @@ export function signToken(claims: object, by: SigningKey): string {
 }
 
 /** What a JWT is verified against. */
-export interface TokenRules {
+export interface JwtVerifyOptions {
   readonly key: (keyId: string) => PublicSigningKey | undefined;
   readonly nowMs: number;
   /** Must be among the token's audiences. */
@@ -40,7 +40,7 @@ export interface TokenRules {
 }
 
 /** The result of verifying a workload identity token. */
-export type Verified =
+export type TokenVerification =
   | { readonly kind: 'valid'; readonly claims: WorkloadClaims }
   /** `reason` is for the log, and is never returned to the caller. */
   | { readonly kind: 'refused'; readonly reason: string };
@@ -51,8 +51,8 @@ export function looksLikeToken(text: string): boolean {
 }
 
 /** Verifies a workload identity token. */
-export function verifyToken(token: string, rules: TokenRules): Verified {
-  const claims = openToken(token, rules);
+export function verifyToken(token: string, rules: JwtVerifyOptions): TokenVerification {
+  const claims = verifyJwt(token, rules);
   if (typeof claims === 'string') return { kind: 'refused', reason: claims };
   const names = ['nomad_namespace', 'nomad_job_id', 'nomad_allocation_id'];
   return names.every((name) => typeof claims[name] === 'string')
@@ -61,7 +61,7 @@ export function verifyToken(token: string, rules: TokenRules): Verified {
 }
 
 /** Verifies a JWT's signature, audience and expiry. Returns its claims, or the reason for rejection as a string. */
-export function openToken(token: string, rules: TokenRules): Claims | string {
+export function verifyJwt(token: string, rules: JwtVerifyOptions): Claims | string {
   if (!looksLikeToken(token)) return 'it is not a JWT';
   const header = parsed(token.slice(0, token.indexOf('.')));
   if (!header) return 'it is not readable';
@@ -93,7 +93,7 @@ function signedClaims(token: string, key: PublicSigningKey): Claims | string {
   return claims;
 }
 
-function wrongClaim(claims: Claims, rules: TokenRules): string | undefined {
+function wrongClaim(claims: Claims, rules: JwtVerifyOptions): string | undefined {
   const nowSeconds = rules.nowMs / 1000;
   const { exp, nbf, aud } = claims;
   if (exp !== undefined && !(typeof exp === 'number' && exp + leewaySeconds > nowSeconds))

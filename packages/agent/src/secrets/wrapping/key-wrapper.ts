@@ -13,7 +13,7 @@ export interface KeyWrapper {
 }
 
 /** The sealing keys that a server has loaded. */
-export interface Wrapping {
+export interface SealingKeys {
   /** The key that wraps new root keys. */
   readonly active: KeyWrapper;
   /** All keys that may unwrap stored root keys. */
@@ -23,9 +23,9 @@ export interface Wrapping {
 }
 
 /** Loads sealing keys from a file, the environment or Vault's transit engine. */
-export interface WrappingSource {
+export interface SealingKeySource {
   /** Reads the current keys. With `mayMake`, which is for an empty state, a missing key is generated. */
-  open(options: { readonly mayMake: boolean }): Promise<Wrapping>;
+  open(options: { readonly mayMake: boolean }): Promise<SealingKeys>;
   /** Called periodically to renew credentials, such as a Vault token. */
   keepAlive?(): Promise<void>;
 }

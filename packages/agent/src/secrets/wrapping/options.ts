@@ -2,12 +2,12 @@
 // Options that say where the sealing key is stored.
 
 import type { Clock, Logger, Random, Secret } from '#base';
-import type { WrappingSource } from './key-wrapper.ts';
-import { givenSealingKeys, sealingKeyFile } from './sealing-key.ts';
+import type { SealingKeySource } from './key-wrapper.ts';
+import { staticSealingKeys, sealingKeyFile } from './sealing-key.ts';
 import { type TransitOptions, transitWrapping } from './transit-key.ts';
 
 /** Where a server's sealing key is stored. */
-export type WrappingOptions =
+export type SealingKeyOptions =
   | { readonly kind: 'file'; readonly path: string }
   /** One or more base64 keys, separated by newlines or commas. */
   | { readonly kind: 'given'; readonly keys: Secret }
@@ -15,16 +15,16 @@ export type WrappingOptions =
   | { readonly kind: 'transit'; readonly transit: TransitOptions; readonly file: string };
 
 /** Returns the source of sealing keys that the options select. */
-export function wrappingSource(
-  options: WrappingOptions,
+export function sealingKeySource(
+  options: SealingKeyOptions,
   dependencies: { readonly clock: Clock; readonly random: Random; readonly log: Logger },
-): WrappingSource {
+): SealingKeySource {
   const { random } = dependencies;
   switch (options.kind) {
     case 'file':
       return sealingKeyFile(options.path, random);
     case 'given':
-      return givenSealingKeys(options.keys, random);
+      return staticSealingKeys(options.keys, random);
     case 'transit':
       return transitWrapping(options.transit, sealingKeyFile(options.file, random), dependencies);
   }

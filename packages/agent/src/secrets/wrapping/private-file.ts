@@ -5,13 +5,13 @@ import { chmod, readFile } from 'node:fs/promises';
 import { AppError, makeDurableDirectory } from '#base';
 
 /** Creates a directory if needed, and sets its mode to 0700. */
-export async function privateDirectory(path: string): Promise<void> {
+export async function makePrivateDirectory(path: string): Promise<void> {
   await makeDurableDirectory(path, 0o700);
   await chmod(path, 0o700);
 }
 
 /** Reads a private file, or returns undefined if it does not exist. @throws AppError if it can't be read */
-export async function readPrivate(path: string): Promise<string | undefined> {
+export async function readPrivateFile(path: string): Promise<string | undefined> {
   try {
     return await readFile(path, 'utf8');
   } catch (error) {

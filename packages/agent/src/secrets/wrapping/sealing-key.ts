@@ -6,8 +6,8 @@ import { createHash } from 'node:crypto';
 import { dirname } from 'node:path';
 import { AppError, type Random, type Secret, writeFileAtomic } from '#base';
 import { dataKeyBytes, openBytes, sealBytes } from '../encryption.ts';
-import type { KeyWrapper, Wrapping, WrappingSource } from './key-wrapper.ts';
-import { privateDirectory, readPrivate } from './private-file.ts';
+import type { KeyWrapper, SealingKeys, SealingKeySource } from './key-wrapper.ts';
+import { makePrivateDirectory, readPrivateFile } from './private-file.ts';
 
 /** Maximum number of sealing keys, each of which is tried when none matches by ID. More are rejected. */
 const maxSealingKeys = 16;
@@ -47,7 +47,7 @@ export function readSealingKeys(text: string, where: string): Uint8Array[] {
   );
 }
 
-function wrappingOf(keys: readonly Uint8Array[], random: Pick<Random, 'bytes'>): Wrapping {
+function wrappingOf(keys: readonly Uint8Array[], random: Pick<Random, 'bytes'>): SealingKeys {
   const all = keys.map((key) => localKey(key, random));
   const [active] = all;
   if (!active) throw new AppError('internal', 'there is no sealing key');
@@ -58,8 +58,8 @@ const linesOf = (keys: readonly Uint8Array[]): string =>
   keys.map((key) => `${Buffer.from(key).toString('base64')}\n`).join('');
 
 /** Returns a wrapping source for sealing keys that are passed in directly, from the environment or a test. */
-export function givenSealingKeys(keys: Secret, random: Pick<Random, 'bytes'>): WrappingSource {
-  const read = (): Wrapping =>
+export function staticSealingKeys(keys: Secret, random: Pick<Random, 'bytes'>): SealingKeySource {
+  const read = (): SealingKeys =>
     wrappingOf(readSealingKeys(keys.reveal().replaceAll(',', '\n'), 'the provided sealing key'), random);
   return { open: async () => read() };
 }
@@ -68,10 +68,10 @@ export function givenSealingKeys(keys: Secret, random: Pick<Random, 'bytes'>): W
  * Returns a wrapping source for a sealing key file that only the agent's user can read. The file is created on the
  * first start.
  */
-export function sealingKeyFile(path: string, random: Pick<Random, 'bytes'>): WrappingSource {
+export function sealingKeyFile(path: string, random: Pick<Random, 'bytes'>): SealingKeySource {
   const read = async (mayMake: boolean): Promise<readonly Uint8Array[]> => {
-    await privateDirectory(dirname(path));
-    const stored = await readPrivate(path);
+    await makePrivateDirectory(dirname(path));
+    const stored = await readPrivateFile(path);
     if (stored !== undefined) return readSealingKeys(stored, `"${path}"`);
     if (!mayMake) {
       throw new AppError(
@@ -89,6 +89,6 @@ export function sealingKeyFile(path: string, random: Pick<Random, 'bytes'>): Wra
 /** Stores the sealing keys that another server exported, before a joining server's first start. */
 export async function installSealingKeys(path: string, text: string): Promise<void> {
   const keys = readSealingKeys(text, "the other server's response");
-  await privateDirectory(dirname(path));
+  await makePrivateDirectory(dirname(path));
   await writeFileAtomic(path, linesOf(keys));
 }

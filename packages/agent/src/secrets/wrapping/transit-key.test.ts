@@ -7,7 +7,7 @@ import type { AddressInfo } from 'node:net';
 import { type TestContext, test } from 'node:test';
 import { nullLogger, Secret, systemClock, systemRandom } from '#base';
 import { openBytes, sealBytes } from '../encryption.ts';
-import { givenSealingKeys } from './sealing-key.ts';
+import { staticSealingKeys } from './sealing-key.ts';
 import { type TransitOptions, transitWrapping } from './transit-key.ts';
 
 interface FakeVault {
@@ -58,7 +58,7 @@ const options = (address: string, token = 't0ken'): TransitOptions => ({
   disableRenewal: false,
   tls: { serverName: '', skipVerify: false },
 });
-const older = givenSealingKeys(new Secret(Buffer.alloc(32, 1).toString('base64')), systemRandom);
+const older = staticSealingKeys(new Secret(Buffer.alloc(32, 1).toString('base64')), systemRandom);
 const dependencies = { clock: systemClock, random: systemRandom, log: nullLogger };
 
 test('root keys are wrapped and unwrapped by the vault, each for its own purpose', async (t) => {

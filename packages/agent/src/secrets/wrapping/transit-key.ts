@@ -3,7 +3,7 @@
 
 import { AppError, type Clock, type Logger, type Random, type Secret } from '#base';
 import { renewSelf, VaultClient, type VaultServer } from '#vault';
-import type { KeyWrapper, Wrapping, WrappingSource } from './key-wrapper.ts';
+import type { KeyWrapper, SealingKeys, SealingKeySource } from './key-wrapper.ts';
 
 /** Settings for wrapping root keys with Vault's transit engine. */
 export interface TransitOptions extends VaultServer {
@@ -16,7 +16,7 @@ export interface TransitOptions extends VaultServer {
 }
 
 /** The delay in milliseconds before each retry while Vault is unavailable. */
-const pausesMs = [250, 1_000, 3_000, 5_000];
+const retryDelaysMs = [250, 1_000, 3_000, 5_000];
 
 export interface TransitDependencies {
   readonly clock: Clock;
@@ -55,14 +55,14 @@ function transitKey(options: TransitOptions, vault: VaultClient): KeyWrapper {
 /** Returns a wrapping source that uses Vault's transit engine. `older` has earlier sealing keys, which only unwrap. */
 export function transitWrapping(
   options: TransitOptions,
-  older: WrappingSource,
+  older: SealingKeySource,
   dependencies: TransitDependencies,
-): WrappingSource {
-  const vault = new VaultClient(options, { ...dependencies, pausesMs });
+): SealingKeySource {
+  const vault = new VaultClient(options, { ...dependencies, retryDelaysMs });
   const active = transitKey(options, vault);
   return {
     open: async () => {
-      const others = await older.open({ mayMake: false }).catch((): Pick<Wrapping, 'all'> => ({ all: [] }));
+      const others = await older.open({ mayMake: false }).catch((): Pick<SealingKeys, 'all'> => ({ all: [] }));
       return { active, all: [active, ...others.all], exportKeys: () => undefined };
     },
     keepAlive: async () => {

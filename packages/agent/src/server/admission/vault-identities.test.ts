@@ -10,7 +10,7 @@ import { admitSpecification, checkJob } from './admission.ts';
 
 const server = { address: 'http://vault', namespace: '', tls: { serverName: '', skipVerify: false } };
 const identity = { audience: ['vault.io'], ttlMs: 3_600_000, env: false, file: false, extraClaims: {} };
-const byIdentity: VaultClusterOptions = { name: 'default', server, way: { kind: 'identity', identity } };
+const byIdentity: VaultClusterOptions = { name: 'default', server, auth: { kind: 'identity', identity } };
 const green: VaultClusterOptions = { ...byIdentity, name: 'green' };
 const options = { vaults: [byIdentity, green] };
 

@@ -3,7 +3,7 @@
 
 import type { Job } from '@serai/api';
 import { AppError, Secret } from '#base';
-import { defaultVault, type VaultClusters } from '#vault';
+import { defaultVaultCluster, type VaultClusters } from '#vault';
 
 export type VaultRight =
   | { readonly kind: 'known'; readonly policies: readonly string[] }
@@ -15,11 +15,11 @@ export type VaultRights = ReadonlyMap<string, VaultRight>;
 
 export async function vaultRightsOf(vaults: VaultClusters, job: Job, token: string): Promise<VaultRights> {
   const tasks = (job.TaskGroups ?? []).flatMap(({ Tasks }) => Tasks ?? []);
-  const used = new Set(tasks.flatMap(({ Vault }) => (Vault ? [Vault.Cluster || defaultVault] : [])));
+  const used = new Set(tasks.flatMap(({ Vault }) => (Vault ? [Vault.Cluster || defaultVaultCluster] : [])));
   const found = new Map<string, VaultRight>();
   for (const name of used) {
-    const way = vaults.find(name)?.way;
-    if (way?.kind === 'token' && !way.allowUnauthenticated)
+    const auth = vaults.find(name)?.auth;
+    if (auth?.kind === 'token' && !auth.allowUnauthenticated)
       found.set(name, await rightOf(vaults, name, token.trim()));
   }
   return found;
@@ -28,7 +28,7 @@ export async function vaultRightsOf(vaults: VaultClusters, job: Job, token: stri
 async function rightOf(vaults: VaultClusters, name: string, token: string): Promise<VaultRight> {
   if (token === '') return { kind: 'silent' };
   try {
-    const { policies, identityPolicies } = await vaults.maker(name).lookUp(new Secret(token));
+    const { policies, identityPolicies } = await vaults.issuer(name).lookUp(new Secret(token));
     return { kind: 'known', policies: [...policies, ...identityPolicies] };
   } catch (error) {
     return { kind: 'refused', reason: AppError.from(error).message };

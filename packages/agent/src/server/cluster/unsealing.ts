@@ -5,7 +5,7 @@
 import { existsSync } from 'node:fs';
 import { make, ServerJoin_SealingKeys } from '@serai/api';
 import { AppError, type Clock, type Logger } from '#base';
-import { installSealingKeys, type WrappingOptions } from '#secrets';
+import { installSealingKeys, type SealingKeyOptions } from '#secrets';
 import { rootKeys, type StateStore } from '#state';
 import type { Peer } from './peers.ts';
 import type { ServerCalls } from './server-calls.ts';
@@ -26,12 +26,12 @@ const askTimeoutMs = 5_000;
 const retryMs = 250;
 
 export class Unsealing {
-  readonly #wrapping: WrappingOptions;
+  readonly #wrapping: SealingKeyOptions;
   readonly #with: UnsealingDependencies;
   #open = false;
   #running: Promise<void> = Promise.resolve();
 
-  constructor(wrapping: WrappingOptions, dependencies: UnsealingDependencies) {
+  constructor(wrapping: SealingKeyOptions, dependencies: UnsealingDependencies) {
     this.#wrapping = wrapping;
     this.#with = dependencies;
   }

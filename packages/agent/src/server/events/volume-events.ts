@@ -6,8 +6,8 @@ import { isDeepStrictEqual } from 'node:util';
 import { type CSIInfo, CSIPlugin, type HostVolume, type Job, make, type Node } from '@serai/api';
 import type { CsiClaimRow, CsiVolumeRow } from '#model';
 import type { RowChange, StateReader } from '#state';
-import { csiPlugins, shownVolume } from '#volumes';
-import { shownCsiVolume } from '../volumes/csi/views.ts';
+import { csiPlugins, withHostVolumeState } from '#volumes';
+import { csiVolumeView } from '../volumes/csi/views.ts';
 import type { Event } from './event.ts';
 
 /** `type`: of the write's other events, which those of plugins share */
@@ -55,7 +55,7 @@ function ofHostVolume(
       key: volume.ID,
       namespace: volume.Namespace,
       filterKeys: [volume.Name, volume.PluginID, volume.NodeID],
-      payload: () => ({ Volume: shownVolume(state, volume) }),
+      payload: () => ({ Volume: withHostVolumeState(state, volume) }),
     },
   ];
 }
@@ -75,7 +75,7 @@ function ofCsiVolume(
     payload: () => {
       const plugin = csiPlugins(state, PluginID).get(PluginID);
       // Who may read volumes need not be allowed to read jobs.
-      return { Volume: shownCsiVolume(state, row, { plugin, visible: () => [] }) };
+      return { Volume: csiVolumeView(state, row, { plugin, visible: () => [] }) };
     },
   };
 }

@@ -12,9 +12,9 @@ import {
   type RootKey,
   type Sealer,
   unpackRootKey,
-  type Wrapping,
-  type WrappingSource,
-  wrappingSource,
+  type SealingKeys,
+  type SealingKeySource,
+  sealingKeySource,
 } from '#secrets';
 import {
   activateRootKey,
@@ -46,8 +46,8 @@ const oldPrefix = 'serai-sealed-1.';
 export class Keyring implements Sealer {
   readonly options: KeyringOptions;
   readonly #dependencies: KeyringDependencies;
-  readonly #source: WrappingSource;
-  #wrapping: Wrapping | undefined;
+  readonly #source: SealingKeySource;
+  #wrapping: SealingKeys | undefined;
   #ring: KeyRing | undefined;
   /** one change of the ring after the other */
   #loading: Promise<void> = Promise.resolve();
@@ -57,7 +57,7 @@ export class Keyring implements Sealer {
   constructor(options: KeyringOptions, dependencies: KeyringDependencies) {
     this.options = options;
     this.#dependencies = dependencies;
-    this.#source = wrappingSource(options.wrapping, dependencies);
+    this.#source = sealingKeySource(options.wrapping, dependencies);
   }
 
   /** The state is loaded and can be written. When this resolves, everything sealed can be opened. */
@@ -261,7 +261,7 @@ export class Keyring implements Sealer {
     }
   }
 
-  async #unwrap(row: RootKeyRow, wrapping: Wrapping): Promise<RootKey> {
+  async #unwrap(row: RootKeyRow, wrapping: SealingKeys): Promise<RootKey> {
     const wrapper = wrapping.all.find(({ id }) => row.Wrapped[id] !== undefined);
     if (wrapper) {
       const bytes = await wrapper.unwrap(row.Wrapped[wrapper.id] ?? '', purposeOf(row.KeyID));
@@ -279,7 +279,7 @@ export class Keyring implements Sealer {
   }
 
   /** The sealing key was changed: from now on the new one is enough. */
-  async #rewrap(rows: readonly RootKeyRow[], wrapping: Wrapping): Promise<void> {
+  async #rewrap(rows: readonly RootKeyRow[], wrapping: SealingKeys): Promise<void> {
     const { writes, log } = this.#dependencies;
     const { active } = wrapping;
     for (const row of rows) {
@@ -294,7 +294,7 @@ export class Keyring implements Sealer {
 }
 
 /** Versions before the root keyring sealed with the sealing key itself. Base64 of the bytes. */
-function openOld(wrapping: Wrapping, sealed: string, purpose: string): Uint8Array | undefined {
+function openOld(wrapping: SealingKeys, sealed: string, purpose: string): Uint8Array | undefined {
   if (!sealed.startsWith(oldPrefix)) return undefined;
   for (const wrapper of wrapping.all) {
     const plain = wrapper.openOld?.(sealed.slice(oldPrefix.length), purpose);

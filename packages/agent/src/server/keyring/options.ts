@@ -2,12 +2,12 @@
 // What the root keyring needs beside the state.
 
 import type { Clock, Logger, Metrics, Random } from '#base';
-import type { WrappingOptions } from '#secrets';
+import type { SealingKeyOptions } from '#secrets';
 import type { StateStore, WriteLoop } from '#state';
 
 export interface KeyringOptions {
   /** what wraps the root keys */
-  readonly wrapping: WrappingOptions;
+  readonly wrapping: SealingKeyOptions;
   /** root keys get an RSA key too, for relying parties that know no EdDSA */
   readonly rsa: boolean;
   /** age at which the active key is replaced by itself */

@@ -13,11 +13,11 @@ import {
 import { AppError } from '#base';
 import { isClientTerminal } from '#model';
 import {
-  claimsOf,
+  workloadClaimsOf,
   defaultAudience,
   defaultIdentityName,
   identitiesOf,
-  nameOf,
+  workloadIdentityName,
   signToken,
   verifyToken,
   type WorkloadClaims,
@@ -125,7 +125,7 @@ export function lastingIdentity(
   taskName: string,
 ): { readonly token: string; readonly keyId: string } {
   const identity = make(WorkloadIdentity, { Name: defaultIdentityName });
-  const claims = claimsOf(
+  const claims = workloadClaimsOf(
     { alloc, taskName, identity, region: options.region },
     {
       nowMs: alloc.CreateTime / 1e6,
@@ -145,20 +145,20 @@ function sign(
   const { keyring, options, clock, random } = context;
   if (isClientTerminal(alloc)) return 'allocation is terminal';
   const taskName = wanted.WorkloadIdentifier;
-  const identity = identitiesOf(alloc, taskName).find((each) => nameOf(each) === wanted.IdentityName);
+  const identity = identitiesOf(alloc, taskName).find((each) => workloadIdentityName(each) === wanted.IdentityName);
   if (!identity) return 'identity not found';
-  const claims = claimsOf(
+  const claims = workloadClaimsOf(
     {
       alloc,
       taskName,
       identity,
       region: options.region,
-      operatorClaims: operatorClaims(context.vaults.all, nameOf(identity)),
+      operatorClaims: operatorClaims(context.vaults.all, workloadIdentityName(identity)),
     },
     { nowMs: clock.nowMs(), tokenId: random.uuid(), issuer: keyring.options.issuer },
   );
   // Others may know RSA only; the default identity is read by this cluster, and EdDSA costs a tenth.
-  const key = keyring.ring.signingKey(nameOf(identity) === defaultIdentityName ? 'EdDSA' : 'RS256');
+  const key = keyring.ring.signingKey(workloadIdentityName(identity) === defaultIdentityName ? 'EdDSA' : 'RS256');
   const expires = claims.exp === undefined ? zeroTime : new Date(claims.exp * 1000).toISOString();
   return { JWT: signToken(claims, key), Expiration: expires };
 }

@@ -6,7 +6,7 @@ import { ACL_CreateClientIntroductionToken, type Node } from '@serai/api';
 import { AppError } from '#base';
 import type { RpcContext } from '#rpc';
 import {
-  type Introduction,
+  type NodeIntroduction,
   introductionClaims,
   looksLikeToken,
   signToken,
@@ -44,7 +44,7 @@ export function introductionEndpoints(context: NodeContext): readonly Endpoint[]
   ];
 }
 
-export function introduce(context: Signing, introduction: Introduction, ttlMs: number): string {
+export function introduce(context: Signing, introduction: NodeIntroduction, ttlMs: number): string {
   const { keyring, clock, random, options } = context;
   const nowSeconds = Math.floor(clock.nowMs() / 1_000);
   const claims = {

@@ -21,7 +21,7 @@ import {
   type TlsStore,
   tlsMaterial,
 } from '#pki';
-import { readPrivate } from '#secrets';
+import { readPrivateFile } from '#secrets';
 import { activeAuthority, clusterOf, holderOf, trustedRoots } from '#state';
 import type { Issuing } from './issuing.ts';
 import type { PkiDependencies, PkiOptions, PkiPlace } from './options.ts';
@@ -247,7 +247,7 @@ export class OwnCertificate {
 
   async #loadKey(): Promise<KeyObject> {
     const path = join(this.#options.directory, ownFiles.key);
-    const stored = await readPrivate(path);
+    const stored = await readPrivateFile(path);
     if (stored !== undefined) {
       try {
         return createPrivateKey(stored);
@@ -263,7 +263,7 @@ export class OwnCertificate {
   /** The certificate of an earlier start, while it is good for some time yet and what would be issued now. */
   async #stored(): Promise<{ readonly certificatePem: string } | undefined> {
     const { store, clock } = this.#dependencies;
-    const certificatePem = await readPrivate(join(this.#options.directory, ownFiles.certificate));
+    const certificatePem = await readPrivateFile(join(this.#options.directory, ownFiles.certificate));
     if (certificatePem === undefined) return undefined;
     const snapshot = store.snapshot();
     const { rootId, caPem } = this.#trust();

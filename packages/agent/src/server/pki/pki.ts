@@ -4,7 +4,7 @@
 import { zeroTime } from '@serai/api';
 import { Steadiness, TaskSet, type Timer } from '#base';
 import { createIntermediate, createRoot, revokedBy } from '#pki';
-import { privateDirectory } from '#secrets';
+import { makePrivateDirectory } from '#secrets';
 import {
   activeAuthority,
   bootstrapAuthorities,
@@ -55,7 +55,7 @@ export class Pki {
   /** The state is loaded and can be written. When this resolves, this server has its certificate. */
   async start(): Promise<void> {
     const { store, clock, sealer } = this.#dependencies;
-    await privateDirectory(this.options.directory);
+    await makePrivateDirectory(this.options.directory);
     const vault = new KeyVault(sealer);
     await this.#openAuthorities(vault);
     const parts = { vault, dependencies: this.#dependencies };

@@ -47,7 +47,7 @@ function tenantFacts(
   state: StateReader,
 ): Pick<ClusterFacts, 'catalog' | 'identityVaults' | 'rawExecExposures'> {
   const identityVaults = vaults.all
-    .filter(({ way }) => way.kind === 'identity')
+    .filter(({ auth }) => auth.kind === 'identity')
     .map(({ name, server }) => ({ name, address: server.address }));
   // Without ACLs there are no tenants, and another check reports that.
   if (!authority.enabled) return { identityVaults };

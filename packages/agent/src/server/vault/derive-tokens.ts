@@ -13,7 +13,7 @@ import {
 import { AppError, type Secret } from '#base';
 import { findTaskGroup, isClientTerminal } from '#model';
 import { addVaultAccessors, type NewVaultAccessor, type StateReader } from '#state';
-import { defaultVault } from '#vault';
+import { defaultVaultCluster } from '#vault';
 import { type Endpoint, endpoint } from '../core/endpoint.ts';
 import { metaAt } from '../core/query.ts';
 import type { VaultContext } from './context.ts';
@@ -58,7 +58,7 @@ interface Wanted {
 const refused = (text: string): AppError => new AppError('invalid', text);
 
 /** Validates a node's request for Vault tokens and returns the tasks. @throws AppError with Nomad's messages */
-export function wantedTokens(state: StateReader, args: Request): readonly Wanted[] {
+export function validateTokenRequest(state: StateReader, args: Request): readonly Wanted[] {
   const { NodeID: nodeId, SecretID: secret, AllocID: allocId } = args;
   const names = args.Tasks ?? [];
   if (nodeId === '') throw refused('missing node ID');
@@ -86,21 +86,21 @@ export function wantedTokens(state: StateReader, args: Request): readonly Wanted
 }
 
 async function deriveTokens(context: VaultContext, args: Request): Promise<Record<string, string>> {
-  const wanted = wantedTokens(context.store.snapshot(), args);
+  const wanted = validateTokenRequest(context.store.snapshot(), args);
   const made = await Promise.allSettled(wanted.map((each) => make(context, each)));
   const done = made.flatMap((each) => (each.status === 'fulfilled' ? [each.value] : []));
   try {
     for (const each of made) if (each.status === 'rejected') throw each.reason;
     await context.writes.write('vault tokens', (tx) => {
       // If the allocation has stopped meanwhile, nothing would revoke the tokens.
-      wantedTokens(tx, args);
+      validateTokenRequest(tx, args);
       addVaultAccessors(
         tx,
         done.map(({ row }) => row),
       );
     });
   } catch (error) {
-    await Promise.allSettled(done.map(({ row }) => context.vaults.maker(row.Cluster).revoke(row.Accessor)));
+    await Promise.allSettled(done.map(({ row }) => context.vaults.issuer(row.Cluster).revoke(row.Accessor)));
     throw error;
   }
   return Object.fromEntries(done.map(({ row, wrapping }) => [row.Task, wrapping.reveal()]));
@@ -110,9 +110,9 @@ async function make(
   { vaults }: VaultContext,
   { alloc, task, vault }: Wanted,
 ): Promise<{ readonly row: NewVaultAccessor; readonly wrapping: Secret }> {
-  const cluster = vault.Cluster || defaultVault;
-  const maker = vaults.maker(cluster);
-  const { taskTokenTtlMs: ttlMs } = maker.way;
+  const cluster = vault.Cluster || defaultVaultCluster;
+  const issuer = vaults.issuer(cluster);
+  const { taskTokenTtlMs: ttlMs } = issuer.auth;
   const ttl = `${Math.round(ttlMs / 1_000)}s`;
   const body = {
     policies: vault.Policies ?? [],
@@ -125,10 +125,10 @@ async function make(
       Namespace: vault.Namespace,
     },
     ttl,
-    ...(maker.makesPeriodic ? { period: ttl } : {}),
+    ...(issuer.makesPeriodic ? { period: ttl } : {}),
     display_name: `${alloc.ID}-${task.Name}`,
   };
-  const { wrapping, accessor } = await maker.create({ body, wrapSeconds, namespace: vault.Namespace });
+  const { wrapping, accessor } = await issuer.create({ body, wrapSeconds, namespace: vault.Namespace });
   return {
     row: {
       Accessor: accessor,

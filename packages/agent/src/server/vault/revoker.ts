@@ -128,7 +128,7 @@ export class VaultRevoker {
     if (!waiting) return { accessor, outcome: 'revoked' };
     const startMs = clock.monotonicMs();
     try {
-      await vaults.maker(waiting.row.Cluster).revoke(accessor);
+      await vaults.issuer(waiting.row.Cluster).revoke(accessor);
       metrics.incr('nomad.nomad.vault.distributed_tokens_revoked');
       return { accessor, outcome: 'revoked' };
     } catch (error) {

@@ -14,7 +14,7 @@ import {
 } from '@serai/api';
 import { AppError, Secret } from '#base';
 import { FakeVault, mockJob, mockTask, mockTaskGroup, TestCluster, VirtualClock } from '#testing';
-import type { VaultWay } from '#vault';
+import type { VaultAuthMode } from '#vault';
 
 const server = { address: 'http://vault', namespace: '', tls: { serverName: '', skipVerify: false } };
 const hour = 3_600_000;
@@ -26,7 +26,7 @@ interface Scene {
   derive(alloc: Allocation, tasks?: readonly string[]): Promise<string[]>;
 }
 
-async function scene(t: TestContext, way: Partial<VaultWay> = {}): Promise<Scene> {
+async function scene(t: TestContext, auth: Partial<VaultAuthMode> = {}): Promise<Scene> {
   const clock = new VirtualClock();
   const vault = new FakeVault(clock);
   const byToken = {
@@ -35,11 +35,11 @@ async function scene(t: TestContext, way: Partial<VaultWay> = {}): Promise<Scene
     role: 'nomad-cluster',
     allowUnauthenticated: true,
     taskTokenTtlMs: 72 * hour,
-    ...way,
-  } as VaultWay;
+    ...auth,
+  } as VaultAuthMode;
   const cluster = await TestCluster.start(t, {
     clock,
-    options: { vaults: [{ name: 'default', server, way: byToken }] },
+    options: { vaults: [{ name: 'default', server, auth: byToken }] },
     dependencies: { connectVault: () => vault },
   });
   await cluster.addNode({ Attributes: { 'kernel.name': 'linux', 'vault.version': '1.15.0' } });
@@ -194,9 +194,9 @@ test('identities win over allow_unauthenticated, also for a version of before th
   await submit({ ...jobOf('web'), VaultToken: 'alice' });
   const { vaults } = cluster.server.context;
   const [before] = vaults.all;
-  assert.ok(before?.way.kind === 'token');
+  assert.ok(before?.auth.kind === 'token');
   const identity = { audience: ['vault.io'], ttlMs: hour, env: false, file: false, extraClaims: {} };
-  await vaults.configure([{ ...before, way: { kind: 'identity', identity }, legacy: before.way }]);
+  await vaults.configure([{ ...before, auth: { kind: 'identity', identity }, legacy: before.auth }]);
   // The same job, and nobody shows a token.
   await submit(jobOf('web', 'db'));
   const identities = (): readonly unknown[] =>

@@ -16,18 +16,18 @@ import {
 import { AppError } from '#base';
 import { namespaceIdToken, paginate } from '#model';
 import { deleteVolumeClaim } from '#state';
-import { shownVolume } from '#volumes';
+import { withHostVolumeState } from '#volumes';
 import { type Endpoint, endpoint } from '../core/endpoint.ts';
 import { query } from '../core/query.ts';
 import type { VolumeContext } from './context.ts';
-import { putVolume, removeVolume } from './volume-writes.ts';
+import { upsertHostVolume, removeHostVolume } from './volume-writes.ts';
 
 /** Returns the `HostVolume.*` and `TaskGroupHostVolumeClaim.*` endpoints. */
 export function volumeEndpoints(context: VolumeContext): readonly Endpoint[] {
   return [
-    endpoint(HostVolume_Create, (args, rpc) => putVolume(context, { args, rpc, made: true })),
-    endpoint(HostVolume_Register, (args, rpc) => putVolume(context, { args, rpc, made: false })),
-    endpoint(HostVolume_Delete, (args, rpc) => removeVolume(context, args, rpc)),
+    endpoint(HostVolume_Create, (args, rpc) => upsertHostVolume(context, { args, rpc, made: true })),
+    endpoint(HostVolume_Register, (args, rpc) => upsertHostVolume(context, { args, rpc, made: false })),
+    endpoint(HostVolume_Delete, (args, rpc) => removeHostVolume(context, args, rpc)),
     endpoint(HostVolume_Get, (args, rpc) =>
       query<{ readonly Volume: HostVolume | null }>(context, { args, rpc }, (snapshot, watch) => {
         watch.row('hostVolumes', args.ID);
@@ -35,7 +35,7 @@ export function volumeEndpoints(context: VolumeContext): readonly Endpoint[] {
         if (!row) return { index: snapshot.tableIndex('hostVolumes'), value: { Volume: null } };
         watch.row('nodes', row.NodeID);
         const index = Math.max(row.ModifyIndex, snapshot.node(row.NodeID)?.ModifyIndex ?? 0);
-        return { index, value: { Volume: shownVolume(snapshot, row) } };
+        return { index, value: { Volume: withHostVolumeState(snapshot, row) } };
       }),
     ),
     listEndpoint(context),
@@ -52,7 +52,7 @@ function listEndpoint(context: VolumeContext): Endpoint {
         .filter((row) => visible(row) && row.NodeID.startsWith(args.NodeID))
         .filter((row) => args.NodePool === '' || row.NodePool === args.NodePool)
         .filter((row) => row.PluginID.startsWith(args.PluginID))
-        .map((row): HostVolumeStub => shownVolume(snapshot, row));
+        .map((row): HostVolumeStub => withHostVolumeState(snapshot, row));
       const page = paginate<HostVolumeStub>(inOrder(rows), {
         perPage: args.PerPage,
         nextToken: args.NextToken,

@@ -17,7 +17,7 @@ import { AppError } from '#base';
 import { formatErrors, isTerminal, validateHostVolume } from '#model';
 import { chooseVolumeNode } from '#scheduler';
 import { deleteHostVolume, putHostVolume, type StateReader } from '#state';
-import { shownVolume } from '#volumes';
+import { withHostVolumeState } from '#volumes';
 import { callNode } from '../cluster/to-node.ts';
 import type { Args, Reply, ServerCall } from '../core/endpoint.ts';
 import { metaAt, namespaceOf } from '../core/query.ts';
@@ -26,7 +26,7 @@ import type { VolumeContext } from './context.ts';
 type VolumeCall = Args<typeof HostVolume_Create>;
 
 /** Handles `HostVolume.Create` if `made` is set, and otherwise `HostVolume.Register`, for a path that already exists. */
-export async function putVolume(
+export async function upsertHostVolume(
   context: VolumeContext,
   { args, rpc, made }: { readonly args: VolumeCall; readonly rpc: ServerCall; readonly made: boolean },
 ): Promise<Reply<typeof HostVolume_Create>> {
@@ -60,7 +60,7 @@ export async function putVolume(
     const { result, index } = await context.writes.write('register host volume', (tx) =>
       putHostVolume(tx, { ...volume, HostPath: answer.HostPath, CapacityBytes: answer.CapacityBytes }),
     );
-    return { ...metaAt(index), Volume: shownVolume(context.store.snapshot(), result), Warnings: '' };
+    return { ...metaAt(index), Volume: withHostVolumeState(context.store.snapshot(), result), Warnings: '' };
   } catch (error) {
     await context.writes.write('give up host volume', (tx) =>
       before ? void putHostVolume(tx, before) : deleteHostVolume(tx, volume.ID),
@@ -139,7 +139,7 @@ function isReadOnly({ RequestedCapabilities: capabilities }: HostVolume): boolea
 }
 
 /** Handles `HostVolume.Delete`. With `Force`, the volume is removed from the state even if its node fails to delete it. */
-export async function removeVolume(
+export async function removeHostVolume(
   context: VolumeContext,
   args: Args<typeof HostVolume_Delete>,
   rpc: ServerCall,

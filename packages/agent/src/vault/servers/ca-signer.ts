@@ -23,7 +23,7 @@ export function vaultSigner(path: string, vaults: () => VaultClusters, ttl = ask
     name: `vault ${mount}`,
     sign: async (csr, common_name) => {
       const body = { csr, common_name, ttl, format: 'pem' };
-      const data = await vaults().ask({ path: signing, body });
+      const data = await vaults().request({ path: signing, body });
       const above = Array.isArray(data['ca_chain']) ? data['ca_chain'] : [];
       const chain = [data['certificate'], ...above, data['issuing_ca']].filter(
         (each): each is string => typeof each === 'string' && each !== '',

@@ -25,7 +25,7 @@ function withBlock(task: Task, { VaultNamespace: namespace }: Job, find: FindVau
     return isNamed ? task : { ...task, Vault: { ...task.Vault, Namespace: namespace } };
   }
   const reads = (task.Templates ?? []).some(readsVault);
-  if (!reads || find('')?.way.kind !== 'identity') return task;
+  if (!reads || find('')?.auth.kind !== 'identity') return task;
   // Only the templates need the token, so the task itself does not receive it.
   const block = { Namespace: namespace, ChangeMode: 'noop', ChangeSignal: 'SIGHUP', DisableFile: true };
   return { ...task, Vault: make(Vault, block) };
@@ -34,12 +34,12 @@ function withBlock(task: Task, { VaultNamespace: namespace }: Job, find: FindVau
 function withIdentity(task: Task, find: FindVault): Task {
   if (!task.Vault) return task;
   const cluster = find(task.Vault.Cluster ?? '');
-  if (cluster?.way.kind !== 'identity') return task;
+  if (cluster?.auth.kind !== 'identity') return task;
   const Name = vaultIdentityName(cluster.name);
   const others = task.Identities ?? [];
   return others.some((each) => each.Name === Name)
     ? task
-    : { ...task, Identities: [...others, workloadIdentity(Name, cluster.way.identity)] };
+    : { ...task, Identities: [...others, workloadIdentity(Name, cluster.auth.identity)] };
 }
 
 /** Returns the name of the workload identity with which tasks log in to a Vault cluster. */
@@ -55,8 +55,8 @@ export function operatorClaims(
 ): Readonly<Record<string, string>> {
   const own = clusters.filter(({ name }) => vaultIdentityName(name) === identityName);
   return Object.fromEntries(
-    [...clusters, ...own].flatMap(({ way }) =>
-      way.kind === 'identity' ? Object.entries(way.identity.extraClaims) : [],
+    [...clusters, ...own].flatMap(({ auth }) =>
+      auth.kind === 'identity' ? Object.entries(auth.identity.extraClaims) : [],
     ),
   );
 }

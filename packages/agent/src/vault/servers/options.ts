@@ -20,13 +20,13 @@ export interface VaultClusterOptions {
   readonly name: string;
   readonly server: VaultServer;
   /** How tasks get their tokens. */
-  readonly way: VaultWay;
+  readonly auth: VaultAuthMode;
   /** Token-based authentication for jobs that were submitted before the move to workload identity. */
-  readonly legacy?: TokenWay | undefined;
+  readonly legacy?: TokenAuthMode | undefined;
 }
 
 /** How tasks authenticate to Vault: with a workload identity, or with a token that the servers derive. */
-export type VaultWay =
+export type VaultAuthMode =
   | { readonly kind: 'identity'; readonly identity: VaultIdentity }
   | {
       readonly kind: 'token';
@@ -39,4 +39,4 @@ export type VaultWay =
     };
 
 /** Settings of the legacy Vault authentication, in which servers derive task tokens from their own. */
-export type TokenWay = Extract<VaultWay, { kind: 'token' }>;
+export type TokenAuthMode = Extract<VaultAuthMode, { kind: 'token' }>;

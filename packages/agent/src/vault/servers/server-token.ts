@@ -3,10 +3,10 @@
 
 import { AppError, type Secret } from '#base';
 import type { VaultCaller } from '../vault-client.ts';
-import { capabilitiesOf, isVaultRefusal, lookUpSelf, type VaultTokenFacts } from '../vault-tokens.ts';
+import { vaultCapabilities, isVaultRejection, lookUpSelf, type VaultTokenInfo } from '../vault-tokens.ts';
 
 /** A server's Vault token that has passed validation. */
-export interface CheckedToken {
+export interface ValidatedServerToken {
   /** The role for task tokens. It may be empty for a root token. */
   readonly role: string;
   readonly isRoot: boolean;
@@ -16,7 +16,7 @@ export interface CheckedToken {
 }
 
 /** The Vault token to validate, and the settings that decide which capabilities it needs. */
-export interface TokenRules {
+export interface ServerTokenSettings {
   readonly token: Secret;
   /** vault.create_from_role */
   readonly role: string;
@@ -26,7 +26,7 @@ export interface TokenRules {
 const wrong = (text: string): AppError => new AppError('invalid', text);
 
 /** Validates a server's Vault token, its capabilities and its role. @throws AppError that says what to change */
-export async function checkServerToken(vault: VaultCaller, rules: TokenRules): Promise<CheckedToken> {
+export async function checkServerToken(vault: VaultCaller, rules: ServerTokenSettings): Promise<ValidatedServerToken> {
   const facts = await lookUpSelf(vault, rules.token);
   const isRoot = facts.policies.includes('root');
   checkFacts(facts, isRoot);
@@ -41,7 +41,7 @@ export async function checkServerToken(vault: VaultCaller, rules: TokenRules): P
   return { role, isRoot, ttlSeconds: facts.ttlSeconds, creationTtlSeconds: facts.creationTtlSeconds };
 }
 
-function checkFacts({ renewable, ttlSeconds, creationTtlSeconds }: VaultTokenFacts, isRoot: boolean): void {
+function checkFacts({ renewable, ttlSeconds, creationTtlSeconds }: VaultTokenInfo, isRoot: boolean): void {
   if (isRoot) {
     if (creationTtlSeconds > 0 && !renewable) throw wrong('Vault token has a TTL but is not renewable');
     return;
@@ -52,7 +52,7 @@ function checkFacts({ renewable, ttlSeconds, creationTtlSeconds }: VaultTokenFac
   if (ttlSeconds === 0) throw wrong('token TTL is zero: it is about to expire');
 }
 
-async function checkCapabilities(vault: VaultCaller, rules: TokenRules, role: string): Promise<void> {
+async function checkCapabilities(vault: VaultCaller, rules: ServerTokenSettings, role: string): Promise<void> {
   const needed: readonly (readonly [string, string])[] = [
     ['auth/token/renew-self', 'update'],
     ['auth/token/revoke-accessor', 'update'],
@@ -61,9 +61,9 @@ async function checkCapabilities(vault: VaultCaller, rules: TokenRules, role: st
     [`auth/token/create/${role}`, 'update'],
   ];
   for (const [path, capability] of needed) {
-    const has = await capabilitiesOf(vault, rules.token, path).catch((error: unknown) => {
+    const has = await vaultCapabilities(vault, rules.token, path).catch((error: unknown) => {
       // The token can't read its own capabilities, so a missing one shows up with the first task.
-      if (isVaultRefusal(error)) return undefined;
+      if (isVaultRejection(error)) return undefined;
       throw error;
     });
     if (!has) return;

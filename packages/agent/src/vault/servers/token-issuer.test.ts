@@ -5,9 +5,9 @@ import { test } from 'node:test';
 import { AppError, nullLogger, nullMetrics, Secret, seededRandom } from '#base';
 import { FakeVault, VirtualClock } from '#testing';
 import type { VaultCaller } from '../vault-client.ts';
-import type { TokenWay } from './options.ts';
+import type { TokenAuthMode } from './options.ts';
 import { checkServerToken } from './server-token.ts';
-import { renewBackoffMs, ServerVault } from './token-issuer.ts';
+import { renewBackoffMs, VaultTokenIssuer } from './token-issuer.ts';
 
 const facts = { policies: ['nomad-server'], renewable: true, ttl: 100, creation_ttl: 259_200, role: '' };
 const role = { renewable: true, token_period: 259_200, token_explicit_max_ttl: 0 };
@@ -66,7 +66,7 @@ test('what keeps a server token from making tokens is told with what to change',
   assert.match(await check(withRole({ token_period: 0 })), /must have a non-zero period/);
 });
 
-const way: TokenWay = {
+const auth: TokenAuthMode = {
   kind: 'token',
   token: new Secret('server'),
   role: '',
@@ -79,12 +79,12 @@ test('a server runs without its vault, finds it later, and keeps its token alive
   const vault = new FakeVault(clock);
   vault.add('server', { role: 'nomad-cluster', policies: ['nomad-server'], period: 3_600 });
   const tools = { clock, random: seededRandom(1), log: nullLogger, metrics: nullMetrics };
-  const maker = new ServerVault(way, { ...tools, vault });
-  t.after(() => maker.stop());
-  const create = () => maker.create({ body: {}, wrapSeconds: 60, namespace: '' });
+  const issuer = new VaultTokenIssuer(auth, { ...tools, vault });
+  t.after(() => issuer.stop());
+  const create = () => issuer.create({ body: {}, wrapSeconds: 60, namespace: '' });
   await assert.rejects(create(), /Connection to Vault has not been established/);
   vault.failure = new AppError('unavailable', 'vault at x can not be asked: refused');
-  maker.start();
+  issuer.start();
   await clock.advance(100);
   await assert.rejects(create(), /failed to establish connection to Vault: vault at x/);
   vault.failure = undefined;

@@ -14,25 +14,25 @@ import {
   TaskSet,
   withJitter,
 } from '#base';
-import type { VaultAnswer, VaultCall, VaultCaller } from '../vault-client.ts';
+import type { VaultResponse, VaultRequest, VaultCaller } from '../vault-client.ts';
 import {
-  type ChildToken,
-  createWrapped,
-  isVaultRefusal,
+  type ChildTokenRequest,
+  createWrappedToken,
+  isVaultRejection,
   lookUpToken,
   renewSelf,
   revokeByAccessor,
-  type VaultTokenFacts,
+  type VaultTokenInfo,
 } from '../vault-tokens.ts';
-import type { TokenWay } from './options.ts';
-import { type CheckedToken, checkServerToken } from './server-token.ts';
+import type { TokenAuthMode } from './options.ts';
+import { type ValidatedServerToken, checkServerToken } from './server-token.ts';
 
 /** Delay in milliseconds between attempts to validate the server's token. */
 const vaultContactMs = 30_000;
 /** Delay after a failed renewal. */
 const renewBackoff: JitteredBackoff = { minMs: 5_000, maxMs: 30_000, factor: 1.25, jitter: [1, 2] };
 
-export interface ServerVaultDependencies {
+export interface VaultTokenIssuerDependencies {
   readonly vault: VaultCaller;
   readonly clock: Clock;
   readonly random: Random;
@@ -43,25 +43,25 @@ export interface ServerVaultDependencies {
 type Contact =
   | { readonly kind: 'none' }
   | { readonly kind: 'failed'; readonly reason: string }
-  | { readonly kind: 'ready'; readonly token: CheckedToken };
+  | { readonly kind: 'ready'; readonly token: ValidatedServerToken };
 
 /** When the server's Vault token expires, was last renewed and is next renewed, in Unix milliseconds, or 0. */
-export interface TokenTimes {
+export interface ServerTokenTimes {
   expiresMs: number;
   renewedMs: number;
   nextMs: number;
 }
 
 /** Creates and revokes task tokens in one Vault cluster with the server's own token, which it keeps renewed. */
-export class ServerVault {
-  readonly way: TokenWay;
-  readonly #deps: ServerVaultDependencies;
+export class VaultTokenIssuer {
+  readonly auth: TokenAuthMode;
+  readonly #deps: VaultTokenIssuerDependencies;
   readonly #work: TaskSet;
   #contact: Contact = { kind: 'none' };
-  readonly times: TokenTimes = { expiresMs: 0, renewedMs: 0, nextMs: 0 };
+  readonly times: ServerTokenTimes = { expiresMs: 0, renewedMs: 0, nextMs: 0 };
 
-  constructor(way: TokenWay, dependencies: ServerVaultDependencies) {
-    this.way = way;
+  constructor(auth: TokenAuthMode, dependencies: VaultTokenIssuerDependencies) {
+    this.auth = auth;
     this.#deps = dependencies;
     this.#work = new TaskSet(dependencies.log);
   }
@@ -77,13 +77,13 @@ export class ServerVault {
 
   /** Creates a task token. Returns a single-use wrapping token and the accessor. @throws AppError */
   async create(
-    child: Omit<ChildToken, 'role'>,
+    child: Omit<ChildTokenRequest, 'role'>,
   ): Promise<{ readonly wrapping: Secret; readonly accessor: string }> {
     const { role } = this.#ready();
     const { clock, metrics } = this.#deps;
     const startMs = clock.monotonicMs();
     try {
-      return await createWrapped(this.#deps.vault, this.way.token, { ...child, role });
+      return await createWrappedToken(this.#deps.vault, this.auth.token, { ...child, role });
     } finally {
       metrics.sample('nomad.nomad.vault.create_token', clock.monotonicMs() - startMs);
     }
@@ -96,21 +96,21 @@ export class ServerVault {
 
   async revoke(accessor: string): Promise<void> {
     this.#ready();
-    await revokeByAccessor(this.#deps.vault, this.way.token, accessor);
+    await revokeByAccessor(this.#deps.vault, this.auth.token, accessor);
   }
 
   /** Sends a request with the server's token and returns the response data. */
-  async ask(call: Omit<VaultCall, 'token'>): Promise<VaultAnswer['data']> {
-    const { data } = await this.#deps.vault.call({ ...call, token: this.way.token });
+  async request(call: Omit<VaultRequest, 'token'>): Promise<VaultResponse['data']> {
+    const { data } = await this.#deps.vault.call({ ...call, token: this.auth.token });
     return data;
   }
 
-  async lookUp(of: Secret): Promise<VaultTokenFacts> {
+  async lookUp(of: Secret): Promise<VaultTokenInfo> {
     this.#ready();
-    return await lookUpToken(this.#deps.vault, { token: this.way.token, of });
+    return await lookUpToken(this.#deps.vault, { token: this.auth.token, of });
   }
 
-  #ready(): CheckedToken {
+  #ready(): ValidatedServerToken {
     const contact = this.#contact;
     if (contact.kind === 'ready') return contact.token;
     const text =
@@ -130,11 +130,11 @@ export class ServerVault {
     }
   }
 
-  async #establish(signal: AbortSignal): Promise<CheckedToken> {
+  async #establish(signal: AbortSignal): Promise<ValidatedServerToken> {
     const { vault, clock, random, log } = this.#deps;
     for (;;) {
       try {
-        const token = await checkServerToken(vault, this.way);
+        const token = await checkServerToken(vault, this.auth);
         this.#contact = { kind: 'ready', token };
         this.times.expiresMs = token.ttlSeconds === 0 ? 0 : clock.nowMs() + token.ttlSeconds * 1_000;
         log.info('validated Vault token', { role: token.role, ttl_seconds: token.ttlSeconds });
@@ -151,7 +151,7 @@ export class ServerVault {
   }
 
   /** Renews the token, and returns when Vault rejects a renewal. */
-  async #renew(token: CheckedToken, signal: AbortSignal): Promise<void> {
+  async #renew(token: ValidatedServerToken, signal: AbortSignal): Promise<void> {
     const { vault, clock, random, log, metrics } = this.#deps;
     let endMs = clock.nowMs() + token.ttlSeconds * 1_000;
     let failures = 0;
@@ -163,7 +163,7 @@ export class ServerVault {
       const startMs = clock.monotonicMs();
       try {
         const incrementSeconds = token.creationTtlSeconds;
-        const { leaseSeconds } = await renewSelf(vault, { token: this.way.token, incrementSeconds, signal });
+        const { leaseSeconds } = await renewSelf(vault, { token: this.auth.token, incrementSeconds, signal });
         endMs = clock.nowMs() + leaseSeconds * 1_000;
         this.times.renewedMs = clock.nowMs();
         this.times.expiresMs = endMs;
@@ -173,7 +173,7 @@ export class ServerVault {
         metrics.incr('nomad.nomad.vault.renew_failed');
         const reason = AppError.from(error).message;
         log.warn('failed to renew Vault token', { reason, left_ms: Math.max(0, endMs - clock.nowMs()) });
-        if (isVaultRefusal(error)) {
+        if (isVaultRejection(error)) {
           this.#contact = { kind: 'failed', reason };
           return;
         }

@@ -2,10 +2,10 @@
 // The Vault clusters of a server, which can be reloaded while it runs.
 
 import { AppError, type Clock, type Logger, type Metrics, type Random } from '#base';
-import { type VaultAnswer, type VaultCall, type VaultCaller, VaultClient } from '../vault-client.ts';
+import { type VaultResponse, type VaultRequest, type VaultCaller, VaultClient } from '../vault-client.ts';
 import type { VaultServer } from '../vault-transport.ts';
 import type { VaultClusterOptions } from './options.ts';
-import { ServerVault } from './token-issuer.ts';
+import { VaultTokenIssuer } from './token-issuer.ts';
 
 export interface VaultClustersDependencies {
   readonly clock: Clock;
@@ -17,14 +17,14 @@ export interface VaultClustersDependencies {
 }
 
 /** Name of the Vault cluster for jobs that name none. */
-export const defaultVault = 'default';
+export const defaultVaultCluster = 'default';
 
 /** A server's Vault clusters by name, with a token issuer for each that uses token-based authentication. */
 export class VaultClusters {
   readonly #deps: VaultClustersDependencies;
   #options: readonly VaultClusterOptions[];
   /** Token issuers by cluster name. */
-  #makers = new Map<string, ServerVault>();
+  #issuers = new Map<string, VaultTokenIssuer>();
   #started = false;
 
   constructor(options: readonly VaultClusterOptions[], dependencies: VaultClustersDependencies) {
@@ -33,66 +33,66 @@ export class VaultClusters {
   }
 
   find(name: string): VaultClusterOptions | undefined {
-    return this.#options.find((each) => each.name === (name || defaultVault));
+    return this.#options.find((each) => each.name === (name || defaultVaultCluster));
   }
 
   get all(): readonly VaultClusterOptions[] {
     return this.#options;
   }
 
-  get makers(): readonly ServerVault[] {
-    return [...this.#makers.values()];
+  get issuers(): readonly VaultTokenIssuer[] {
+    return [...this.#issuers.values()];
   }
 
   /** Returns a cluster's token issuer. @throws AppError if the server has no token for it */
-  maker(name: string): ServerVault {
-    const found = this.#makers.get(name || defaultVault);
+  issuer(name: string): VaultTokenIssuer {
+    const found = this.#issuers.get(name || defaultVaultCluster);
     if (found) return found;
     throw new AppError(
       'invalid',
-      `the servers have no token for Vault cluster ${JSON.stringify(name || defaultVault)}: submit the job again so that its tasks use workload identity`,
+      `the servers have no token for Vault cluster ${JSON.stringify(name || defaultVaultCluster)}: submit the job again so that its tasks use workload identity`,
     );
   }
 
   /** Sends a request to the default cluster with the server's token. @throws AppError */
-  async ask(call: Omit<VaultCall, 'token'>): Promise<VaultAnswer['data']> {
-    const found = this.#makers.get(defaultVault);
+  async request(call: Omit<VaultRequest, 'token'>): Promise<VaultResponse['data']> {
+    const found = this.#issuers.get(defaultVaultCluster);
     if (!found)
       throw new AppError(
         'invalid',
         'the servers have no token for Vault: set one in the vault block or in VAULT_TOKEN',
       );
-    return await found.ask(call);
+    return await found.request(call);
   }
 
   async start(): Promise<void> {
     this.#started = true;
-    this.#makers = this.#connect();
-    for (const maker of this.makers) maker.start();
+    this.#issuers = this.#connect();
+    for (const issuer of this.issuers) issuer.start();
   }
 
   async stop(): Promise<void> {
     this.#started = false;
-    await Promise.all(this.makers.map((maker) => maker.stop()));
+    await Promise.all(this.issuers.map((issuer) => issuer.stop()));
   }
 
   /** Applies reloaded options. The old issuers stop only after the new ones have started. */
   async configure(options: readonly VaultClusterOptions[]): Promise<void> {
     if (isSame(this.#options, options)) return;
-    const before = this.makers;
+    const before = this.issuers;
     this.#options = options;
     if (this.#started) await this.start();
-    await Promise.all(before.map((maker) => maker.stop()));
+    await Promise.all(before.map((issuer) => issuer.stop()));
   }
 
-  #connect(): Map<string, ServerVault> {
+  #connect(): Map<string, VaultTokenIssuer> {
     const { clock, random, connect = (server) => new VaultClient(server, { clock, random }) } = this.#deps;
-    const makers = new Map<string, ServerVault>();
-    for (const { name, server, way, legacy } of this.#options) {
-      const byToken = way.kind === 'token' ? way : legacy;
-      if (byToken) makers.set(name, new ServerVault(byToken, { ...this.#deps, vault: connect(server) }));
+    const issuers = new Map<string, VaultTokenIssuer>();
+    for (const { name, server, auth, legacy } of this.#options) {
+      const byToken = auth.kind === 'token' ? auth : legacy;
+      if (byToken) issuers.set(name, new VaultTokenIssuer(byToken, { ...this.#deps, vault: connect(server) }));
     }
-    return makers;
+    return issuers;
   }
 }
 
@@ -102,7 +102,7 @@ function isSame(before: readonly VaultClusterOptions[], after: readonly VaultClu
     JSON.stringify(
       options.map((each) => [
         each,
-        [each.way, each.legacy].map((way) => way?.kind === 'token' && way.token.reveal()),
+        [each.auth, each.legacy].map((auth) => auth?.kind === 'token' && auth.token.reveal()),
       ]),
     );
   return texts(before) === texts(after);

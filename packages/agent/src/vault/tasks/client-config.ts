@@ -15,7 +15,7 @@ export interface ClientVaultOptions {
 }
 
 /** The Vault clusters that a client is configured with. */
-export class KnownVaults {
+export class ClientVaultConfig {
   #list: readonly ClientVaultOptions[];
 
   constructor(list: readonly ClientVaultOptions[]) {

@@ -7,7 +7,7 @@ import { readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { any, bool, decode, float, list, map, str, struct } from '@serai/api';
 import { writeFileAtomic } from '#base';
-import type { VaultAnswer } from '../vault-client.ts';
+import type { VaultResponse } from '../vault-client.ts';
 
 const StoredLease = struct('lease', {
   answer: struct('response', {
@@ -22,22 +22,22 @@ const StoredLease = struct('lease', {
 });
 
 /** A stored Vault response with a lease or a certificate. */
-export interface LeaseRecord {
+export interface VaultLeaseRecord {
   /** The response, without `auth` and `wrap`. */
-  readonly answer: VaultAnswer;
+  readonly answer: VaultResponse;
   /** When it was received, in Unix milliseconds. */
   readonly sinceMs: number;
 }
 
 /** Storage for one task's leased secrets, keyed by the template dependency. */
-export interface LeaseRecords {
-  load(key: string): Promise<LeaseRecord | undefined>;
-  store(key: string, record: LeaseRecord): Promise<void>;
+export interface VaultLeaseStore {
+  load(key: string): Promise<VaultLeaseRecord | undefined>;
+  store(key: string, record: VaultLeaseRecord): Promise<void>;
   forget(key: string): Promise<void>;
 }
 
 /** Stores lease records as files in `directory`. A missing or damaged file loads as undefined. */
-export function leaseFiles(directory: string): LeaseRecords {
+export function fileLeaseStore(directory: string): VaultLeaseStore {
   const pathOf = (key: string): string =>
     join(directory, `vault-lease-${createHash('sha256').update(key).digest('hex').slice(0, 32)}.json`);
   return {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Decides how long a Vault response stays valid and when a template reads it again. Pure.
 
-import type { VaultAnswer } from '../vault-client.ts';
+import type { VaultResponse } from '../vault-client.ts';
 
 /** A non-renewable secret is read again between these fractions of its lease. */
 const readFrom = 0.85;
@@ -13,7 +13,7 @@ const certificateTo = 0.93;
 const leastReadMs = 1_000;
 
 /** Inputs for computing when a secret is read again. */
-export interface SecretWait {
+export interface SecretRefreshInputs {
   readonly nowMs: number;
   /** Jitter, 0 ≤ x < 1. */
   readonly random: number;
@@ -24,7 +24,7 @@ export interface SecretWait {
 }
 
 /** Returns the time in milliseconds until a non-renewable Vault secret is read again. */
-export function readAgainMs({ data, leaseSeconds }: VaultAnswer, of: SecretWait): number {
+export function secretRefreshMs({ data, leaseSeconds }: VaultResponse, of: SecretRefreshInputs): number {
   const spread = readFrom + (readTo - readFrom) * of.random;
   const seconds = (name: string): number => Number(data[name] ?? 0) || 0;
   // A static role's password changes at a known moment: right after it.
@@ -39,9 +39,9 @@ export function readAgainMs({ data, leaseSeconds }: VaultAnswer, of: SecretWait)
 }
 
 /** Returns the time in milliseconds until a certificate from Vault is replaced, or 0 for now. */
-export function certificateMs(
+export function certificateRefreshMs(
   life: { readonly fromMs: number; readonly toMs: number },
-  of: SecretWait,
+  of: SecretRefreshInputs,
 ): number {
   const left = life.toMs - of.nowMs;
   // A tenth of its life is left for what goes wrong.

@@ -3,10 +3,10 @@
 // templates may omit.
 
 import { AppError, type Secret } from '#base';
-import { textOf, type VaultCaller } from '../vault-client.ts';
+import { stringOrEmpty, type VaultCaller } from '../vault-client.ts';
 
 /** The Vault secrets engine that a path belongs to. */
-export interface Mount {
+export interface VaultMount {
   /** Mount path with a trailing slash, such as `secret/`. */
   readonly path: string;
   readonly isKeyValue: boolean;
@@ -14,7 +14,7 @@ export interface Mount {
 }
 
 /** Looks up the secrets engine that serves a Vault path. */
-export async function mountOf(
+export async function lookUpVaultMount(
   vault: VaultCaller,
   of: {
     readonly path: string;
@@ -22,15 +22,15 @@ export async function mountOf(
     readonly namespace: string;
     readonly signal: AbortSignal;
   },
-): Promise<Mount> {
+): Promise<VaultMount> {
   const { path, ...call } = of;
   const plain = path.split('?')[0] ?? '';
   try {
     const { data } = await vault.call({ ...call, path: `sys/internal/ui/mounts/${plain}` });
     const options = (data['options'] ?? {}) as Readonly<Record<string, unknown>>;
-    const isKeyValue = ['kv', 'generic'].includes(textOf(data['type']));
+    const isKeyValue = ['kv', 'generic'].includes(stringOrEmpty(data['type']));
     return {
-      path: textOf(data['path']),
+      path: stringOrEmpty(data['path']),
       isKeyValue,
       version: isKeyValue && options['version'] === '2' ? 2 : 1,
     };
@@ -44,7 +44,7 @@ export async function mountOf(
 /**
  * Returns the API path of a Vault secret, inserting `part` for KV version 2: `data` for a value, `metadata` for a list.
  */
-export function fullPath(path: string, mount: Mount, part: 'data' | 'metadata'): string {
+export function secretApiPath(path: string, mount: VaultMount, part: 'data' | 'metadata'): string {
   const asked = path.replace(/^\/+/, '');
   if (mount.version === 1 || !asked.startsWith(mount.path)) return asked;
   const rest = asked.slice(mount.path.length);
@@ -55,7 +55,7 @@ export function fullPath(path: string, mount: Mount, part: 'data' | 'metadata'):
  * Returns the path with `data/` doubled, where `vault kv put secret/data/x` stores a secret, or undefined if that
  * mistake can't apply.
  */
-export function doubledPath(path: string, mount: Mount): string | undefined {
+export function doubledDataPath(path: string, mount: VaultMount): string | undefined {
   const start = `${mount.path}data/`;
   const asked = path.replace(/^\/+/, '');
   return mount.version === 2 && asked.startsWith(start)

@@ -5,7 +5,7 @@
 import { type JitteredBackoff, jitteredBackoffMs } from '#base';
 
 /** The lease of a Vault token or secret. */
-export interface TokenLife {
+export interface VaultLease {
   /** Duration from the latest response. 0 means that it never expires. */
   readonly leaseMs: number;
   /** The initial duration. A much shorter renewal means that the maximum TTL is near. */
@@ -16,7 +16,7 @@ export interface TokenLife {
 }
 
 /** What to do next with a lease, and after how long. */
-export type NextStep =
+export type LeaseStep =
   | { readonly kind: 'none' }
   | { readonly kind: 'renew' | 'replace'; readonly afterMs: number };
 
@@ -32,7 +32,7 @@ const overdueSpreadMs = 10_000;
 const retryBackoff: JitteredBackoff = { minMs: 5_000, maxMs: 300_000, jitter: [0.5, 1.5] };
 
 /** Decides whether and when to renew or replace a Vault token. @param random jitter, 0 ≤ x < 1 */
-export function nextStep(life: TokenLife, nowMs: number, random: number): NextStep {
+export function nextLeaseStep(life: VaultLease, nowMs: number, random: number): LeaseStep {
   const { leaseMs, firstLeaseMs, renewable, sinceMs } = life;
   if (leaseMs === 0) return { kind: 'none' };
   const renews = renewable && leaseMs > firstLeaseMs * renewFrom;
@@ -46,11 +46,11 @@ export function nextStep(life: TokenLife, nowMs: number, random: number): NextSt
  * Returns the jittered exponential backoff in milliseconds after failed Vault calls, so that a recovering Vault is not
  * flooded.
  */
-export function retryAfterMs(failures: number, random: number): number {
+export function vaultBackoffMs(failures: number, random: number): number {
   return jitteredBackoffMs(retryBackoff, failures - 1, random);
 }
 
 /** Whether a Vault token is recent enough to start a task without contacting Vault. */
-export function isFresh({ leaseMs, sinceMs }: TokenLife, nowMs: number): boolean {
+export function isLeaseFresh({ leaseMs, sinceMs }: VaultLease, nowMs: number): boolean {
   return leaseMs === 0 || nowMs < sinceMs + leaseMs * renewTo;
 }

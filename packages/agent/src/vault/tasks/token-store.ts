@@ -5,7 +5,7 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { bool, decode, float, ptr, str, struct } from '@serai/api';
 import { Secret, writeFileAtomic } from '#base';
-import type { TokenLife } from './token-lifetime.ts';
+import type { VaultLease } from './token-lifetime.ts';
 
 const StoredToken = struct('token', {
   token: str,
@@ -16,27 +16,27 @@ const StoredToken = struct('token', {
 });
 
 /** A task's Vault token with its lease. */
-export interface HeldToken extends TokenLife {
+export interface TaskVaultToken extends VaultLease {
   readonly token: Secret;
 }
 
 const pathOf = (stateDir: string): string => join(stateDir, 'vault-token.json');
 
 /** Storage for the Vault tokens of tasks, keyed by the task's state directory. */
-export interface TokenRecords {
-  store(stateDir: string, token: HeldToken): Promise<void>;
+export interface VaultTokenStore {
+  store(stateDir: string, token: TaskVaultToken): Promise<void>;
   /** Returns undefined if the record is missing or damaged. */
-  load(stateDir: string): Promise<HeldToken | undefined>;
+  load(stateDir: string): Promise<TaskVaultToken | undefined>;
 }
 
 /** Stores each task's Vault token in `vault-token.json`. */
-export const tokenFiles: TokenRecords = {
+export const fileTokenStore: VaultTokenStore = {
   store: (stateDir, { token, ...life }) =>
     writeFileAtomic(pathOf(stateDir), JSON.stringify({ ...life, token: token.reveal() })),
   load: loadToken,
 };
 
-async function loadToken(stateDir: string): Promise<HeldToken | undefined> {
+async function loadToken(stateDir: string): Promise<TaskVaultToken | undefined> {
   try {
     const text = await readFile(pathOf(stateDir), 'utf8');
     const { token, leaseMs, firstLeaseMs, renewable, sinceMs } = decode(StoredToken, JSON.parse(text));

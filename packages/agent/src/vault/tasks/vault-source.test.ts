@@ -6,10 +6,10 @@ import { type TestContext, test } from 'node:test';
 import { AppError, nullLogger, seededRandom } from '#base';
 import type { Dependency, VaultSecret } from '#template';
 import { FakeVault, VirtualClock } from '#testing';
-import type { VaultAnswer } from '../vault-client.ts';
-import type { LeaseRecord, LeaseRecords } from './lease-store.ts';
-import { certificateMs, readAgainMs } from './secret-lifetime.ts';
-import { doubledPath, fullPath, type Mount } from './secret-path.ts';
+import type { VaultResponse } from '../vault-client.ts';
+import type { VaultLeaseRecord, VaultLeaseStore } from './lease-store.ts';
+import { certificateRefreshMs, secretRefreshMs } from './secret-lifetime.ts';
+import { doubledDataPath, secretApiPath, type VaultMount } from './secret-path.ts';
 import { type VaultSession, VaultSource } from './vault-source.ts';
 
 const minute = 60_000;
@@ -29,8 +29,8 @@ interface Scene {
 function scene(t: TestContext): Scene {
   const clock = new VirtualClock();
   const vault = new FakeVault(clock);
-  const kept = new Map<string, LeaseRecord>();
-  const leases: LeaseRecords = {
+  const kept = new Map<string, VaultLeaseRecord>();
+  const leases: VaultLeaseStore = {
     load: async (key) => kept.get(key),
     store: async (key, record) => void kept.set(key, record),
     forget: async (key) => void kept.delete(key),
@@ -40,7 +40,7 @@ function scene(t: TestContext): Scene {
     caller: vault,
     token: vault.root,
     namespace: '',
-    doubt: () => void doubts++,
+    recheck: () => void doubts++,
   } as unknown as VaultSession;
   const make = (): VaultSource =>
     new VaultSource({
@@ -108,7 +108,7 @@ test('a lease is renewed, outlives the agent, and is taken anew when its end has
   let made = 0;
   let ended = false;
   const call = vault.call.bind(vault);
-  vault.call = async (of): Promise<VaultAnswer> => {
+  vault.call = async (of): Promise<VaultResponse> => {
     const lease = { leaseSeconds: 3_600, renewable: true };
     if (of.path.startsWith('sys/internal/ui/mounts/')) throw new AppError('not-found', 'no such path');
     if (of.path === 'database/creds/web') {
@@ -139,7 +139,7 @@ test('a lease is renewed, outlives the agent, and is taken anew when its end has
 test('a refusal lets the task look at its token', async (t) => {
   const { clock, vault, watch, doubts } = scene(t);
   const call = vault.call.bind(vault);
-  vault.call = async (of): Promise<VaultAnswer> => {
+  vault.call = async (of): Promise<VaultResponse> => {
     if (of.path === 'secret/data/db') throw new AppError('denied', 'vault answered 403');
     return await call(of);
   };
@@ -152,22 +152,22 @@ test('a refusal lets the task look at its token', async (t) => {
 });
 
 test('paths of both versions of the key-value engine', () => {
-  const two: Mount = { path: 'secret/', isKeyValue: true, version: 2 };
-  const one: Mount = { ...two, version: 1 };
-  assert.equal(fullPath('/secret/db', two, 'data'), 'secret/data/db');
-  assert.equal(fullPath('secret/metadata/db', two, 'data'), 'secret/metadata/db');
-  assert.equal(fullPath('secret/database', two, 'data'), 'secret/data/database');
-  assert.equal(fullPath('secret/', two, 'metadata'), 'secret/metadata/');
-  assert.equal(fullPath('secret/db', one, 'data'), 'secret/db');
-  assert.equal(doubledPath('secret/data/db', two), 'secret/data/data/db');
-  assert.equal(doubledPath('secret/data/db', one), undefined);
+  const two: VaultMount = { path: 'secret/', isKeyValue: true, version: 2 };
+  const one: VaultMount = { ...two, version: 1 };
+  assert.equal(secretApiPath('/secret/db', two, 'data'), 'secret/data/db');
+  assert.equal(secretApiPath('secret/metadata/db', two, 'data'), 'secret/metadata/db');
+  assert.equal(secretApiPath('secret/database', two, 'data'), 'secret/data/database');
+  assert.equal(secretApiPath('secret/', two, 'metadata'), 'secret/metadata/');
+  assert.equal(secretApiPath('secret/db', one, 'data'), 'secret/db');
+  assert.equal(doubledDataPath('secret/data/db', two), 'secret/data/data/db');
+  assert.equal(doubledDataPath('secret/data/db', one), undefined);
 });
 
 test('when a secret is read again', () => {
-  const answer = (data: object, leaseSeconds = 0): VaultAnswer =>
-    ({ data, leaseSeconds, leaseId: '', renewable: false }) as unknown as VaultAnswer;
+  const answer = (data: object, leaseSeconds = 0): VaultResponse =>
+    ({ data, leaseSeconds, leaseId: '', renewable: false }) as unknown as VaultResponse;
   const of = { nowMs: 0, random: 0, defaultLeaseMs: 300_000, isKeyValue: false };
-  const waits: readonly (readonly [VaultAnswer, number, object?])[] = [
+  const waits: readonly (readonly [VaultResponse, number, object?])[] = [
     [answer({}), 255_000],
     [answer({}, 100), 85_000],
     [answer({ value: 'x' }, 2_764_800), 255_000, { isKeyValue: true }],
@@ -175,8 +175,8 @@ test('when a secret is read again', () => {
     [answer({ secret_id_ttl: 60 }), 61_000],
     [answer({ certificate: 'x', expiration: 1_000 }), 850_000],
   ];
-  for (const [given, ms, more] of waits) assert.equal(Math.round(readAgainMs(given, { ...of, ...more })), ms);
+  for (const [given, ms, more] of waits) assert.equal(Math.round(secretRefreshMs(given, { ...of, ...more })), ms);
   const life = { fromMs: 0, toMs: 1_000_000 };
-  assert.equal(certificateMs(life, of), 870_000);
-  assert.equal(certificateMs(life, { ...of, nowMs: 950_000 }), 0);
+  assert.equal(certificateRefreshMs(life, of), 870_000);
+  assert.equal(certificateRefreshMs(life, { ...of, nowMs: 950_000 }), 0);
 });

@@ -5,12 +5,12 @@ import { X509Certificate } from 'node:crypto';
 import { AppError, type Clock, type Logger, type Random, type Secret, shellWord } from '#base';
 import type { Dependency, Reading, TemplateSource, VaultCertificate, VaultSecret } from '#template';
 import type { VaultCaller } from '../vault-client.ts';
-import { textOf, textsOf, type VaultAnswer, type VaultCall } from '../vault-client.ts';
-import { isVaultRefusal } from '../vault-tokens.ts';
-import type { LeaseRecords } from './lease-store.ts';
-import { certificateMs, readAgainMs, type SecretWait } from './secret-lifetime.ts';
-import { doubledPath, fullPath, type Mount, mountOf } from './secret-path.ts';
-import { nextStep } from './token-lifetime.ts';
+import { stringOrEmpty, stringsOrEmpty, type VaultResponse, type VaultRequest } from '../vault-client.ts';
+import { isVaultRejection } from '../vault-tokens.ts';
+import type { VaultLeaseStore } from './lease-store.ts';
+import { certificateRefreshMs, secretRefreshMs, type SecretRefreshInputs } from './secret-lifetime.ts';
+import { doubledDataPath, secretApiPath, type VaultMount, lookUpVaultMount } from './secret-path.ts';
+import { nextLeaseStep } from './token-lifetime.ts';
 
 /** A task's authenticated access to Vault. */
 export interface VaultSession {
@@ -18,13 +18,13 @@ export interface VaultSession {
   readonly token: Secret;
   readonly namespace: string;
   /** Schedules an early check of the token, after Vault has denied a request. */
-  doubt(): void;
+  recheck(): void;
 }
 
-export interface VaultSourceParts {
+export interface VaultSourceDependencies {
   /** Returns the task's session. @throws AppError for a task without a `vault` block */
   readonly vault: () => VaultSession;
-  readonly leases: LeaseRecords;
+  readonly leases: VaultLeaseStore;
   readonly defaultLeaseMs: number;
   readonly clock: Clock;
   readonly random: Random;
@@ -35,14 +35,14 @@ type VaultDependency = Extract<Dependency, { readonly kind: `vault.${string}` }>
 
 /** Serves a task's `secret`, `secrets` and `pkiCert` template functions, and renews their leases. */
 export class VaultSource implements TemplateSource {
-  readonly #parts: VaultSourceParts;
-  readonly #mounts = new Map<string, Mount>();
+  readonly #deps: VaultSourceDependencies;
+  readonly #mounts = new Map<string, VaultMount>();
   /** Paths for which the doubled `data/` warning was logged. */
-  readonly #told = new Set<string>();
+  readonly #warned = new Set<string>();
   #index = 0;
 
-  constructor(parts: VaultSourceParts) {
-    this.#parts = parts;
+  constructor(deps: VaultSourceDependencies) {
+    this.#deps = deps;
   }
 
   async *watch(dependency: Dependency, signal: AbortSignal): AsyncIterable<Reading> {
@@ -62,7 +62,7 @@ export class VaultSource implements TemplateSource {
       const cause = AppError.from(error);
       if (cause.code !== 'denied') throw error;
       // The token may have been revoked early.
-      this.#parts.vault().doubt();
+      this.#deps.vault().recheck();
       throw new AppError('denied', `${cause.message}: ${this.#permit(of)}`, { cause });
     }
   }
@@ -71,16 +71,16 @@ export class VaultSource implements TemplateSource {
     const mount = this.#mounts.get(mountKey(path));
     const policy = 'a policy of the task must allow it';
     if (kind !== 'vault.read' || !mount) return policy;
-    return `${policy}; for all tasks: serai vault setup -read ${shellWord(fullPath(mountKey(path), mount, 'data'))}`;
+    return `${policy}; for all tasks: serai vault setup -read ${shellWord(secretApiPath(mountKey(path), mount, 'data'))}`;
   }
 
   async *#lists(path: string, signal: AbortSignal): AsyncIterable<Reading> {
-    const { clock } = this.#parts;
+    const { clock } = this.#deps;
     const mount = await this.#mount(path, signal);
     for (;;) {
-      const at = fullPath(path, mount, 'metadata');
+      const at = secretApiPath(path, mount, 'metadata');
       const answer = await this.#call({ path: at, method: 'LIST', signal }).catch(orNothing);
-      yield this.#reading(textsOf(answer?.data['keys']).toSorted());
+      yield this.#reading(stringsOrEmpty(answer?.data['keys']).toSorted());
       await clock.sleep(this.#readAgainMs(answer, true), signal);
     }
   }
@@ -89,7 +89,7 @@ export class VaultSource implements TemplateSource {
     of: Extract<VaultDependency, { readonly kind: 'vault.read' | 'vault.write' }>,
     signal: AbortSignal,
   ): AsyncIterable<Reading> {
-    const { clock, leases } = this.#parts;
+    const { clock, leases } = this.#deps;
     const key = JSON.stringify(of);
     let last = '';
     for (;;) {
@@ -112,10 +112,10 @@ export class VaultSource implements TemplateSource {
   async #ask(
     of: Extract<VaultDependency, { readonly kind: 'vault.read' | 'vault.write' }>,
     signal: AbortSignal,
-  ): Promise<{ readonly answer: VaultAnswer; readonly isKeyValue: boolean }> {
+  ): Promise<{ readonly answer: VaultResponse; readonly isKeyValue: boolean }> {
     const mount = await this.#mount(of.path, signal);
     const { isKeyValue } = mount;
-    const path = fullPath(of.path, mount, 'data');
+    const path = secretApiPath(of.path, mount, 'data');
     if (of.kind === 'vault.write') {
       const body = isKeyValue && mount.version === 2 ? { data: of.data } : of.data;
       return { answer: await this.#call({ path, body, signal }), isKeyValue };
@@ -126,13 +126,13 @@ export class VaultSource implements TemplateSource {
   }
 
   /** Falls back to secret/data/data/x, which is where the common mistake `vault kv put secret/data/x` stores a secret. */
-  async #misplaced(path: string, mount: Mount, signal: AbortSignal): Promise<VaultAnswer> {
-    const doubled = doubledPath(path, mount);
+  async #misplaced(path: string, mount: VaultMount, signal: AbortSignal): Promise<VaultResponse> {
+    const doubled = doubledDataPath(path, mount);
     const found = doubled && (await this.#call({ path: doubled, signal }).catch(() => undefined));
     const short = path.replace(`${mount.path}data/`, mount.path);
     if (found) {
-      if (!this.#told.has(path))
-        this.#parts.log.warn(
+      if (!this.#warned.has(path))
+        this.#deps.log.warn(
           'found the secret at a different path than the template names: it was stored with an extra "data/"',
           {
             asked: path,
@@ -140,7 +140,7 @@ export class VaultSource implements TemplateSource {
             write: `vault kv put ${short} …`,
           },
         );
-      this.#told.add(path);
+      this.#warned.add(path);
       return found;
     }
     throw new AppError(
@@ -153,7 +153,7 @@ export class VaultSource implements TemplateSource {
     of: Extract<VaultDependency, { readonly kind: 'vault.pki' }>,
     signal: AbortSignal,
   ): AsyncIterable<Reading> {
-    const { clock, leases } = this.#parts;
+    const { clock, leases } = this.#deps;
     const key = JSON.stringify(of);
     for (;;) {
       const known = await leases.load(key);
@@ -161,7 +161,7 @@ export class VaultSource implements TemplateSource {
       const certificate = certificateOf(answer, of.path);
       const { validFromDate, validToDate } = new X509Certificate(certificate.Cert);
       const life = { fromMs: validFromDate.getTime(), toMs: validToDate.getTime() };
-      const waitMs = certificateMs(life, this.#wait(false));
+      const waitMs = certificateRefreshMs(life, this.#wait(false));
       if (known && waitMs === 0) {
         await leases.forget(key);
         continue;
@@ -174,12 +174,12 @@ export class VaultSource implements TemplateSource {
   }
 
   /** Renews a lease, and returns when it can no longer be renewed. */
-  async #keepLease(answer: VaultAnswer, signal: AbortSignal): Promise<void> {
-    const { clock, random } = this.#parts;
+  async #keepLease(answer: VaultResponse, signal: AbortSignal): Promise<void> {
+    const { clock, random } = this.#deps;
     const firstLeaseMs = answer.leaseSeconds * 1_000;
     let life = { leaseMs: firstLeaseMs, firstLeaseMs, renewable: true, sinceMs: clock.nowMs() };
     for (;;) {
-      const step = nextStep(life, clock.nowMs(), random.float());
+      const step = nextLeaseStep(life, clock.nowMs(), random.float());
       if (step.kind === 'none') return;
       await clock.sleep(step.afterMs, signal);
       if (step.kind === 'replace') return;
@@ -188,40 +188,40 @@ export class VaultSource implements TemplateSource {
         life = { ...life, leaseMs: leaseSeconds * 1_000, renewable, sinceMs: clock.nowMs() };
       } catch (error) {
         signal.throwIfAborted();
-        if (isVaultRefusal(error)) return;
+        if (isVaultRejection(error)) return;
         // Retry while the lease lasts. After that, the secret is read again.
         if (clock.nowMs() > life.sinceMs + life.leaseMs) return;
       }
     }
   }
 
-  async #renew({ leaseId, leaseSeconds, renewable }: VaultAnswer, signal: AbortSignal): Promise<VaultAnswer> {
+  async #renew({ leaseId, leaseSeconds, renewable }: VaultResponse, signal: AbortSignal): Promise<VaultResponse> {
     const body = { lease_id: leaseId, increment: leaseSeconds };
     if (!renewable)
       return await this.#call({ path: 'sys/leases/lookup', body: { lease_id: leaseId }, signal });
     return await this.#call({ path: 'sys/leases/renew', body, signal });
   }
 
-  async #mount(path: string, signal: AbortSignal): Promise<Mount> {
+  async #mount(path: string, signal: AbortSignal): Promise<VaultMount> {
     const key = mountKey(path);
-    const vault = this.#parts.vault();
+    const vault = this.#deps.vault();
     const { caller, token, namespace } = vault;
-    const known = this.#mounts.get(key) ?? (await mountOf(caller, { path: key, token, namespace, signal }));
+    const known = this.#mounts.get(key) ?? (await lookUpVaultMount(caller, { path: key, token, namespace, signal }));
     this.#mounts.set(key, known);
     return known;
   }
 
-  #call(call: VaultCall): Promise<VaultAnswer> {
-    const { caller, token, namespace } = this.#parts.vault();
+  #call(call: VaultRequest): Promise<VaultResponse> {
+    const { caller, token, namespace } = this.#deps.vault();
     return caller.call({ ...call, token, namespace });
   }
 
-  #readAgainMs(answer: VaultAnswer | undefined, isKeyValue: boolean): number {
-    return answer ? readAgainMs(answer, this.#wait(isKeyValue)) : this.#parts.defaultLeaseMs;
+  #readAgainMs(answer: VaultResponse | undefined, isKeyValue: boolean): number {
+    return answer ? secretRefreshMs(answer, this.#wait(isKeyValue)) : this.#deps.defaultLeaseMs;
   }
 
-  #wait(isKeyValue: boolean): SecretWait {
-    const { clock, random, defaultLeaseMs } = this.#parts;
+  #wait(isKeyValue: boolean): SecretRefreshInputs {
+    const { clock, random, defaultLeaseMs } = this.#deps;
     return { nowMs: clock.nowMs(), random: random.float(), defaultLeaseMs, isKeyValue };
   }
 
@@ -238,7 +238,7 @@ function orNothing(error: unknown): undefined {
   return undefined;
 }
 
-function secretOf(answer: VaultAnswer): VaultSecret {
+function secretOf(answer: VaultResponse): VaultSecret {
   const { auth } = answer;
   return {
     RequestID: answer.requestId,
@@ -261,12 +261,12 @@ function secretOf(answer: VaultAnswer): VaultSecret {
   };
 }
 
-function certificateOf({ data }: VaultAnswer, path: string): VaultCertificate {
-  const Cert = textOf(data['certificate']);
+function certificateOf({ data }: VaultResponse, path: string): VaultCertificate {
+  const Cert = stringOrEmpty(data['certificate']);
   if (Cert === '')
     throw new AppError(
       'invalid',
       `${path} returned no certificate: pkiCert takes the path of a role, such as "pki/issue/web"`,
     );
-  return { Cert, Key: textOf(data['private_key']), CA: textOf(data['issuing_ca']) };
+  return { Cert, Key: stringOrEmpty(data['private_key']), CA: stringOrEmpty(data['issuing_ca']) };
 }

@@ -3,22 +3,22 @@
 
 import type { CSIMountOptions, Static } from '@serai/api';
 import { AppError } from '#base';
-import { accessModes, type WireCapability } from './messages.ts';
+import { csiAccessModes, type CsiWireCapability } from './messages.ts';
 
 /** How a CSI volume is accessed and mounted. */
-export interface VolumeUse {
+export interface CsiVolumeUsage {
   readonly AccessMode: string;
   readonly AttachmentMode: string;
   readonly MountOptions?: Static<typeof CSIMountOptions> | null;
 }
 
 /** Builds the CSI VolumeCapability message. @throws AppError `invalid` for an unknown access mode */
-export function wireCapability({ AccessMode, AttachmentMode, MountOptions }: VolumeUse): WireCapability {
-  const mode = accessModes[AccessMode];
+export function csiWireCapability({ AccessMode, AttachmentMode, MountOptions }: CsiVolumeUsage): CsiWireCapability {
+  const mode = csiAccessModes[AccessMode];
   if (mode === undefined)
     throw new AppError(
       'invalid',
-      `unknown access mode ${JSON.stringify(AccessMode)}: it is one of ${Object.keys(accessModes).join(', ')}`,
+      `unknown access mode ${JSON.stringify(AccessMode)}: it is one of ${Object.keys(csiAccessModes).join(', ')}`,
     );
   const isBlock = AttachmentMode === 'block-device';
   return {

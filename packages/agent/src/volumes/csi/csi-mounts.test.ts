@@ -19,7 +19,7 @@ import { FakeRpc, until, VirtualClock } from '#testing';
 import { CsiMounts } from './csi-mounts.ts';
 import type { CsiPlugins } from './csi-plugins.ts';
 import type { CsiMethod } from './messages.ts';
-import { MountBook } from './mount-store.ts';
+import { CsiMountStore } from './mount-store.ts';
 
 const mib = 1024 * 1024;
 
@@ -34,11 +34,11 @@ async function scene(t: TestContext) {
     return { capacityBytes: capacity?.requiredBytes ?? 0 };
   };
   const node = { RequiresNodeStageVolume: false, SupportsExpand: true };
-  const plugin = { pluginId: 'storage', mountBase: root, caller: { work }, facts: { node } };
-  const plugins = { mounter: () => plugin, untilMounter: async () => plugin, mountDir: () => root };
+  const plugin = { pluginId: 'storage', mountBase: root, caller: { work }, info: { node } };
+  const plugins = { mounter: () => plugin, waitForNodePlugin: async () => plugin, mountDir: () => root };
   const mounts = new CsiMounts({
     plugins: plugins as unknown as CsiPlugins,
-    book: new MountBook(join(root, 'book.json')),
+    store: new CsiMountStore(join(root, 'book.json')),
     rpc,
     clock,
     log: nullLogger,
@@ -66,7 +66,7 @@ async function scene(t: TestContext) {
       volumeId: 'db',
       request,
       signal: new AbortController().signal,
-      tell: () => {},
+      report: () => {},
     });
   const claimed = (NodeExpandBytes: number) =>
     make(CSIVolume_Claim.reply, {
@@ -79,14 +79,14 @@ async function scene(t: TestContext) {
 test('a volume that the storage has made larger gets a larger file system where it is mounted, then or now', async (t) => {
   const { rpc, calls, mounts, mount, claimed } = await scene(t);
   rpc.on(CSIVolume_Claim, () => claimed(2 * mib));
-  const wish = {
+  const request = {
     bytes: 3 * mib,
     use: make(CSIVolumeClaim, { AccessMode: 'single-node-writer', AttachmentMode: 'file-system' }),
     secrets: {},
   };
-  await assert.rejects(mounts.enlarge('a1', 'db', wish), /does not have volume db mounted yet/);
+  await assert.rejects(mounts.enlarge('a1', 'db', request), /does not have volume db mounted yet/);
   await mount();
-  assert.equal(await mounts.enlarge('a1', 'db', wish), 3 * mib);
+  assert.equal(await mounts.enlarge('a1', 'db', request), 3 * mib);
   assert.deepEqual(calls, [
     'NodePublishVolume',
     `NodeExpandVolume ${2 * mib}`,

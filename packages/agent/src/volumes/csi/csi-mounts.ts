@@ -8,10 +8,10 @@ import { type CSIVolume, CSIVolume_Claim, CSIVolume_Unpublish, CSIVolumeClaim, m
 import { AppError, type Backoff, backoffMs, type Clock, type Logger, Notifier, TaskSet } from '#base';
 import type { CsiRequest } from '#model';
 import type { RpcCaller } from '#rpc';
-import { type VolumeUse, wireCapability } from './capability.ts';
-import { type CsiPlugins, type RunningPlugin, shortName } from './csi-plugins.ts';
+import { type CsiVolumeUsage, csiWireCapability } from './capability.ts';
+import { type CsiPlugins, type RunningCsiPlugin, pathSafeHash } from './csi-plugins.ts';
 import { csiMethods } from './messages.ts';
-import type { MountBook, MountRecord } from './mount-store.ts';
+import type { CsiMountStore, CsiMountRecord } from './mount-store.ts';
 
 /** Timeout in milliseconds for an allocation to wait until another one releases a CSI volume. After it, the claim fails. */
 const claimWaitTimeoutMs = 600_000;
@@ -29,7 +29,7 @@ const isGone = (error: unknown): boolean => error instanceof AppError && error.c
 
 export interface CsiMountsDependencies {
   readonly plugins: CsiPlugins;
-  readonly book: MountBook;
+  readonly store: CsiMountStore;
   readonly rpc: RpcCaller;
   readonly clock: Clock;
   readonly log: Logger;
@@ -42,18 +42,18 @@ export interface CsiMountsDependencies {
 }
 
 /** A request to mount a CSI volume for an allocation. */
-export interface MountWish extends CsiRequest {
+export interface CsiMountRequest extends CsiRequest {
   readonly allocId: string;
   readonly namespace: string;
   readonly signal: AbortSignal;
   /** Reports progress to the user as a task event. */
-  readonly tell: (text: string) => void;
+  readonly report: (text: string) => void;
 }
 
 /** A request to expand the file system of a mounted CSI volume to `bytes`. */
-export interface LargerVolume {
+export interface CsiExpandRequest {
   readonly bytes: number;
-  readonly use: VolumeUse;
+  readonly use: CsiVolumeUsage;
   readonly secrets: Readonly<Record<string, string>>;
 }
 
@@ -69,9 +69,9 @@ export class CsiMounts {
   readonly #deps: CsiMountsDependencies;
   readonly #work: TaskSet;
   /** Serializes operations per volume, so that its last user is known. */
-  readonly #turns = new Map<string, Promise<unknown>>();
+  readonly #queues = new Map<string, Promise<unknown>>();
   /** Mounts whose failed release was already reported as a node event. */
-  readonly #complaints = new Set<string>();
+  readonly #reportedFailures = new Set<string>();
   /** Whether a release has failed since the last cleanup. */
   #hasFailed = false;
   readonly #failed = new Notifier();
@@ -82,7 +82,7 @@ export class CsiMounts {
   }
 
   async start(): Promise<void> {
-    await this.#deps.book.load();
+    await this.#deps.store.load();
     this.#work.run('CSI volumes', (signal) => this.#keepTidy(signal));
   }
 
@@ -109,119 +109,119 @@ export class CsiMounts {
 
   /** Returns the host path of a mounted volume. @throws AppError `unavailable` */
   mounted(allocId: string, name: string): { readonly path: string; readonly readOnly: boolean } {
-    const { book, plugins, bootId } = this.#deps;
-    const record = book.get(allocId, name);
+    const { store, plugins, bootId } = this.#deps;
+    const record = store.get(allocId, name);
     if (record?.mountedIn !== bootId)
       throw new AppError('unavailable', `CSI volume "${name}" is not mounted`);
     return { path: join(plugins.mountDir(record.pluginId), record.target), readOnly: record.readOnly };
   }
 
   /** Claims, stages and publishes a volume. Does nothing if it is still mounted from before an agent restart. */
-  async mount(wish: MountWish): Promise<void> {
-    const { book, bootId } = this.#deps;
-    const known = book.get(wish.allocId, wish.name);
+  async mount(mount: CsiMountRequest): Promise<void> {
+    const { store, bootId } = this.#deps;
+    const known = store.get(mount.allocId, mount.name);
     if (known?.mountedIn === bootId) return;
-    const intent: MountRecord = known ?? {
-      allocId: wish.allocId,
-      namespace: wish.namespace,
-      name: wish.name,
-      volumeId: wish.volumeId,
+    const intent: CsiMountRecord = known ?? {
+      allocId: mount.allocId,
+      namespace: mount.namespace,
+      name: mount.name,
+      volumeId: mount.volumeId,
       pluginId: '',
       externalId: '',
       staging: '',
       target: '',
-      readOnly: wish.request.ReadOnly,
+      readOnly: mount.request.ReadOnly,
       isStaged: false,
       mountedIn: '',
     };
-    await book.put(intent);
-    const { volume, publishContext, expandBytes } = await this.#claim(wish);
+    await store.put(intent);
+    const { volume, publishContext, expandBytes } = await this.#claim(mount);
     const { PluginID: pluginId } = volume;
-    const { signal } = wish;
-    const plugin = await this.#deps.plugins.untilMounter(pluginId, { timeoutMs: pluginWaitMs, signal });
-    const place = shortName(`${wish.namespace}/${wish.volumeId}`);
-    const { AccessMode, AttachmentMode, ReadOnly } = wish.request;
+    const { signal } = mount;
+    const plugin = await this.#deps.plugins.waitForNodePlugin(pluginId, { timeoutMs: pluginWaitMs, signal });
+    const place = pathSafeHash(`${mount.namespace}/${mount.volumeId}`);
+    const { AccessMode, AttachmentMode, ReadOnly } = mount.request;
     const how = `${ReadOnly ? 'ro' : 'rw'}-${AttachmentMode}-${AccessMode}`;
-    const record: MountRecord = {
+    const record: CsiMountRecord = {
       ...intent,
       pluginId,
       externalId: volume.ExternalID,
       staging: join('staging', place, how),
-      target: join('per-alloc', wish.allocId, place, how),
-      isStaged: plugin.facts.node?.RequiresNodeStageVolume ?? false,
+      target: join('per-alloc', mount.allocId, place, how),
+      isStaged: plugin.info.node?.RequiresNodeStageVolume ?? false,
     };
-    await this.#inTurn(record, async () => {
-      await book.put(record);
-      await this.#publish(plugin, record, { volume, publishContext, request: wish.request, signal });
+    await this.#serialized(record, async () => {
+      await store.put(record);
+      await this.#publish(plugin, record, { volume, publishContext, request: mount.request, signal });
       if (expandBytes > 0)
         await this.#enlarge(plugin, record, {
           bytes: expandBytes,
-          use: wish.request,
+          use: mount.request,
           secrets: volume.Secrets ?? {},
         }).catch((error: unknown) =>
-          wish.tell(`Failed to expand the volume: ${AppError.from(error).message}`),
+          mount.report(`Failed to expand the volume: ${AppError.from(error).message}`),
         );
-      await book.put({ ...record, mountedIn: bootId });
+      await store.put({ ...record, mountedIn: bootId });
     });
   }
 
   /** Expands a mounted volume's file system after the storage has grown. Returns its size in bytes. @throws AppError */
-  async enlarge(allocId: string, volumeId: string, wish: LargerVolume): Promise<number> {
-    const { book, bootId, plugins } = this.#deps;
-    const record = book.of(allocId).find((each) => each.volumeId === volumeId);
+  async enlarge(allocId: string, volumeId: string, request: CsiExpandRequest): Promise<number> {
+    const { store, bootId, plugins } = this.#deps;
+    const record = store.of(allocId).find((each) => each.volumeId === volumeId);
     if (record?.mountedIn !== bootId)
       throw new AppError('unavailable', `allocation ${allocId} does not have volume ${volumeId} mounted yet`);
-    return await this.#inTurn(record, () => this.#enlarge(plugins.mounter(record.pluginId), record, wish));
+    return await this.#serialized(record, () => this.#enlarge(plugins.mounter(record.pluginId), record, request));
   }
 
-  async #enlarge(plugin: RunningPlugin, record: MountRecord, wish: LargerVolume): Promise<number> {
-    if (record.readOnly || !plugin.facts.node?.SupportsExpand) return 0;
+  async #enlarge(plugin: RunningCsiPlugin, record: CsiMountRecord, request: CsiExpandRequest): Promise<number> {
+    if (record.readOnly || !plugin.info.node?.SupportsExpand) return 0;
     const { capacityBytes } = await plugin.caller.work(csiMethods.nodeExpand, {
       volumeId: record.externalId,
       volumePath: join(plugin.mountBase, record.target),
       stagingPath: record.isStaged ? join(plugin.mountBase, record.staging) : '',
-      capacity: { requiredBytes: wish.bytes, limitBytes: 0 },
-      capability: wireCapability(wish.use),
-      secrets: wish.secrets,
+      capacity: { requiredBytes: request.bytes, limitBytes: 0 },
+      capability: csiWireCapability(request.use),
+      secrets: request.secrets,
     });
     return capacityBytes;
   }
 
   /** Releases all volumes of an allocation. Failures are retried later. */
   async release(allocId: string, signal?: AbortSignal): Promise<void> {
-    for (const record of this.#deps.book.of(allocId)) await this.#release(record, signal);
+    for (const record of this.#deps.store.of(allocId)) await this.#release(record, signal);
   }
 
   /** Unmounts a terminal allocation's volume at the servers' request. @throws AppError if it stays mounted */
   async detach(allocId: string, volumeId: string): Promise<void> {
     if (this.#deps.isAlive(allocId))
       throw new AppError('conflict', `allocation ${allocId} still uses volume ${volumeId}`);
-    for (const record of this.#deps.book.of(allocId))
-      if (record.volumeId === volumeId) await this.#inTurn(record, () => this.#unmount(record));
+    for (const record of this.#deps.store.of(allocId))
+      if (record.volumeId === volumeId) await this.#serialized(record, () => this.#unmount(record));
   }
 
   /** Releases the volumes of allocations that are gone, or that stopped while the agent was down. */
   async tidy(signal: AbortSignal): Promise<void> {
-    const { book, isAlive } = this.#deps;
-    for (const record of book.all())
+    const { store, isAlive } = this.#deps;
+    for (const record of store.all())
       if (!signal.aborted && !isAlive(record.allocId)) await this.#release(record, signal);
   }
 
-  async #release(record: MountRecord, signal?: AbortSignal): Promise<void> {
+  async #release(record: CsiMountRecord, signal?: AbortSignal): Promise<void> {
     const { log, onEvent } = this.#deps;
     const { volumeId, allocId } = record;
     const complaint = `${allocId}/${record.name}`;
     try {
-      await this.#inTurn(record, async () => {
+      await this.#serialized(record, async () => {
         // It may have been released while this call waited.
-        const now = this.#deps.book.get(allocId, record.name);
+        const now = this.#deps.store.get(allocId, record.name);
         // The allocation may also turn out to be running after an agent restart.
         if (!now || this.#deps.isAlive(allocId)) return;
         await this.#unmount(now);
         await this.#unclaim(now, signal);
-        await this.#deps.book.delete(now);
+        await this.#deps.store.delete(now);
       });
-      this.#complaints.delete(complaint);
+      this.#reportedFailures.delete(complaint);
     } catch (error) {
       if (signal?.aborted) return;
       this.#hasFailed = true;
@@ -232,8 +232,8 @@ export class CsiMounts {
         alloc_id: allocId,
         error: message,
       });
-      if (this.#complaints.has(complaint)) return;
-      this.#complaints.add(complaint);
+      if (this.#reportedFailures.has(complaint)) return;
+      this.#reportedFailures.add(complaint);
       onEvent(`CSI volume "${volumeId}" is not released yet: ${message}`, {
         volume_id: volumeId,
         alloc_id: allocId,
@@ -241,43 +241,43 @@ export class CsiMounts {
     }
   }
 
-  async #claim(wish: MountWish): Promise<Claimed> {
+  async #claim(mount: CsiMountRequest): Promise<Claimed> {
     const { rpc, clock, node } = this.#deps;
     const { region, nodeId, secretId } = node();
-    const { AccessMode, AttachmentMode, ReadOnly } = wish.request;
+    const { AccessMode, AttachmentMode, ReadOnly } = mount.request;
     const args = make(CSIVolume_Claim.request, {
-      VolumeID: wish.volumeId,
-      AllocationID: wish.allocId,
+      VolumeID: mount.volumeId,
+      AllocationID: mount.allocId,
       NodeID: nodeId,
       Claim: ReadOnly ? 0 : 1,
       AccessMode,
       AttachmentMode,
       Region: region,
-      Namespace: wish.namespace,
+      Namespace: mount.namespace,
       AuthToken: secretId,
     });
     const endMs = clock.monotonicMs() + claimWaitTimeoutMs;
     for (let attempt = 0; ; attempt++) {
       try {
         const { Volume, PublishContext, NodeExpandBytes } = await rpc.call(CSIVolume_Claim, args, {
-          signal: wish.signal,
+          signal: mount.signal,
           timeoutMs: claimTimeoutMs,
         });
-        if (!Volume) throw new AppError('not-found', `volume not found: ${wish.volumeId}`);
+        if (!Volume) throw new AppError('not-found', `volume not found: ${mount.volumeId}`);
         return { volume: Volume, publishContext: PublishContext ?? {}, expandBytes: NodeExpandBytes };
       } catch (error) {
         const { code, message } = AppError.from(error);
         const mayHelp = code === 'unavailable' || code === 'timeout';
-        if (!mayHelp || wish.signal.aborted || clock.monotonicMs() >= endMs) throw error;
-        if (attempt === 0) wish.tell(`Waiting for CSI volume "${wish.volumeId}": ${message}`);
-        await clock.sleep(backoffMs(claimBackoff, attempt), wish.signal);
+        if (!mayHelp || mount.signal.aborted || clock.monotonicMs() >= endMs) throw error;
+        if (attempt === 0) mount.report(`Waiting for CSI volume "${mount.volumeId}": ${message}`);
+        await clock.sleep(backoffMs(claimBackoff, attempt), mount.signal);
       }
     }
   }
 
   async #publish(
-    plugin: RunningPlugin,
-    record: MountRecord,
+    plugin: RunningCsiPlugin,
+    record: CsiMountRecord,
     of: {
       readonly volume: CSIVolume;
       readonly publishContext: Readonly<Record<string, string>>;
@@ -286,7 +286,7 @@ export class CsiMounts {
     },
   ): Promise<void> {
     const { volume, publishContext, signal } = of;
-    const capability = wireCapability({ ...of.request, MountOptions: volume.MountOptions });
+    const capability = csiWireCapability({ ...of.request, MountOptions: volume.MountOptions });
     const shared = {
       volumeId: volume.ExternalID,
       publishContext,
@@ -310,9 +310,9 @@ export class CsiMounts {
   }
 
   /** Unpublishes, then unstages. A volume that was never mounted needs no plugin. */
-  async #unmount(record: MountRecord): Promise<void> {
+  async #unmount(record: CsiMountRecord): Promise<void> {
     if (record.pluginId === '') return;
-    const { plugins, book } = this.#deps;
+    const { plugins, store } = this.#deps;
     const { externalId: volumeId } = record;
     const { caller, mountBase } = plugins.mounter(record.pluginId);
     const here = plugins.mountDir(record.pluginId);
@@ -322,7 +322,7 @@ export class CsiMounts {
     await removeEmpty(join(here, record.target));
     await removeEmpty(dirname(join(here, record.target)));
     await removeEmpty(dirname(dirname(join(here, record.target))));
-    if (!record.isStaged || book.sharers(record).length > 0) return;
+    if (!record.isStaged || store.sharers(record).length > 0) return;
     await caller
       .work(csiMethods.unstage, { volumeId, stagingPath: join(mountBase, record.staging) })
       .catch(unlessGone);
@@ -330,7 +330,7 @@ export class CsiMounts {
     await removeEmpty(dirname(join(here, record.staging)));
   }
 
-  async #unclaim(record: MountRecord, signal: AbortSignal | undefined): Promise<void> {
+  async #unclaim(record: CsiMountRecord, signal: AbortSignal | undefined): Promise<void> {
     const { region, nodeId, secretId } = this.#deps.node();
     const args = make(CSIVolume_Unpublish.request, {
       VolumeID: record.volumeId,
@@ -343,16 +343,16 @@ export class CsiMounts {
     await this.#deps.rpc.call(CSIVolume_Unpublish, args, options);
   }
 
-  #inTurn<T>({ namespace, volumeId }: MountRecord, work: () => Promise<T>): Promise<T> {
+  #serialized<T>({ namespace, volumeId }: CsiMountRecord, work: () => Promise<T>): Promise<T> {
     const key = `${namespace}/${volumeId}`;
-    const result = (this.#turns.get(key) ?? Promise.resolve()).then(work);
+    const result = (this.#queues.get(key) ?? Promise.resolve()).then(work);
     const settled = result.then(
       () => {},
       () => {},
     );
-    this.#turns.set(key, settled);
+    this.#queues.set(key, settled);
     void settled.then(() => {
-      if (this.#turns.get(key) === settled) this.#turns.delete(key);
+      if (this.#queues.get(key) === settled) this.#queues.delete(key);
     });
     return result;
   }

@@ -29,7 +29,7 @@ export const volumeCapability = {
   accessMode: part(3, { mode: whole(1) }),
 };
 /** The CSI VolumeCapability message. */
-export type WireCapability = ValueOf<typeof volumeCapability>;
+export type CsiWireCapability = ValueOf<typeof volumeCapability>;
 
 const contentSource = {
   snapshot: part(1, { id: text(1) }),
@@ -43,7 +43,7 @@ const volume = {
   topologies: parts(5, topology),
 };
 /** The CSI Volume message. */
-export type WireVolume = ValueOf<typeof volume>;
+export type CsiWireVolume = ValueOf<typeof volume>;
 const snapshot = {
   sizeBytes: whole(1),
   id: text(2),
@@ -52,7 +52,7 @@ const snapshot = {
   ready: flag(5),
 };
 /** The CSI Snapshot message. */
-export type WireSnapshot = ValueOf<typeof snapshot>;
+export type CsiWireSnapshot = ValueOf<typeof snapshot>;
 const capacityRange = { requiredBytes: whole(1), limitBytes: whole(2) };
 
 /** The CSI methods that Serai calls. */
@@ -201,9 +201,9 @@ export const csiMethods = {
 } as const;
 
 /** Values of CSI's PluginCapability.Service.Type. */
-export const pluginService = { controller: 1, topology: 2 } as const;
+export const csiPluginService = { controller: 1, topology: 2 } as const;
 /** Values of CSI's ControllerServiceCapability.RPC.Type. */
-export const controllerAbility = {
+export const csiControllerCapability = {
   createDelete: 1,
   publish: 2,
   listVolumes: 3,
@@ -218,10 +218,10 @@ export const controllerAbility = {
   getVolume: 12,
 } as const;
 /** Values of CSI's NodeServiceCapability.RPC.Type. */
-export const nodeAbility = { stage: 1, stats: 2, expand: 3, condition: 4 } as const;
+export const csiNodeCapability = { stage: 1, stats: 2, expand: 3, condition: 4 } as const;
 
 /** CSI access mode numbers by their names in jobs and volume specifications. */
-export const accessModes: Readonly<Record<string, number>> = {
+export const csiAccessModes: Readonly<Record<string, number>> = {
   'single-node-writer': 1,
   'single-node-reader-only': 2,
   'multi-node-reader-only': 3,

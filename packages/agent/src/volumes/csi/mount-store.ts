@@ -23,7 +23,7 @@ mountedIn: str,
 );
 
 /** The stored state of one CSI volume mount of one allocation. */
-export interface MountRecord {
+export interface CsiMountRecord {
   readonly allocId: string;
   readonly namespace: string;
   /** The label of the group's `volume` block. */
@@ -43,9 +43,9 @@ export interface MountRecord {
 }
 
 /** Persists this node's CSI mounts in a file. */
-export class MountBook {
+export class CsiMountStore {
   readonly #path: string;
-  readonly #records = new Map<string, MountRecord>();
+  readonly #records = new Map<string, CsiMountRecord>();
   /** Serializes writes. */
   #saving: Promise<void> = Promise.resolve();
 
@@ -65,20 +65,20 @@ export class MountBook {
     }
   }
 
-  all(): readonly MountRecord[] {
+  all(): readonly CsiMountRecord[] {
     return [...this.#records.values()];
   }
 
-  of(allocId: string): readonly MountRecord[] {
+  of(allocId: string): readonly CsiMountRecord[] {
     return this.all().filter((record) => record.allocId === allocId);
   }
 
-  get(allocId: string, name: string): MountRecord | undefined {
+  get(allocId: string, name: string): CsiMountRecord | undefined {
     return this.#records.get(keyOf({ allocId, name }));
   }
 
   /** Returns the mounts of other allocations that share this one's staging directory. */
-  sharers(record: MountRecord): readonly MountRecord[] {
+  sharers(record: CsiMountRecord): readonly CsiMountRecord[] {
     return this.all().filter(
       (other) =>
         other.allocId !== record.allocId &&
@@ -88,12 +88,12 @@ export class MountBook {
     );
   }
 
-  async put(record: MountRecord): Promise<void> {
+  async put(record: CsiMountRecord): Promise<void> {
     this.#records.set(keyOf(record), record);
     await this.#save();
   }
 
-  async delete(record: MountRecord): Promise<void> {
+  async delete(record: CsiMountRecord): Promise<void> {
     this.#records.delete(keyOf(record));
     await this.#save();
   }
@@ -107,4 +107,4 @@ export class MountBook {
   }
 }
 
-const keyOf = ({ allocId, name }: Pick<MountRecord, 'allocId' | 'name'>): string => `${allocId}/${name}`;
+const keyOf = ({ allocId, name }: Pick<CsiMountRecord, 'allocId' | 'name'>): string => `${allocId}/${name}`;

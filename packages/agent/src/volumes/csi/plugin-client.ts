@@ -11,10 +11,10 @@ import {
   type Shape,
   type ValueOf,
 } from '#grpc';
-import type { CsiMethod, WireCapability } from './messages.ts';
+import type { CsiMethod, CsiWireCapability } from './messages.ts';
 
 /** The ID and socket of a CSI plugin. */
-export interface PluginAddress {
+export interface CsiPluginAddress {
   /** The ID from the job's `csi_plugin` block. */
   readonly id: string;
   /** Absolute path of the plugin's socket. */
@@ -36,7 +36,7 @@ const maxAnswerBytes = 4 * 1024 * 1024;
 /** Maximum size in bytes of a CSI plugin's socket path, which is the kernel's limit. Longer paths are an error. */
 export const maxSocketPathBytes = 107;
 /** Maximum length in characters of a CSI plugin's message when it is quoted in an error. Longer ones are truncated. */
-const maxSaidLength = 500;
+const maxPluginMessageLength = 500;
 
 const codes: Readonly<Record<number, ErrorCode>> = {
   [grpcStatus.invalidArgument]: 'invalid',
@@ -55,15 +55,15 @@ const codes: Readonly<Record<number, ErrorCode>> = {
 };
 
 /** Statuses that mean that the plugin is busy with the same volume, or still starting. */
-const worthAnother: readonly number[] = [grpcStatus.aborted, grpcStatus.unavailable];
+const retryableStatuses: readonly number[] = [grpcStatus.aborted, grpcStatus.unavailable];
 
 /** A gRPC client for one CSI plugin. Its errors name the plugin and have secrets redacted. */
-export class PluginCaller {
-  readonly address: PluginAddress;
+export class CsiPluginClient {
+  readonly address: CsiPluginAddress;
   readonly #clock: Clock;
   #session: Promise<GrpcSession> | undefined;
 
-  constructor(address: PluginAddress, clock: Clock) {
+  constructor(address: CsiPluginAddress, clock: Clock) {
     this.address = address;
     this.#clock = clock;
   }
@@ -99,7 +99,7 @@ export class PluginCaller {
         return await this.#once(method, request, { timeoutMs, signal });
       } catch (error) {
         const delayMs = backoffMs(retryBackoff, attempt);
-        const mayHelp = error instanceof GrpcError && worthAnother.includes(error.grpc);
+        const mayHelp = error instanceof GrpcError && retryableStatuses.includes(error.grpc);
         if (!mayHelp || signal?.aborted || this.#clock.monotonicMs() + delayMs >= endMs)
           throw this.#told(method, error, request);
         await this.#clock.sleep(delayMs, signal);
@@ -143,7 +143,7 @@ export class PluginCaller {
 
   #told({ name }: CsiMethod, error: unknown, request: object): AppError {
     const { message, code } = AppError.from(error);
-    const said = plainText(withoutSecrets(message, request));
+    const said = sanitizePluginMessage(withoutSecrets(message, request));
     const because = error instanceof GrpcError ? (codes[error.grpc] ?? 'internal') : code;
     return new AppError(because, `CSI plugin "${this.address.id}": ${name} failed: ${said}`);
   }
@@ -153,7 +153,7 @@ export class PluginCaller {
 function withoutSecrets(said: string, request: object): string {
   const { secrets = {}, capability } = request as {
     readonly secrets?: Readonly<Record<string, string>>;
-    readonly capability?: WireCapability;
+    readonly capability?: CsiWireCapability;
   };
   const flags = (capability?.mount?.mountFlags ?? []).flatMap((flag) => {
     const [, value = ''] = /(?:pass|secret|key|token|cred)[^=]*=(.*)/i.exec(flag) ?? [];
@@ -166,7 +166,7 @@ function withoutSecrets(said: string, request: object): string {
 }
 
 /** Sanitizes a plugin's message: one line of bounded length without control characters. */
-export function plainText(said: string): string {
+export function sanitizePluginMessage(said: string): string {
   const line = said.replace(/[\p{Cc}\p{Cf}\s]+/gu, ' ').trim();
-  return line.length > maxSaidLength ? `${line.slice(0, maxSaidLength)}…` : line;
+  return line.length > maxPluginMessageLength ? `${line.slice(0, maxPluginMessageLength)}…` : line;
 }

@@ -10,11 +10,11 @@ import {
 } from '@serai/api';
 import { AppError } from '#base';
 import type { ValueOf } from '#grpc';
-import { controllerAbility, csiMethods, nodeAbility, pluginService } from './messages.ts';
-import { type PluginCaller, plainText } from './plugin-client.ts';
+import { csiControllerCapability, csiMethods, csiNodeCapability, csiPluginService } from './messages.ts';
+import { type CsiPluginClient, sanitizePluginMessage } from './plugin-client.ts';
 
 /** The name, version and capabilities that a CSI plugin reports. */
-export interface PluginFacts {
+export interface CsiPluginInfo {
   readonly provider: string;
   readonly version: string;
   readonly needsController: boolean;
@@ -31,23 +31,23 @@ const maxTopologyBytes = 4_096;
 type Abilities = ValueOf<(typeof csiMethods.controllerCapabilities)['answer']>;
 
 /** Probes a CSI plugin and reads its capabilities. @throws AppError if it is not ready or a response is invalid */
-export async function factsOf(
-  plugin: PluginCaller,
+export async function fingerprintCsiPlugin(
+  plugin: CsiPluginClient,
   parts: { readonly controller: boolean; readonly node: boolean },
   signal?: AbortSignal,
-): Promise<PluginFacts> {
+): Promise<CsiPluginInfo> {
   const { ready } = await plugin.ask(csiMethods.probe, signal);
   if (ready?.value === false)
     throw new AppError('unavailable', `CSI plugin "${plugin.address.id}" reports that it is not ready`);
   const { name, version } = await plugin.ask(csiMethods.pluginInfo, signal);
   const { capabilities } = await plugin.ask(csiMethods.pluginCapabilities, signal);
   const offers = new Set(capabilities.map(({ service }) => service?.type));
-  const needsController = offers.has(pluginService.controller);
+  const needsController = offers.has(csiPluginService.controller);
   return {
     provider: bounded(plugin, 'name', name),
     version: bounded(plugin, 'version', version),
     needsController,
-    needsTopologies: offers.has(pluginService.topology),
+    needsTopologies: offers.has(csiPluginService.topology),
     controller:
       parts.controller && needsController
         ? controllerInfo(await plugin.ask(csiMethods.controllerCapabilities, signal))
@@ -64,22 +64,22 @@ function abilitiesOf({ capabilities }: Abilities): (ability: number) => boolean 
 function controllerInfo(answer: Abilities): CSIControllerInfo {
   const can = abilitiesOf(answer);
   return make(ControllerSchema, {
-    SupportsReadOnlyAttach: can(controllerAbility.publishReadOnly),
-    SupportsAttachDetach: can(controllerAbility.publish),
-    SupportsListVolumes: can(controllerAbility.listVolumes),
-    SupportsListVolumesAttachedNodes: can(controllerAbility.listPublishedNodes),
-    SupportsExpand: can(controllerAbility.expand),
-    SupportsCondition: can(controllerAbility.condition),
-    SupportsGet: can(controllerAbility.getVolume),
-    SupportsGetCapacity: can(controllerAbility.getCapacity),
-    SupportsCreateDelete: can(controllerAbility.createDelete),
-    SupportsCreateDeleteSnapshot: can(controllerAbility.snapshots),
-    SupportsListSnapshots: can(controllerAbility.listSnapshots),
-    SupportsClone: can(controllerAbility.clone),
+    SupportsReadOnlyAttach: can(csiControllerCapability.publishReadOnly),
+    SupportsAttachDetach: can(csiControllerCapability.publish),
+    SupportsListVolumes: can(csiControllerCapability.listVolumes),
+    SupportsListVolumesAttachedNodes: can(csiControllerCapability.listPublishedNodes),
+    SupportsExpand: can(csiControllerCapability.expand),
+    SupportsCondition: can(csiControllerCapability.condition),
+    SupportsGet: can(csiControllerCapability.getVolume),
+    SupportsGetCapacity: can(csiControllerCapability.getCapacity),
+    SupportsCreateDelete: can(csiControllerCapability.createDelete),
+    SupportsCreateDeleteSnapshot: can(csiControllerCapability.snapshots),
+    SupportsListSnapshots: can(csiControllerCapability.listSnapshots),
+    SupportsClone: can(csiControllerCapability.clone),
   });
 }
 
-async function nodeInfo(plugin: PluginCaller, signal: AbortSignal | undefined): Promise<CSINodeInfo> {
+async function nodeInfo(plugin: CsiPluginClient, signal: AbortSignal | undefined): Promise<CSINodeInfo> {
   const { nodeId, maxVolumes, topology } = await plugin.ask(csiMethods.nodeInfo, signal);
   const can = abilitiesOf(await plugin.ask(csiMethods.nodeCapabilities, signal));
   const segments = topology?.segments ?? {};
@@ -88,19 +88,19 @@ async function nodeInfo(plugin: PluginCaller, signal: AbortSignal | undefined): 
     ID: bounded(plugin, 'node id', nodeId),
     MaxVolumes: Math.max(0, maxVolumes),
     AccessibleTopology: topology ? { Segments: segments } : null,
-    RequiresNodeStageVolume: can(nodeAbility.stage),
-    SupportsStats: can(nodeAbility.stats),
-    SupportsExpand: can(nodeAbility.expand),
-    SupportsCondition: can(nodeAbility.condition),
+    RequiresNodeStageVolume: can(csiNodeCapability.stage),
+    SupportsStats: can(csiNodeCapability.stats),
+    SupportsExpand: can(csiNodeCapability.expand),
+    SupportsCondition: can(csiNodeCapability.condition),
   });
 }
 
-function bounded(plugin: PluginCaller, what: string, value: string): string {
+function bounded(plugin: CsiPluginClient, what: string, value: string): string {
   if (value.length > maxNameLength) throw tooLong(plugin, what, maxNameLength);
-  return plainText(value);
+  return sanitizePluginMessage(value);
 }
 
-function tooLong({ address }: PluginCaller, what: string, limit: number): AppError {
+function tooLong({ address }: CsiPluginClient, what: string, limit: number): AppError {
   return new AppError(
     'invalid',
     `CSI plugin "${address.id}": its ${what} is longer than ${limit} characters`,

@@ -4,19 +4,19 @@
 import { decode,float,list,NodeVolumeOrder,str,struct } from '@serai/api';
 import { readFile } from 'node:fs/promises';
 import { AppError, type Clock, type Logger, writeFileAtomic } from '#base';
-import type { MadeVolume, VolumeOrder, VolumePlugins } from './volume-plugins.ts';
+import type { CreatedHostVolume, HostVolumeRequest, HostVolumePlugins } from './volume-plugins.ts';
 
 const StoredVolumes = list(
 struct('volume', { order: NodeVolumeOrder, made: struct('result', { path: str, bytes: float }) }),
 );
 
 interface MadeRecord {
-  readonly order: VolumeOrder;
-  readonly made: MadeVolume;
+  readonly order: HostVolumeRequest;
+  readonly made: CreatedHostVolume;
 }
 
-export interface MadeVolumesDependencies {
-  readonly plugins: VolumePlugins;
+export interface DynamicHostVolumesDependencies {
+  readonly plugins: HostVolumePlugins;
   readonly exists: (path: string) => Promise<boolean>;
   readonly clock: Clock;
   readonly log: Logger;
@@ -26,16 +26,16 @@ export interface MadeVolumesDependencies {
 const restoreWaitMs = 10_000;
 
 /** Creates, deletes and persists this node's dynamic host volumes. */
-export class MadeVolumes {
+export class DynamicHostVolumes {
   readonly #path: string;
-  readonly #deps: MadeVolumesDependencies;
+  readonly #deps: DynamicHostVolumesDependencies;
   readonly #records = new Map<string, MadeRecord>();
   /** IDs of the volumes that are ready for use. */
   readonly #ready = new Set<string>();
   /** Serializes changes. */
   #turn: Promise<unknown> = Promise.resolve();
 
-  constructor(path: string, dependencies: MadeVolumesDependencies) {
+  constructor(path: string, dependencies: DynamicHostVolumesDependencies) {
     this.#path = path;
     this.#deps = dependencies;
   }
@@ -71,15 +71,15 @@ export class MadeVolumes {
     if (isLate) void restored.then(onLate);
   }
 
-  async put(order: VolumeOrder): Promise<MadeVolume> {
-    return await this.#inTurn(async () => {
+  async put(order: HostVolumeRequest): Promise<CreatedHostVolume> {
+    return await this.#serialized(async () => {
       const before = this.#records.get(order.ID);
       const taken = [...this.#records.values()].find(
         ({ order: other }) => other.Name === order.Name && other.ID !== order.ID,
       );
       if (taken)
         throw new AppError('conflict', `the node already has a volume named ${JSON.stringify(order.Name)}`);
-      let made: MadeVolume | undefined;
+      let made: CreatedHostVolume | undefined;
       try {
         made = await this.#make(order);
         this.#records.set(order.ID, { order, made });
@@ -99,7 +99,7 @@ export class MadeVolumes {
 
   /** Deletes a volume. An unknown ID is ignored, so the call can be retried. */
   async delete(id: string): Promise<void> {
-    await this.#inTurn(async () => {
+    await this.#serialized(async () => {
       const record = this.#records.get(id);
       if (!record) return;
       const { order, made } = record;
@@ -111,7 +111,7 @@ export class MadeVolumes {
     });
   }
 
-  async #make(order: VolumeOrder): Promise<MadeVolume> {
+  async #make(order: HostVolumeRequest): Promise<CreatedHostVolume> {
     if (order.PluginID !== '') return await this.#deps.plugins.create(order);
     if (!(await this.#deps.exists(order.HostPath)))
       throw new AppError('invalid', `${order.HostPath} does not exist on the node`);
@@ -119,7 +119,7 @@ export class MadeVolumes {
   }
 
   /** Cleans up after a failed creation. It only logs its own failure, so that the original error is reported. */
-  async #undo(order: VolumeOrder, made: MadeVolume | undefined): Promise<void> {
+  async #undo(order: HostVolumeRequest, made: CreatedHostVolume | undefined): Promise<void> {
     if (order.PluginID === '') return;
     await this.#deps.plugins.delete(order, made?.path ?? '').catch((error: unknown) => {
       this.#deps.log.warn('failed to clean up a partially created volume', { volume: order.Name, error });
@@ -155,7 +155,7 @@ export class MadeVolumes {
     await writeFileAtomic(this.#path, JSON.stringify([...this.#records.values()]));
   }
 
-  #inTurn<T>(work: () => Promise<T>): Promise<T> {
+  #serialized<T>(work: () => Promise<T>): Promise<T> {
     const result = this.#turn.then(work);
     this.#turn = result.catch(() => {});
     return result;

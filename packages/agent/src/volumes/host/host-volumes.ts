@@ -4,8 +4,8 @@
 
 import type { ClientHostVolumeConfig, Static } from '@serai/api';
 import { AppError, type Clock, type Logger, TaskSet } from '#base';
-import type { MadeVolumes } from './dynamic-volumes.ts';
-import type { MadeVolume, VolumeOrder, VolumePlugins } from './volume-plugins.ts';
+import type { DynamicHostVolumes } from './dynamic-volumes.ts';
+import type { CreatedHostVolume, HostVolumeRequest, HostVolumePlugins } from './volume-plugins.ts';
 
 /** Interval in milliseconds at which host volume paths and the plugin directory are checked. */
 export const volumePeriodMs = 30_000;
@@ -17,14 +17,14 @@ export interface HostVolumeOptions {
 }
 
 /** The host volumes that a node advertises, by name. */
-export type OfferedVolumes = Readonly<Record<string, Static<typeof ClientHostVolumeConfig>>>;
+export type AdvertisedHostVolumes = Readonly<Record<string, Static<typeof ClientHostVolumeConfig>>>;
 
 export interface HostVolumesDependencies {
   readonly clock: Clock;
   readonly log: Logger;
   readonly host: { exists(path: string): Promise<boolean> };
-  readonly made: MadeVolumes;
-  readonly plugins: Pick<VolumePlugins, 'versions'>;
+  readonly made: DynamicHostVolumes;
+  readonly plugins: Pick<HostVolumePlugins, 'versions'>;
   /** Called when the advertised volumes or plugins change. */
   readonly onChange: () => void;
   /** Records a node event. */
@@ -49,7 +49,7 @@ export class HostVolumes {
   }
 
   /** The available volumes, in the form in which the node registers them. */
-  get offered(): OfferedVolumes {
+  get offered(): AdvertisedHostVolumes {
     return Object.fromEntries(Object.entries(this.#all()).filter(([name]) => !this.#missing.has(name)));
   }
 
@@ -74,7 +74,7 @@ export class HostVolumes {
   }
 
   /** Creates or updates a dynamic host volume. */
-  async put(order: VolumeOrder): Promise<MadeVolume> {
+  async put(order: HostVolumeRequest): Promise<CreatedHostVolume> {
     if (Object.hasOwn(this.#configured, order.Name))
       throw new AppError(
         'conflict',
@@ -92,7 +92,7 @@ export class HostVolumes {
   }
 
   /** All volumes by name. A static volume shadows a dynamic one. */
-  #all(): OfferedVolumes {
+  #all(): AdvertisedHostVolumes {
     const made = this.#deps.made.ready.map(({ id, name, path, readOnly }) => [
       name,
       { Name: name, Path: path, ReadOnly: readOnly, ID: id },

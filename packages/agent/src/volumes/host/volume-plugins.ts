@@ -11,10 +11,10 @@ import { isVolumePlugin } from '#model';
 import type { Supervisor } from '#supervisor';
 
 /** The servers' request to create or register a dynamic host volume on a node. */
-export type VolumeOrder = Static<typeof NodeVolumeOrder>;
+export type HostVolumeRequest = Static<typeof NodeVolumeOrder>;
 
 /** The location and size of a host volume that a plugin has created. */
-export interface MadeVolume {
+export interface CreatedHostVolume {
   /** Absolute path on the node. */
   readonly path: string;
   /** Capacity, or 0 for unlimited. */
@@ -48,7 +48,7 @@ const builtInVersion = '0.0.1';
 const programPath = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
 
 /** Discovers and runs dynamic host volume plugins. */
-export class VolumePlugins {
+export class HostVolumePlugins {
   readonly #options: VolumePluginsOptions;
   readonly #deps: VolumePluginsDependencies;
   /** Cached plugin versions by name. */
@@ -61,7 +61,7 @@ export class VolumePlugins {
 
   /** Returns plugin versions by name. A plugin whose fingerprint fails is left out. */
   async versions(): Promise<Readonly<Record<string, string>>> {
-    const names = await this.#programs();
+    const names = await this.#executables();
     for (const name of this.#known.keys()) if (!names.includes(name)) this.#known.delete(name);
     for (const name of names) {
       if (this.#known.has(name)) continue;
@@ -72,7 +72,7 @@ export class VolumePlugins {
   }
 
   /** Creates a volume. It is idempotent, and is also used to restore an existing volume. */
-  async create(order: VolumeOrder): Promise<MadeVolume> {
+  async create(order: HostVolumeRequest): Promise<CreatedHostVolume> {
     if (order.PluginID === builtIn) return await this.#makeDirectory(order);
     const output = await this.#run(order.PluginID, { operation: 'create', env: this.#variables(order) });
     const { path, bytes = 0 } = parseAnswer(order.PluginID, output) as { path?: unknown; bytes?: unknown };
@@ -84,7 +84,7 @@ export class VolumePlugins {
     return { path, bytes };
   }
 
-  async delete(order: VolumeOrder, path: string): Promise<void> {
+  async delete(order: HostVolumeRequest, path: string): Promise<void> {
     if (order.PluginID === builtIn) {
       await rm(this.#directoryOf(order), { recursive: true, force: true });
       return;
@@ -94,11 +94,11 @@ export class VolumePlugins {
   }
 
   /** Uses the ID, because a name may contain any characters. */
-  #directoryOf({ ID }: VolumeOrder): string {
+  #directoryOf({ ID }: HostVolumeRequest): string {
     return join(this.#options.volumesDir, ID);
   }
 
-  async #makeDirectory(order: VolumeOrder): Promise<MadeVolume> {
+  async #makeDirectory(order: HostVolumeRequest): Promise<CreatedHostVolume> {
     const path = this.#directoryOf(order);
     const { mode = '0700', uid, gid } = order.Parameters ?? {};
     if (!/^0?[0-7]{3}$/.test(mode))
@@ -124,7 +124,7 @@ export class VolumePlugins {
     return { path, bytes: 0 };
   }
 
-  async #programs(): Promise<readonly string[]> {
+  async #executables(): Promise<readonly string[]> {
     if (!this.#deps.supervisor) return [];
     const names = await readdir(this.#options.pluginDir).catch(() => []);
     const found: string[] = [];
@@ -147,7 +147,7 @@ export class VolumePlugins {
     return typeof version === 'string' ? version : '';
   }
 
-  #variables(order: VolumeOrder): Record<string, string> {
+  #variables(order: HostVolumeRequest): Record<string, string> {
     return {
       DHV_VOLUMES_DIR: this.#options.volumesDir,
       DHV_PLUGIN_DIR: this.#options.pluginDir,
@@ -169,7 +169,7 @@ export class VolumePlugins {
   ): Promise<string> {
     const { supervisor, clock } = this.#deps;
     // The servers check this too, but a name must never escape the plugin directory.
-    if (!isVolumePlugin(name) || !(await this.#programs()).includes(name) || !supervisor)
+    if (!isVolumePlugin(name) || !(await this.#executables()).includes(name) || !supervisor)
       throw new AppError('not-found', `there is no volume plugin ${JSON.stringify(name)} on this node`);
     const path = join(this.#options.pluginDir, name);
     const { operation, env } = call;

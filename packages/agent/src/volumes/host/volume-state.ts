@@ -5,7 +5,7 @@ import { type HostVolume, hostVolumeStates, type Node } from '@serai/api';
 import type { StateReader } from '#state';
 
 /** Returns a dynamic host volume with its `State` set to ready, pending or unavailable. */
-export function shownVolume(state: StateReader, volume: HostVolume): HostVolume {
+export function withHostVolumeState(state: StateReader, volume: HostVolume): HostVolume {
   return { ...volume, State: stateOf(state.node(volume.NodeID), volume) };
 }
 

@@ -7,7 +7,7 @@ import { must, nullLogger, seededRandom, systemClock } from '#base';
 import { type Dependency, type Rendered, TaskTemplate, type VaultCertificate } from '#template';
 import { VirtualClock } from '#testing';
 import type { TaskVault } from '../../../src/client/vault/task-vault.ts';
-import type { LeaseRecord } from '../../../src/vault/tasks/lease-store.ts';
+import type { VaultLeaseRecord } from '../../../src/vault/tasks/lease-store.ts';
 import { VaultSource } from '../../../src/vault/tasks/vault-source.ts';
 import type { TestedVault } from './vault-suite.ts';
 
@@ -27,7 +27,7 @@ export async function certificateCase({ vault, token }: TestedVault, at: string)
     const text = `{{ with ${call} }}{{ .Key }}|{{ .Cert }}|{{ .CA }}{{ end }}`;
     const [dependency] = rendered(text).used;
     const clock = new VirtualClock(systemClock.nowMs());
-    const kept = new Map<string, LeaseRecord>();
+    const kept = new Map<string, VaultLeaseRecord>();
     const agent = (): AsyncIterator<{ readonly value: unknown }> =>
       sourceOf({ vault, token }, { clock, kept })
         .watch(must(dependency, 'what the template asks for'), end.signal)
@@ -54,7 +54,7 @@ export async function certificateCase({ vault, token }: TestedVault, at: string)
 
 function sourceOf(
   { vault, token }: TestedVault,
-  { clock, kept }: { readonly clock: VirtualClock; readonly kept: Map<string, LeaseRecord> },
+  { clock, kept }: { readonly clock: VirtualClock; readonly kept: Map<string, VaultLeaseRecord> },
 ): VaultSource {
   const own = { caller: vault, token, namespace: '', doubt: () => {} };
   return new VaultSource({

@@ -12,8 +12,8 @@ import {
   lookUpSelf,
   renewSelf,
   unwrapAuth,
-  type VaultAnswer,
-  type VaultCall,
+  type VaultResponse,
+  type VaultRequest,
   type VaultCaller,
   VaultClient,
   type VaultSetup,
@@ -112,9 +112,9 @@ function jwtConfig(): { readonly vault: VaultCaller; readonly written: Readonly<
   const ways = ['oidc_discovery_url', 'jwks_url', 'jwt_validation_pubkeys'];
   const none = { oidc_discovery_url: '', jwks_url: '', jwks_ca_pem: '', jwt_validation_pubkeys: [] };
   const written: Readonly<Record<string, unknown>>[] = [];
-  const answer = (data: object): VaultAnswer =>
+  const answer = (data: object): VaultResponse =>
     ({ requestId: 'r', data, leaseId: '', leaseSeconds: 0, renewable: false, warnings: [] }) as never;
-  const call = async ({ path, body }: VaultCall): Promise<VaultAnswer> => {
+  const call = async ({ path, body }: VaultRequest): Promise<VaultResponse> => {
     if (path === 'sys/auth') return answer({ 'jwt-nomad/': { accessor: 'auth_jwt_1' } });
     if (path !== 'auth/jwt-nomad/config') return answer({});
     if (!body) return answer({ ...none, ...written.at(-1) });

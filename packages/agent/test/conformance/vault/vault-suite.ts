@@ -6,9 +6,9 @@ import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { AppError, must, type Secret, systemRandom } from '#base';
 import {
-  capabilitiesOf,
-  createWrapped,
-  isVaultRefusal,
+  vaultCapabilities,
+  createWrappedToken,
+  isVaultRejection,
   lookUpSelf,
   lookUpToken,
   renewSelf,
@@ -18,7 +18,7 @@ import {
   type VaultCaller,
   vaultStatus,
 } from '#vault';
-import { fullPath, mountOf } from '../../../src/vault/tasks/secret-path.ts';
+import { secretApiPath, lookUpVaultMount } from '../../../src/vault/tasks/secret-path.ts';
 import { certificateCase } from './certificate-case.ts';
 
 export interface TestedVault {
@@ -74,7 +74,7 @@ export function vaultSuite(name: string, start: (scope: SuiteScope) => Promise<T
       try {
         const body = { policies: [own], meta: { Task: 'web' }, ttl: '1h' };
         const child = { role: own, body, wrapSeconds: 60, namespace: '' };
-        const { wrapping, accessor } = await createWrapped(vault, token, child);
+        const { wrapping, accessor } = await createWrappedToken(vault, token, child);
         const auth = await unwrapAuth(vault, { token: wrapping });
         assert.equal(await codeOf(unwrapAuth(vault, { token: wrapping })), 'invalid');
         assert.deepEqual([auth.accessor, auth.renewable, auth.metadata['Task']], [accessor, true, 'web']);
@@ -83,12 +83,12 @@ export function vaultSuite(name: string, start: (scope: SuiteScope) => Promise<T
         assert.deepEqual([facts.role, facts.policies.includes(own)], [own, true]);
         assert.equal((await lookUpToken(vault, { token, of: auth.token })).role, own);
         assert.ok((await renewSelf(vault, { token: auth.token, incrementSeconds: 30 })).leaseSeconds > 500);
-        assert.deepEqual([...(await capabilitiesOf(vault, auth.token, `${own}/x`))].sort(), ['list', 'read']);
-        assert.deepEqual(await capabilitiesOf(vault, auth.token, 'sys/policies/acl/x'), ['deny']);
+        assert.deepEqual([...(await vaultCapabilities(vault, auth.token, `${own}/x`))].sort(), ['list', 'read']);
+        assert.deepEqual(await vaultCapabilities(vault, auth.token, 'sys/policies/acl/x'), ['deny']);
         await revokeByAccessor(vault, token, accessor);
         await revokeByAccessor(vault, token, accessor);
         assert.equal(await codeOf(renewSelf(vault, { token: auth.token })), 'denied');
-        const again = await unwrapAuth(vault, { token: (await createWrapped(vault, token, child)).wrapping });
+        const again = await unwrapAuth(vault, { token: (await createWrappedToken(vault, token, child)).wrapping });
         await revokeSelf(vault, { token: again.token });
         assert.equal(await codeOf(lookUpSelf(vault, again.token)), 'denied');
       } finally {
@@ -105,9 +105,9 @@ export function vaultSuite(name: string, start: (scope: SuiteScope) => Promise<T
         await vault.call({ path: `sys/mounts/${at}`, body: { type: 'kv', options }, token });
         try {
           const of = { token, namespace: '', signal: new AbortController().signal };
-          const mount = await mountOf(vault, { ...of, path: `${at}/a/b` });
+          const mount = await lookUpVaultMount(vault, { ...of, path: `${at}/a/b` });
           assert.deepEqual(mount, { path: `${at}/`, isKeyValue: true, version });
-          const path = fullPath(`${at}/a/b`, mount, 'data');
+          const path = secretApiPath(`${at}/a/b`, mount, 'data');
           const data = { password: 'x' };
           // A new engine of version 2 is made ready for a moment.
           for (;;) {
@@ -119,11 +119,11 @@ export function vaultSuite(name: string, start: (scope: SuiteScope) => Promise<T
           assert.deepEqual(version === 2 ? found['data'] : found, data);
           const list = await vault.call({
             method: 'LIST',
-            path: fullPath(`${at}/a`, mount, 'metadata'),
+            path: secretApiPath(`${at}/a`, mount, 'metadata'),
             token,
           });
           assert.deepEqual(list.data['keys'], ['b']);
-          const missing = vault.call({ path: fullPath(`${at}/none`, mount, 'data'), token });
+          const missing = vault.call({ path: secretApiPath(`${at}/none`, mount, 'data'), token });
           assert.equal(await codeOf(missing), 'not-found');
         } finally {
           await vault.call({ method: 'DELETE', path: `sys/mounts/${at}`, token });
@@ -138,7 +138,7 @@ export function vaultSuite(name: string, start: (scope: SuiteScope) => Promise<T
       const refused = await lookUpToken(vault, { token, of: token })
         .then(() => vault.call({ path: 'auth/token/lookup-self' }))
         .catch((error: unknown) => error);
-      assert.ok(isVaultRefusal(refused));
+      assert.ok(isVaultRejection(refused));
     });
   });
 }

@@ -14,9 +14,9 @@ export interface CsiHookNeeds {
 export const csiVolumesHook = ({ csi }: CsiHookNeeds): AllocHook => ({
   name: 'csi_volumes',
   async prerun({ alloc, group, signal, emit }) {
-    const tell = (text: string): void => emit(taskEvents.hookMessage(text));
+    const report = (text: string): void => emit(taskEvents.hookMessage(text));
     for (const wish of csiRequests(group, alloc.Name))
-      await csi.mounts.mount({ ...wish, allocId: alloc.ID, namespace: alloc.Namespace, signal, tell });
+      await csi.mounts.mount({ ...wish, allocId: alloc.ID, namespace: alloc.Namespace, signal, report });
     return {};
   },
   async postrun({ alloc, signal }) {

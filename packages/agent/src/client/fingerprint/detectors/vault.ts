@@ -3,7 +3,7 @@
 // tasks keep running.
 
 import type { Clock, Random } from '#base';
-import type { ClientVaultOptions, KnownVaults } from '#vault';
+import type { ClientVaultOptions, ClientVaultConfig } from '#vault';
 import { type VaultCaller, vaultStatus } from '#vault';
 import type { Fingerprinter } from '../fingerprinter.ts';
 
@@ -18,7 +18,7 @@ const restMs = { least: 60_000, most: 180_000 } as const;
 const vaultLookTimeoutMs = 3_000;
 
 export interface VaultDetectorNeeds {
-  readonly vaults: Pick<KnownVaults, 'list'>;
+  readonly vaults: Pick<ClientVaultConfig, 'list'>;
   /** does not try again by itself */
   readonly connect: (vault: ClientVaultOptions['server']) => VaultCaller;
   readonly clock: Clock;

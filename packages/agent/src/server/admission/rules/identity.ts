@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
 import type { Task } from '@serai/api';
-import { nameOf, reservedClaims } from '#secrets';
+import { workloadIdentityName, reservedClaims } from '#secrets';
 import { operatorClaims, vaultIdentityName } from '#vault';
 import type { AdmissionRule, Cluster } from '../rule.ts';
 
@@ -29,7 +29,7 @@ export const identity: AdmissionRule = {
 
 function ignoredClaims(task: Task, { vaults }: Cluster): string[] {
   return [...(task.Identity ? [task.Identity] : []), ...(task.Identities ?? [])].flatMap((each) => {
-    const fixed = operatorClaims(vaults.all, nameOf(each));
+    const fixed = operatorClaims(vaults.all, workloadIdentityName(each));
     return Object.entries(each.ExtraClaims ?? {})
       .filter(
         ([key, value]) => reservedClaims.has(key) || (Object.hasOwn(fixed, key) && fixed[key] !== value),

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
 import type { Task } from '@serai/api';
-import { defaultVault, readsVault } from '#vault';
+import { defaultVaultCluster, readsVault } from '#vault';
 import type { AdmissionRule, Cluster, Findings } from '../rule.ts';
 import type { VaultRight } from '../vault-rights.ts';
 
@@ -31,19 +31,19 @@ function checkTask(task: Task, { vaults, vaultRights }: Cluster): Findings {
         }
       : {};
   }
-  const asked = task.Vault.Cluster || defaultVault;
+  const asked = task.Vault.Cluster || defaultVaultCluster;
   const known = vaults.find(asked);
   if (!known) {
     return {
       errors: [
-        asked === defaultVault
+        asked === defaultVaultCluster
           ? 'Vault not enabled but used in the job: write vault { enabled = true } into the configuration of the servers'
           : `Task ${name} uses Vault ${JSON.stringify(asked)}, which the servers do not know: name the block in their configuration`,
       ],
     };
   }
   const policies = task.Vault.Policies ?? [];
-  if (known.way.kind === 'identity') {
+  if (known.auth.kind === 'identity') {
     const text = `Task ${name}: vault.policies has no effect, since tasks log in by their identity: the role decides what they may do`;
     return policies.length > 0 ? { warnings: [text] } : {};
   }

@@ -7,7 +7,7 @@ import type { TaskSet } from '#base';
 import { type CsiClaimRow, isClientTerminal } from '#model';
 import { deleteCsiClaim, type RowChange, type StateSnapshot, upsertNodeEvents } from '#state';
 import type { VolumeContext } from '../context.ts';
-import { isOver, releaseClaim } from './claims.ts';
+import { hasAllocStopped, releaseClaim } from './claims.ts';
 
 /** Delay in milliseconds before a failed detach is retried. */
 const retryMs = 30_000;
@@ -77,7 +77,7 @@ export class CsiClaimWatcher {
     let isDone = true;
     for (const claim of [...store.snapshot().list('csiClaims')]) {
       const state = store.snapshot();
-      if (signal.aborted || !isOver(state, claim.AllocID)) continue;
+      if (signal.aborted || !hasAllocStopped(state, claim.AllocID)) continue;
       const row = state.csiVolume(claim.Namespace, claim.VolumeID);
       if (!row || claim.State === 'reserved') {
         await writes.write('release CSI volume', (tx) => deleteCsiClaim(tx, claim));

@@ -24,8 +24,8 @@ import { callNode } from '../../cluster/to-node.ts';
 import type { Args, Reply, ServerCall } from '../../core/endpoint.ts';
 import { metaAt, namespaceOf } from '../../core/query.ts';
 import type { VolumeContext } from '../context.ts';
-import { askController } from './controllers.ts';
-import { secretsOf } from './volume-writes.ts';
+import { callCsiController } from './controllers.ts';
+import { csiVolumeSecrets } from './volume-writes.ts';
 
 /** Handles `CSIVolume.Claim`. A node receives only the secrets of volumes that its own allocations request. */
 export async function claimVolume(
@@ -38,15 +38,15 @@ export async function claimVolume(
   const node = state.node(args.NodeID);
   if (!alloc || !node || alloc.NodeID !== node.ID)
     throw new AppError('not-found', `Unknown allocation ${JSON.stringify(args.AllocationID)}`);
-  const wish = csiRequestsOf(alloc).find(({ volumeId }) => volumeId === args.VolumeID);
-  const row = wish && state.csiVolume(alloc.Namespace, wish.volumeId);
-  if (!wish || !row) throw new AppError('not-found', `volume not found: ${args.VolumeID}`);
+  const requested = csiRequestsOf(alloc).find(({ volumeId }) => volumeId === args.VolumeID);
+  const row = requested && state.csiVolume(alloc.Namespace, requested.volumeId);
+  if (!requested || !row) throw new AppError('not-found', `volume not found: ${args.VolumeID}`);
   if (isTerminal(alloc)) throw new AppError('conflict', `allocation ${alloc.ID} is terminal`);
   const info = node.CSINodePlugins?.[row.Volume.PluginID];
   const attaches = attachesVolumes(state, row.Volume.PluginID);
   const nodeName = info?.NodeInfo?.ID ?? args.ExternalNodeID;
   const claim = {
-    ...csiUseOf(wish.request),
+    ...csiUseOf(requested.request),
     Namespace: alloc.Namespace,
     VolumeID: row.ID,
     AllocID: alloc.ID,
@@ -56,10 +56,10 @@ export async function claimVolume(
   } as const;
   // Written first, so that the volume is detached later even if the rest fails.
   const { index } = await context.writes.write('claim CSI volume', (tx) => publishCsiClaim(tx, claim));
-  const MountOptions = wish.request.MountOptions ?? row.Volume.MountOptions;
-  const Secrets = secretsOf(context, row);
+  const MountOptions = requested.request.MountOptions ?? row.Volume.MountOptions;
+  const Secrets = csiVolumeSecrets(context, row);
   const { PublishContext } = attaches
-    ? await askController(context, csiCalls.attach, {
+    ? await callCsiController(context, csiCalls.attach, {
         pluginId: row.Volume.PluginID,
         signal,
         args: {
@@ -123,7 +123,7 @@ function refuseRunning(
 ): void {
   if (of.claims.length === 0)
     throw new AppError('not-found', `volume ${of.volume} is not attached to node ${of.node}`);
-  const running = of.claims.find(({ AllocID }) => !isOver(state, AllocID));
+  const running = of.claims.find(({ AllocID }) => !hasAllocStopped(state, AllocID));
   if (running)
     throw new AppError(
       'conflict',
@@ -133,7 +133,7 @@ function refuseRunning(
 }
 
 /** Whether an allocation's tasks have stopped, or it no longer exists. */
-export function isOver(state: StateReader, allocId: string): boolean {
+export function hasAllocStopped(state: StateReader, allocId: string): boolean {
   const alloc = state.alloc(allocId);
   return alloc === undefined || isClientTerminal(alloc);
 }
@@ -160,13 +160,13 @@ export async function releaseClaim(
     if (claim.State === 'published')
       await writes.write('CSI volume unmounted', (tx) => putCsiClaim(tx, { ...claim, State: 'unmounted' }));
     if (!isNeededThere(store.snapshot(), claim))
-      await askController(context, csiCalls.detach, {
+      await callCsiController(context, csiCalls.detach, {
         pluginId: row.Volume.PluginID,
         signal,
         args: {
           VolumeID: row.Volume.ExternalID,
           ClientCSINodeID: claim.ExternalNodeID,
-          Secrets: secretsOf(context, row),
+          Secrets: csiVolumeSecrets(context, row),
         },
       });
   }

@@ -19,7 +19,7 @@ export interface ControllerCall<M extends RpcMethod> {
 }
 
 /** Calls a random healthy controller of a CSI plugin. @throws AppError `unavailable` if there is none, or the plugin's error */
-export async function askController<M extends RpcMethod>(
+export async function callCsiController<M extends RpcMethod>(
   context: VolumeContext,
   { from, to }: ControllerCall<M>,
   of: { readonly pluginId: string; readonly args: Partial<Args<M>>; readonly signal: AbortSignal },

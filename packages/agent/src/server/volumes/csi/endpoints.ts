@@ -29,7 +29,7 @@ import { namespaceOf, query } from '../../core/query.ts';
 import type { VolumeContext } from '../context.ts';
 import { claimVolume, unpublishVolume } from './claims.ts';
 import { createSnapshots, deleteSnapshots, listExternal, listSnapshots } from './snapshots.ts';
-import { csiVolumeStub, shownCsiVolume, withAllocations } from './views.ts';
+import { csiVolumeStub, csiVolumeView, csiPluginView } from './views.ts';
 import { createVolumes, deleteVolumes, deregisterVolumes, registerVolumes } from './volume-writes.ts';
 
 /** Returns the `CSIVolume.*` and `CSIPlugin.*` endpoints. */
@@ -62,7 +62,7 @@ function getEndpoint(context: VolumeContext): Endpoint {
       if (!row) return { index, value: { Volume: null } };
       const plugin = csiPlugins(snapshot, row.Volume.PluginID).get(row.Volume.PluginID);
       const visible = rpc.guard.has('read-job', namespace);
-      const Volume = shownCsiVolume(snapshot, row, { plugin, visible: (allocs) => (visible ? allocs : []) });
+      const Volume = csiVolumeView(snapshot, row, { plugin, visible: (allocs) => (visible ? allocs : []) });
       return { index, value: { Volume } };
     }),
   );
@@ -134,7 +134,7 @@ function pluginEndpoints(context: VolumeContext): readonly Endpoint[] {
         const plugin = csiPlugins(snapshot, args.ID).get(args.ID);
         const visible = (allocs: Parameters<typeof rpc.guard.only>[0]): never =>
           rpc.guard.only(allocs, 'read-job') as never;
-        const value = { Plugin: plugin ? withAllocations(snapshot, plugin, visible) : null };
+        const value = { Plugin: plugin ? csiPluginView(snapshot, plugin, visible) : null };
         return { index: snapshot.tableIndex('nodes', 'jobs'), value };
       }),
     ),

@@ -8,9 +8,9 @@ import type { CsiVolumeRow } from '#model';
 import { csiPlugins } from '#volumes';
 import { callNode } from '../../cluster/to-node.ts';
 import type { VolumeContext } from '../context.ts';
-import { askController } from './controllers.ts';
+import { callCsiController } from './controllers.ts';
 
-interface Wish {
+interface Expansion {
   /** The volume as it is stored. */
   readonly row: CsiVolumeRow;
   readonly secrets: Readonly<Record<string, string>>;
@@ -18,14 +18,14 @@ interface Wish {
 }
 
 /** Expands a CSI volume in the storage if needed. Returns its capacity and the size that nodes must expand to. @throws AppError */
-export async function makeLarger(
+export async function expandCsiVolume(
   context: VolumeContext,
   {
     row,
     wanted,
     secrets,
     signal,
-  }: Wish & { readonly wanted: Pick<CSIVolume, 'RequestedCapacityMin' | 'RequestedCapacityMax'> },
+  }: Expansion & { readonly wanted: Pick<CSIVolume, 'RequestedCapacityMin' | 'RequestedCapacityMax'> },
 ): Promise<{ readonly capacity: number; readonly nodeBytes: number }> {
   const { Capacity: capacity, PluginID: pluginId, ExternalID } = row.Volume;
   const { RequestedCapacityMin: leastBefore, RequestedCapacityMax: mostBefore } = row.Volume;
@@ -46,7 +46,7 @@ export async function makeLarger(
     );
   if (by === 'nodes') return { capacity: least, nodeBytes: least };
   const [use] = state.csiClaims(row.Namespace, row.ID);
-  const { CapacityBytes, NodeExpansionRequired } = await askController(context, csiCalls.expand, {
+  const { CapacityBytes, NodeExpansionRequired } = await callCsiController(context, csiCalls.expand, {
     pluginId,
     signal,
     args: {
@@ -69,7 +69,7 @@ function expandsBy(plugin: CSIPlugin | undefined): 'controller' | 'nodes' | 'nob
 }
 
 /** Expands a CSI volume's file system wherever it is mounted. It can be retried. @throws AppError `unavailable` naming the failed nodes */
-export async function tellNodes(context: VolumeContext, { row, secrets, signal }: Wish): Promise<void> {
+export async function expandOnNodes(context: VolumeContext, { row, secrets, signal }: Expansion): Promise<void> {
   const { ID, Namespace, NodeBytes = 0, Volume } = row;
   if (NodeBytes === 0) return;
   const state = context.store.snapshot();

@@ -13,8 +13,8 @@ import { AppError } from '#base';
 import type { Args, Reply, ServerCall } from '../../core/endpoint.ts';
 import { metaAt, namespaceOf } from '../../core/query.ts';
 import type { VolumeContext } from '../context.ts';
-import { askController } from './controllers.ts';
-import { secretsOf } from './volume-writes.ts';
+import { callCsiController } from './controllers.ts';
+import { csiVolumeSecrets } from './volume-writes.ts';
 
 /** Maximum number of CSI snapshots in one request. Larger requests are rejected. */
 const maxSnapshots = 100;
@@ -25,7 +25,7 @@ export async function listExternal(
   args: Args<typeof CSIVolume_ListExternal>,
   { signal }: ServerCall,
 ): Promise<Reply<typeof CSIVolume_ListExternal>> {
-  const { Entries, NextToken } = await askController(context, csiCalls.list, {
+  const { Entries, NextToken } = await callCsiController(context, csiCalls.list, {
     pluginId: pluginOf(args),
     signal,
     args: { MaxEntries: args.PerPage, StartingToken: args.NextToken },
@@ -40,7 +40,7 @@ export async function listSnapshots(
   { signal }: ServerCall,
 ): Promise<Reply<typeof CSIVolume_ListSnapshots>> {
   const pluginId = pluginOf(args);
-  const { Entries, NextToken } = await askController(context, csiCalls.listSnapshots, {
+  const { Entries, NextToken } = await callCsiController(context, csiCalls.listSnapshots, {
     pluginId,
     signal,
     args: { MaxEntries: args.PerPage, StartingToken: args.NextToken, Secrets: args.Secrets },
@@ -63,13 +63,13 @@ export async function createSnapshots(
     const { PluginID, ExternalID } = row.Volume;
     if (wanted.PluginID !== '' && wanted.PluginID !== PluginID)
       throw new AppError('invalid', `volume ${row.ID} belongs to plugin ${PluginID}, not ${wanted.PluginID}`);
-    const answer = await askController(context, csiCalls.createSnapshot, {
+    const answer = await callCsiController(context, csiCalls.createSnapshot, {
       pluginId: PluginID,
       signal,
       args: {
         ExternalSourceVolumeID: ExternalID,
         Name: wanted.Name,
-        Secrets: { ...secretsOf(context, row), ...wanted.Secrets },
+        Secrets: { ...csiVolumeSecrets(context, row), ...wanted.Secrets },
         Parameters: wanted.Parameters,
       },
     });
@@ -86,7 +86,7 @@ export async function deleteSnapshots(
 ): Promise<Reply<typeof CSIVolume_DeleteSnapshot>> {
   for (const { ID, Secrets, ...of } of snapshotsOf(args)) {
     if (ID === '') throw new AppError('invalid', 'missing snapshot ID: "volume snapshot list" shows it');
-    await askController(context, csiCalls.deleteSnapshot, {
+    await callCsiController(context, csiCalls.deleteSnapshot, {
       pluginId: pluginOf(of),
       signal,
       args: { ID, Secrets },

@@ -40,7 +40,7 @@ function modesOf([claim]: readonly CsiClaimRow[]): Pick<CSIVolume, 'AccessMode' 
 }
 
 /** Returns a CSI plugin with those of its allocations that the caller may see. */
-export function withAllocations(
+export function csiPluginView(
 state: StateReader,
 plugin: CSIPlugin,
 visible: (allocs: readonly Allocation[]) => readonly Allocation[],
@@ -52,7 +52,7 @@ return { ...plugin, Allocations: allocs.map((alloc) => allocListStub(alloc)) };
 }
 
 /** Returns a CSI volume as the API shows it: with plugin health and claims, and without secrets. */
-export function shownCsiVolume(
+export function csiVolumeView(
   state: StateReader,
   { Namespace, ID, Volume }: CsiVolumeRow,
   of: {

@@ -22,9 +22,9 @@ import type { Args, Reply, ServerCall } from '../../core/endpoint.ts';
 import { metaAt, namespaceOf } from '../../core/query.ts';
 import { csiSecretsPurpose } from '../../keyring/sealed-fields.ts';
 import type { VolumeContext } from '../context.ts';
-import { askController } from './controllers.ts';
-import { makeLarger, tellNodes } from './expand.ts';
-import { shownCsiVolume } from './views.ts';
+import { callCsiController } from './controllers.ts';
+import { expandCsiVolume, expandOnNodes } from './expand.ts';
+import { csiVolumeView } from './views.ts';
 
 /** Maximum number of CSI volumes in one request. Larger requests are rejected. */
 const maxVolumes = 100;
@@ -32,7 +32,7 @@ const maxVolumes = 100;
 type Secrets = Readonly<Record<string, string>>;
 
 /** Decrypts a CSI volume's secrets. */
-export function secretsOf(context: VolumeContext, row: CsiVolumeRow): Secrets {
+export function csiVolumeSecrets(context: VolumeContext, row: CsiVolumeRow): Secrets {
   if (row.SealedSecrets === '') return {};
   return decode(map(str), JSON.parse(context.keyring.open(row.SealedSecrets, csiSecretsPurpose(row)))) ?? {};
 }
@@ -68,7 +68,7 @@ export async function createVolumes(
     index = stored.index;
     const state = context.store.snapshot();
     const plugin = csiPlugins(state, volume.PluginID).get(volume.PluginID);
-    made.push(shownCsiVolume(state, stored.row, { plugin, visible: () => [] }));
+    made.push(csiVolumeView(state, stored.row, { plugin, visible: () => [] }));
   }
   return { ...metaAt(index), Volumes: made };
 }
@@ -79,7 +79,7 @@ interface Stored {
 }
 
 async function create(context: VolumeContext, volume: CSIVolume, { signal }: ServerCall): Promise<Stored> {
-  const answer = await askController(context, csiCalls.create, {
+  const answer = await callCsiController(context, csiCalls.create, {
     pluginId: volume.PluginID,
     signal,
     args: {
@@ -125,10 +125,10 @@ async function change(
   if (volume.ExternalID !== ExternalID || volume.PluginID !== PluginID) return await store(context, volume);
   const says = volume.RequestedCapacityMin + volume.RequestedCapacityMax > 0;
   const wanted = says ? volume : { ...volume, RequestedCapacityMin, RequestedCapacityMax };
-  const secrets = { ...secretsOf(context, before), ...volume.Secrets };
-  const { capacity, nodeBytes } = await makeLarger(context, { row: before, wanted, secrets, signal });
+  const secrets = { ...csiVolumeSecrets(context, before), ...volume.Secrets };
+  const { capacity, nodeBytes } = await expandCsiVolume(context, { row: before, wanted, secrets, signal });
   const stored = await store(context, { ...wanted, Capacity: capacity || volume.Capacity }, nodeBytes);
-  await tellNodes(context, { row: stored.row, secrets, signal });
+  await expandOnNodes(context, { row: stored.row, secrets, signal });
   return stored;
 }
 
@@ -174,7 +174,7 @@ async function validateAtPlugin(context: VolumeContext, volume: CSIVolume, rpc: 
   const plugin = csiPlugins(context.store.snapshot(), volume.PluginID).get(volume.PluginID);
   if (!plugin?.ControllerRequired) return;
   const before = context.store.snapshot().csiVolume(volume.Namespace, volume.ID);
-  await askController(context, csiCalls.validate, {
+  await callCsiController(context, csiCalls.validate, {
     pluginId: volume.PluginID,
     signal: rpc.signal,
     args: {
@@ -183,7 +183,7 @@ async function validateAtPlugin(context: VolumeContext, volume: CSIVolume, rpc: 
       MountOptions: volume.MountOptions,
       Parameters: volume.Parameters,
       Context: volume.Context,
-      Secrets: volume.Secrets ?? (before ? secretsOf(context, before) : null),
+      Secrets: volume.Secrets ?? (before ? csiVolumeSecrets(context, before) : null),
     },
   });
 }
@@ -264,12 +264,12 @@ export async function deleteVolumes(
           status: 500,
         },
       );
-    await askController(context, csiCalls.delete, {
+    await callCsiController(context, csiCalls.delete, {
       pluginId: row.Volume.PluginID,
       signal: rpc.signal,
       args: {
         ExternalVolumeID: row.Volume.ExternalID,
-        Secrets: { ...secretsOf(context, row), ...args.Secrets },
+        Secrets: { ...csiVolumeSecrets(context, row), ...args.Secrets },
       },
     });
     const written = await context.writes.write('deregister CSI volume', (tx) =>

@@ -17,7 +17,7 @@ test('a sealed text opens with its key and for its purpose only, and says which 
   assert.notEqual(sealed, ring.seal('väldigt hemligt', 'token 1'), 'another one each time');
   assert.equal(rootKeyIdOf(sealed), active.id);
   assert.equal(ring.open(sealed, 'token 1'), 'väldigt hemligt');
-  assert.throws(() => ring.open(sealed, 'token 2'), /can not be opened/);
+  assert.throws(() => ring.open(sealed, 'token 2'), /cannot be decrypted/);
   const next = await makeRootKey({ rsa: false }, random);
   assert.equal(new KeyRing({ active: next, all: [active] }, { random }).open(sealed, 'token 1').length, 15);
   assert.throws(
@@ -36,7 +36,7 @@ test('a sealed text that was changed anywhere does not open', () => {
     { numRuns: 80 },
   );
   for (const text of ['', 'serai-sealed-2', 'serai-sealed-2..', `serai-sealed-2.${active.id}.`, 'a.b.c'])
-    assert.throws(() => ring.open(text, 'x'), /can not be opened/, text);
+    assert.throws(() => ring.open(text, 'x'), /cannot be decrypted/, text);
 });
 
 test('a root key comes back from its packed form, with the same signing keys', async () => {

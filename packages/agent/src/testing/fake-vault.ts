@@ -3,7 +3,7 @@
 // test/conformance/vault.
 
 import { AppError, type Clock, Secret } from '#base';
-import type { VaultResponse, VaultAuth, VaultRequest, VaultCaller } from '#vault';
+import type { VaultAuth, VaultCaller, VaultRequest, VaultResponse } from '#vault';
 
 interface FakeToken {
   readonly accessor: string;
@@ -103,7 +103,7 @@ export class FakeVault implements VaultCaller {
     },
     'auth/token/renew-self': (call) => {
       const token = this.#own(call);
-      if (!token.renewable) throw new AppError('invalid', 'vault answered 400: lease is not renewable');
+      if (!token.renewable) throw new AppError('invalid', 'Vault returned 400: lease is not renewable');
       token.expiresMs = this.#clock.nowMs() + token.period * 1_000;
       return { auth: this.#auth(call.token?.reveal() ?? '') };
     },
@@ -116,7 +116,7 @@ export class FakeVault implements VaultCaller {
       this.#own(call);
       const { accessor } = call.body as { readonly accessor: string };
       const found = [...this.tokens].find(([, token]) => token.accessor === accessor);
-      if (!found) throw new AppError('invalid', 'vault answered 400: invalid accessor');
+      if (!found) throw new AppError('invalid', 'Vault returned 400: invalid accessor');
       this.revoke(found[0]);
       return {};
     },
@@ -131,7 +131,7 @@ export class FakeVault implements VaultCaller {
     'sys/wrapping/unwrap': ({ token }) => {
       const auth = this.#wrapped.get(token?.reveal() ?? '');
       if (!auth)
-        throw new AppError('invalid', 'vault answered 400: wrapping token is not valid or does not exist');
+        throw new AppError('invalid', 'Vault returned 400: wrapping token is not valid or does not exist');
       this.#wrapped.delete(token?.reveal() ?? '');
       return { auth };
     },
@@ -154,7 +154,7 @@ export class FakeVault implements VaultCaller {
     this.#own(call);
     const data = this.secrets.get(call.path);
     if (data) return { data };
-    throw new AppError('not-found', `vault answered 404 to "${call.path}"`);
+    throw new AppError('not-found', `Vault returned 404 for "${call.path}"`);
   };
 
   #issue(of: Partial<FakeToken>): VaultAuth {
@@ -194,6 +194,6 @@ export class FakeVault implements VaultCaller {
   #known(text: string): FakeToken {
     const token = this.#tokens.get(text);
     if (token && token.expiresMs > this.#clock.nowMs()) return token;
-    throw new AppError('denied', 'vault answered 403: permission denied');
+    throw new AppError('denied', 'Vault returned 403: permission denied');
   }
 }

@@ -9,12 +9,16 @@ export {
   vaultIdentityName,
   withVaultIdentities,
 } from './servers/job-identities.ts';
-export type { VaultClusterOptions, VaultAuthMode } from './servers/options.ts';
-export { defaultVaultCluster, VaultClusters, type VaultClustersDependencies } from './servers/vault-clusters.ts';
-export { type ClientVaultOptions, ClientVaultConfig } from './tasks/client-config.ts';
+export type { VaultAuthMode, VaultClusterOptions } from './servers/options.ts';
+export {
+  defaultVaultCluster,
+  VaultClusters,
+  type VaultClustersDependencies,
+} from './servers/vault-clusters.ts';
+export { ClientVaultConfig, type ClientVaultOptions } from './tasks/client-config.ts';
 export { fileLeaseStore } from './tasks/lease-store.ts';
 export { isLeaseFresh, nextLeaseStep, vaultBackoffMs } from './tasks/token-lifetime.ts';
-export { type TaskVaultToken, type VaultTokenStore, fileTokenStore } from './tasks/token-store.ts';
+export { fileTokenStore, type TaskVaultToken, type VaultTokenStore } from './tasks/token-store.ts';
 export { VaultSource } from './tasks/vault-source.ts';
 export * from './vault-client.ts';
 export { vaultOf } from './vault-environment.ts';

@@ -116,7 +116,15 @@ export class VaultClient implements VaultCaller {
     if (this.#nextMs > nowMs) await clock.sleep(this.#nextMs - nowMs, signal);
   }
 
-  #once({ path, method, body, token, namespace = '', wrapSeconds, signal }: VaultRequest): Promise<RawHttpResponse> {
+  #once({
+    path,
+    method,
+    body,
+    token,
+    namespace = '',
+    wrapSeconds,
+    signal,
+  }: VaultRequest): Promise<RawHttpResponse> {
     const inNamespace = namespace || this.#server.namespace;
     const lists = method === 'LIST';
     return this.#transport.send({
@@ -205,7 +213,10 @@ function parsed(text: string, path: string): Fields {
   } catch {
     // Reported below.
   }
-  throw new AppError('invalid', `the response for "${path}" is not JSON: check that the address is a Vault server`);
+  throw new AppError(
+    'invalid',
+    `the response for "${path}" is not JSON: check that the address is a Vault server`,
+  );
 }
 
 const fieldsOf = (value: unknown): Fields | undefined =>

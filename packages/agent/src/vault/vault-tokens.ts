@@ -2,7 +2,13 @@
 // Operations on Vault tokens.
 
 import { AppError, type Secret } from '#base';
-import { numberOrZero, stringOrEmpty, stringsOrEmpty, type VaultAuth, type VaultCaller } from './vault-client.ts';
+import {
+  numberOrZero,
+  stringOrEmpty,
+  stringsOrEmpty,
+  type VaultAuth,
+  type VaultCaller,
+} from './vault-client.ts';
 
 /** Whether Vault definitively rejected a request, so that retrying can't help. */
 export function isVaultRejection(error: unknown): boolean {

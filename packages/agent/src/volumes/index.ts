@@ -12,10 +12,10 @@ export * from './csi/plugin-info.ts';
 export { csiPlugins } from './csi/plugin-status.ts';
 export { DynamicHostVolumes } from './host/dynamic-volumes.ts';
 export {
+  type AdvertisedHostVolumes,
   type HostVolumeOptions,
   HostVolumes,
   type HostVolumesDependencies,
-  type AdvertisedHostVolumes,
   volumePeriodMs,
 } from './host/host-volumes.ts';
 export { HostVolumePlugins } from './host/volume-plugins.ts';

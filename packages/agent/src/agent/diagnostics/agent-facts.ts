@@ -91,7 +91,7 @@ export async function agentFacts(
     ArtifactsUnconfined: client !== null && !options.artifacts.isolated,
     ChangedSandboxSettings: changedSandboxSettings(options),
     OpenVaults: openVaults(options),
-    VaultToken: server?.vaults?.some(({ way }) => way.kind === 'token') === true,
+    VaultToken: server?.vaults?.some(({ auth }) => auth.kind === 'token') === true,
     Volumes: Object.entries(client?.hostVolumes ?? {}).map(([Name, { path, readOnly }]) => ({
       Name,
       Path: path,

@@ -5,7 +5,7 @@ import { readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { AppError, Secret } from '#base';
 import type { CompiledConfig } from '#config';
-import type { TransitOptions, SealingKeyOptions } from '#secrets';
+import type { SealingKeyOptions, TransitOptions } from '#secrets';
 import type { KeyringOptions } from '#server';
 
 type KeyringBlock = CompiledConfig['keyring'][string];

@@ -5,7 +5,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { AppError, Secret } from '#base';
 import type { CompiledConfig } from '#config';
-import type { ClientVaultOptions, VaultClusterOptions, VaultServer, VaultAuthMode } from '#vault';
+import type { ClientVaultOptions, VaultAuthMode, VaultClusterOptions, VaultServer } from '#vault';
 
 type VaultBlock = CompiledConfig['vault'];
 

@@ -4,7 +4,13 @@
 import { type CSISnapshot, CSISnapshot as CSISnapshotSchema, csiCalls, make } from '@serai/api';
 import { AppError } from '#base';
 import type { Router } from '#rpc';
-import { csiMethods, type CsiPluginClient, type CsiWireSnapshot, type CsiWireVolume, csiWireCapability } from '#volumes';
+import {
+  type CsiPluginClient,
+  type CsiWireSnapshot,
+  type CsiWireVolume,
+  csiMethods,
+  csiWireCapability,
+} from '#volumes';
 import type { CsiVolumes } from '../volumes/open-csi.ts';
 import type { Timed } from './timed.ts';
 

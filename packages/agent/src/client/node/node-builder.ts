@@ -3,7 +3,7 @@
 
 import type { Node, NodeReservedResources, NodeResources } from '@serai/api';
 import { instanceAttribute, make, Node as NodeSchema, Resources } from '@serai/api';
-import type { CsiPlugins, AdvertisedHostVolumes } from '#volumes';
+import type { AdvertisedHostVolumes, CsiPlugins } from '#volumes';
 import type { DriverState } from '../fingerprint/driver-fingerprints.ts';
 import type { Fingerprint } from '../fingerprint/fingerprinter.ts';
 import type { ClientOptions } from '../options.ts';

@@ -3,7 +3,14 @@
 
 import { AppError } from '#base';
 import type { ClientVaultConfig } from '#vault';
-import { fileLeaseStore, fileTokenStore, type VaultCaller, VaultClient, type VaultServer, VaultSource } from '#vault';
+import {
+  fileLeaseStore,
+  fileTokenStore,
+  type VaultCaller,
+  VaultClient,
+  type VaultServer,
+  VaultSource,
+} from '#vault';
 import { deviceFingerprinters } from '../devices/fingerprinter.ts';
 import { fingerprinters } from '../fingerprint/detectors/list.ts';
 import { vaultFingerprinter } from '../fingerprint/detectors/vault.ts';
@@ -61,7 +68,10 @@ export function buildVaults(
 }
 
 /** Returns all of a client's fingerprinters: the standard ones, plus those for devices, Vault and Consul. */
-export function clientFingerprinters(vaults: ClientVaultConfig, dependencies: Dependencies): readonly Fingerprinter[] {
+export function clientFingerprinters(
+  vaults: ClientVaultConfig,
+  dependencies: Dependencies,
+): readonly Fingerprinter[] {
   const connect = connector(dependencies, []);
   const consul = dependencies.consul ? [dependencies.consul.fingerprinter] : [];
   return [

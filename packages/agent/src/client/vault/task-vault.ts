@@ -10,10 +10,10 @@ import {
   isVaultRejection,
   nextLeaseStep,
   renewSelf,
-  vaultBackoffMs,
   revokeSelf,
   type VaultAuth,
   type VaultCaller,
+  vaultBackoffMs,
 } from '#vault';
 import { taskEvents } from '../task/task-events.ts';
 import type { TaskContext, TaskRun } from '../task-runner/task-hook.ts';
@@ -125,10 +125,12 @@ export class TaskVault {
     this.#current = undefined;
     if (!current || this.#deps.stopping.aborted || !this.#deps.logins.byIdentity(this.#context)) return;
     // Stopping a task must not wait for Vault.
-    void revokeSelf(this.caller, { token: current.token, namespace: this.namespace }).catch((error: unknown) => {
-      // It expires on its own.
-      this.#log.debug('failed to revoke Vault token', { reason: AppError.from(error).message });
-    });
+    void revokeSelf(this.caller, { token: current.token, namespace: this.namespace }).catch(
+      (error: unknown) => {
+        // It expires on its own.
+        this.#log.debug('failed to revoke Vault token', { reason: AppError.from(error).message });
+      },
+    );
   }
 
   /** Starts the renewal loop, which spans restarts of the task. */
@@ -151,7 +153,11 @@ export class TaskVault {
         ? nextLeaseStep(this.#current, clock.nowMs(), random.float())
         : { kind: 'replace', afterMs: 0 };
       const waitsMs =
-        failures > 0 ? vaultBackoffMs(failures, random.float()) : 'afterMs' in step ? step.afterMs : undefined;
+        failures > 0
+          ? vaultBackoffMs(failures, random.float())
+          : 'afterMs' in step
+            ? step.afterMs
+            : undefined;
       const mayRunOut = this.#vault.AllowTokenExpiration === true && step.kind !== 'renew';
       await this.#until(mayRunOut ? undefined : waitsMs);
       try {

@@ -6,7 +6,7 @@ import { make, Node_DeriveVaultToken, type Vault } from '@serai/api';
 import { AppError, Secret } from '#base';
 import type { RpcCaller } from '#rpc';
 import { identitiesOf } from '#secrets';
-import type { ClientVaultOptions, ClientVaultConfig } from '#vault';
+import type { ClientVaultConfig, ClientVaultOptions } from '#vault';
 import { loginByJwt, unwrapAuth, type VaultAuth, type VaultCaller } from '#vault';
 import type { IdentitySigner } from '../identity/identity-signer.ts';
 import type { TaskContext } from '../task-runner/task-hook.ts';

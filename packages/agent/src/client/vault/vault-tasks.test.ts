@@ -26,7 +26,7 @@ import { VaultLogins } from './vault-logins.ts';
 
 const minute = 60_000;
 const hour = 60 * minute;
-const away = (): AppError => new AppError('unavailable', 'vault answered 503: Vault is sealed');
+const away = (): AppError => new AppError('unavailable', 'Vault returned 503: Vault is sealed');
 
 class SignerOfAll extends IdentitySigner {
   override async sign(): Promise<readonly { name: string; token: string; expiresMs: undefined }[]> {
@@ -188,7 +188,7 @@ test('a task that starts while its vault is away waits and says so', async (t) =
   vault.failure = away();
   const started = start(hook);
   await clock.advance(10 * minute);
-  assert.deepEqual(events, ['Waiting for Vault: vault answered 503: Vault is sealed']);
+  assert.deepEqual(events, ['Waiting for Vault: Vault returned 503: Vault is sealed']);
   vault.failure = undefined;
   await clock.advance(10 * minute);
   assert.ok((await started)['VAULT_TOKEN']);

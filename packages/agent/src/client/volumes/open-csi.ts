@@ -4,11 +4,11 @@
 import { join } from 'node:path';
 import { readBootId, type Supervisor } from '#supervisor';
 import {
+  CsiMountStore,
   CsiMounts,
   type CsiMountsDependencies,
   CsiPlugins,
   type CsiPluginsDependencies,
-  CsiMountStore,
 } from '#volumes';
 import { Mounter } from '../host/mounter.ts';
 

@@ -2,7 +2,7 @@
 // The volumes of a client, built from its options.
 
 import { dirname, join } from 'node:path';
-import { HostVolumes, type HostVolumesDependencies, DynamicHostVolumes, HostVolumePlugins } from '#volumes';
+import { DynamicHostVolumes, HostVolumePlugins, HostVolumes, type HostVolumesDependencies } from '#volumes';
 import type { ClientDependencies, ClientOptions } from '../options.ts';
 import { type CsiVolumes, openCsiVolumes } from './open-csi.ts';
 
@@ -34,6 +34,11 @@ export function openHostVolumes(
     { supervisor, clock },
   );
   const exists = (path: string): Promise<boolean> => host.exists(path);
-  const made = new DynamicHostVolumes(join(options.stateDir, 'host-volumes.json'), { plugins, exists, clock, log });
+  const made = new DynamicHostVolumes(join(options.stateDir, 'host-volumes.json'), {
+    plugins,
+    exists,
+    clock,
+    log,
+  });
   return new HostVolumes(options.hostVolumes, { ...deps, made, plugins });
 }

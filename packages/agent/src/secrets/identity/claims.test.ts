@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { mockAlloc, mockJob } from '#testing';
-import { workloadClaimsOf, jobClaim } from './claims.ts';
+import { jobClaim, workloadClaimsOf } from './claims.ts';
 
 const stamp = { nowMs: 0, tokenId: 'id', issuer: '' };
 const identity = { Name: 'vault_default', Audience: ['vault.io'], Env: false, File: false };
@@ -17,7 +17,10 @@ test('the job claim differs for any two jobs, also when case is ignored', () => 
 test('a periodic or dispatched child has the job claim of its parent', () => {
   const Job = mockJob({ ID: 'web/dispatch-1-a', ParentID: 'web' });
   const alloc = mockAlloc({ Job, JobID: Job.ID, Namespace: 'prod' });
-  assert.equal(workloadClaimsOf({ alloc, taskName: 'web', identity, region: 'global' }, stamp).serai_job, 'prod web');
+  assert.equal(
+    workloadClaimsOf({ alloc, taskName: 'web', identity, region: 'global' }, stamp).serai_job,
+    'prod web',
+  );
 });
 
 test("a job can set neither reserved claims nor those of the operator's configuration", () => {

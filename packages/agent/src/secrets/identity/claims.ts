@@ -104,7 +104,8 @@ function vaultClaims({ alloc, taskName, identity }: IdentityRequest): Pick<Workl
 }
 
 /** Returns the name of a workload identity, or `default` if it has none. */
-export const workloadIdentityName = ({ Name }: Pick<WorkloadIdentity, 'Name'>): string => Name || defaultIdentityName;
+export const workloadIdentityName = ({ Name }: Pick<WorkloadIdentity, 'Name'>): string =>
+  Name || defaultIdentityName;
 
 /** The identity's `extra_claims`, interpolated. */
 function extraClaims(request: IdentityRequest, jobId: string): object {

@@ -2,7 +2,7 @@
 // The claims of a client introduction token, with which an operator admits a new node. They have Nomad's names.
 
 import { defaultAudience } from './claims.ts';
-import { verifyJwt, type JwtVerifyOptions } from './token.ts';
+import { type JwtVerifyOptions, verifyJwt } from './token.ts';
 
 /** The node name and node pool that a client introduction token admits. */
 export interface NodeIntroduction {

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { generateKeyPairSync } from 'node:crypto';
 import { test } from 'node:test';
 import type { PublicSigningKey, SigningKey } from '../root-key.ts';
-import { verifyJwt, signToken } from './token.ts';
+import { signToken, verifyJwt } from './token.ts';
 
 function keyPair() {
   const { privateKey, publicKey } = generateKeyPairSync('ed25519');
@@ -21,7 +21,7 @@ test('a token that was verified before is still checked against its key, expiry 
   assert.equal(typeof verifyJwt(token, rules), 'object');
   assert.equal(verifyJwt(token, rules), verifyJwt(token, rules), 'the claims are remembered');
   assert.equal(verifyJwt(token, { ...rules, nowMs: 1_000_000 }), 'it has expired');
-  assert.equal(verifyJwt(token, { ...rules, audience: 'them' }), 'it is meant for somebody else');
+  assert.equal(verifyJwt(token, { ...rules, audience: 'them' }), 'it is for another audience');
   assert.equal(verifyJwt(token, { ...rules, key: () => undefined }), 'its key is unknown');
   const other = keyPair().published;
   assert.equal(verifyJwt(token, { ...rules, key: () => other }), 'its signature is wrong');

@@ -3,7 +3,7 @@
 
 import type { Clock, Logger, Random, Secret } from '#base';
 import type { SealingKeySource } from './key-wrapper.ts';
-import { staticSealingKeys, sealingKeyFile } from './sealing-key.ts';
+import { sealingKeyFile, staticSealingKeys } from './sealing-key.ts';
 import { type TransitOptions, transitWrapping } from './transit-key.ts';
 
 /** Where a server's sealing key is stored. */

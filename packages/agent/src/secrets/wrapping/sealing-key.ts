@@ -6,7 +6,7 @@ import { createHash } from 'node:crypto';
 import { dirname } from 'node:path';
 import { AppError, type Random, type Secret, writeFileAtomic } from '#base';
 import { dataKeyBytes, openBytes, sealBytes } from '../encryption.ts';
-import type { KeyWrapper, SealingKeys, SealingKeySource } from './key-wrapper.ts';
+import type { KeyWrapper, SealingKeySource, SealingKeys } from './key-wrapper.ts';
 import { makePrivateDirectory, readPrivateFile } from './private-file.ts';
 
 /** Maximum number of sealing keys, each of which is tried when none matches by ID. More are rejected. */

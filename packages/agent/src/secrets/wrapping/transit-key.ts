@@ -3,7 +3,7 @@
 
 import { AppError, type Clock, type Logger, type Random, type Secret } from '#base';
 import { renewSelf, VaultClient, type VaultServer } from '#vault';
-import type { KeyWrapper, SealingKeys, SealingKeySource } from './key-wrapper.ts';
+import type { KeyWrapper, SealingKeySource, SealingKeys } from './key-wrapper.ts';
 
 /** Settings for wrapping root keys with Vault's transit engine. */
 export interface TransitOptions extends VaultServer {
@@ -62,7 +62,9 @@ export function transitWrapping(
   const active = transitKey(options, vault);
   return {
     open: async () => {
-      const others = await older.open({ mayMake: false }).catch((): Pick<SealingKeys, 'all'> => ({ all: [] }));
+      const others = await older
+        .open({ mayMake: false })
+        .catch((): Pick<SealingKeys, 'all'> => ({ all: [] }));
       return { active, all: [active, ...others.all], exportKeys: () => undefined };
     },
     keepAlive: async () => {

@@ -11,10 +11,10 @@ import {
   publicKeysOf,
   type RootKey,
   type Sealer,
-  unpackRootKey,
-  type SealingKeys,
   type SealingKeySource,
+  type SealingKeys,
   sealingKeySource,
+  unpackRootKey,
 } from '#secrets';
 import {
   activateRootKey,

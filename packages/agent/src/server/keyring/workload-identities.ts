@@ -13,14 +13,14 @@ import {
 import { AppError } from '#base';
 import { isClientTerminal } from '#model';
 import {
-  workloadClaimsOf,
   defaultAudience,
   defaultIdentityName,
   identitiesOf,
-  workloadIdentityName,
   signToken,
   verifyToken,
   type WorkloadClaims,
+  workloadClaimsOf,
+  workloadIdentityName,
 } from '#secrets';
 import { rootKeys, type StateReader } from '#state';
 import { operatorClaims } from '#vault';
@@ -145,7 +145,9 @@ function sign(
   const { keyring, options, clock, random } = context;
   if (isClientTerminal(alloc)) return 'allocation is terminal';
   const taskName = wanted.WorkloadIdentifier;
-  const identity = identitiesOf(alloc, taskName).find((each) => workloadIdentityName(each) === wanted.IdentityName);
+  const identity = identitiesOf(alloc, taskName).find(
+    (each) => workloadIdentityName(each) === wanted.IdentityName,
+  );
   if (!identity) return 'identity not found';
   const claims = workloadClaimsOf(
     {
@@ -158,7 +160,9 @@ function sign(
     { nowMs: clock.nowMs(), tokenId: random.uuid(), issuer: keyring.options.issuer },
   );
   // Others may know RSA only; the default identity is read by this cluster, and EdDSA costs a tenth.
-  const key = keyring.ring.signingKey(workloadIdentityName(identity) === defaultIdentityName ? 'EdDSA' : 'RS256');
+  const key = keyring.ring.signingKey(
+    workloadIdentityName(identity) === defaultIdentityName ? 'EdDSA' : 'RS256',
+  );
   const expires = claims.exp === undefined ? zeroTime : new Date(claims.exp * 1000).toISOString();
   return { JWT: signToken(claims, key), Expiration: expires };
 }

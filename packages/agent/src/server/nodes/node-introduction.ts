@@ -6,9 +6,9 @@ import { ACL_CreateClientIntroductionToken, type Node } from '@serai/api';
 import { AppError } from '#base';
 import type { RpcContext } from '#rpc';
 import {
-  type NodeIntroduction,
   introductionClaims,
   looksLikeToken,
+  type NodeIntroduction,
   signToken,
   verifyIntroduction,
 } from '#secrets';

@@ -93,7 +93,7 @@ test('a vault that is away gets what is to be revoked later, also from the next 
   assert.ok(alloc);
   await derive(alloc);
   const made = vault.tokens.size;
-  vault.failure = new AppError('unavailable', 'vault answered 503: Vault is sealed');
+  vault.failure = new AppError('unavailable', 'Vault returned 503: Vault is sealed');
   await cluster.stopJob('shop');
   assert.equal(cluster.state.count('vaultAccessors'), 1, 'it is not forgotten');
   const calls = vault.calls.length;

@@ -81,7 +81,7 @@ test('a volume is made on a node that can, and is ready when the node offers it'
   assert.equal(await stateOf(first.ID), 'ready');
   const second = await create({});
   assert.notEqual(second.NodeID, first.NodeID, 'a node has one volume of a name');
-  await assert.rejects(create({}), /no node can have the volume: 2 × has a volume named data/);
+  await assert.rejects(create({}), /no node can host the volume: 2 × has a volume named data/);
   await assert.rejects(create({ Name: 'x', PluginID: 'other' }), /no volume plugin other/);
   const Constraints = [{ LTarget: '${attr.kernel.name}', Operand: '=', RTarget: 'plan9' }];
   await assert.rejects(create({ Name: 'x', Constraints }), /\$\{attr.kernel.name\} = plan9/);
@@ -130,7 +130,10 @@ test('a volume in use is not deleted; one whose node is silent only by force', a
   client.on(ClientHostVolume_Delete, () => {
     throw new AppError('unavailable', 'rm failed');
   });
-  await assert.rejects(cluster.call(HostVolume_Delete, { VolumeID: ID }), /rm failed. -force forgets it/);
+  await assert.rejects(
+    cluster.call(HostVolume_Delete, { VolumeID: ID }),
+    /rm failed. Use -force to remove it/,
+  );
   await cluster.call(HostVolume_Delete, { VolumeID: ID, Force: true });
   assert.equal((await cluster.call(HostVolume_Get, { ID })).Volume, null);
 });

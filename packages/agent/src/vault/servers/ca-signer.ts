@@ -28,7 +28,8 @@ export function vaultSigner(path: string, vaults: () => VaultClusters, ttl = ask
       const chain = [data['certificate'], ...above, data['issuing_ca']].filter(
         (each): each is string => typeof each === 'string' && each !== '',
       );
-      if (chain.length < 2) throw new AppError('internal', `Vault's response for ${signing} has no certificate`);
+      if (chain.length < 2)
+        throw new AppError('internal', `Vault's response for ${signing} has no certificate`);
       return [...new Set(chain.map((each) => each.trim()))].join('\n');
     },
   };

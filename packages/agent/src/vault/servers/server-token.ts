@@ -3,7 +3,7 @@
 
 import { AppError, type Secret } from '#base';
 import type { VaultCaller } from '../vault-client.ts';
-import { vaultCapabilities, isVaultRejection, lookUpSelf, type VaultTokenInfo } from '../vault-tokens.ts';
+import { isVaultRejection, lookUpSelf, type VaultTokenInfo, vaultCapabilities } from '../vault-tokens.ts';
 
 /** A server's Vault token that has passed validation. */
 export interface ValidatedServerToken {
@@ -26,7 +26,10 @@ export interface ServerTokenSettings {
 const wrong = (text: string): AppError => new AppError('invalid', text);
 
 /** Validates a server's Vault token, its capabilities and its role. @throws AppError that says what to change */
-export async function checkServerToken(vault: VaultCaller, rules: ServerTokenSettings): Promise<ValidatedServerToken> {
+export async function checkServerToken(
+  vault: VaultCaller,
+  rules: ServerTokenSettings,
+): Promise<ValidatedServerToken> {
   const facts = await lookUpSelf(vault, rules.token);
   const isRoot = facts.policies.includes('root');
   checkFacts(facts, isRoot);
@@ -52,7 +55,11 @@ function checkFacts({ renewable, ttlSeconds, creationTtlSeconds }: VaultTokenInf
   if (ttlSeconds === 0) throw wrong('token TTL is zero: it is about to expire');
 }
 
-async function checkCapabilities(vault: VaultCaller, rules: ServerTokenSettings, role: string): Promise<void> {
+async function checkCapabilities(
+  vault: VaultCaller,
+  rules: ServerTokenSettings,
+  role: string,
+): Promise<void> {
   const needed: readonly (readonly [string, string])[] = [
     ['auth/token/renew-self', 'update'],
     ['auth/token/revoke-accessor', 'update'],

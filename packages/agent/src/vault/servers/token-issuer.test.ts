@@ -21,7 +21,7 @@ function answering(answers: Readonly<Record<string, object>>): VaultCaller {
       const data =
         answers[path] ??
         (asked === undefined ? undefined : { [asked]: answers[`can ${asked}`] ?? ['update', 'read'] });
-      if (!data) throw new AppError('not-found', `vault answered 404 to "${path}"`);
+      if (!data) throw new AppError('not-found', `Vault returned 404 for "${path}"`);
       return { ...nothing, data: data as Record<string, unknown>, auth: undefined, wrap: undefined };
     },
   };
@@ -95,7 +95,7 @@ test('a server runs without its vault, finds it later, and keeps its token alive
   assert.ok(renewals() >= 18 && renewals() <= 22, `${renewals()} renewals in ten hours`);
   assert.ok((await create()).accessor, 'its token still lives');
   // An outage of half an hour: it tries again and again, without haste.
-  vault.failure = new AppError('unavailable', 'vault answered 503: Vault is sealed');
+  vault.failure = new AppError('unavailable', 'Vault returned 503: Vault is sealed');
   const before = vault.calls.length;
   await clock.advance(1_800_000);
   assert.ok(vault.calls.length - before < 120, `${vault.calls.length - before} calls`);

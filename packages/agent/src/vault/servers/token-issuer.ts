@@ -14,7 +14,7 @@ import {
   TaskSet,
   withJitter,
 } from '#base';
-import type { VaultResponse, VaultRequest, VaultCaller } from '../vault-client.ts';
+import type { VaultCaller, VaultRequest, VaultResponse } from '../vault-client.ts';
 import {
   type ChildTokenRequest,
   createWrappedToken,
@@ -25,7 +25,7 @@ import {
   type VaultTokenInfo,
 } from '../vault-tokens.ts';
 import type { TokenAuthMode } from './options.ts';
-import { type ValidatedServerToken, checkServerToken } from './server-token.ts';
+import { checkServerToken, type ValidatedServerToken } from './server-token.ts';
 
 /** Delay in milliseconds between attempts to validate the server's token. */
 const vaultContactMs = 30_000;

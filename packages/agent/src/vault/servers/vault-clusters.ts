@@ -2,7 +2,7 @@
 // The Vault clusters of a server, which can be reloaded while it runs.
 
 import { AppError, type Clock, type Logger, type Metrics, type Random } from '#base';
-import { type VaultResponse, type VaultRequest, type VaultCaller, VaultClient } from '../vault-client.ts';
+import { type VaultCaller, VaultClient, type VaultRequest, type VaultResponse } from '../vault-client.ts';
 import type { VaultServer } from '../vault-transport.ts';
 import type { VaultClusterOptions } from './options.ts';
 import { VaultTokenIssuer } from './token-issuer.ts';
@@ -90,7 +90,8 @@ export class VaultClusters {
     const issuers = new Map<string, VaultTokenIssuer>();
     for (const { name, server, auth, legacy } of this.#options) {
       const byToken = auth.kind === 'token' ? auth : legacy;
-      if (byToken) issuers.set(name, new VaultTokenIssuer(byToken, { ...this.#deps, vault: connect(server) }));
+      if (byToken)
+        issuers.set(name, new VaultTokenIssuer(byToken, { ...this.#deps, vault: connect(server) }));
     }
     return issuers;
   }

@@ -83,7 +83,7 @@ test('a value of the key-value engine is read again, and told when it is another
   const expected = [{ data: { password: 'one' } }, { data: { password: 'two' } }];
   assert.deepEqual(short.values.map(dataOf), expected);
   assert.deepEqual(long.values.map(dataOf), expected);
-  vault.failure = new AppError('unavailable', 'vault answered 503: Vault is sealed');
+  vault.failure = new AppError('unavailable', 'Vault returned 503: Vault is sealed');
   await clock.advance(10 * minute);
   assert.match((await short.failed).message, /sealed/);
 });
@@ -140,7 +140,7 @@ test('a refusal lets the task look at its token', async (t) => {
   const { clock, vault, watch, doubts } = scene(t);
   const call = vault.call.bind(vault);
   vault.call = async (of): Promise<VaultResponse> => {
-    if (of.path === 'secret/data/db') throw new AppError('denied', 'vault answered 403');
+    if (of.path === 'secret/data/db') throw new AppError('denied', 'Vault returned 403');
     return await call(of);
   };
   const refused = watch(read('secret/db'));
@@ -175,7 +175,8 @@ test('when a secret is read again', () => {
     [answer({ secret_id_ttl: 60 }), 61_000],
     [answer({ certificate: 'x', expiration: 1_000 }), 850_000],
   ];
-  for (const [given, ms, more] of waits) assert.equal(Math.round(secretRefreshMs(given, { ...of, ...more })), ms);
+  for (const [given, ms, more] of waits)
+    assert.equal(Math.round(secretRefreshMs(given, { ...of, ...more })), ms);
   const life = { fromMs: 0, toMs: 1_000_000 };
   assert.equal(certificateRefreshMs(life, of), 870_000);
   assert.equal(certificateRefreshMs(life, { ...of, nowMs: 950_000 }), 0);

@@ -5,11 +5,11 @@ import { X509Certificate } from 'node:crypto';
 import { AppError, type Clock, type Logger, type Random, type Secret, shellWord } from '#base';
 import type { Dependency, Reading, TemplateSource, VaultCertificate, VaultSecret } from '#template';
 import type { VaultCaller } from '../vault-client.ts';
-import { stringOrEmpty, stringsOrEmpty, type VaultResponse, type VaultRequest } from '../vault-client.ts';
+import { stringOrEmpty, stringsOrEmpty, type VaultRequest, type VaultResponse } from '../vault-client.ts';
 import { isVaultRejection } from '../vault-tokens.ts';
 import type { VaultLeaseStore } from './lease-store.ts';
-import { certificateRefreshMs, secretRefreshMs, type SecretRefreshInputs } from './secret-lifetime.ts';
-import { doubledDataPath, secretApiPath, type VaultMount, lookUpVaultMount } from './secret-path.ts';
+import { certificateRefreshMs, type SecretRefreshInputs, secretRefreshMs } from './secret-lifetime.ts';
+import { doubledDataPath, lookUpVaultMount, secretApiPath, type VaultMount } from './secret-path.ts';
 import { nextLeaseStep } from './token-lifetime.ts';
 
 /** A task's authenticated access to Vault. */
@@ -195,7 +195,10 @@ export class VaultSource implements TemplateSource {
     }
   }
 
-  async #renew({ leaseId, leaseSeconds, renewable }: VaultResponse, signal: AbortSignal): Promise<VaultResponse> {
+  async #renew(
+    { leaseId, leaseSeconds, renewable }: VaultResponse,
+    signal: AbortSignal,
+  ): Promise<VaultResponse> {
     const body = { lease_id: leaseId, increment: leaseSeconds };
     if (!renewable)
       return await this.#call({ path: 'sys/leases/lookup', body: { lease_id: leaseId }, signal });
@@ -206,7 +209,8 @@ export class VaultSource implements TemplateSource {
     const key = mountKey(path);
     const vault = this.#deps.vault();
     const { caller, token, namespace } = vault;
-    const known = this.#mounts.get(key) ?? (await lookUpVaultMount(caller, { path: key, token, namespace, signal }));
+    const known =
+      this.#mounts.get(key) ?? (await lookUpVaultMount(caller, { path: key, token, namespace, signal }));
     this.#mounts.set(key, known);
     return known;
   }

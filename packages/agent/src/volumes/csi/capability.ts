@@ -3,7 +3,7 @@
 
 import type { CSIMountOptions, Static } from '@serai/api';
 import { AppError } from '#base';
-import { csiAccessModes, type CsiWireCapability } from './messages.ts';
+import { type CsiWireCapability, csiAccessModes } from './messages.ts';
 
 /** How a CSI volume is accessed and mounted. */
 export interface CsiVolumeUsage {
@@ -13,7 +13,11 @@ export interface CsiVolumeUsage {
 }
 
 /** Builds the CSI VolumeCapability message. @throws AppError `invalid` for an unknown access mode */
-export function csiWireCapability({ AccessMode, AttachmentMode, MountOptions }: CsiVolumeUsage): CsiWireCapability {
+export function csiWireCapability({
+  AccessMode,
+  AttachmentMode,
+  MountOptions,
+}: CsiVolumeUsage): CsiWireCapability {
   const mode = csiAccessModes[AccessMode];
   if (mode === undefined)
     throw new AppError(

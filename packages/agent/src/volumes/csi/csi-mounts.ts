@@ -9,9 +9,9 @@ import { AppError, type Backoff, backoffMs, type Clock, type Logger, Notifier, T
 import type { CsiRequest } from '#model';
 import type { RpcCaller } from '#rpc';
 import { type CsiVolumeUsage, csiWireCapability } from './capability.ts';
-import { type CsiPlugins, type RunningCsiPlugin, pathSafeHash } from './csi-plugins.ts';
+import { type CsiPlugins, pathSafeHash, type RunningCsiPlugin } from './csi-plugins.ts';
 import { csiMethods } from './messages.ts';
-import type { CsiMountStore, CsiMountRecord } from './mount-store.ts';
+import type { CsiMountRecord, CsiMountStore } from './mount-store.ts';
 
 /** Timeout in milliseconds for an allocation to wait until another one releases a CSI volume. After it, the claim fails. */
 const claimWaitTimeoutMs = 600_000;
@@ -171,10 +171,16 @@ export class CsiMounts {
     const record = store.of(allocId).find((each) => each.volumeId === volumeId);
     if (record?.mountedIn !== bootId)
       throw new AppError('unavailable', `allocation ${allocId} does not have volume ${volumeId} mounted yet`);
-    return await this.#serialized(record, () => this.#enlarge(plugins.mounter(record.pluginId), record, request));
+    return await this.#serialized(record, () =>
+      this.#enlarge(plugins.mounter(record.pluginId), record, request),
+    );
   }
 
-  async #enlarge(plugin: RunningCsiPlugin, record: CsiMountRecord, request: CsiExpandRequest): Promise<number> {
+  async #enlarge(
+    plugin: RunningCsiPlugin,
+    record: CsiMountRecord,
+    request: CsiExpandRequest,
+  ): Promise<number> {
     if (record.readOnly || !plugin.info.node?.SupportsExpand) return 0;
     const { capacityBytes } = await plugin.caller.work(csiMethods.nodeExpand, {
       volumeId: record.externalId,

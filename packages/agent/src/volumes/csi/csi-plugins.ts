@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { type CSIInfo, CSIInfo as CSIInfoSchema, make } from '@serai/api';
 import { AppError, type Clock, type Logger, Notifier, TaskSet } from '#base';
 import { CsiPluginClient, sanitizePluginMessage } from './plugin-client.ts';
-import { fingerprintCsiPlugin, type CsiPluginInfo } from './plugin-info.ts';
+import { type CsiPluginInfo, fingerprintCsiPlugin } from './plugin-info.ts';
 
 /** Interval in milliseconds between health probes of a CSI plugin. */
 const healthPeriodMs = 30_000;

@@ -2,24 +2,24 @@
 // A write-ahead record of this node's CSI mounts, so that an agent killed at any point knows what to undo. It holds no
 // secrets, since unmounting needs none.
 
-import { bool,decode,list,str,struct } from '@serai/api';
 import { readFile } from 'node:fs/promises';
+import { bool, decode, list, str, struct } from '@serai/api';
 import { AppError, writeFileAtomic } from '#base';
 
 const StoredMounts = list(
-struct('mount', {
-allocId: str,
-namespace: str,
-name: str,
-volumeId: str,
-pluginId: str,
-externalId: str,
-staging: str,
-target: str,
-readOnly: bool,
-isStaged: bool,
-mountedIn: str,
-}),
+  struct('mount', {
+    allocId: str,
+    namespace: str,
+    name: str,
+    volumeId: str,
+    pluginId: str,
+    externalId: str,
+    staging: str,
+    target: str,
+    readOnly: bool,
+    isStaged: bool,
+    mountedIn: str,
+  }),
 );
 
 /** The stored state of one CSI volume mount of one allocation. */

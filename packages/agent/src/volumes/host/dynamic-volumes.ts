@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: MPL-2.0
 // Persists this node's dynamic host volumes in a file, so that they survive agent restarts.
 
-import { decode,float,list,NodeVolumeOrder,str,struct } from '@serai/api';
 import { readFile } from 'node:fs/promises';
+import { decode, float, list, NodeVolumeOrder, str, struct } from '@serai/api';
 import { AppError, type Clock, type Logger, writeFileAtomic } from '#base';
-import type { CreatedHostVolume, HostVolumeRequest, HostVolumePlugins } from './volume-plugins.ts';
+import type { CreatedHostVolume, HostVolumePlugins, HostVolumeRequest } from './volume-plugins.ts';
 
 const StoredVolumes = list(
-struct('volume', { order: NodeVolumeOrder, made: struct('result', { path: str, bytes: float }) }),
+  struct('volume', { order: NodeVolumeOrder, made: struct('result', { path: str, bytes: float }) }),
 );
 
 interface MadeRecord {

@@ -5,7 +5,7 @@
 import type { ClientHostVolumeConfig, Static } from '@serai/api';
 import { AppError, type Clock, type Logger, TaskSet } from '#base';
 import type { DynamicHostVolumes } from './dynamic-volumes.ts';
-import type { CreatedHostVolume, HostVolumeRequest, HostVolumePlugins } from './volume-plugins.ts';
+import type { CreatedHostVolume, HostVolumePlugins, HostVolumeRequest } from './volume-plugins.ts';
 
 /** Interval in milliseconds at which host volume paths and the plugin directory are checked. */
 export const volumePeriodMs = 30_000;

@@ -214,10 +214,7 @@ function parseAnswer(name: string, output: string): object {
   } catch {
     // Reported below.
   }
-  throw new AppError(
-    'internal',
-    `volume plugin ${name} must print JSON, not ${output.trim().slice(0, 200)}`,
-  );
+  throw new AppError('internal', `volume plugin ${name} must print JSON, not ${output.trim().slice(0, 200)}`);
 }
 
 /** Drains a stream so that the plugin never blocks, and returns its first bytes as a string. */

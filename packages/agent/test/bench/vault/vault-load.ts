@@ -114,7 +114,7 @@ export async function vaultLoad(tasks: number): Promise<VaultLoad> {
   const start = peak();
   await clock.pass(45 * minute);
   const usual = peak();
-  vault.failure = new AppError('unavailable', 'vault answered 503: Vault is sealed');
+  vault.failure = new AppError('unavailable', 'Vault returned 503: Vault is sealed');
   await clock.pass(30 * minute);
   const sealed = peak();
   vault.failure = undefined;

@@ -206,7 +206,7 @@ export function csiSuite(plugin: PluginUnderTest): void {
     assert.match(await server.ok(['volume', 'create', larger('2MiB')]), /with ID db/);
     assert.match(await server.ok('volume status db'), /Capacity += 2.0 MiB/);
     const smaller = stage.file('smaller.hcl', volume('').replace('"10MiB"', '"1MiB"'));
-    assert.match((await server.serai(['volume', 'create', smaller])).stderr, /none becomes smaller/);
+    assert.match((await server.serai(['volume', 'create', smaller])).stderr, /cannot shrink/);
     const others = [await (plugin.reachesAll ? move() : wait())];
     await snapshots(server);
     await server.ok('job stop -purge -detach web');

@@ -12,10 +12,10 @@ import {
   lookUpSelf,
   renewSelf,
   unwrapAuth,
-  type VaultResponse,
-  type VaultRequest,
   type VaultCaller,
   VaultClient,
+  type VaultRequest,
+  type VaultResponse,
   type VaultSetup,
   vaultStatus,
 } from '#vault';
@@ -119,7 +119,7 @@ function jwtConfig(): { readonly vault: VaultCaller; readonly written: Readonly<
     if (path !== 'auth/jwt-nomad/config') return answer({});
     if (!body) return answer({ ...none, ...written.at(-1) });
     if (ways.filter((way) => way in body).length !== 1)
-      throw new AppError('invalid', `vault answered 400: exactly one of ${ways.join(', ')} must be set`);
+      throw new AppError('invalid', `Vault returned 400: exactly one of ${ways.join(', ')} must be set`);
     written.push(body as Readonly<Record<string, unknown>>);
     return answer({});
   };
@@ -150,7 +150,7 @@ test('a vault that asks for the keys itself is given their address, whatever it 
 test('no path leads out of the API, and no error shows a token', async (t) => {
   const { vault, asked } = await answering(t, { status: 403, body: { errors: ['permission denied'] } });
   for (const path of ['../x', 'secret/%2E%2e/x', 'a/./b'])
-    await assert.rejects(vault.call({ path, token }), /is no path of a vault/);
+    await assert.rejects(vault.call({ path, token }), /invalid Vault path/);
   assert.equal(asked.length, 0);
   const error = await vault
     .call({ path: 'secret/x?version=1', token })

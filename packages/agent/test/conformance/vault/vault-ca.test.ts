@@ -24,14 +24,14 @@ test("Vault's PKI signs the region's CA", {
     common_name: 'Example root',
     ttl: '700h',
   });
-  const way = {
+  const auth = {
     kind: 'token',
     token: vault.root,
     role: '',
     allowUnauthenticated: true,
     taskTokenTtlMs: 1,
   } as const;
-  const clusters = new VaultClusters([{ name: 'default', server: vault.server, way }], {
+  const clusters = new VaultClusters([{ name: 'default', server: vault.server, auth }], {
     clock: systemClock,
     random: systemRandom,
     log: nullLogger,

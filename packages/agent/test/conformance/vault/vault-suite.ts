@@ -6,7 +6,6 @@ import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { AppError, must, type Secret, systemRandom } from '#base';
 import {
-  vaultCapabilities,
   createWrappedToken,
   isVaultRejection,
   lookUpSelf,
@@ -16,9 +15,10 @@ import {
   revokeSelf,
   unwrapAuth,
   type VaultCaller,
+  vaultCapabilities,
   vaultStatus,
 } from '#vault';
-import { secretApiPath, lookUpVaultMount } from '../../../src/vault/tasks/secret-path.ts';
+import { lookUpVaultMount, secretApiPath } from '../../../src/vault/tasks/secret-path.ts';
 import { certificateCase } from './certificate-case.ts';
 
 export interface TestedVault {
@@ -83,12 +83,17 @@ export function vaultSuite(name: string, start: (scope: SuiteScope) => Promise<T
         assert.deepEqual([facts.role, facts.policies.includes(own)], [own, true]);
         assert.equal((await lookUpToken(vault, { token, of: auth.token })).role, own);
         assert.ok((await renewSelf(vault, { token: auth.token, incrementSeconds: 30 })).leaseSeconds > 500);
-        assert.deepEqual([...(await vaultCapabilities(vault, auth.token, `${own}/x`))].sort(), ['list', 'read']);
+        assert.deepEqual([...(await vaultCapabilities(vault, auth.token, `${own}/x`))].sort(), [
+          'list',
+          'read',
+        ]);
         assert.deepEqual(await vaultCapabilities(vault, auth.token, 'sys/policies/acl/x'), ['deny']);
         await revokeByAccessor(vault, token, accessor);
         await revokeByAccessor(vault, token, accessor);
         assert.equal(await codeOf(renewSelf(vault, { token: auth.token })), 'denied');
-        const again = await unwrapAuth(vault, { token: (await createWrappedToken(vault, token, child)).wrapping });
+        const again = await unwrapAuth(vault, {
+          token: (await createWrappedToken(vault, token, child)).wrapping,
+        });
         await revokeSelf(vault, { token: again.token });
         assert.equal(await codeOf(lookUpSelf(vault, again.token)), 'denied');
       } finally {

@@ -80,10 +80,10 @@ test('mkdir makes a folder, once, and deletes it', async (t) => {
   writeFileSync(join(path, 'file'), 'kept');
   await volumes.put(order({ Parameters: { mode: '0700' } }));
   assert.equal(readFileSync(join(path, 'file'), 'utf8'), 'kept');
-  await assert.rejects(volumes.put(order({ ID: ids[1] ?? '' })), /has a volume named "data" already/);
+  await assert.rejects(volumes.put(order({ ID: ids[1] ?? '' })), /already has a volume named "data"/);
   await assert.rejects(
     volumes.put(order({ ID: ids[1] ?? '', Name: 'fixed' })),
-    /its configuration has a host_volume/,
+    /the client configuration already has a host_volume/,
   );
   await assert.rejects(
     volumes.put(order({ ID: ids[1] ?? '', Name: 'x', Parameters: { mode: 'rwx' } })),
@@ -105,7 +105,7 @@ test('a program makes volumes, and makes them ready again for the next agent', a
   assert.equal(made.bytes, 42);
   await assert.rejects(
     volumes.put(order({ ...custom, ID: ids[1] ?? '', Name: 'bad' })),
-    /ended with 3: no room/,
+    /exited with code 3: no room/,
   );
   assert.ok(!existsSync(join(root, 'host_volumes/bad')), 'what it had begun is deleted');
   for (const PluginID of ['../client/x', 'notes.txt', 'missing'])
@@ -124,7 +124,7 @@ test('a program makes volumes, and makes them ready again for the next agent', a
 test('a registered folder is offered, and outlives its volume', async (t) => {
   const { root, volumes } = await open(t);
   const HostPath = join(root, 'mine');
-  await assert.rejects(volumes.put(order({ PluginID: '', HostPath })), /mine does not exist there/);
+  await assert.rejects(volumes.put(order({ PluginID: '', HostPath })), /mine does not exist on the node/);
   mkdirSync(HostPath);
   await volumes.put(order({ PluginID: '', HostPath, ReadOnly: true }));
   assert.equal(volumes.offered['data']?.ReadOnly, true);

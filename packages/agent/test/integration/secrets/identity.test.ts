@@ -107,7 +107,7 @@ test('the default identity says whose it is and opens this cluster while its tas
   );
   assert.equal(check(`${head}.${forged}.${signature}`), 'its signature is wrong');
   const none = Buffer.from(JSON.stringify({ ...part(token, 0), alg: 'none' })).toString('base64url');
-  assert.equal(check(`${none}.${body}.x`), 'its algorithm is not that of its key');
+  assert.equal(check(`${none}.${body}.x`), "its algorithm does not match its key's");
   assert.equal(check(`${head}.${body}.x`), 'its signature is wrong');
 
   await server.context.keyring.rotate({ full: true });
@@ -135,7 +135,7 @@ test('an identity for somebody else is checked by the published keys, and opens 
   assert.ok(verify('sha256', Buffer.from(token.slice(0, at)), publicKey, signature));
   assert.deepEqual(verifyWorkload(server.context, token), {
     kind: 'refused',
-    reason: 'it is meant for somebody else',
+    reason: 'it is for another audience',
   });
   await clock.advance(1);
 });

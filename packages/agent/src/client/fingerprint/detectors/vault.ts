@@ -3,7 +3,7 @@
 // tasks keep running.
 
 import type { Clock, Random } from '#base';
-import type { ClientVaultOptions, ClientVaultConfig } from '#vault';
+import type { ClientVaultConfig, ClientVaultOptions } from '#vault';
 import { type VaultCaller, vaultStatus } from '#vault';
 import type { Fingerprinter } from '../fingerprinter.ts';
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
 import type { Task } from '@serai/api';
-import { workloadIdentityName, reservedClaims } from '#secrets';
+import { reservedClaims, workloadIdentityName } from '#secrets';
 import { operatorClaims, vaultIdentityName } from '#vault';
 import type { AdmissionRule, Cluster } from '../rule.ts';
 

@@ -100,7 +100,8 @@ export async function unpublishVolume(
   const state = context.store.snapshot();
   const Namespace = state.alloc(given.AllocationID)?.Namespace ?? namespaceOf(args);
   const allowed = rpc.guard.own({ Namespace, NodeID: given.NodeID });
-  if (given.NodeID === '') throw new AppError('invalid', 'missing node: specify the node to detach the volume from');
+  if (given.NodeID === '')
+    throw new AppError('invalid', 'missing node: specify the node to detach the volume from');
   const row = allowed && state.csiVolume(Namespace, VolumeID);
   const isUser = given.AllocationID === '';
   // A node may repeat the call, even after the volume was deregistered.

@@ -29,7 +29,7 @@ import { namespaceOf, query } from '../../core/query.ts';
 import type { VolumeContext } from '../context.ts';
 import { claimVolume, unpublishVolume } from './claims.ts';
 import { createSnapshots, deleteSnapshots, listExternal, listSnapshots } from './snapshots.ts';
-import { csiVolumeStub, csiVolumeView, csiPluginView } from './views.ts';
+import { csiPluginView, csiVolumeStub, csiVolumeView } from './views.ts';
 import { createVolumes, deleteVolumes, deregisterVolumes, registerVolumes } from './volume-writes.ts';
 
 /** Returns the `CSIVolume.*` and `CSIPlugin.*` endpoints. */

@@ -69,7 +69,10 @@ function expandsBy(plugin: CSIPlugin | undefined): 'controller' | 'nodes' | 'nob
 }
 
 /** Expands a CSI volume's file system wherever it is mounted. It can be retried. @throws AppError `unavailable` naming the failed nodes */
-export async function expandOnNodes(context: VolumeContext, { row, secrets, signal }: Expansion): Promise<void> {
+export async function expandOnNodes(
+  context: VolumeContext,
+  { row, secrets, signal }: Expansion,
+): Promise<void> {
   const { ID, Namespace, NodeBytes = 0, Volume } = row;
   if (NodeBytes === 0) return;
   const state = context.store.snapshot();

@@ -41,14 +41,14 @@ function modesOf([claim]: readonly CsiClaimRow[]): Pick<CSIVolume, 'AccessMode' 
 
 /** Returns a CSI plugin with those of its allocations that the caller may see. */
 export function csiPluginView(
-state: StateReader,
-plugin: CSIPlugin,
-visible: (allocs: readonly Allocation[]) => readonly Allocation[],
+  state: StateReader,
+  plugin: CSIPlugin,
+  visible: (allocs: readonly Allocation[]) => readonly Allocation[],
 ): CSIPlugin {
-const infos = [...Object.values(plugin.Controllers ?? {}), ...Object.values(plugin.Nodes ?? {})];
-const ids = [...new Set(infos.map(({ AllocID }) => AllocID))];
-const allocs = visible(ids.flatMap((id) => state.alloc(id) ?? []));
-return { ...plugin, Allocations: allocs.map((alloc) => allocListStub(alloc)) };
+  const infos = [...Object.values(plugin.Controllers ?? {}), ...Object.values(plugin.Nodes ?? {})];
+  const ids = [...new Set(infos.map(({ AllocID }) => AllocID))];
+  const allocs = visible(ids.flatMap((id) => state.alloc(id) ?? []));
+  return { ...plugin, Allocations: allocs.map((alloc) => allocListStub(alloc)) };
 }
 
 /** Returns a CSI volume as the API shows it: with plugin health and claims, and without secrets. */

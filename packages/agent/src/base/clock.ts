@@ -5,18 +5,19 @@ export interface Timer {
   cancel(): void;
 }
 
+/** Source of time and timers. It is injected so that tests and the simulator can control time. */
 export interface Clock {
   /** Unix milliseconds, wall clock. */
   nowMs(): number;
-  /** Unix nanoseconds as Nomad stores them. Microsecond steps: a double can't hold more. */
+  /** Unix nanoseconds, as Nomad stores them. The resolution is one microsecond, the limit of a double. */
   nowNs(): number;
   /** RFC 3339 in UTC. */
   nowIso(): string;
-  /** Milliseconds of a clock that never jumps, for measuring. */
+  /** Monotonic milliseconds, for measuring durations. */
   monotonicMs(): number;
-  /** Calls once after the delay. Does not keep the process alive when `unref`. */
+  /** Calls `callback` once after the delay. With `unref`, the timer does not keep the process alive. */
   after(delayMs: number, callback: () => void, options?: { unref?: boolean }): Timer;
-  /** Calls again and again. */
+  /** Calls `callback` repeatedly until the timer is canceled. */
   every(intervalMs: number, callback: () => void, options?: { unref?: boolean }): Timer;
   /** Resolves after the delay; rejects with the signal's reason when aborted. */
   sleep(delayMs: number, signal?: AbortSignal): Promise<void>;

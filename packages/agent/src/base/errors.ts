@@ -3,25 +3,25 @@
 
 /** The category of an AppError. It determines the HTTP status (see `httpStatus`) and the CLI exit code. */
 export type ErrorCode =
-  /** input that can't be used: the caller must change it */
+  /** Invalid input that the caller must change. */
   | 'invalid'
-  /** who is calling is unknown */
+  /** The caller's identity is unknown. */
   | 'unauthenticated'
-  /** the caller is known but may not do this */
+  /** The caller is known but lacks permission. */
   | 'denied'
   | 'not-found'
-  /** the object changed since it was read, or exists already */
+  /** The object changed since it was read, or already exists. */
   | 'conflict'
-  /** a limit was reached: body, queue, connections */
+  /** A size, queue or connection limit was reached. */
   | 'limit'
-  /** not now, later perhaps: no leader, no path to node, closing down */
+  /** A temporary failure: no leader, no path to the node, or shutting down. */
   | 'unavailable'
   | 'timeout'
-  /** the caller gave up */
+  /** The caller canceled the operation. */
   | 'canceled'
-  /** method or mode that this agent does not serve */
+  /** A method or mode that this agent does not support. */
   | 'unsupported'
-  /** a bug or a broken machine */
+  /** A bug or a system failure. */
   | 'internal';
 
 const statusOf: Readonly<Record<ErrorCode, number>> = {
@@ -39,9 +39,9 @@ const statusOf: Readonly<Record<ErrorCode, number>> = {
 };
 
 export interface AppErrorOptions {
-  /** Overrides the status of the code, where Nomad answers another one. */
+  /** Overrides the code's HTTP status where Nomad returns a different one. */
   readonly status?: number;
-  /** Structured facts for the log. Never secrets. */
+  /** Structured fields for the log. Must not contain secrets. */
   readonly context?: Readonly<Record<string, unknown>>;
   readonly cause?: unknown;
 }
@@ -63,7 +63,7 @@ export class AppError extends Error {
     this.context = options.context ?? {};
   }
 
-  /** The only normaliser: call it once, at an edge. */
+  /** Converts any thrown value to an AppError. Call it once, at a boundary such as a request handler. */
   static from(error: unknown): AppError {
     if (error instanceof AppError) return error;
     if (error instanceof Error) {

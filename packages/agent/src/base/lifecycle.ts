@@ -3,13 +3,14 @@
 
 import type { Logger } from './log.ts';
 
+/** A component that a `Lifecycle` starts and stops. */
 export interface Startable {
   start(): Promise<void>;
   /** Must not throw for work that is already done; called once. */
   stop(): Promise<void>;
 }
 
-/** Starts its parts in order; stops those that were started in reverse order, also after a failed start. */
+/** Starts components in order and stops the started ones in reverse order, even after a failed start. */
 export class Lifecycle {
   readonly #log: Logger;
   readonly #started: { name: string; stop: () => Promise<void> }[] = [];
@@ -32,7 +33,7 @@ export class Lifecycle {
       try {
         await part.stop();
       } catch (error) {
-        this.#log.error('stopping failed', { part: part.name, error });
+        this.#log.error('failed to stop component', { part: part.name, error });
       }
     }
   }

@@ -7,9 +7,10 @@ import { Secret } from './secret.ts';
 export type LogLevel = 'trace' | 'debug' | 'info' | 'warn' | 'error' | 'off';
 export type LogFields = Readonly<Record<string, unknown>>;
 
+/** A named, leveled logger with structured fields. */
 export interface Logger {
   trace(message: string, fields?: LogFields): void;
-  /** A function is called if the line is written at all. */
+  /** `fields` may be a function, which is called only if the line is written. */
   debug(message: string, fields?: LogFields | (() => LogFields)): void;
   info(message: string, fields?: LogFields): void;
   warn(message: string, fields?: LogFields): void;
@@ -25,11 +26,12 @@ export interface LogEntry {
   readonly message: string;
   readonly fields: LogFields;
 }
+/** Receives log entries, for example to write them to a file or a monitor stream. */
 export type LogSink = (entry: LogEntry) => void;
 
 const rank: Readonly<Record<LogLevel, number>> = { trace: 0, debug: 1, info: 2, warn: 3, error: 4, off: 5 };
 
-/** True when a line of this level passes a threshold. */
+/** Whether a line of this level is logged at the given threshold. */
 export function passes(level: LogLevel, threshold: LogLevel): boolean {
   return rank[level] >= rank[threshold];
 }
@@ -45,7 +47,7 @@ export class LogHub {
     this.level = level;
   }
 
-  /** With a level of its own the sink follows that instead of the hub's. Returns the function that removes it. */
+  /** Adds a sink and returns a function that removes it. `level` overrides the hub's level for this sink. */
   addSink(sink: LogSink, level?: LogLevel): () => void {
     this.#sinks.set(sink, level);
     return () => this.#sinks.delete(sink);
@@ -91,6 +93,7 @@ export function formatText(entry: LogEntry): string {
   return `    ${new Date(entry.timeMs).toISOString()} ${level} ${name}${entry.message}${tail}\n`;
 }
 
+/** Formats a log entry as one JSON line with Nomad's `@level`, `@message`, `@module` and `@timestamp` keys. */
 export function formatJson(entry: LogEntry): string {
   const fields: Record<string, unknown> = {};
   for (const [key, value] of Object.entries(entry.fields)) fields[key] = plain(value);

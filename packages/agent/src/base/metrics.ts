@@ -1,28 +1,32 @@
 // SPDX-License-Identifier: MPL-2.0
 // Counters, gauges and samples with labels. Names as in Nomad's telemetry ("nomad.client.allocs.running").
 
+/** The labels of a metric series, by name. */
 export type Labels = Readonly<Record<string, string>>;
 
+/** Records counters, gauges and samples. */
 export interface Metrics {
   incr(name: string, by?: number, labels?: Labels): void;
   gauge(name: string, value: number, labels?: Labels): void;
   /** One observation; durations in milliseconds as Nomad reports them. */
   sample(name: string, value: number, labels?: Labels): void;
-  /** Forgets the series of a thing that is gone. A counter begins at 0 should it come back. */
+  /** Removes the matching series, such as those of a deleted object. A counter that returns restarts at 0. */
   remove(matches: (series: Series, kind: 'gauge' | 'total') => boolean): void;
 }
 
+/** Identifies a metric time series by name and labels. */
 export interface Series {
   readonly name: string;
   readonly labels: Labels;
 }
+/** Aggregated observations of one counter or sample series. */
 export interface SampleSummary extends Series {
   readonly count: number;
   readonly sum: number;
   readonly sumSquares: number;
   readonly min: number;
   readonly max: number;
-  /** of the newest observations: the last full interval and the current one; missing when there are none */
+  /** Quantiles over the last full interval and the current one. Absent if those have no observations. */
   readonly quantiles?: readonly Quantile[];
 }
 export interface Quantile {
@@ -35,11 +39,12 @@ export interface Quantile {
  * cached.
  */
 export interface GaugeTable {
-  /** in order, and no other gauge's name lies between them */
+  /** Gauge names, sorted. No other gauge's name sorts between them. */
   readonly names: readonly string[];
-  /** a value for each name */
+  /** Each row has one value per name. */
   readonly rows: readonly { readonly labels: Labels; readonly values: readonly number[] }[];
 }
+/** The values of all metrics for one interval, or since startup. */
 export interface MetricsSnapshot {
   /** start of the interval, Unix milliseconds */
   readonly timestampMs: number;
@@ -70,7 +75,7 @@ export const maxSeries = 20_000;
  * allocation.
  */
 export const ownSeries = 4_000;
-/** Labels of what comes and goes with the users' work. */
+/** Labels that mark a series as belonging to a workload. */
 const workLabels = ['alloc_id', 'job'] as const;
 
 function hasRoom(size: number, labels: Labels): boolean {
@@ -137,7 +142,7 @@ export class MetricsRegistry implements Metrics {
     return this.#snapshot(this.#last ?? this.#current);
   }
 
-  /** Everything since the start, samples with the quantiles of the newest values. */
+  /** Totals since startup. Quantiles cover only the most recent observations. */
   totals(): MetricsSnapshot {
     this.#roll();
     const all = this.#snapshot(this.#totals);
@@ -175,7 +180,7 @@ class Interval {
   readonly startMs: number;
   readonly counters = new Map<string, MutableSummary>();
   readonly samples = new Map<string, MutableSummary>();
-  /** how the values of each sample are spread */
+  /** The histogram of each sample. */
   readonly spreads = new Map<string, Spread>();
 
   constructor(startMs: number) {
@@ -219,7 +224,7 @@ const ranks = [0.5, 0.9, 0.99] as const;
 /** Two values that differ by less than this factor are counted as one: quantiles are right to 2.5 %. */
 const bucketFactor = 1.05;
 
-/** Values counted by their order of magnitude: bounded, whatever comes. */
+/** A histogram with logarithmic buckets, which bounds its size for any input. */
 class Spread {
   readonly counts = new Map<number, number>();
   count = 0;

@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: MPL-2.0
 // The Random interface and its implementations. This is the only file that may use system randomness directly.
 
-/** Taken when it is needed: most commands draw nothing, and would only wait for it to load. */
+/** Loaded on first use, because most commands need no randomness. */
 const crypto = (): typeof import('node:crypto') => process.getBuiltinModule('node:crypto');
 
+/** Source of random values. It is injected so that tests and the simulator are reproducible. */
 export interface Random {
   /** UUID v4 text. */
   uuid(): string;
@@ -15,7 +16,7 @@ export interface Random {
 }
 
 const uuidBytes = 16;
-/** Drawn at once: a call into the library costs more than an id. */
+/** Random bytes are fetched in bulk, because one call into the crypto library costs more than making an ID. */
 const entropy = new Uint8Array(256 * uuidBytes);
 let entropyAt = entropy.length;
 
@@ -30,7 +31,7 @@ function systemByte(): number {
 const hexDigits = Buffer.from('0123456789abcdef', 'latin1');
 const uuidText = Buffer.alloc(36, '-');
 
-/** In one piece. Node's own is a chain of twenty texts, ten times as large until somebody reads it. */
+/** Builds a UUID as a flat string. Node's `randomUUID` returns a rope that takes ten times the memory. */
 function uuidOf(nextByte: () => number): string {
   let at = 0;
   for (let i = 0; i < uuidBytes; i++) {

@@ -9,7 +9,7 @@ import { AppError } from './errors.ts';
  * bucket.
  */
 export const maxRateBuckets = 20_000;
-/** Seconds of its rate that a caller may use up at once. */
+/** Bucket size, in seconds of the refill rate. */
 const burstSeconds = 10;
 
 interface Bucket {
@@ -17,25 +17,26 @@ interface Bucket {
   atMs: number;
 }
 
+/** A token bucket rate limiter with one bucket per caller. */
 export class RateLimiter {
   readonly #perSecond: number;
   readonly #clock: Pick<Clock, 'monotonicMs'>;
   readonly #buckets = new Map<string, Bucket>();
 
-  /** @param perSecond units that come back each second; 0: no limit */
+  /** @param perSecond tokens refilled per second; 0 disables the limit */
   constructor(perSecond: number, dependencies: { readonly clock: Pick<Clock, 'monotonicMs'> }) {
     this.#perSecond = perSecond;
     this.#clock = dependencies.clock;
   }
 
-  /** Milliseconds until the caller has enough; 0: it had, and the cost is taken. */
+  /** Takes `cost` tokens and returns 0, or returns the milliseconds until the caller will have enough. */
   take(caller: string, cost: number): number {
     if (this.#perSecond <= 0) return 0;
     const most = this.#perSecond * burstSeconds;
     const nowMs = this.#clock.monotonicMs();
     const known = this.#buckets.get(caller);
     const left = known ? Math.min(most, known.left + ((nowMs - known.atMs) / 1_000) * this.#perSecond) : most;
-    // What costs more than a full bucket must be possible, too.
+    // A call that costs more than a full bucket must still be possible.
     const needed = Math.min(cost, most);
     const bucket = known ?? { left, atMs: nowMs };
     bucket.left = left >= needed ? left - needed : left;
@@ -49,7 +50,7 @@ export class RateLimiter {
     this.#buckets.set(caller, bucket);
   }
 
-  /** Those that are full again need not be remembered; if all are in use, the oldest goes. */
+  /** Drops the buckets that are full again, or the oldest one if none is. */
   #forget(): void {
     const nowMs = this.#clock.monotonicMs();
     for (const [caller, { left, atMs }] of this.#buckets)

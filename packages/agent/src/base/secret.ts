@@ -5,12 +5,13 @@ import { inspect } from 'node:util';
 
 const redacted = '[redacted]';
 
+/** A secret string that prints and serializes as `[redacted]`. */
 export class Secret {
   readonly #value: string;
   constructor(value: string) {
     this.#value = value;
   }
-  /** The real text: call it only where it is used, never store the result. */
+  /** Returns the secret value. Call it only at the point of use, and do not store the result. */
   reveal(): string {
     return this.#value;
   }

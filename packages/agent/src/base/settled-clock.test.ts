@@ -39,14 +39,14 @@ test('a clock that is two years off for a while changes nothing', async () => {
   for (const stepMs of [2 * year, -2 * year]) {
     machine.stepMs = stepMs;
     assert.equal(machine.lateMs, 0);
-    assert.equal(machine.clock.doubts, true);
+    assert.equal(machine.clock.hasPendingJump, true);
     await machine.advance(4 * minute);
     assert.equal(machine.lateMs, 0);
     assert.equal(machine.clock.nowIso(), new Date(machine.monotonicMs()).toISOString());
   }
   machine.stepMs = 0;
   assert.equal(machine.lateMs, 0);
-  assert.equal(machine.clock.doubts, false);
+  assert.equal(machine.clock.hasPendingJump, false);
   assert.deepEqual(machine.jumps, [2 * year, -2 * year], 'each is told once');
 });
 
@@ -57,7 +57,7 @@ test('a clock that stays where it was set is believed', async () => {
   await machine.advance(5 * minute);
   assert.equal(machine.lateMs, year);
   assert.equal(machine.clock.nowNs() / 1e6, machine.monotonicMs() + year);
-  assert.equal(machine.clock.doubts, false);
+  assert.equal(machine.clock.hasPendingJump, false);
 });
 
 test('small steps, a sleep of the machine and the first setting after its start count at once', async () => {

@@ -6,20 +6,20 @@
 import { uptime } from 'node:os';
 import { type Clock, sleepOn, type Timer } from './clock.ts';
 
-/** Smaller steps are followed at once: certificates allow as much. Milliseconds. */
+/** Jumps up to this many milliseconds are accepted immediately. Certificates tolerate that much skew. */
 const smallStepMs = 5 * 60_000;
-/** A larger one counts when the clock has stood by it for so long. Milliseconds. */
+/** A larger jump is accepted after it has persisted for this many milliseconds. */
 const settleMs = 5 * 60_000;
-/** For so long after its start a machine's clock is still being set: it may not have known the time. Milliseconds. */
+/** All jumps are accepted for this many milliseconds after boot, while the system clock is still being set. */
 const bootMs = 5 * 60_000;
-/** What the fine clock may differ from the wall clock, in milliseconds: both are rounded. */
+/** Rounding tolerance between the nanosecond clock and the wall clock, in milliseconds. */
 const roundingMs = 3;
 
 export interface SettledClockDependencies {
   readonly clock: Clock;
-  /** Milliseconds since the machine was started, and those that it slept. */
+  /** Milliseconds since boot, including time spent suspended. */
   readonly uptimeMs?: () => number;
-  /** Told once for each step, before it counts. */
+  /** Called once for each jump, before it is accepted. */
   readonly onJump?: (stepMs: number) => void;
 }
 
@@ -28,13 +28,14 @@ interface Step {
   readonly sinceMs: number;
 }
 
+/** A `Clock` that ignores a large jump of the system's wall clock until it has persisted for five minutes. */
 export class SettledClock implements Clock {
   readonly #clock: Clock;
   readonly #uptimeMs: () => number;
   readonly #onJump: (stepMs: number) => void;
-  /** wall clock minus monotonic clock, as believed */
+  /** Accepted offset of the wall clock from the monotonic clock. */
   #offsetMs: number;
-  /** the same for times finer than milliseconds, which must not tremble */
+  /** The offset for `nowNs`, which must not jitter with rounding. */
   #fineOffsetMs: number;
   /** uptime minus monotonic clock: grows while the machine sleeps */
   #sleptMs: number;
@@ -49,8 +50,8 @@ export class SettledClock implements Clock {
     this.#sleptMs = uptimeMs() - clock.monotonicMs();
   }
 
-  /** The machine's clock says something else, and is not believed yet. */
-  get doubts(): boolean {
+  /** Whether the system clock has jumped and the jump is not yet accepted. */
+  get hasPendingJump(): boolean {
     this.nowMs();
     return this.#step !== undefined;
   }
@@ -91,7 +92,7 @@ export class SettledClock implements Clock {
   #believes(offsetMs: number, monotonicMs: number): boolean {
     const uptimeMs = this.#uptimeMs();
     const sleptMs = uptimeMs - monotonicMs - this.#sleptMs;
-    // The step is the time that the machine slept, or is made while it starts.
+    // Accept a jump during boot, or one that equals the time spent suspended.
     if (uptimeMs < bootMs || Math.abs(offsetMs - this.#offsetMs - sleptMs) <= smallStepMs) {
       this.#sleptMs += sleptMs;
       return true;

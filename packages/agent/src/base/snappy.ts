@@ -8,6 +8,7 @@ import { AppError } from './errors.ts';
 const literalTag = 61 << 2;
 const literalBytes = 65_536;
 
+/** Wraps bytes in a valid Snappy block, without compressing them. */
 export function snappyEncode(plain: Uint8Array): Buffer {
   const length: number[] = [];
   for (let rest = plain.length; ; rest = Math.floor(rest / 128)) {
@@ -23,7 +24,7 @@ export function snappyEncode(plain: Uint8Array): Buffer {
   return Buffer.concat(parts);
 }
 
-const damaged = (): AppError => new AppError('invalid', 'the text is not in the format of Snappy');
+const damaged = (): AppError => new AppError('invalid', 'the data is not valid Snappy');
 
 /** Decompresses a Snappy block. @throws AppError `invalid` if it is corrupt or would exceed `maxBytes` */
 export function snappyDecode(block: Uint8Array, maxBytes: number): Buffer {
@@ -45,7 +46,7 @@ export function snappyDecode(block: Uint8Array, maxBytes: number): Buffer {
     if (value < 128) break;
     if (shift === 4) throw damaged();
   }
-  if (length > maxBytes) throw new AppError('invalid', `unpacked it has ${length} bytes, ${maxBytes} may be`);
+  if (length > maxBytes) throw new AppError('invalid', `the decompressed size of ${length} bytes exceeds the limit of ${maxBytes}`);
   const out = Buffer.alloc(length);
   let end = 0;
   const copy = (offset: number, count: number): void => {

@@ -4,11 +4,12 @@
 
 import type { Clock } from './clock.ts';
 
-/** A step that counts. Milliseconds. */
+/** Smallest change of the wall clock that counts as a jump, in milliseconds. */
 const stepMs = 5 * 60_000;
-/** After a step nothing is deleted by its date for so long. Milliseconds. */
+/** How long the clock counts as unstable after a jump, in milliseconds. */
 const pauseMs = 3_600_000;
 
+/** Detects jumps of the wall clock by comparing it with the monotonic clock. */
 export class Steadiness {
   readonly #clock: Pick<Clock, 'nowMs' | 'monotonicMs'>;
   /** wall clock minus monotonic clock */
@@ -20,8 +21,8 @@ export class Steadiness {
     this.#offsetMs = clock.nowMs() - clock.monotonicMs();
   }
 
-  /** False: it was set within the last hour, or since somebody asked last. */
-  get holds(): boolean {
+  /** False for an hour after a jump is detected. Jumps are detected when this is read. */
+  get isStable(): boolean {
     const monotonicMs = this.#clock.monotonicMs();
     const offsetMs = this.#clock.nowMs() - monotonicMs;
     if (Math.abs(offsetMs - this.#offsetMs) > stepMs) this.#sinceMs = monotonicMs;

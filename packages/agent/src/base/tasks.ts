@@ -3,6 +3,7 @@
 
 import type { Logger } from './log.ts';
 
+/** A set of background operations that share an abort signal. `stop` aborts them and waits for them to finish. */
 export class TaskSet {
   readonly #log: Logger;
   readonly #abort = new AbortController();

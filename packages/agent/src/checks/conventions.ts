@@ -10,6 +10,7 @@ const maxCheckRedirects = 3;
 /** Redirects that a catalog check follows in one probe; one more is a failure. */
 const maxCatalogRedirects = 10;
 
+/** The health check behavior and output that differ between Nomad and Consul. */
 export interface CheckConventions {
   readonly maxOutputBytes: number;
   /** Default request headers; a check's own headers override them. */
@@ -51,6 +52,7 @@ interface HttpResult {
   readonly body: string;
 }
 
+/** How health checks of a job's services behave. */
 export const nomadConventions: CheckConventions = {
   maxOutputBytes: maxCheckOutputBytes,
   httpHeaders: { 'User-Agent': 'serai-check' },
@@ -64,16 +66,17 @@ export const nomadConventions: CheckConventions = {
   firstResultCounts: false,
   text: {
     failure: (message) => `nomad: ${message}`,
-    timeout: (seconds) => `no answer within ${seconds}s`,
+    timeout: (seconds) => `no response within ${seconds}s`,
     tooManyRedirects: (max) => `more than ${max} redirects`,
     grpcError: (code, message) => `grpc status ${code}: ${message}`,
     grpc: (_, servingStatus) => `nomad: grpc ${servingStatus}`,
     http: ({ passing, code, body }) => (passing ? 'nomad: http ok' : body || `nomad: http status ${code}`),
     tcp: () => 'nomad: tcp ok',
-    script: (exitCode, output) => output || `nomad: script ended with ${exitCode}`,
+    script: (exitCode, output) => output || `nomad: script exited with code ${exitCode}`,
   },
 };
 
+/** How health checks in the catalog behave. */
 export const consulConventions: CheckConventions = {
   maxOutputBytes: maxCatalogOutputBytes,
   httpHeaders: { 'User-Agent': 'Consul Health Check', Accept: 'text/plain, text/*, */*' },

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: MPL-2.0
-// What can go wrong in a call.
+// gRPC status codes and errors.
 
 import { AppError, type ErrorCode } from '#base';
 
-/** gRPC's numbers for what went wrong. */
+/** gRPC status codes. */
 export const grpcStatus = {
   ok: 0,
   canceled: 1,
@@ -37,6 +37,7 @@ const codes: Readonly<Record<number, ErrorCode>> = {
   [grpcStatus.unavailable]: 'unavailable',
 };
 
+/** A failed gRPC call. `grpc` is its status code. */
 export class GrpcError extends AppError {
   readonly grpc: number;
   /** True if the server sent this status, false if the client derived it from a failure. */

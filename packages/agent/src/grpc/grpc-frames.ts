@@ -1,13 +1,14 @@
 // SPDX-License-Identifier: MPL-2.0
-// How gRPC puts messages into a stream: a byte that says whether it is compressed, its length, the message.
+// gRPC message framing: a compression flag, a four-byte length, and the message.
 
 import { AppError } from '#base';
 import { GrpcError, grpcStatus } from './grpc-error.ts';
 
 const headerBytes = 5;
-/** Longest message taken, in bytes, unless a session takes less. Who asked for more has to ask for less, or in another way. */
+/** Default maximum size in bytes of a received gRPC message. A larger one fails the call. */
 export const maxMessageBytes = 64 * 1024 * 1024;
 
+/** Prefixes a message with its gRPC frame header. */
 export function frameMessage(message: Buffer): Buffer {
   const frame = Buffer.allocUnsafe(headerBytes + message.length);
   frame[0] = 0;
@@ -16,6 +17,7 @@ export function frameMessage(message: Buffer): Buffer {
   return frame;
 }
 
+/** Splits a stream of chunks into gRPC messages. */
 export class MessageSplitter {
   #chunks: Buffer[] = [];
   #have = 0;
@@ -42,9 +44,9 @@ export class MessageSplitter {
     if (first && first.length < headerBytes) this.#chunks = [Buffer.concat(this.#chunks, this.#have)];
     const header = this.#chunks[0] as Buffer;
     const length = header.readUInt32BE(1);
-    if (header[0] !== 0) throw new AppError('internal', 'the answer is compressed, which nobody asked for');
+    if (header[0] !== 0) throw new AppError('internal', 'the response is compressed, but compression was not requested');
     if (length > this.#maxBytes) {
-      throw new GrpcError(grpcStatus.resourceExhausted, `the answer is too long: ${length} bytes`);
+      throw new GrpcError(grpcStatus.resourceExhausted, `the response is too large: ${length} bytes`);
     }
     return length;
   }

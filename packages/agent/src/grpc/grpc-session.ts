@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// gRPC over one HTTP/2 connection, as much as we need: calls with one answer, and streams. No retries here.
+// Unary and streaming gRPC calls over one HTTP/2 connection. Callers handle retries.
 
 import { once } from 'node:events';
 import type { ClientHttp2Session, ClientHttp2Stream, IncomingHttpHeaders } from 'node:http2';
@@ -15,16 +15,16 @@ import { frameMessage, MessageSplitter } from './grpc-frames.ts';
 const http2 = (): typeof import('node:http2') => process.getBuiltinModule('node:http2');
 
 export interface GrpcTls {
-  /** Asked for each connection, so that a new certificate is used as soon as there is one. */
+  /** Called for each connection, so that a renewed certificate takes effect immediately. */
   readonly context: () => SecureContext;
-  /** name that the certificate must be valid for; '' : the host of the endpoint */
+  /** The name that the server certificate must be valid for. Empty: the host of the endpoint. */
   readonly serverName: string;
   /** Accepts any server certificate. Default: false. */
   readonly skipVerify?: boolean;
 }
 
 export interface SessionOptions {
-  /** the other end as messages call it: `etcd` */
+  /** The name of the server in error messages, such as `etcd`. */
   readonly peer: string;
   /** `https://host:port`, `http://…` without TLS, or `unix:/path/of/a/socket` */
   readonly endpoint: string;
@@ -35,19 +35,20 @@ export interface SessionOptions {
   readonly connectTimeoutMs?: number;
   /** Aborts connecting, and later closes the session. */
   readonly signal?: AbortSignal;
-  /** Whether it is asked now and then if it is still there: not for one on this machine, which may take it amiss. */
+  /** Whether to send keepalive pings. Turn it off for local servers, which may reject them. */
   readonly pings: boolean;
-  /** longest answer taken, in bytes; left out: 64 MiB */
+  /** Maximum size of a response message in bytes. Default: 64 MiB. */
   readonly maxMessageBytes?: number;
 }
 
-/** Pause between two pings on a connection in use, in milliseconds. Below 5 s etcd hangs up. */
+/** Interval between keepalive pings on a connection in use, in milliseconds. Below 5 s, etcd disconnects. */
 const pingIntervalMs = 6_000;
-/** A connection that does not answer a ping in this time is given up, in milliseconds. */
+/** Timeout in milliseconds for a gRPC keepalive ping, after which the connection is closed. */
 const pingTimeoutMs = 3_000;
-/** What may be under way to us on one connection, in bytes. Larger: faster reads of much, more memory. */
+/** HTTP/2 receive window in bytes. A larger one speeds up large reads and uses more memory. */
 const windowBytes = 16 * 1024 * 1024;
 
+/** A gRPC client connection. */
 export class GrpcSession {
   readonly endpoint: string;
   readonly #peer: string;
@@ -67,7 +68,7 @@ export class GrpcSession {
     this.#clock = clock;
     http.on('error', () => {});
     http.on('close', () => this.#end());
-    // The server wants to be left: what is under way ends in order, new calls go elsewhere.
+    // On GOAWAY, running calls finish and new calls use another connection.
     http.on('goaway', () => this.drain());
     http.setLocalWindowSize(windowBytes);
     this.#pings = options.pings
@@ -83,7 +84,7 @@ export class GrpcSession {
       settings: { initialWindowSize: windowBytes, enablePush: false },
     });
     const session = new GrpcSession(options, http, clock);
-    // Node's session says nothing when TLS breaks, nor does it close the socket.
+    // Node's session neither reports a TLS failure nor closes the socket.
     const ended = once(socket, 'error').then(([error]) => {
       socket.destroy();
       session.close();
@@ -94,7 +95,7 @@ export class GrpcSession {
     return session;
   }
 
-  /** A server that wants another certificate says so only after the handshake. */
+  /** Waits for the server's settings. A server rejects a client certificate only after the handshake. */
   async #greeted(broken: Promise<Error>, timeoutMs: number | undefined): Promise<void> {
     const greeted = Promise.withResolvers<void>();
     const give = (error: Error): void =>
@@ -103,7 +104,7 @@ export class GrpcSession {
           cause: error,
         }),
       );
-    const timer = deadline(this.#clock, timeoutMs, () => give(new Error(`no answer in ${timeoutMs} ms`)));
+    const timer = deadline(this.#clock, timeoutMs, () => give(new Error(`no response in ${timeoutMs} ms`)));
     this.#http.once('remoteSettings', () => greeted.resolve());
     void broken.then(give);
     this.#http.once('error', give);
@@ -118,7 +119,7 @@ export class GrpcSession {
     }
   }
 
-  /** false: no new call can be made */
+  /** Whether new calls can be made. */
   get usable(): boolean {
     return !this.#closed && !this.#draining && !this.#http.destroyed;
   }
@@ -145,11 +146,11 @@ export class GrpcSession {
       stream.fail(
         new GrpcError(
           grpcStatus.deadlineExceeded,
-          `no answer from ${this.endpoint} in ${limits.timeoutMs} ms`,
+          `no response from ${this.endpoint} in ${limits.timeoutMs} ms`,
         ),
       ),
     );
-    const onAbort = (): void => stream.fail(new GrpcError(grpcStatus.canceled, 'the call was given up'));
+    const onAbort = (): void => stream.fail(new GrpcError(grpcStatus.canceled, 'the call was canceled'));
     limits.signal?.addEventListener('abort', onAbort, { once: true });
     try {
       if (limits.signal?.aborted) onAbort();
@@ -161,7 +162,7 @@ export class GrpcSession {
           throw new GrpcError(grpcStatus.unknown, `${this.endpoint} sent more than one response message`);
         answer = each;
       }
-      if (!answer) throw new GrpcError(grpcStatus.unknown, `${this.endpoint} answered without a message`);
+      if (!answer) throw new GrpcError(grpcStatus.unknown, `${this.endpoint} responded without a message`);
       return answer;
     } finally {
       timer?.cancel();
@@ -169,7 +170,7 @@ export class GrpcSession {
     }
   }
 
-  /** `requireLeader`: the server ends the stream when it has lost touch with the others. */
+  /** Opens a streaming call. With `requireLeader`, etcd ends the stream when its member loses the leader. */
   open(method: string, options: { readonly requireLeader?: boolean } = {}): GrpcStream {
     if (!this.usable)
       throw new GrpcError(grpcStatus.unavailable, `the connection to ${this.endpoint} is closed`);
@@ -208,6 +209,7 @@ export class GrpcSession {
   }
 }
 
+/** One bidirectional gRPC call. */
 export class GrpcStream {
   readonly #stream: ClientHttp2Stream;
   readonly #endpoint: string;
@@ -251,7 +253,7 @@ export class GrpcStream {
     this.#stream.close(http2().constants.NGHTTP2_CANCEL);
   }
 
-  /** @throws GrpcError when the server said that the call failed, or the connection broke. */
+  /** Yields the response messages. @throws GrpcError if the call fails or the connection breaks */
   async *messages(): AsyncGenerator<Buffer> {
     try {
       for await (const chunk of this.#stream) yield* this.#splitter.push(chunk as Buffer);
@@ -295,7 +297,7 @@ function connectSocket(options: SessionOptions, clock: Clock): Promise<Socket> {
       socket.destroy();
       reject(new GrpcError(statusOf(cause), `can't connect to ${peer} at ${endpoint}: ${reason}`, { cause }));
     };
-    const timer = deadline(clock, connectTimeoutMs, () => give(`no answer in ${connectTimeoutMs} ms`));
+    const timer = deadline(clock, connectTimeoutMs, () => give(`no response in ${connectTimeoutMs} ms`));
     const onError = (error: Error): void => give(reasonOf(error), error);
     socket.once('error', onError);
     socket.once(tls ? 'secureConnect' : 'connect', () => {
@@ -313,7 +315,7 @@ function reasonOf(error: Error): string {
   return typeof reason === 'string' ? reason : error.message;
 }
 
-/** What certificates don't allow won't be better at the next attempt. */
+/** Maps a connection error to a status. Certificate errors are not retryable. */
 function statusOf(error: unknown): number {
   const code = String((error as { code?: unknown } | undefined)?.code);
   return /^ERR_(TLS|SSL)|CERT|SIGNATURE/.test(code) ? grpcStatus.unauthenticated : grpcStatus.unavailable;

@@ -1,20 +1,25 @@
 // SPDX-License-Identifier: MPL-2.0
-// Messages by their fields: `{ name: text(1), size: whole(2) }` writes and reads one. Whatever is not named is passed over.
+// Declarative protobuf messages: `{ name: stringField(1), size: intField(2) }` encodes and decodes one. Unknown fields
+// are skipped.
 
 import { type ProtoField, ProtoWriter, protoFields } from './protobuf.ts';
 
+/** Encodes and decodes one protobuf field of type T. */
 export interface Field<T> {
   readonly number: number;
-  /** what a missing field means */
+  /** The value of a missing field. */
   readonly zero: T;
   write(writer: ProtoWriter, value: T): void;
-  /** `before`: what the same field held so far, where it may come again */
+  /** `before` is the value so far, for repeated fields. */
   read(field: ProtoField, before: T): T;
 }
 
+/** The fields of a protobuf message, by name. */
 export type Shape = Readonly<Record<string, Field<unknown>>>;
+/** The TypeScript type of a message with the given `MessageSchema`. */
 export type ValueOf<S> = { readonly [K in keyof S]: S[K] extends Field<infer T> ? T : never };
 
+/** Declares a protobuf `string` field. */
 export const text = (number: number): Field<string> => ({
   number,
   zero: '',
@@ -24,7 +29,7 @@ export const text = (number: number): Field<string> => ({
   read: ({ bytes }) => bytes.toString('utf8'),
 });
 
-/** int32, int64 and enums. */
+/** Declares a protobuf `int32`, `int64` or enum field. */
 export const whole = (number: number): Field<number> => ({
   number,
   zero: 0,
@@ -32,6 +37,7 @@ export const whole = (number: number): Field<number> => ({
   read: ({ value }) => Number(BigInt.asIntN(64, value)),
 });
 
+/** Declares a protobuf `bool` field. */
 export const flag = (number: number): Field<boolean> => ({
   number,
   zero: false,
@@ -39,6 +45,7 @@ export const flag = (number: number): Field<boolean> => ({
   read: ({ value }) => value !== 0n,
 });
 
+/** Declares a protobuf `repeated string` field. */
 export const texts = (number: number): Field<readonly string[]> => ({
   number,
   zero: [],
@@ -50,7 +57,7 @@ export const texts = (number: number): Field<readonly string[]> => ({
 
 const entry = { key: text(1), value: text(2) };
 
-/** map<string, string> */
+/** Declares a protobuf `map<string, string>` field. */
 export const pairs = (number: number): Field<Readonly<Record<string, string>>> => ({
   number,
   zero: {},
@@ -64,7 +71,7 @@ export const pairs = (number: number): Field<Readonly<Record<string, string>>> =
   },
 });
 
-/** undefined: it is not there, which is something else than an empty one. */
+/** Declares a nested message field. An absent message is undefined, which differs from an empty one. */
 export const part = <S extends Shape>(number: number, shape: S): Field<ValueOf<S> | undefined> => ({
   number,
   zero: undefined,
@@ -74,6 +81,7 @@ export const part = <S extends Shape>(number: number, shape: S): Field<ValueOf<S
   read: ({ bytes }) => decodeMessage(shape, bytes),
 });
 
+/** Declares a repeated nested message field. */
 export const parts = <S extends Shape>(number: number, shape: S): Field<readonly ValueOf<S>[]> => ({
   number,
   zero: [],
@@ -83,13 +91,14 @@ export const parts = <S extends Shape>(number: number, shape: S): Field<readonly
   read: ({ bytes }, before) => [...before, decodeMessage(shape, bytes)],
 });
 
+/** Encodes a protobuf message. Undefined fields are omitted. */
 export function encodeMessage<S extends Shape>(shape: S, value: Partial<ValueOf<S>>): Buffer {
   const writer = new ProtoWriter();
   writeFields(writer, shape, value);
   return writer.finish();
 }
 
-/** @throws AppError when it is none */
+/** Decodes a protobuf message. @throws AppError if it is malformed */
 export function decodeMessage<S extends Shape>(shape: S, message: Buffer): ValueOf<S> {
   const value: Record<string, unknown> = {};
   const names = new Map<number, string>();
@@ -104,7 +113,7 @@ export function decodeMessage<S extends Shape>(shape: S, message: Buffer): Value
   return value as ValueOf<S>;
 }
 
-/** The last one first, as the writer has it. */
+/** Writes the fields in reverse order, as `ProtoWriter` requires. */
 function writeFields<S extends Shape>(writer: ProtoWriter, shape: S, value: Partial<ValueOf<S>>): void {
   const given = value as Readonly<Record<string, unknown>>;
   for (const [name, field] of Object.entries(shape).toReversed())

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// As much of protobuf as we need. Messages are written backwards, from their last field to their first, so
+// A minimal protobuf codec. Messages are written backwards, from their last field to their first, so
 // that the length of a message is known when it is written before it.
 
 import { AppError } from '#base';
@@ -9,6 +9,7 @@ const fixed64 = 1;
 const lengthDelimited = 2;
 const fixed32 = 5;
 
+/** Writes a protobuf message back to front: callers write its last field first. */
 export class ProtoWriter {
   #bytes: Buffer;
   /** where the written part starts */
@@ -85,7 +86,7 @@ export class ProtoWriter {
   }
 }
 
-/** What a field held. `bytes` are a view on the message. */
+/** A decoded protobuf field: a varint in `value`, or length-delimited data in `bytes`, a view of the message. */
 export interface ProtoField {
   readonly number: number;
   readonly value: bigint;
@@ -94,7 +95,7 @@ export interface ProtoField {
 
 const none = Buffer.alloc(0);
 
-/** Fields in the order they stand in. Groups, which nobody writes any more, are refused. */
+/** Yields the fields of a protobuf message in wire order. Skips fixed-width fields and rejects deprecated groups. */
 export function* protoFields(message: Buffer): Generator<ProtoField> {
   let at = 0;
   while (at < message.length) {
@@ -141,5 +142,5 @@ function readVarint(bytes: Buffer, start: number): { value: bigint; next: number
 }
 
 function malformed(): AppError {
-  return new AppError('internal', 'the answer is not protobuf');
+  return new AppError('internal', 'the response is not valid protobuf');
 }

@@ -29,6 +29,7 @@ export interface AtomicFileSystem {
   remove(path: string): Promise<void>;
 }
 
+/** An open temporary file that an atomic write fills and then renames. */
 export interface TemporaryFile {
   readonly path: string;
   append(bytes: Uint8Array): Promise<void>;

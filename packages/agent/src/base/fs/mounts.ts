@@ -1,16 +1,18 @@
 // SPDX-License-Identifier: MPL-2.0
 // Parses the mount table in /proc/self/mountinfo.
 
+/** One entry of the kernel's mount table. */
 export interface MountPoint {
   readonly mountPoint: string;
   readonly type: string;
   readonly source: string;
-  /** options of the file system (not of the mount) */
+  /** Options of the file system (superblock), as opposed to those of the mount. */
   readonly superOptions: readonly string[];
-  /** what is mounted below it appears wherever it is mounted as well */
+  /** Whether the mount has shared propagation, so that submounts also appear in its peers. */
   readonly isShared: boolean;
 }
 
+/** Parses the contents of /proc/self/mountinfo. Malformed lines are skipped. */
 export function parseMountInfo(text: string): MountPoint[] {
   const out: MountPoint[] = [];
   for (const line of text.split('\n')) {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Limits how many operations run at once; the others wait in the order of their arrival.
 
+/** A counting semaphore with first-in, first-out waiting. */
 export class Semaphore {
   #free: number;
   readonly #waiting: (() => void)[] = [];
@@ -9,7 +10,7 @@ export class Semaphore {
     this.#free = count;
   }
 
-  /** Runs the work when it is its turn. Rejects with the signal's reason when aborted before. */
+  /** Runs `work` while holding a permit. Rejects with the signal's reason if it is aborted while waiting. */
   async run<T>(signal: AbortSignal, work: () => Promise<T>): Promise<T> {
     await this.#take(signal);
     try {
@@ -19,7 +20,7 @@ export class Semaphore {
     }
   }
 
-  /** Waits for a turn, and returns the function that ends it; call that exactly once. */
+  /** Waits for a permit and returns its release function, which must be called exactly once. */
   async acquire(signal: AbortSignal): Promise<() => void> {
     await this.#take(signal);
     return () => this.#give();

@@ -8,11 +8,12 @@ import type { MsgpackShape } from './shape.ts';
 import { MsgpackWriter } from './writer.ts';
 
 export interface MsgpackDecodeOptions {
-  /** Position of the first byte in its stream, for error texts. */
+  /** Position of the first byte in its stream, for error messages. */
   readonly origin?: number;
   readonly limits?: MsgpackLimits;
 }
 
+/** Encodes a value as msgpack according to its schema. */
 export function encodeMsgpack<T>(shape: MsgpackShape<T>, value: T): Buffer {
   const writer = new MsgpackWriter();
   encoderFor(shape)(writer, value);
@@ -28,10 +29,12 @@ export function decodeMsgpack<T>(
   return decoderFor(shape)(new MsgpackReader(bytes, options)) as T;
 }
 
+/** Appends a value to a msgpack writer according to its schema. */
 export function writeMsgpack<T>(writer: MsgpackWriter, shape: MsgpackShape<T>, value: T): void {
   encoderFor(shape)(writer, value);
 }
 
+/** Reads the next value from a msgpack reader according to its schema. */
 export function readMsgpack<T>(reader: MsgpackReader, shape: MsgpackShape<T>): T {
   return decoderFor(shape)(reader) as T;
 }

@@ -6,10 +6,11 @@ import { encodedKey } from './encode.ts';
 import { type MsgpackReader, setOwn } from './reader.ts';
 import { elementOf, isEmptyValue, type MsgpackShape, zeroValue } from './shape.ts';
 
-export type Decode = (reader: MsgpackReader) => unknown;
+type Decode = (reader: MsgpackReader) => unknown;
 
 const compiled = new WeakMap<MsgpackShape, Decode>();
 
+/** Returns the msgpack decoder for a schema, compiling it on first use. */
 export function decoderFor(shape: MsgpackShape): Decode {
   let decode = compiled.get(shape);
   if (!decode) {

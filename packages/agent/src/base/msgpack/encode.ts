@@ -5,10 +5,11 @@ import { ownBytes } from '../load/own-bytes.ts';
 import { elementOf, isEmptyValue, type MsgpackShape, zeroValue } from './shape.ts';
 import { MsgpackEncodeError, MsgpackWriter } from './writer.ts';
 
-export type Encode = (writer: MsgpackWriter, value: unknown) => void;
+type Encode = (writer: MsgpackWriter, value: unknown) => void;
 
 const compiled = new WeakMap<MsgpackShape, Encode>();
 
+/** Returns the msgpack encoder for a schema, compiling it on first use. */
 export function encoderFor(shape: MsgpackShape): Encode {
   let encode = compiled.get(shape);
   if (!encode) {
@@ -75,7 +76,7 @@ function compileShared(shape: MsgpackShape): Encode {
   return (writer, value) => (writer.sparse ? sparse : whole)(writer, value);
 }
 
-/** Keeps the bytes of a value from its second time on. */
+/** Wraps an encoder so that it caches the bytes of an object that it encodes a second time. */
 function remembering(encode: Encode): Encode {
   let known = new WeakMap<object, Buffer | null>();
   let keptBytes = 0;
@@ -135,7 +136,7 @@ interface Field {
   readonly position: number;
   readonly key: Buffer;
   readonly shape: MsgpackShape;
-  /** what a reader takes when the field is missing; null for a struct, which is always written */
+  /** The value that a decoder uses for a missing field. Null for a struct, which is always written. */
   readonly zero: unknown;
   /** Set on first use: a struct may contain itself. */
   encode: Encode | undefined;
@@ -208,7 +209,7 @@ export function encodedKey(name: string): Buffer {
   return ownBytes(writer.finish());
 }
 
-/** The innermost struct names the place; the outer ones leave it. */
+/** Prefixes an encoding error with the innermost struct field. Outer structs leave it unchanged. */
 function located(error: unknown, place: string): unknown {
   if (!(error instanceof MsgpackEncodeError) || error.cause !== undefined) return error;
   return new MsgpackEncodeError(`${place}: ${error.message}`, { cause: error });

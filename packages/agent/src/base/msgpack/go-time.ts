@@ -3,6 +3,7 @@
 
 import { zeroTimeText } from './shape.ts';
 
+/** Size in bytes of a binary Go time. */
 export const timeBytes = 15;
 /** Size in bytes of the long form of a binary Go time, which has an extra byte for the seconds of the zone offset. */
 export const timeBytesLong = 16;
@@ -61,7 +62,7 @@ export function readGoTime(source: Buffer, at: number, length: number): string |
   if (local < 0 || local > maxSeconds || nanoseconds < 0 || nanoseconds > 999_999_999) return undefined;
   if (Math.abs(offsetMinutes) >= 24 * 60) return undefined;
   if (local === 0 && nanoseconds === 0 && offsetMinutes === 0) return zeroTimeText;
-  // Joined, it is one text: pieces that were added up stay pieces for as long as a row holds them.
+  // join() returns a flat string. Concatenation would leave a larger rope in every row that holds it.
   return [civilText(local, nanoseconds), zoneText(offsetMinutes)].join('');
 }
 

@@ -5,12 +5,13 @@
 import { MsgpackReader } from './reader.ts';
 import { MsgpackWriter } from './writer.ts';
 
+/** A msgpack value decoded without a schema, keeping its exact wire type. */
 export type MsgpackNode =
   | { readonly type: 'nil' }
   | { readonly type: 'bool'; readonly value: boolean }
   | { readonly type: 'int'; readonly value: bigint; readonly signed: boolean }
   | { readonly type: 'float'; readonly value: number; readonly bits: 32 | 64 }
-  /** string or []byte: only a declaration can tell */
+  /** A string or a []byte, which only a schema can distinguish. */
   | { readonly type: 'raw'; readonly value: Buffer }
   | { readonly type: 'ext'; readonly code: number; readonly value: Buffer }
   | { readonly type: 'array'; readonly items: readonly MsgpackNode[] }

@@ -6,6 +6,7 @@ import { readGoTime, timeBytes, timeBytesLong } from './go-time.ts';
 import { zeroTimeText } from './shape.ts';
 import { textOf } from './short-text.ts';
 
+/** Resource limits for decoding one msgpack message. */
 export interface MsgpackLimits {
   /** Maximum nesting depth of arrays, maps and structs in a msgpack message. Deeper messages are rejected. */
   readonly maxDepth: number;
@@ -21,6 +22,7 @@ export const defaultMsgpackLimits: MsgpackLimits = { maxDepth: 100, baseValues: 
 
 const two32 = 2 ** 32;
 
+/** Reads msgpack values one at a time from a buffer, within `MsgpackLimits`. */
 export class MsgpackReader {
   readonly #buffer: Buffer;
   readonly #maxDepth: number;
@@ -56,14 +58,14 @@ export class MsgpackReader {
     return byte === undefined ? this.fail('unexpected EOF') : byte;
   }
 
-  /** Steps over a nil, if one is next. */
+  /** Consumes a nil if one is next, and returns whether it did. */
   nil(): boolean {
     if (this.peek() !== 0xc0) return false;
     this.#at += 1;
     return true;
   }
 
-  /** Says that so many values are about to be made. */
+  /** Charges values that are about to be created to the decoding budget. */
   spend(values: number): void {
     this.#valuesLeft -= values;
     if (this.#valuesLeft < 0) this.fail('message expands to too many values');
@@ -94,7 +96,7 @@ export class MsgpackReader {
     return this.#integer(false);
   }
 
-  /** Exact; `signed` tells the family of the container it came in. */
+  /** Reads an integer exactly. `signed` reports whether it was encoded in a signed format. */
   bigInt(): { value: bigint; signed: boolean } {
     const byte = this.peek();
     if (byte === 0xcf || byte === 0xd3) {
@@ -124,7 +126,7 @@ export class MsgpackReader {
     return textOf(this.#buffer, this.#take(length), length);
   }
 
-  /** Steps over these bytes if they are next. */
+  /** Consumes `expected` if those bytes are next, and returns whether it did. */
   takes(expected: Buffer): boolean {
     const buffer = this.#buffer;
     const at = this.#at;
@@ -143,7 +145,7 @@ export class MsgpackReader {
     return this.#buffer.toString('latin1', start, start + length);
   }
 
-  /** A view of the message, not a copy. */
+  /** Reads a byte string as a view of the message, without copying. */
   raw(): Buffer {
     const length = this.rawHeader('bytes');
     const start = this.#take(length);
@@ -208,7 +210,7 @@ export class MsgpackReader {
     };
   }
 
-  /** Steps over one value of any kind, without recursion. */
+  /** Skips one value of any type, without recursion. */
   skip(): void {
     for (let left = 1; left > 0; left -= 1) {
       const byte = this.peek();
@@ -316,13 +318,13 @@ export class MsgpackReader {
     return count;
   }
 
-  /** Position of so many bytes, which must be there; stays. */
+  /** Checks that `bytes` more bytes are available, and returns the current position. */
   #need(bytes: number): number {
     if (bytes > this.remaining) this.fail('unexpected EOF');
     return this.#at;
   }
 
-  /** Position of so many bytes, which must be there; steps over them. */
+  /** Consumes `bytes` bytes and returns the position of the first. */
   #take(bytes: number): number {
     const at = this.#need(bytes);
     this.#at = at + bytes;

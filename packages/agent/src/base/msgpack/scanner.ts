@@ -4,6 +4,7 @@
 
 import { descriptor, MsgpackError } from './error.ts';
 
+/** Limits on a msgpack object in a stream. */
 export interface ScanLimits {
   /** Size of one object in bytes. */
   readonly maxBytes: number;
@@ -11,6 +12,7 @@ export interface ScanLimits {
   readonly maxDepth: number;
 }
 
+/** Finds the boundaries between msgpack objects in a chunked stream. */
 export class MsgpackScanner {
   readonly #limits: ScanLimits;
   /** Bytes looked at since the start of the stream, up to this piece. */
@@ -21,7 +23,7 @@ export class MsgpackScanner {
   #seen = 0;
   /** Content bytes of a string or extension still to come. */
   #skip = 0;
-  /** Length bytes still to come, what they have said so far, and what they belong to. */
+  /** A length prefix being read: its remaining bytes, its value so far, and its type byte. */
   #lengthBytes = 0;
   #length = 0;
   #lengthOf = 0;
@@ -32,7 +34,7 @@ export class MsgpackScanner {
     this.#limits = limits;
   }
 
-  /** Offset just behind the object, or -1 when it goes on in the next piece. Starts afresh after an end. */
+  /** Returns the offset after the current object, or -1 if it continues in the next chunk. */
   scan(piece: Uint8Array, from: number): number {
     let at = from;
     for (;;) {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // The schema interface that the msgpack codec needs. The API package's schemas satisfy it.
 
+/** A schema that describes how a value of type T is encoded as msgpack. */
 export interface MsgpackShape<T = unknown> {
   readonly kind:
     | 'string'
@@ -22,17 +23,19 @@ export interface MsgpackShape<T = unknown> {
   readonly optional?: boolean;
   /** Fields with their zero value are not written. */
   readonly omitEmpty?: boolean;
-  /** Pointers: the same value comes many times, and never changes. */
+  /** For pointers: the same immutable value recurs, so its encoding is cached. */
   readonly shared?: boolean;
-  /** Integers: which family of containers is written. */
+  /** For integers: whether signed or unsigned formats are written. */
   readonly signed?: boolean;
   /** Bytes: Uint8Array in memory instead of base64. */
   readonly raw?: boolean;
   readonly _type?: T;
 }
 
+/** Go's zero time in RFC 3339. */
 export const zeroTimeText = '0001-01-01T00:00:00Z';
 
+/** Returns the element schema of a list, map or pointer schema. */
 export function elementOf(shape: MsgpackShape): MsgpackShape {
   if (!shape.of) throw new Error(`shape "${shape.kind}" has no element`);
   return shape.of();

@@ -2,7 +2,7 @@
 // Interns short strings that recur in messages, such as statuses, task names and namespaces. This saves a call into the
 // runtime, and memory in each row that holds the string.
 
-/** Bytes of a text that is remembered. Tokens and keys are longer. */
+/** Longest string that is interned, in bytes. Tokens and keys are longer. */
 const shortBytes = 15;
 const places = 512;
 

@@ -4,9 +4,9 @@
 
 import { timeBytes, writeGoTime } from './go-time.ts';
 
-/** Size of the memory that writers take turns with. Larger messages grow beyond it. */
+/** Size of the buffer that successive writers reuse. Larger messages get their own. */
 const sharedBytes = 64 * 1024;
-/** Up to so many bytes a loop is quicker than a call that copies. */
+/** Up to this many bytes, a loop is faster than a native copy. */
 const shortBytes = 24;
 const two32 = 2 ** 32;
 const two63 = 2 ** 63;
@@ -26,11 +26,12 @@ export class MsgpackEncodeError extends Error {
   override readonly name = 'MsgpackEncodeError';
 }
 
-/** Of the writer that finished last: a buffer that doubles for each message costs more than one copy of the result. */
+/** The buffer of the last finished writer. Reusing it is cheaper than growing a new one for each message. */
 let spare: Buffer | undefined;
 
+/** Writes msgpack values one at a time into a growing buffer. */
 export class MsgpackWriter {
-  /** Fields of structs that hold their zero value are left out: readers, Go's as well, take a missing one for zero. */
+  /** Omits struct fields that hold their zero value. Decoders, including Go's, read a missing field as zero. */
   sparse = false;
   #buffer = spare ?? Buffer.allocUnsafeSlow(sharedBytes);
   #at = 0;
@@ -39,7 +40,7 @@ export class MsgpackWriter {
     spare = undefined;
   }
 
-  /** What was written. The writer must not be used afterwards. */
+  /** Returns the encoded bytes. The writer must not be used afterward. */
   finish(): Buffer {
     if (this.#buffer.length > sharedBytes) return this.#buffer.subarray(0, this.#at);
     const bytes = Buffer.allocUnsafe(this.#at);
@@ -53,7 +54,7 @@ export class MsgpackWriter {
     return this.#at;
   }
 
-  /** What was written since it had this length, in memory of its own. */
+  /** Returns a copy of the bytes written since offset `length`. */
   copyFrom(length: number): Buffer {
     const copy = Buffer.allocUnsafeSlow(this.#at - length);
     this.#buffer.copy(copy, 0, length, this.#at);
@@ -160,7 +161,7 @@ export class MsgpackWriter {
     this.#at += this.#buffer.write(text, this.#at, length, 'utf8');
   }
 
-  /** []byte, or a string that is no UTF-8. */
+  /** Writes a []byte, or a string that is not valid UTF-8. */
   raw(bytes: Uint8Array): void {
     this.#rawHeader(bytes.length);
     this.encoded(bytes);
@@ -212,7 +213,7 @@ export class MsgpackWriter {
     this.#header(count, 0x80, 0xde);
   }
 
-  /** Begins a map of at most so many entries; `endMap` says how many they were. Returns its place. */
+  /** Starts a map of at most `most` entries and returns its offset, for `endMap` to set the actual count. */
   beginMap(most: number): number {
     const at = this.#at;
     this.mapHeader(most);

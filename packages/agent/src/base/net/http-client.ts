@@ -33,6 +33,7 @@ export type HttpTls = Pick<
   'ca' | 'cert' | 'key' | 'servername' | 'rejectUnauthorized' | 'allowPartialTrustChain'
 >;
 
+/** An outgoing HTTP request with its connection, TLS and timeout settings. */
 export interface HttpRequest {
   readonly target: HttpTarget;
   /** Default: GET. */
@@ -198,7 +199,7 @@ function limitConnecting(outgoing: ClientRequest, timeoutMs: number): void {
   outgoing.once('socket', (socket) => {
     if (!socket.connecting) return;
     const onTimeout = (): void => {
-      outgoing.destroy(Object.assign(new Error('no connection in time'), { code: 'ETIMEDOUT' }));
+      outgoing.destroy(Object.assign(new Error('connection timed out'), { code: 'ETIMEDOUT' }));
     };
     socket.setTimeout(timeoutMs, onTimeout);
     socket.once('connect', () => socket.setTimeout(0, onTimeout).off('timeout', onTimeout));

@@ -9,25 +9,26 @@ import { existsSync, readFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 
+/** The paths of the files in a Serai installation. */
 export interface ProgramFiles {
-  /** the folder of this installation */
+  /** The installation directory. */
   readonly root: string;
   readonly launcher: string;
-  /** built web UI */
+  /** Directory of the built web UI. */
   readonly ui: string;
-  /** helpers in machine code, and their sources */
+  /** Directory of the native helper binaries and their sources. */
   readonly native: string;
-  /** JSON that says what this is */
+  /** JSON file with the version and commit. */
   readonly build: string;
-  /** entry of a worker thread, by its source below packages/agent/src, without ending */
+  /** The entry point of a worker thread, by its source path below packages/agent/src, without the extension. */
   readonly worker: (source: string) => URL;
   /** A file that is shipped unchanged, by its path below packages/agent/src. scripts/bundle.mjs copies it. */
   readonly asset: (source: string) => string;
 }
 
 /**
- * Returns the locations of the installation's files. @param module path of a module of `base`, as source or in the
- * bundle
+ * Returns the paths of the installation's files.
+ * @param module path of a module of `base`, as source or in the bundle
  */
 export function programFilesOf(module: string): ProgramFiles {
   const folder = dirname(module);
@@ -49,16 +50,19 @@ export function programFilesOf(module: string): ProgramFiles {
   };
 }
 
+/** The paths of the running installation. */
 export const programFiles: ProgramFiles = programFilesOf(fileURLToPath(import.meta.url));
 
+/** The version and origin of a Serai installation. */
 export interface Build {
   readonly version: string;
-  /** of the sources; '' where nobody knows */
+  /** Git commit of the sources, or '' if unknown. */
   readonly commit: string;
-  /** how it came onto this machine */
+  /** How it was installed, such as `checkout` or `npm package`. */
   readonly installed: string;
 }
 
+/** Reads the version, commit and installation method of an installation, by default the running one. */
 export function readBuild({ root, build }: Pick<ProgramFiles, 'root' | 'build'> = programFiles): Build {
   const { version, commit = '', installed = kindOf(root) } = JSON.parse(readFileSync(build, 'utf8'));
   return { version, commit, installed };

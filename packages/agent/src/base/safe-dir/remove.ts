@@ -24,7 +24,7 @@ const maxRounds = 100;
  */
 const maxMovingRounds = 20_000;
 
-/** Names stay bytes: a task may use names that are no UTF-8, and they must go, too. */
+/** Names are bytes, because a task may create names that are not valid UTF-8. */
 type Name = Buffer;
 
 interface Removal {
@@ -128,7 +128,7 @@ async function removeLeaf(directory: FileHandle, name: Name): Promise<boolean> {
   }
 }
 
-/** An agent that is not root can't empty a directory whose owner took its own rights away; it may give them back. */
+/** Restores the owner's permissions on a directory, without which a non-root agent cannot empty it. */
 async function makeAccessible(directory: FileHandle): Promise<void> {
   if (process.getuid?.() === 0) return;
   const { mode } = await directory.stat();
@@ -155,6 +155,6 @@ export function mountIdOf(handle: FileHandle): string {
 function keepsChanging(path: string): AppError {
   return new AppError(
     'conflict',
-    `${JSON.stringify(path)} keeps being filled while it is removed: stop what writes there`,
+    `${JSON.stringify(path)} keeps being refilled during removal: stop the process that writes to it`,
   );
 }

@@ -51,6 +51,7 @@ export const defaultReadBytes = 1024 * 1024;
  */
 const maxRaces = 16;
 
+/** Metadata of an entry below a `SafeDir`. */
 export interface SafeStat {
   readonly name: string;
   readonly kind: EntryKind;
@@ -60,10 +61,11 @@ export interface SafeStat {
   readonly modifiedMs: number;
   readonly uid: number;
   readonly gid: number;
-  /** changes when the name is given to another file: how a reader notices rotation */
+  /** Changes when the name refers to another file, which lets a reader detect rotation. */
   readonly inode: number;
 }
 
+/** The user and group that own a file. */
 export interface SafeOwner {
   readonly uid: number;
   readonly gid: number;
@@ -75,9 +77,9 @@ export interface SafeWriteOptions {
    * writes at positions. All but `exclusive` create the file when it is missing.
    */
   readonly how?: 'replace' | 'append' | 'exclusive' | 'update';
-  /** of a file that is created; the umask does not apply */
+  /** Mode of a newly created file. The umask does not apply. */
   readonly mode?: number;
-  /** of a file that is created */
+  /** Owner of a newly created file. */
   readonly owner?: SafeOwner;
 }
 
@@ -89,7 +91,7 @@ const writeFlags = {
 } as const;
 
 export interface SafeDirOptions {
-  /** what symbolic links inside do; `refuse` when not given */
+  /** How symbolic links below the root are treated. Default: `refuse`. */
   readonly links?: LinkPolicy;
   /** Restricts access, also through symbolic links, to these entries of the root. */
   readonly only?: readonly string[];
@@ -141,7 +143,7 @@ export class SafeDir {
   async readFile(path: string, options: { maxBytes?: number } = {}): Promise<Buffer> {
     const maxBytes = options.maxBytes ?? defaultReadBytes;
     await using file = await this.openRead(path);
-    // a file in /proc style tells size 0, a growing one lies: so read to the bound, not to the size
+    // Read up to the limit instead of the reported size, which is 0 for /proc files and stale for growing ones.
     const chunks: Buffer[] = [];
     let total = 0;
     for (;;) {
@@ -155,7 +157,7 @@ export class SafeDir {
     }
   }
 
-  /** Replaces a file as a whole: readers see the old or the new content. A link in its place is replaced itself. */
+  /** Replaces a file atomically. A symbolic link at the path is replaced, not followed. */
   async writeFile(
     path: string,
     data: string | Uint8Array,
@@ -187,7 +189,7 @@ export class SafeDir {
       for await (const entry of await opendir(`${selfPath(directory)}/`)) {
         if (entries.length >= maxEntries)
           throw new AppError('limit', `${JSON.stringify(path)} has more than ${maxEntries} entries`);
-        // gone meanwhile, or a name that is not UTF-8 and can't be told in JSON anyway
+        // The entry was removed, or its name is not UTF-8 and cannot be represented in JSON.
         const stats = await lstat(childPath(directory, entry.name)).catch(() => undefined);
         if (stats) entries.push(statOf(entry.name, stats));
       }
@@ -195,7 +197,7 @@ export class SafeDir {
     });
   }
 
-  /** Of the entry itself: a link is told as a link, unless links are followed inside. */
+  /** Returns an entry's metadata. A symbolic link is reported as such, unless the link policy is `inside`. */
   async stat(path: string): Promise<SafeStat> {
     return await this.#at(path, true, async (place) => {
       if (place.name === undefined) return statOf('', await place.directory.stat());
@@ -266,7 +268,7 @@ export class SafeDir {
     });
   }
 
-  /** Makes a symbolic link with this text. Nothing here will follow it unless links are followed inside. */
+  /** Creates a symbolic link to `target`. `SafeDir` follows it only if the link policy is `inside`. */
   async symlink(target: string, path: string): Promise<void> {
     await this.#at(path, false, (place) => symlink(target, childPath(place.directory, nameOf(place, path))));
   }
@@ -275,7 +277,7 @@ export class SafeDir {
     return await this.#at(path, false, (place) => readlink(childPath(place.directory, nameOf(place, path))));
   }
 
-  /** A second name for a regular file. */
+  /** Creates a hard link to a regular file. */
   async link(from: string, to: string): Promise<void> {
     await this.#at(from, false, async (source) => {
       await this.#at(to, false, async (target) => {
@@ -288,7 +290,7 @@ export class SafeDir {
     });
   }
 
-  /** Mode and owner of a file or directory (never of what a link points to). */
+  /** Sets the mode and owner of a file or directory, never of a symbolic link's target. */
   async setAttributes(path: string, attributes: { mode?: number; owner?: SafeOwner }): Promise<void> {
     await this.#at(path, false, async (place) => {
       await using entry =

@@ -14,6 +14,7 @@ const maxMeasuredDepth = 512;
 /** Directory entries that are examined concurrently. */
 const batchSize = 16;
 
+/** Disk usage of a directory tree. */
 export interface TreeUsage {
   /** Allocated bytes. A file with several hard links counts once. */
   readonly bytes: number;
@@ -27,6 +28,7 @@ export interface MeasureOptions {
   readonly signal?: AbortSignal | undefined;
 }
 
+/** Measures the disk usage of everything below an open directory. */
 export async function measureTree(top: FileHandle, options: MeasureOptions): Promise<TreeUsage> {
   const mountId = mountIdOf(top);
   const usage = { bytes: 0, inodes: 0, complete: true };

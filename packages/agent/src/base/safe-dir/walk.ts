@@ -203,6 +203,7 @@ export function errorCode(error: unknown): string {
   return error instanceof Error && 'code' in error ? String(error.code) : '';
 }
 
+/** Creates the error for a path that contains a symbolic link that may not be followed. */
 export function linkError(path: string): AppError {
   return new AppError(
     'denied',
@@ -221,7 +222,7 @@ export function fsError(error: unknown, path: string): AppError {
     case 'ENOTDIR':
       return new AppError(
         'not-found',
-        `${quoted} is not a directory or goes through something that is none`,
+        `${quoted} or one of its parents is not a directory`,
         cause,
       );
     case 'ELOOP':

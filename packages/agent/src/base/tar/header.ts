@@ -5,20 +5,21 @@ import { AppError } from '../errors.ts';
 
 export const tarBlockBytes = 512;
 
+/** The metadata of one entry in a tar archive. */
 export interface TarEntry {
   readonly path: string;
   readonly kind: 'file' | 'directory' | 'symlink';
-  /** 0 for all but files */
+  /** 0 for directories and links. */
   readonly sizeBytes: number;
   readonly mode: number;
   readonly uid: number;
   readonly gid: number;
   readonly modifiedMs: number;
-  /** where a symlink leads to; '' for all else */
+  /** The target of a symlink, otherwise ''. */
   readonly target: string;
 }
 
-/** Where what stands in the block, in bytes. */
+/** Byte offset and length of each header field. */
 const fields = {
   name: { at: 0, length: 100 },
   mode: { at: 100, length: 8 },
@@ -44,6 +45,7 @@ export function tarPadding(sizeBytes: number): Buffer {
   return Buffer.alloc((tarBlockBytes - (sizeBytes % tarBlockBytes)) % tarBlockBytes);
 }
 
+/** Encodes the header of a tar entry, preceded by pax records for values that do not fit in ustar. */
 export function tarHeader(entry: TarEntry): Buffer {
   const records: string[] = [];
   const note = (key: string, value: string, fits: boolean): void => {
@@ -102,6 +104,7 @@ function paxRecord(key: string, value: string): string {
   return `${total}${rest}`;
 }
 
+/** A parsed tar header block: the type flag and the entry's metadata. */
 export interface TarBlock {
   readonly type: string;
   readonly entry: Omit<TarEntry, 'kind'>;
@@ -152,7 +155,7 @@ export function parsePax(body: Buffer): ReadonlyMap<string, string> {
     const record = body.toString('utf8', space + 1, at + length - 1);
     const equals = record.indexOf('=');
     if (!Number.isInteger(length) || length <= space - at || at + length > body.length || equals === -1)
-      throw new AppError('invalid', 'an archive has a pax record that is none');
+      throw new AppError('invalid', 'an archive has an invalid pax record');
     records.set(record.slice(0, equals), record.slice(equals + 1));
     at += length;
   }

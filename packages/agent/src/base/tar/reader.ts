@@ -8,11 +8,13 @@ import { readGnuSparseMap, readPaxSparseMap, type SparseMap } from './sparse.ts'
 /** Maximum size in bytes of the pax records or long name of one tar entry. An archive with larger ones is rejected. */
 const maxPaxBytes = 1024 * 1024;
 
+/** A tar entry with a stream of its content. */
 export interface TarItem extends TarEntry {
   /** A file's data. It must be read before the next item is requested; the rest is skipped. */
   readonly content: AsyncIterable<Buffer>;
 }
 
+/** An entry of a tar archive from another tool, which may also be a hard link, a special file or sparse. */
 export interface ForeignTarItem extends Omit<TarItem, 'kind'> {
   /** `special`: a device, FIFO or volume label. */
   readonly kind: TarEntry['kind'] | 'hardlink' | 'special';

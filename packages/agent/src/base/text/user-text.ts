@@ -5,7 +5,7 @@
 import { isUtf8 } from 'node:buffer';
 
 /**
- * Decodes a user's file as UTF-8 or UTF-16. Throws an Error such as `line 4 holds the byte 0xF6 …`, to which the caller
+ * Decodes a user's file as UTF-8 or UTF-16. Throws an Error that names the invalid line and byte, to which the caller
  * adds the file name.
  */
 export function userText(bytes: Uint8Array): string {
@@ -68,7 +68,7 @@ function describeBytes(bytes: Buffer): string {
     if (!isUtf8(bytes.subarray(start, end))) return describeLine(bytes.subarray(start, end), line);
     start = end;
   }
-  return 'it is no UTF-8 text: save the file as UTF-8';
+  return 'it is not valid UTF-8: save the file as UTF-8';
 }
 
 function describeLine(bytes: Buffer, line: number): string {
@@ -86,5 +86,5 @@ function describeLine(bytes: Buffer, line: number): string {
   const code = (bytes[at] ?? 0).toString(16).toUpperCase();
   const character = latin[at] ?? '';
   const meant = /\p{L}|\p{P}|\p{S}/u.test(character) ? ` ("${character}" in Latin-1 and Windows-1252)` : '';
-  return `it is no UTF-8 text: line ${line} holds the byte 0x${code}${meant}; save the file as UTF-8`;
+  return `it is not valid UTF-8: line ${line} contains the byte 0x${code}${meant}; save the file as UTF-8`;
 }

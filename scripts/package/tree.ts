@@ -47,7 +47,7 @@ export function nodeFolder({ work }: Release, arch: Arch): string {
   return kept;
 }
 
-/** `<to>/serai`, `dist/`, `node_modules/` as `base/program/program-files.ts` expects them. */
+/** `<to>/serai`, `dist/`, `node_modules/` as `base/fs/install-paths.ts` expects them. */
 export function programTree(release: Release, of: { to: string; arch: Arch; installed: string }): void {
   const { to, arch, installed } = of;
   const node = nodeFolder(release, arch);

@@ -6,7 +6,7 @@ import { isIP } from 'node:net';
 import { hostname, tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { make, SchedulerConfiguration } from '@serai/api';
-import { AppError, type LogLevel, programFiles, type Random } from '#base';
+import { AppError, type LogLevel, installPaths, type Random } from '#base';
 import { heldPaths, type TlsOptions, tlsRules } from '#certs';
 import { type CompiledConfig, splitHostPort } from '#config';
 import { catalogOptions } from '#consul';
@@ -286,7 +286,7 @@ function httpOptions(config: CompiledConfig): HttpOptions {
       hostPort(config.advertised.http, config.ports.http).host,
       ...config.bind.http,
     ],
-    ...(config.ui.enabled && existsSync(programFiles.ui) ? { uiDirectory: programFiles.ui } : {}),
+    ...(config.ui.enabled && existsSync(installPaths.ui) ? { uiDirectory: installPaths.ui } : {}),
     browserAddresses:
       config.ui.enabled && config.ui.address !== '' ? [browserAddress(config.ui.address)] : [],
   };

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Parses job files for the HTTP API. The source is untrusted, so file access is disabled and computation is limited.
 
-import { type Clock, inTurns, type Random } from '#base';
+import { type Clock, runCooperatively, type Random } from '#base';
 import type { ParseJob } from '#http';
 import { parseJobAsync } from '#jobspec';
 import { canonicalizeSubmitted, checkJobSize } from '#model';
@@ -14,8 +14,8 @@ export function jobParser(deps: {
   return async ({ source, variables, canonicalize, hcl1 }) => {
     const varFiles = variables === '' ? [] : [{ name: 'variables', text: variables }];
     const { job } = await parseJobAsync({ source, filename: 'job', varFiles, hcl1 }, deps);
-    if (canonicalize) return await inTurns(canonicalizeSubmitted(job, { region: deps.region }));
-    await inTurns(checkJobSize(job));
+    if (canonicalize) return await runCooperatively(canonicalizeSubmitted(job, { region: deps.region }));
+    await runCooperatively(checkJobSize(job));
     return job;
   };
 }

@@ -6,7 +6,7 @@ import { homedir } from 'node:os';
 import { dirname, join, relative } from 'node:path';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
-import { AppError, type Clock, programFiles, type Random } from '#base';
+import { AppError, type Clock, installPaths, type Random } from '#base';
 import type { Session, Supervisor } from '#supervisor';
 import type { FetchLimits, FetchOrder, FetchReport } from './protocol.ts';
 import { unwalled, type WallOptions, walled } from './sandbox.ts';
@@ -91,8 +91,8 @@ export class Downloader {
 
   #spec(place: DownloadPlace, mountPoint: string): ReturnType<typeof walled> {
     const { isolated, extraPaths, env } = this.#options;
-    const entry = fileURLToPath(programFiles.worker('artifact/fetch/artifact-fetcher'));
-    const program = entry.endsWith('.ts') ? programFiles.root : dirname(entry);
+    const entry = fileURLToPath(installPaths.worker('artifact/fetch/artifact-fetcher'));
+    const program = entry.endsWith('.ts') ? installPaths.root : dirname(entry);
     const options: WallOptions = {
       mountPoint,
       directory: place.directory,

@@ -3,7 +3,7 @@
 // namespace and an unused user ID. It shares only the network with the node. sandbox.sh builds it with util-linux; an agent
 // without root does so in a user namespace.
 
-import { programFiles } from '#base';
+import { installPaths } from '#base';
 import type { SessionSpec } from '#supervisor';
 
 export interface WallOptions {
@@ -37,7 +37,7 @@ export function walled(options: WallOptions): SessionSpec {
     'unshare',
     ...(isRoot ? [] : ['--user', '--map-root-user']),
     ...['--mount', '--propagation', 'private', '--pid', '--fork', '--kill-child'],
-    ...['sh', programFiles.asset('artifact/sandbox.sh')],
+    ...['sh', installPaths.asset('artifact/sandbox.sh')],
     options.mountPoint,
     options.directory,
     options.program,

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
 // Logger with levels, names and structured fields, in Nomad's two formats: text and JSON lines.
 
-import type { Clock } from './clock.ts';
 import { Secret } from './secret.ts';
+import type { Clock } from './time/clock.ts';
 
 export type LogLevel = 'trace' | 'debug' | 'info' | 'warn' | 'error' | 'off';
 export type LogFields = Readonly<Record<string, unknown>>;
@@ -32,7 +32,7 @@ export type LogSink = (entry: LogEntry) => void;
 const rank: Readonly<Record<LogLevel, number>> = { trace: 0, debug: 1, info: 2, warn: 3, error: 4, off: 5 };
 
 /** Whether a line of this level is logged at the given threshold. */
-export function passes(level: LogLevel, threshold: LogLevel): boolean {
+export function isLevelEnabled(level: LogLevel, threshold: LogLevel): boolean {
   return rank[level] >= rank[threshold];
 }
 
@@ -71,7 +71,7 @@ export class LogHub {
   #write(line: Omit<LogEntry, 'timeMs'>, extra: LogFields | (() => LogFields) | undefined): void {
     let entry: LogEntry | undefined;
     for (const [sink, own] of this.#sinks) {
-      if (!passes(line.level, own ?? this.level)) continue;
+      if (!isLevelEnabled(line.level, own ?? this.level)) continue;
       entry ??= {
         ...line,
         fields: { ...line.fields, ...(typeof extra === 'function' ? extra() : extra) },
@@ -85,7 +85,7 @@ export class LogHub {
 /**
  * Formats a log entry as text: `2026-11-22T02:00:00.000Z [INFO]  client: message: key=value`, indented by four spaces.
  */
-export function formatText(entry: LogEntry): string {
+export function formatLogText(entry: LogEntry): string {
   const level = `[${entry.level.toUpperCase()}]`.padEnd(7);
   const name = entry.name === '' ? '' : `${entry.name}: `;
   const pairs = Object.entries(entry.fields).map(([key, value]) => `${key}=${textValue(value)}`);
@@ -94,7 +94,7 @@ export function formatText(entry: LogEntry): string {
 }
 
 /** Formats a log entry as one JSON line with Nomad's `@level`, `@message`, `@module` and `@timestamp` keys. */
-export function formatJson(entry: LogEntry): string {
+export function formatLogJson(entry: LogEntry): string {
   const fields: Record<string, unknown> = {};
   for (const [key, value] of Object.entries(entry.fields)) fields[key] = plain(value);
   return `${JSON.stringify({

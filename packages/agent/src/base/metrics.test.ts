@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { MetricsRegistry, maxSeries, ownSeries } from './metrics.ts';
+import { MetricsRegistry, maxSeries, reservedAgentSeries } from './metrics.ts';
 
 test('however many allocations there were, the agent can still begin to count', () => {
   const metrics = new MetricsRegistry({ nowMs: () => 0 });
@@ -14,7 +14,7 @@ test('however many allocations there were, the agent can still begin to count', 
   metrics.sample('nomad.http.request', 1);
   metrics.gauge('nomad.client.uptime', 1);
   const { counters, samples, gauges } = metrics.totals();
-  for (const table of [counters, samples, gauges]) assert.equal(table.length, maxSeries - ownSeries + 1);
+  for (const table of [counters, samples, gauges]) assert.equal(table.length, maxSeries - reservedAgentSeries + 1);
 });
 
 test('what is removed makes room', () => {

@@ -74,13 +74,13 @@ export const maxSeries = 20_000;
  * Number of series out of `maxSeries` that are reserved for the agent's own metrics, which belong to no job or
  * allocation.
  */
-export const ownSeries = 4_000;
+export const reservedAgentSeries = 4_000;
 /** Labels that mark a series as belonging to a workload. */
 const workLabels = ['alloc_id', 'job'] as const;
 
 function hasRoom(size: number, labels: Labels): boolean {
   const isWork = workLabels.some((label) => labels[label] !== undefined);
-  return size < (isWork ? maxSeries - ownSeries : maxSeries);
+  return size < (isWork ? maxSeries - reservedAgentSeries : maxSeries);
 }
 
 interface MutableSummary extends Series {

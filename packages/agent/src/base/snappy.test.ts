@@ -32,7 +32,7 @@ test('anything else is refused', () => {
       try {
         assert.ok(snappyDecode(block, 1000).length <= 1000);
       } catch (error) {
-        assert.match(String(error), /format of Snappy|may be/);
+        assert.match(String(error), /not valid Snappy|exceeds the limit/);
       }
     }),
   );

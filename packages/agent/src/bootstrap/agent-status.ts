@@ -5,7 +5,7 @@
 import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
-import { type AppError, readBuild, Secret, writeFileAtomic } from '#base';
+import { type AppError, readBuildInfo, Secret, writeFileAtomic } from '#base';
 import type { AgentFlags, CompiledConfig } from '#config';
 import { type Layout, layoutOf } from './layout.ts';
 import { type KnownProcess, runningProcess } from './process/pid-file.ts';
@@ -38,7 +38,7 @@ export class StatusFile {
   readonly #origin: ConfigOrigin | undefined;
   readonly #onError: (error: unknown) => void;
   /** Read once, because an upgrade replaces the file while the agent runs. */
-  readonly #version = readBuild().version;
+  readonly #version = readBuildInfo().version;
   #reloads = 0;
 
   /** A failed write is only reported: a full disk must not keep the agent from running. */
@@ -84,7 +84,7 @@ export function readStatus({ statusFile }: Layout): AgentStatus | undefined {
   try {
     const status = decode(readFileSync(statusFile, 'utf8')) as AgentStatus;
     const { pid, identity } = status.process;
-    return status.version === readBuild().version && processIdentity(pid) === identity ? status : undefined;
+    return status.version === readBuildInfo().version && processIdentity(pid) === identity ? status : undefined;
   } catch {
     // Missing, or left incomplete by a crash.
     return undefined;

@@ -4,7 +4,7 @@
 import { isIP } from 'node:net';
 import { createSecureContext } from 'node:tls';
 import { AppError } from '#base';
-import { decodeMessage, encodeMessage, GrpcError, GrpcSession, type GrpcTls, text, whole } from '#grpc';
+import { decodeMessage, encodeMessage, GrpcError, GrpcSession, type GrpcTls, stringField, intField } from '#grpc';
 import type { CheckOutcome, CheckTls, ProbeContext } from './probe.ts';
 
 /** Bytes of a gRPC health response; a longer one fails the probe. */
@@ -24,11 +24,11 @@ export async function probeGrpc(
   target: Http2Target & { readonly name: string; readonly service: string },
   context: ProbeContext,
 ): Promise<CheckOutcome> {
-  const request = encodeMessage({ service: text(1) }, { service: target.service });
+  const request = encodeMessage({ service: stringField(1) }, { service: target.service });
   const response = await withSession(target, context, (session) =>
     session.call('/grpc.health.v1.Health/Check', request, {}),
   );
-  const { status } = decodeMessage({ status: whole(1) }, response);
+  const { status } = decodeMessage({ status: intField(1) }, response);
   const servingStatus = servingStatuses[status] ?? String(status);
   return {
     status: servingStatus === 'SERVING' ? 'passing' : 'critical',

@@ -22,7 +22,7 @@ test('a file is read as UTF-8', async (t) => {
 
 test('other bytes are refused with their line', async (t) => {
   const path = file(t, Buffer.concat([Buffer.from('ä\nb\n'), Buffer.from([0xff, 0x0a]), Buffer.from('c')]));
-  await assert.rejects(readInput(path), /^Error: it is no UTF-8 text: line 3 holds the byte 0xFF/);
+  await assert.rejects(readInput(path), /^Error: it is not valid UTF-8: line 3 contains the byte 0xFF/);
 });
 
 test('a file beyond the bound is not read to its end', async (t) => {

@@ -2,14 +2,14 @@
 // Text from a file or from standard input, with a bound on its size, and answers typed by a person.
 
 import { createReadStream, fstatSync } from 'node:fs';
-import { userText } from '#base';
+import { decodeTextFile } from '#base';
 
 /** Default maximum size in bytes of a file or standard input that the CLI reads. Larger input is rejected. */
 const maxInputBytes = 64 * 1024 * 1024;
 
 /** The text of a file, or of standard input for `-`. */
 export async function readInput(path: string, maxBytes?: number): Promise<string> {
-  return userText(await readBytes(path, maxBytes));
+  return decodeTextFile(await readBytes(path, maxBytes));
 }
 
 /** The same, whatever it holds. */

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // From the command line to an exit code: find the command, parse its flags, run it, tell errors in words.
 
-import { cleanEnvironment, programFiles, systemClock } from '#base';
+import { stripEnvCarriageReturns, installPaths, systemClock } from '#base';
 import { type Command, type CommandContext, UsageError } from './command.ts';
 import { type CommandEntry, commandTable, resolveCommand } from './command-table.ts';
 import { apiFlags } from './connection/settings.ts';
@@ -27,14 +27,14 @@ export async function runCli(argv: readonly string[]): Promise<number> {
   });
   const code = await dispatch(argv, {
     ui,
-    env: cleanEnvironment(process.env),
+    env: stripEnvCarriageReturns(process.env),
     cwd: process.cwd(),
     clock: systemClock,
     signal: abort.signal,
     readInput,
     readBytes,
     stdinIsPiped: stdinIsPiped(),
-    program: programFiles.launcher,
+    program: installPaths.launcher,
     ask: process.stdin.isTTY === true && process.stderr.isTTY === true ? ask : undefined,
   });
   process.off('SIGINT', interrupt);

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Which Serai this is, and which Nomad it speaks.
 
-import { programFiles, readBuild } from '#base';
+import { installPaths, readBuildInfo } from '#base';
 
 /** Version of Nomad's API, protocols and files that this one implements; agents announce it to each other. */
 export const nomadVersion = '1.6.5';
@@ -10,11 +10,11 @@ export const consulVersion = '1.16.0';
 
 /** Programs read the first two lines. */
 export function versionText(): string {
-  const { version, commit, installed } = readBuild();
+  const { version, commit, installed } = readBuildInfo();
   return [
     `Serai v${version}`,
     `Speaks Nomad v${nomadVersion}`,
     ...(commit === '' ? [] : [`Commit ${commit}`]),
-    `Installed as ${installed} in ${programFiles.root}`,
+    `Installed as ${installed} in ${installPaths.root}`,
   ].join('\n');
 }

@@ -23,7 +23,7 @@ export interface GrpcTls {
   readonly skipVerify?: boolean;
 }
 
-export interface SessionOptions {
+export interface GrpcSessionOptions {
   /** The name of the server in error messages, such as `etcd`. */
   readonly peer: string;
   /** `https://host:port`, `http://…` without TLS, or `unix:/path/of/a/socket` */
@@ -60,7 +60,7 @@ export class GrpcSession {
   #draining = false;
   #users = 0;
 
-  private constructor(options: SessionOptions, http: ClientHttp2Session, clock: Clock) {
+  private constructor(options: GrpcSessionOptions, http: ClientHttp2Session, clock: Clock) {
     this.endpoint = options.endpoint;
     this.#peer = options.peer;
     this.#maxMessageBytes = options.maxMessageBytes;
@@ -76,7 +76,7 @@ export class GrpcSession {
       : undefined;
   }
 
-  static async connect(options: SessionOptions, clock: Clock): Promise<GrpcSession> {
+  static async connect(options: GrpcSessionOptions, clock: Clock): Promise<GrpcSession> {
     const { endpoint } = options;
     const socket = await connectSocket(options, clock);
     const http = http2().connect(endpoint.startsWith('unix:') ? 'http://localhost' : endpoint, {
@@ -284,7 +284,7 @@ function deadline(clock: Clock, timeoutMs: number | undefined, onTimeout: () => 
   return timeoutMs === undefined ? undefined : clock.after(timeoutMs, onTimeout);
 }
 
-function connectSocket(options: SessionOptions, clock: Clock): Promise<Socket> {
+function connectSocket(options: GrpcSessionOptions, clock: Clock): Promise<Socket> {
   const { peer, endpoint, tls, connectTimeoutMs, signal } = options;
   const socket = tls
     ? connectTls({ ...addressOf(options), ...tlsOptions(tls) })
@@ -324,7 +324,7 @@ function statusOf(error: unknown): number {
 function addressOf({
   endpoint,
   defaultPort,
-}: SessionOptions): { host: string; port: number } | { path: string } {
+}: GrpcSessionOptions): { host: string; port: number } | { path: string } {
   if (endpoint.startsWith('unix:')) return { path: endpoint.slice('unix:'.length) };
   // With an unknown scheme, URL keeps a port that is the default of http or https.
   const { hostname, port } = new URL(endpoint.replace(/^https?:/, 'grpc:'));

@@ -2,17 +2,17 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { decodeMessage, encodeMessage, flag, pairs, part, parts, text, texts, whole } from './message.ts';
+import { decodeMessage, encodeMessage, boolField, stringMapField, messageField, repeatedMessageField, stringField, repeatedStringField, intField } from './message.ts';
 
-const inner = { name: text(1), size: whole(2) };
+const inner = { name: stringField(1), size: intField(2) };
 const shape = {
-  name: text(1),
-  size: whole(2),
-  on: flag(3),
-  words: texts(4),
-  labels: pairs(5),
-  one: part(6, inner),
-  many: parts(20, inner),
+  name: stringField(1),
+  size: intField(2),
+  on: boolField(3),
+  words: repeatedStringField(4),
+  labels: stringMapField(5),
+  one: messageField(6, inner),
+  many: repeatedMessageField(20, inner),
 };
 
 const inOrder = (value: { readonly labels: Readonly<Record<string, string>> }): object => ({
@@ -41,8 +41,8 @@ test('messages come back as they were written, lists in their order', () => {
 });
 
 test('fields that nobody knows are passed over, and what is missing is zero', () => {
-  const message = encodeMessage({ ...shape, more: text(9) }, { name: 'x', more: 'unknown' });
-  assert.deepEqual(decodeMessage({ name: text(1), size: whole(2) }, message), { name: 'x', size: 0 });
+  const message = encodeMessage({ ...shape, more: stringField(9) }, { name: 'x', more: 'unknown' });
+  assert.deepEqual(decodeMessage({ name: stringField(1), size: intField(2) }, message), { name: 'x', size: 0 });
 });
 
 test('bytes that are no message are an error, never anything else', () => {
@@ -51,7 +51,7 @@ test('bytes that are no message are an error, never anything else', () => {
       try {
         decodeMessage(shape, Buffer.from(bytes));
       } catch (error) {
-        assert.match(String(error), /not protobuf/);
+        assert.match(String(error), /not valid protobuf/);
       }
     }),
   );

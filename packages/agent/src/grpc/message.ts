@@ -5,7 +5,7 @@
 import { type ProtoField, ProtoWriter, protoFields } from './protobuf.ts';
 
 /** Encodes and decodes one protobuf field of type T. */
-export interface Field<T> {
+export interface FieldCodec<T> {
   readonly number: number;
   /** The value of a missing field. */
   readonly zero: T;
@@ -15,12 +15,12 @@ export interface Field<T> {
 }
 
 /** The fields of a protobuf message, by name. */
-export type Shape = Readonly<Record<string, Field<unknown>>>;
+export type MessageSchema = Readonly<Record<string, FieldCodec<unknown>>>;
 /** The TypeScript type of a message with the given `MessageSchema`. */
-export type ValueOf<S> = { readonly [K in keyof S]: S[K] extends Field<infer T> ? T : never };
+export type MessageValue<S> = { readonly [K in keyof S]: S[K] extends FieldCodec<infer T> ? T : never };
 
 /** Declares a protobuf `string` field. */
-export const text = (number: number): Field<string> => ({
+export const stringField = (number: number): FieldCodec<string> => ({
   number,
   zero: '',
   write: (writer, value) => {
@@ -30,7 +30,7 @@ export const text = (number: number): Field<string> => ({
 });
 
 /** Declares a protobuf `int32`, `int64` or enum field. */
-export const whole = (number: number): Field<number> => ({
+export const intField = (number: number): FieldCodec<number> => ({
   number,
   zero: 0,
   write: (writer, value) => writer.number(number, value),
@@ -38,7 +38,7 @@ export const whole = (number: number): Field<number> => ({
 });
 
 /** Declares a protobuf `bool` field. */
-export const flag = (number: number): Field<boolean> => ({
+export const boolField = (number: number): FieldCodec<boolean> => ({
   number,
   zero: false,
   write: (writer, value) => writer.flag(number, value),
@@ -46,7 +46,7 @@ export const flag = (number: number): Field<boolean> => ({
 });
 
 /** Declares a protobuf `repeated string` field. */
-export const texts = (number: number): Field<readonly string[]> => ({
+export const repeatedStringField = (number: number): FieldCodec<readonly string[]> => ({
   number,
   zero: [],
   write: (writer, values) => {
@@ -55,10 +55,10 @@ export const texts = (number: number): Field<readonly string[]> => ({
   read: ({ bytes }, before) => [...before, bytes.toString('utf8')],
 });
 
-const entry = { key: text(1), value: text(2) };
+const entry = { key: stringField(1), value: stringField(2) };
 
 /** Declares a protobuf `map<string, string>` field. */
-export const pairs = (number: number): Field<Readonly<Record<string, string>>> => ({
+export const stringMapField = (number: number): FieldCodec<Readonly<Record<string, string>>> => ({
   number,
   zero: {},
   write: (writer, values) => {
@@ -72,7 +72,7 @@ export const pairs = (number: number): Field<Readonly<Record<string, string>>> =
 });
 
 /** Declares a nested message field. An absent message is undefined, which differs from an empty one. */
-export const part = <S extends Shape>(number: number, shape: S): Field<ValueOf<S> | undefined> => ({
+export const messageField = <S extends MessageSchema>(number: number, shape: S): FieldCodec<MessageValue<S> | undefined> => ({
   number,
   zero: undefined,
   write: (writer, value) => {
@@ -82,7 +82,7 @@ export const part = <S extends Shape>(number: number, shape: S): Field<ValueOf<S
 });
 
 /** Declares a repeated nested message field. */
-export const parts = <S extends Shape>(number: number, shape: S): Field<readonly ValueOf<S>[]> => ({
+export const repeatedMessageField = <S extends MessageSchema>(number: number, shape: S): FieldCodec<readonly MessageValue<S>[]> => ({
   number,
   zero: [],
   write: (writer, values) => {
@@ -92,14 +92,14 @@ export const parts = <S extends Shape>(number: number, shape: S): Field<readonly
 });
 
 /** Encodes a protobuf message. Undefined fields are omitted. */
-export function encodeMessage<S extends Shape>(shape: S, value: Partial<ValueOf<S>>): Buffer {
+export function encodeMessage<S extends MessageSchema>(shape: S, value: Partial<MessageValue<S>>): Buffer {
   const writer = new ProtoWriter();
   writeFields(writer, shape, value);
   return writer.finish();
 }
 
 /** Decodes a protobuf message. @throws AppError if it is malformed */
-export function decodeMessage<S extends Shape>(shape: S, message: Buffer): ValueOf<S> {
+export function decodeMessage<S extends MessageSchema>(shape: S, message: Buffer): MessageValue<S> {
   const value: Record<string, unknown> = {};
   const names = new Map<number, string>();
   for (const [name, { number, zero }] of Object.entries(shape)) {
@@ -110,11 +110,11 @@ export function decodeMessage<S extends Shape>(shape: S, message: Buffer): Value
     const name = names.get(field.number);
     if (name !== undefined) value[name] = shape[name]?.read(field, value[name]);
   }
-  return value as ValueOf<S>;
+  return value as MessageValue<S>;
 }
 
 /** Writes the fields in reverse order, as `ProtoWriter` requires. */
-function writeFields<S extends Shape>(writer: ProtoWriter, shape: S, value: Partial<ValueOf<S>>): void {
+function writeFields<S extends MessageSchema>(writer: ProtoWriter, shape: S, value: Partial<MessageValue<S>>): void {
   const given = value as Readonly<Record<string, unknown>>;
   for (const [name, field] of Object.entries(shape).toReversed())
     if (given[name] !== undefined) field.write(writer, given[name]);

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // A file in either syntax, told apart by its first character.
 
-import { AppError, userText } from '#base';
+import { AppError, decodeTextFile } from '#base';
 import { NativeBody } from './body/native-body.ts';
 import type { RawBody } from './body/raw-body.ts';
 import { type Diagnostics, HclError } from './diagnostic.ts';
@@ -107,7 +107,7 @@ function decodeText(bytes: Uint8Array): string | Error {
   try {
     // A mark stays for a moment: places are counted in the bytes of the file.
     const marked = bytes[0] === 0xef && bytes[1] === 0xbb && bytes[2] === 0xbf;
-    return `${marked ? '\u{feff}' : ''}${userText(bytes)}`;
+    return `${marked ? '\u{feff}' : ''}${decodeTextFile(bytes)}`;
   } catch (error) {
     return AppError.from(error);
   }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Parsing for a process that must stay responsive: at once when it is certain to be quick, else in a worker thread.
 
-import { type Clock, programFiles, type Random, systemRandom } from '#base';
+import { type Clock, installPaths, type Random, systemRandom } from '#base';
 import { inlineLimits, runInWorker } from '#hcl';
 import { attemptParse, type ParsedJob, type ParseJobInput } from './parse.ts';
 
@@ -19,7 +19,7 @@ export async function parseJobAsync(
   const { parsed, diagnostics } = attemptParse(input, { random: dependencies.random, limits: inlineLimits });
   if (parsed) return parsed;
   if (!diagnostics.limitReached) throw diagnostics.toError();
-  const task = { entry: programFiles.worker('jobspec/parse-worker'), input };
+  const task = { entry: installPaths.worker('jobspec/parse-worker'), input };
   const result = await runInWorker(task, { clock: dependencies.clock, ...options });
   return result as ParsedJob;
 }

@@ -2,7 +2,7 @@
 // A job file to the job that is submitted. Only what was written is in it: defaults are filled in by the server.
 
 import { type Input, type JobSpec, parseExactJson } from '@serai/api';
-import { type Random, userText, withoutMark } from '#base';
+import { type Random, decodeTextFile, stripBom } from '#base';
 import {
   type Block,
   Body,
@@ -105,7 +105,7 @@ function readApiJson(
 ): { readonly text: string; readonly value: unknown } | undefined {
   if (source.length > limits.sourceBytes * jsonAllowance) return undefined;
   try {
-    const text = typeof source === 'string' ? withoutMark(source) : userText(source);
+    const text = typeof source === 'string' ? stripBom(source) : decodeTextFile(source);
     if (!looksLikeJson(text)) return undefined;
     const value = parseExactJson(text);
     return isApiJson(value) ? { text, value } : undefined;

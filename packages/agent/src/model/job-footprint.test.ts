@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Input, JobSpec, Task, TaskGroup } from '@serai/api';
-import { atOnce } from '#base';
+import { runToCompletion } from '#base';
 import { footprintError } from './job-footprint.ts';
 import { canonicalizeSubmitted } from './job-size.ts';
 
@@ -14,9 +14,9 @@ const task = (MemoryMB: number, fields: Input<Task> = {}): Input<Task> => ({
   ...fields,
 });
 const errorOf = (group: Input<TaskGroup>, job: Input<JobSpec> = {}): string =>
-  atOnce(
+  runToCompletion(
     footprintError(
-      atOnce(canonicalizeSubmitted({ ID: 'j', TaskGroups: [{ Name: 'g', ...group }], ...job }, {})),
+      runToCompletion(canonicalizeSubmitted({ ID: 'j', TaskGroups: [{ Name: 'g', ...group }], ...job }, {})),
     ),
   ) ?? '';
 const megabyte = 'x'.repeat(1_000_000);

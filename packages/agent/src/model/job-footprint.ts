@@ -4,7 +4,7 @@
 // number of jobs.
 
 import type { Job, NetworkResource, Service, Task, TaskGroup } from '@serai/api';
-import type { Slices } from '#base';
+import type { SlicedWork } from '#base';
 import { lifecyclePhase } from './resources.ts';
 
 /**
@@ -50,7 +50,7 @@ export function jobBytes(job: Job): number {
 }
 
 /** Returns an error for the first group whose environments are too large or whose memory is too small, in slices. */
-export function* footprintError(job: Job): Slices<string | undefined> {
+export function* footprintError(job: Job): SlicedWork<string | undefined> {
   const ofJob = measure(job.Meta, job.Dispatched ? job.ParameterizedJob?.MetaOptional : null);
   for (const [i, group] of (job.TaskGroups ?? []).entries()) {
     const error = groupError(job, group, ofJob);

@@ -11,7 +11,7 @@ import {
   type Schema,
   TaskGroup,
 } from '@serai/api';
-import { AppError, type Slices } from '#base';
+import { AppError, type SlicedWork } from '#base';
 import { overGroups } from './canonicalize/group-slices.ts';
 import { groupCountError } from './validate/list-lengths.ts';
 
@@ -60,7 +60,7 @@ export function decodeApiJob(value: unknown): Input<JobSpec> {
  * Decodes, in slices, a request body that has a job in its `Job` field. @throws DecodeError that names the invalid
  * field
  */
-export function* decodeJobBody(schema: Schema, body: unknown): Slices<unknown> {
+export function* decodeJobBody(schema: Schema, body: unknown): SlicedWork<unknown> {
   const job = isData(body) ? body['Job'] : undefined;
   if (!isData(body) || !isData(job)) return decodeInput(schema, body);
   const { TaskGroups: groups, ...rest } = job;

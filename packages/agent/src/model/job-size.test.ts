@@ -2,11 +2,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Input, JobSpec } from '@serai/api';
-import { atOnce } from '#base';
+import { runToCompletion } from '#base';
 import { canonicalizeSubmitted } from './job-size.ts';
 
 const times = <T>(count: number, item: T): T[] => Array.from({ length: count }, () => item);
-const submit = (job: Input<JobSpec>) => atOnce(canonicalizeSubmitted({ ID: 'j', ...job }, {}));
+const submit = (job: Input<JobSpec>) => runToCompletion(canonicalizeSubmitted({ ID: 'j', ...job }, {}));
 const regexp = (LTarget: string, RTarget: string) => ({ LTarget, RTarget, Operand: 'regexp' });
 
 const tooLarge: Readonly<Record<string, readonly [Input<JobSpec>, RegExp]>> = {

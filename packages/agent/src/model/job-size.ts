@@ -3,7 +3,7 @@
 // inherit from the job, and names are copied into services, checks and allocations.
 
 import type { Affinity, Constraint, Input, Job, JobSpec, TaskGroup } from '@serai/api';
-import { AppError, regexSize, type Slices } from '#base';
+import { AppError, regexSize, type SlicedWork } from '#base';
 import { present } from './canonicalize/given.ts';
 import { type CanonicalizeOptions, canonicalizeInSlices } from './canonicalize/job.ts';
 import { groupCountError } from './validate/list-lengths.ts';
@@ -43,7 +43,7 @@ type Group = Input<TaskGroup>;
  * Fills in the defaults of a job from an untrusted source.
  * @throws AppError `invalid` if the job is too large, with or without them
  */
-export function* canonicalizeSubmitted(input: Input<JobSpec>, options: CanonicalizeOptions): Slices<Job> {
+export function* canonicalizeSubmitted(input: Input<JobSpec>, options: CanonicalizeOptions): SlicedWork<Job> {
   yield* checkJobSize(input);
   const job = yield* canonicalizeInSlices(input, options);
   if (job !== input) yield* checkJobSize(job);
@@ -51,7 +51,7 @@ export function* canonicalizeSubmitted(input: Input<JobSpec>, options: Canonical
 }
 
 /** Checks a job against the size limits, in slices. @throws AppError `invalid` that names the exceeded limit */
-export function* checkJobSize(job: Input<JobSpec>): Slices<void> {
+export function* checkJobSize(job: Input<JobSpec>): SlicedWork<void> {
   const tooMany = groupCountError(job);
   if (tooMany !== undefined) throw new AppError('invalid', tooMany);
   const size: Size = { blocks: 0, length: 0, values: 0 };

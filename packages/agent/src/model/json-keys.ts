@@ -2,7 +2,7 @@
 // Finds misspelled and duplicate keys in a JSON job, which decoding would silently ignore.
 
 import { fieldName, JobSpec, type Schema } from '@serai/api';
-import { atOnce, didYouMean, type Slices } from '#base';
+import { runToCompletion, didYouMean, type SlicedWork } from '#base';
 
 /** Maximum number of problems reported about the keys of one JSON document. Further ones are omitted. */
 const maxProblems = 20;
@@ -36,11 +36,11 @@ interface Frame {
  * holds it as `Job`.
  */
 export function jobKeyProblems(text: string): string[] {
-  return atOnce(jobKeyProblemsInSlices(text));
+  return runToCompletion(jobKeyProblemsInSlices(text));
 }
 
 /** Finds unknown and duplicate keys in a JSON job in slices, so that a large job does not block the event loop. */
-export function jobKeyProblemsInSlices(text: string): Slices<string[]> {
+export function jobKeyProblemsInSlices(text: string): SlicedWork<string[]> {
   const body: Schema = { kind: 'struct', fields: { Job: JobSpec } };
   const wrapped = /^\s*\{\s*"/.test(text) && /"Job"\s*:\s*\{/.test(text);
   return new KeyReader(text).read(wrapped ? body : JobSpec, wrapped ? '' : 'Job');
@@ -58,7 +58,7 @@ class KeyReader {
     this.#text = text;
   }
 
-  *read(schema: Schema, path: string): Slices<string[]> {
+  *read(schema: Schema, path: string): SlicedWork<string[]> {
     let tokens = 0;
     let top: { schema: Schema | undefined; path: string } = { schema, path };
     for (const { 0: found, index } of this.#text.matchAll(token)) {

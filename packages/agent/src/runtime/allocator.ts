@@ -2,7 +2,7 @@
 // Loads the addon `supervisor/native/allocator.c`, which exposes glibc's `malloc_trim`.
 
 import { join } from 'node:path';
-import { programFiles } from '#base';
+import { installPaths } from '#base';
 
 export interface Allocator {
   /** Gives free pages back to the kernel. Missing with another C library than glibc. */
@@ -10,7 +10,7 @@ export interface Allocator {
 }
 
 /** Loads the native allocator addon. Returns an empty object if there is none for this architecture. */
-export function loadAllocator(nativeDir: string = programFiles.native): Allocator {
+export function loadAllocator(nativeDir: string = installPaths.native): Allocator {
   const addon = { exports: {} };
   try {
     process.dlopen(addon, join(nativeDir, 'prebuilt', `serai-allocator-${process.arch}.node`));

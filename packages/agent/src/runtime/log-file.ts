@@ -3,7 +3,7 @@
 
 import { closeSync, openSync, readdirSync, renameSync, rmSync, statSync, writeSync } from 'node:fs';
 import { basename, dirname, extname, join } from 'node:path';
-import { type Clock, formatJson, formatText, type LogEntry, type LogSink, makeDirectory } from '#base';
+import { type Clock, formatLogJson, formatLogText, type LogEntry, type LogSink, makeDirectory } from '#base';
 
 export interface LogFileOptions {
   readonly path: string;
@@ -41,7 +41,7 @@ export class LogFile {
 
   /** A full disk must not stop the agent: a line that can't be written is lost. */
   readonly sink: LogSink = (entry: LogEntry) => {
-    const line = this.#options.json ? formatJson(entry) : formatText(entry).trimStart();
+    const line = this.#options.json ? formatLogJson(entry) : formatLogText(entry).trimStart();
     try {
       this.#rotate(entry.timeMs);
       if (this.#fd !== undefined) this.#bytes += writeSync(this.#fd, line);

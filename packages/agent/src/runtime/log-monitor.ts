@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Live log lines for /v1/agent/monitor: a sink for each listener, with a bounded buffer.
 
-import { formatJson, formatText, type LogHub, type LogLevel } from '#base';
+import { formatLogJson, formatLogText, type LogHub, type LogLevel } from '#base';
 
 /** Maximum number of log lines buffered for a slow log monitor. Further ones are dropped and counted. */
 export const maxBufferedLines = 512;
@@ -16,7 +16,7 @@ export async function* monitorLog(
   let wake: (() => void) | undefined;
   const remove = hub.addSink((entry) => {
     if (lines.length >= maxBufferedLines) dropped += 1;
-    else lines.push(options.json ? formatJson(entry) : formatText(entry).trimStart());
+    else lines.push(options.json ? formatLogJson(entry) : formatLogText(entry).trimStart());
     wake?.();
   }, options.level);
   const onAbort = (): void => wake?.();

@@ -7,7 +7,7 @@ import { constants } from 'node:fs';
 import { access, mkdir, mkdtemp, readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { AppError, programFiles, writeFileAtomic } from '#base';
+import { AppError, installPaths, writeFileAtomic } from '#base';
 
 /** What a helper is made of; the first is compiled and takes in the others. */
 const sources = ['supervisor.c', 'session.h', 'container.h', 'datagrams.h', 'launcher.h', 'sys.h'] as const;
@@ -35,7 +35,7 @@ export async function locateHelper(options: HelperBinaryOptions): Promise<string
   const arch = options.arch ?? process.arch;
   if (platform !== 'linux')
     throw new AppError('unsupported', `tasks can't be run on ${platform}: only on linux`);
-  const nativeDir = options.nativeDir ?? programFiles.native;
+  const nativeDir = options.nativeDir ?? installPaths.native;
   const prebuilt = join(nativeDir, 'prebuilt', `serai-supervisor-${arch}`);
   if (await can(prebuilt, constants.X_OK)) return prebuilt;
   // an archive or a copy may have lost the permission

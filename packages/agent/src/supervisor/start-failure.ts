@@ -3,7 +3,7 @@
 
 import { constants } from 'node:os';
 import { getSystemErrorMap } from 'node:util';
-import { AppError, type ErrorCode, isShortage } from '#base';
+import { AppError, type ErrorCode, isResourceExhaustion } from '#base';
 import type { LaunchSpec, ProcessSpec } from './spec.ts';
 
 /** Of a task, or of a session, which has neither log files nor a directory for its state. */
@@ -20,7 +20,7 @@ const { errno } = constants;
 
 export function startFailure(failure: StartFailure, spec: Started): AppError {
   const [code, message] = explain(failure, spec);
-  const short = isShortage(
+  const short = isResourceExhaustion(
     Object.assign(new Error(), { code: getSystemErrorMap().get(-failure.errno)?.[0] }),
   );
   return new AppError(short ? 'limit' : code, message, {

@@ -5,7 +5,7 @@ import { closeSync, constants, openSync, readSync } from 'node:fs';
 import { open, readFile } from 'node:fs/promises';
 import { Socket } from 'node:net';
 import { join } from 'node:path';
-import { AppError, type Clock, isShortage } from '#base';
+import { AppError, type Clock, isResourceExhaustion } from '#base';
 import { decodeStatus, type ExitRecord, type ProcessRecord, parseExitRecord } from './state-files.ts';
 import type { Cgroups } from './system/cgroup.ts';
 import type { CgroupUsage } from './system/cgroup-usage.ts';
@@ -277,7 +277,7 @@ function openAlive(stateDir: string): number | undefined {
   try {
     fd = openSync(join(stateDir, 'alive'), constants.O_RDONLY | constants.O_NONBLOCK | constants.O_NOFOLLOW);
   } catch (error) {
-    if (isShortage(error)) throw error;
+    if (isResourceExhaustion(error)) throw error;
     return undefined;
   }
   try {

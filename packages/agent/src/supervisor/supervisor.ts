@@ -4,7 +4,7 @@
 import { existsSync } from 'node:fs';
 import { mkdir, readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { AppError, type Clock, isShortage, type Logger, throughShortage } from '#base';
+import { AppError, type Clock, isResourceExhaustion, type Logger, retryOnResourceExhaustion } from '#base';
 import { maxAnswerBytes, notStarted, parseAnswer } from './answer.ts';
 import { locateHelper } from './helper-binary.ts';
 import { Launcher } from './launcher.ts';
@@ -131,7 +131,7 @@ export class Supervisor {
   async attach(stateDir: string): Promise<SupervisedTask> {
     const { clock } = this.#deps;
     // a machine that is short of files must not make a task that runs an unknown one
-    const text = await throughShortage({ clock, ...patience }, () => readIfThere(join(stateDir, 'pid')));
+    const text = await retryOnResourceExhaustion({ clock, ...patience }, () => readIfThere(join(stateDir, 'pid')));
     const record = parseProcessRecord(text);
     if (!record) throw new AppError('not-found', 'nothing is known of the task: its state directory is gone');
     return await this.#watched(stateDir, record);
@@ -185,7 +185,7 @@ export class Supervisor {
   async #watched(stateDir: string, record: ProcessRecord): Promise<SupervisedTask> {
     const { task: deps } = await this.#prepared();
     const task = new SupervisedTask({ stateDir, record }, deps);
-    await throughShortage({ clock: deps.clock, ...patience }, () => task.watch());
+    await retryOnResourceExhaustion({ clock: deps.clock, ...patience }, () => task.watch());
     return task;
   }
 
@@ -239,7 +239,7 @@ function silentEnd(helper: string): AppError {
 
 async function readIfThere(path: string): Promise<string> {
   return await readFile(path, 'utf8').catch((error: unknown) => {
-    if (isShortage(error)) throw error;
+    if (isResourceExhaustion(error)) throw error;
     return '';
   });
 }

@@ -50,11 +50,11 @@ interface Ban {
 }
 
 const bans: readonly Ban[] = [
-  { what: 'Date.now', pattern: /\bDate\.now\(/g, except: ['base/clock.ts'] },
-  { what: 'new Date()', pattern: /\bnew Date\(\s*\)/g, except: ['base/clock.ts'] },
-  { what: 'performance.now', pattern: /\bperformance\.(now|timeOrigin)/g, except: ['base/clock.ts'] },
-  { what: 'setTimeout', pattern: /(?<![.\w])set(Timeout|Interval)\(/g, except: ['base/clock.ts'] },
-  { what: 'node:timers', pattern: /['"]node:timers/g, except: ['base/clock.ts'] },
+  { what: 'Date.now', pattern: /\bDate\.now\(/g, except: ['base/time/clock.ts'] },
+  { what: 'new Date()', pattern: /\bnew Date\(\s*\)/g, except: ['base/time/clock.ts'] },
+  { what: 'performance.now', pattern: /\bperformance\.(now|timeOrigin)/g, except: ['base/time/clock.ts'] },
+  { what: 'setTimeout', pattern: /(?<![.\w])set(Timeout|Interval)\(/g, except: ['base/time/clock.ts'] },
+  { what: 'node:timers', pattern: /['"]node:timers/g, except: ['base/time/clock.ts'] },
   { what: 'Math.random', pattern: /\bMath\.random\(/g, except: ['base/random.ts'] },
   { what: 'crypto randomness', pattern: /\brandom(UUID|Bytes|FillSync|Int)\b/g, except: ['base/random.ts'] },
   { what: 'V8 flags changed at run time', pattern: /\bsetFlagsFromString\b/g, except: [] },

@@ -3,8 +3,8 @@
 
 import {
   type Clock,
-  formatJson,
-  formatText,
+  formatLogJson,
+  formatLogText,
   Lifecycle,
   LogHub,
   MetricsRegistry,
@@ -43,7 +43,7 @@ export function agentBase(
   const { options } = config;
   const clock: Clock = agentClock(() => ({ log, metrics, server: server() }));
   const hub = new LogHub(clock, options.log.level);
-  hub.addSink((entry) => write(options.log.json ? formatJson(entry) : formatText(entry)));
+  hub.addSink((entry) => write(options.log.json ? formatLogJson(entry) : formatLogText(entry)));
   const log = hub.logger('agent');
   const metrics = new MetricsRegistry({
     nowMs: () => clock.nowMs(),

@@ -14,7 +14,7 @@ import {
   RecentCalls,
   SecurityWatch,
 } from '#audit';
-import { AppError, must, programFiles, TaskSet } from '#base';
+import { AppError, must, installPaths, TaskSet } from '#base';
 import type { AgentTls } from '#certs';
 import { type AgentPort, tlsReport } from '#certs';
 import { buildConsul, Client, takeNodeBack } from '#client';
@@ -329,7 +329,7 @@ async function startClient(
   const log = hub.logger('client');
   const consul = options.consul && buildConsul(options.consul, { clock, log: hub.logger('consul') });
   if (consul) await lifecycle.start('consul', consul);
-  const entry = fileURLToPath(programFiles.worker('agent/build/template-evaluator'));
+  const entry = fileURLToPath(installPaths.worker('agent/build/template-evaluator'));
   const templateEvaluator = new EvaluatorPool({ entry }, { clock });
   lifecycle.onStop('templates', async () => templateEvaluator.stop());
   const nodeId = async (): Promise<string> => client.nodeId;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // The agent's clock, and its reaction when the system clock jumps.
 
-import { type Clock, type Logger, type Metrics, SettledClock, systemClock } from '#base';
+import { type Clock, type Logger, type Metrics, JumpTolerantClock, systemClock } from '#base';
 
 interface Parts {
   readonly log: Logger;
@@ -12,7 +12,7 @@ interface Parts {
 
 /** Creates the agent's clock, which delays accepting clock jumps. `parts` is called only when a jump occurs. */
 export function agentClock(parts: () => Parts): Clock {
-  return new SettledClock({ clock: systemClock, onJump: (stepMs) => jumped(stepMs, parts()) });
+  return new JumpTolerantClock({ clock: systemClock, onJump: (stepMs) => jumped(stepMs, parts()) });
 }
 
 /** TLS asks the machine: while its clock is wrong this server and the others do not understand each other. */

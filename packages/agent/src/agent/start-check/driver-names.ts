@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Finds misspelled driver names and option keys, which would silently leave a driver on or unrestricted.
 
-import { AppError, nearest } from '#base';
+import { AppError, closestMatch } from '#base';
 import { driverNames } from '#drivers';
 import type { AgentOptions } from '../options.ts';
 
@@ -34,7 +34,7 @@ export function checkDriverNames({ drivers, client }: Pick<AgentOptions, 'driver
   if (!client) return [];
   // A warning, because the map also carries options of other plugins.
   const misspelledKeys = Object.keys(client.options).flatMap((key) => {
-    const meant = knownOptions.includes(key) ? undefined : nearest(key, knownOptions);
+    const meant = knownOptions.includes(key) ? undefined : closestMatch(key, knownOptions);
     return meant === undefined ? [] : [`client.options "${key}" has no effect; did you mean "${meant}"?`];
   });
   for (const name of (client.options['driver.denylist'] ?? '').split(','))
@@ -51,7 +51,7 @@ export function checkDriverNames({ drivers, client }: Pick<AgentOptions, 'driver
 
 function rejectMisspelled(name: string, where: string): void {
   if (driverNames.includes(name) || lookalikes.includes(name)) return;
-  const meant = nearest(name, driverNames);
+  const meant = closestMatch(name, driverNames);
   if (meant !== undefined)
     throw new AppError('invalid', `${where}: there is no driver "${name}"; did you mean "${meant}"?`);
 }

@@ -4,7 +4,7 @@
 import { existsSync } from 'node:fs';
 import { mkdir, writeFile } from 'node:fs/promises';
 import { delimiter, join } from 'node:path';
-import { AppError, shellWord } from '#base';
+import { AppError, shellQuote } from '#base';
 
 export interface GitAccess {
   /** A directory for keys that nobody else can read. It is removed after the download. */
@@ -43,7 +43,7 @@ export async function gitEnvironment(access: GitAccess): Promise<NodeJS.ProcessE
     // Also applies to submodules and redirects: no local paths, no remote helpers.
     GIT_ALLOW_PROTOCOL: 'http:https:ssh:git',
     GIT_TERMINAL_PROMPT: '0',
-    GIT_SSH_COMMAND: (await sshCommand(access)).map(shellWord).join(' '),
+    GIT_SSH_COMMAND: (await sshCommand(access)).map(shellQuote).join(' '),
     ...(access.insecure ? { GIT_SSL_NO_VERIFY: '1' } : {}),
   };
 }

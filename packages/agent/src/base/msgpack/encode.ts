@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Compiles a schema into a msgpack encoder, once per schema.
 
-import { ownBytes } from '../load/own-bytes.ts';
+import { unpooledBuffer } from '../unpooled-buffer.ts';
 import { elementOf, isEmptyValue, type MsgpackShape, zeroValue } from './shape.ts';
 import { MsgpackEncodeError, MsgpackWriter } from './writer.ts';
 
@@ -206,7 +206,7 @@ function isPresent(shape: MsgpackShape, field: Field, record: Fields): boolean {
 export function encodedKey(name: string): Buffer {
   const writer = new MsgpackWriter();
   writer.str(name);
-  return ownBytes(writer.finish());
+  return unpooledBuffer(writer.finish());
 }
 
 /** Prefixes an encoding error with the innermost struct field. Outer structs leave it unchanged. */

@@ -37,7 +37,7 @@ const names: Readonly<Record<number, string>> = {
 };
 
 /** Describes a msgpack type byte for error messages, such as `cb/float`. */
-export function descriptor(byte: number): string {
+export function describeTypeByte(byte: number): string {
   return `${byte.toString(16)}/${names[byte] ?? familyName(byte)}`;
 }
 

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: MPL-2.0
 // Reads msgpack as leniently as Go does. Declared lengths are checked against the input before anything is allocated.
 
-import { descriptor, MsgpackError } from './error.ts';
+import { describeTypeByte, MsgpackError } from './error.ts';
 import { readGoTime, timeBytes, timeBytesLong } from './go-time.ts';
+import { decodeInterned } from './intern.ts';
 import { zeroTimeText } from './shape.ts';
-import { textOf } from './short-text.ts';
 
 /** Resource limits for decoding one msgpack message. */
 export interface MsgpackLimits {
@@ -85,7 +85,7 @@ export class MsgpackReader {
       this.#at += 1;
       return byte === 0xc3;
     }
-    return this.fail(`cannot decode bool: unrecognized descriptor byte: ${descriptor(byte)}`);
+    return this.fail(`cannot decode bool: unrecognized descriptor byte: ${describeTypeByte(byte)}`);
   }
 
   /** Any integer container. Above 2^53 the nearest double: times in nanoseconds lose their last digits. */
@@ -123,7 +123,7 @@ export class MsgpackReader {
   str(): string {
     if (this.nil()) return '';
     const length = this.rawHeader('string');
-    return textOf(this.#buffer, this.#take(length), length);
+    return decodeInterned(this.#buffer, this.#take(length), length);
   }
 
   /** Consumes `expected` if those bytes are next, and returns whether it did. */
@@ -171,7 +171,7 @@ export class MsgpackReader {
     if ((byte & 0xf0) === 0x90) return this.#count(byte & 0x0f, 1, 1);
     if (byte === 0xdc) return this.#count(this.#buffer.readUInt16BE(this.#need(3) + 1), 3, 1);
     if (byte === 0xdd) return this.#count(this.#buffer.readUInt32BE(this.#need(5) + 1), 5, 1);
-    return this.fail(`cannot decode array: unrecognized descriptor byte: ${descriptor(byte)}`);
+    return this.fail(`cannot decode array: unrecognized descriptor byte: ${describeTypeByte(byte)}`);
   }
 
   mapHeader(): number {
@@ -179,7 +179,7 @@ export class MsgpackReader {
     if ((byte & 0xf0) === 0x80) return this.#count(byte & 0x0f, 1, 2);
     if (byte === 0xde) return this.#count(this.#buffer.readUInt16BE(this.#need(3) + 1), 3, 2);
     if (byte === 0xdf) return this.#count(this.#buffer.readUInt32BE(this.#need(5) + 1), 5, 2);
-    return this.fail(`cannot decode map: unrecognized descriptor byte: ${descriptor(byte)}`);
+    return this.fail(`cannot decode map: unrecognized descriptor byte: ${describeTypeByte(byte)}`);
   }
 
   /** Length of a string or binary; the bytes come next and are there. */
@@ -191,7 +191,7 @@ export class MsgpackReader {
       return this.#count(this.#buffer.readUInt16BE(this.#need(3) + 1), 3, 1);
     if (byte === 0xdb || byte === 0xc6)
       return this.#count(this.#buffer.readUInt32BE(this.#need(5) + 1), 5, 1);
-    return this.fail(`cannot decode ${wanted}: unrecognized descriptor byte: ${descriptor(byte)}`);
+    return this.fail(`cannot decode ${wanted}: unrecognized descriptor byte: ${describeTypeByte(byte)}`);
   }
 
   /** Code and data of an extension. */
@@ -202,7 +202,7 @@ export class MsgpackReader {
     else if (byte === 0xc7) length = this.#count(this.#buffer.readUInt8(this.#need(2) + 1), 2, 1);
     else if (byte === 0xc8) length = this.#count(this.#buffer.readUInt16BE(this.#need(3) + 1), 3, 1);
     else if (byte === 0xc9) length = this.#count(this.#buffer.readUInt32BE(this.#need(5) + 1), 5, 1);
-    else this.fail(`cannot decode extension: unrecognized descriptor byte: ${descriptor(byte)}`);
+    else this.fail(`cannot decode extension: unrecognized descriptor byte: ${describeTypeByte(byte)}`);
     const start = this.#take(length + 1);
     return {
       code: this.#buffer.readInt8(start),
@@ -279,7 +279,9 @@ export class MsgpackReader {
       return 0;
     }
     const kind = signed ? 'signed' : 'unsigned';
-    return this.fail(`cannot decode ${kind} integer: unrecognized descriptor byte: ${descriptor(byte)}`);
+    return this.fail(
+      `cannot decode ${kind} integer: unrecognized descriptor byte: ${describeTypeByte(byte)}`,
+    );
   }
 
   #unsigned(byte: number): number {

@@ -2,7 +2,7 @@
 // Finds the end of a msgpack object in a chunked stream, since messages have no length prefix. Examines each byte once,
 // buffers nothing, and rejects oversized messages before they have fully arrived.
 
-import { descriptor, MsgpackError } from './error.ts';
+import { describeTypeByte, MsgpackError } from './error.ts';
 
 /** Limits on a msgpack object in a stream. */
 export interface ScanLimits {
@@ -80,7 +80,7 @@ export class MsgpackScanner {
     if (byte >= 0xd0 && byte <= 0xd3) return this.#content(1 << (byte - 0xd0));
     if (byte >= 0xd4 && byte <= 0xd8) return this.#content((1 << (byte - 0xd4)) + 1);
     if (byte === 0xc1)
-      throw new MsgpackError(this.#position, `unrecognized descriptor byte: ${descriptor(byte)}`);
+      throw new MsgpackError(this.#position, `unrecognized descriptor byte: ${describeTypeByte(byte)}`);
     this.#lengthOf = byte;
     this.#length = 0;
     this.#lengthBytes = lengthSize(byte);

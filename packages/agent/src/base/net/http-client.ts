@@ -4,7 +4,7 @@
 import type { Agent, ClientRequest, IncomingMessage, OutgoingHttpHeaders } from 'node:http';
 import type { AgentOptions, RequestOptions } from 'node:https';
 import type { LookupFunction, Socket } from 'node:net';
-import type { Clock } from '../clock.ts';
+import type { Clock } from '../time/clock.ts';
 import { type BodyLimit, readBody } from './http-body.ts';
 
 /** Loads the module on first use. An `import` evaluates all its exports, which adds 20 ms to every command. */
@@ -80,7 +80,7 @@ export interface HttpResponse {
   readonly body: Buffer;
 }
 
-/** A connection that switched protocols. `head` holds the bytes that arrived with the response. */
+/** A connection that switched protocols. `head` contains the bytes that arrived with the response. */
 export interface HttpUpgrade {
   readonly socket: Socket;
   readonly head: Buffer;

@@ -31,14 +31,14 @@ import {
   type EntryKind,
   errorCode,
   fsError,
-  kindOf,
+  entryKindOf,
   type LinkPolicy,
   linkError,
   openChildDirectory,
   openChildEntry,
-  type Place,
+  type ResolvedPath,
   selfPath,
-  withPlace,
+  withResolvedPath,
 } from './walk.ts';
 
 /** Maximum number of entries in a directory listing. More are an error, since a task can create millions. */
@@ -297,7 +297,7 @@ export class SafeDir {
         place.name === undefined
           ? await open(`${selfPath(place.directory)}/.`, constants.O_RDONLY)
           : await openChildEntry(place.directory, place.name);
-      const kind = kindOf(await entry.stat());
+      const kind = entryKindOf(await entry.stat());
       if (kind === 'symlink') throw linkError(path);
       // owner first: chown clears setuid bits that the mode may ask for
       if (attributes.owner) await chown(selfPath(entry), attributes.owner.uid, attributes.owner.gid);
@@ -313,10 +313,10 @@ export class SafeDir {
     return await this.#inDirectory(path, (directory) => measureTree(directory, options));
   }
 
-  async #at<T>(path: string, followLast: boolean, use: (place: Place) => Promise<T>): Promise<T> {
+  async #at<T>(path: string, followLast: boolean, use: (place: ResolvedPath) => Promise<T>): Promise<T> {
     const names = splitSafePath(path);
     try {
-      return await withPlace(
+      return await withResolvedPath(
         { root: this.root, names, links: this.#links, only: this.#only, followLast },
         use,
       );
@@ -340,7 +340,7 @@ export class SafeDir {
   }
 }
 
-function nameOf(place: Place, path: string): string {
+function nameOf(place: ResolvedPath, path: string): string {
   if (place.name === undefined)
     throw new AppError('invalid', `${JSON.stringify(path)} is a directory and can't be used here`);
   return place.name;
@@ -349,7 +349,7 @@ function nameOf(place: Place, path: string): string {
 function statOf(name: string, stats: Stats): SafeStat {
   return {
     name,
-    kind: kindOf(stats),
+    kind: entryKindOf(stats),
     sizeBytes: stats.size,
     mode: stats.mode & 0o7777,
     modifiedMs: stats.mtimeMs,
@@ -360,9 +360,9 @@ function statOf(name: string, stats: Stats): SafeStat {
 }
 
 /** Opens a regular file that exists: first untouched, to look at its kind, then that very file with `flags`. */
-async function reopen(place: Place, path: string, flags: number): Promise<FileHandle> {
+async function reopen(place: ResolvedPath, path: string, flags: number): Promise<FileHandle> {
   await using entry = await openChildEntry(place.directory, nameOf(place, path));
-  const kind = kindOf(await entry.stat());
+  const kind = entryKindOf(await entry.stat());
   if (kind === 'symlink') throw linkError(path);
   if (kind !== 'file')
     throw new AppError('invalid', `${JSON.stringify(path)} is a ${kind}, not a regular file`);

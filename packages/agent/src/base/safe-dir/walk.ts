@@ -28,7 +28,7 @@ export type LinkPolicy = 'refuse' | 'inside';
 
 export type EntryKind = 'file' | 'directory' | 'symlink' | 'fifo' | 'socket' | 'device';
 
-export function kindOf(stats: Stats | BigIntStats): EntryKind {
+export function entryKindOf(stats: Stats | BigIntStats): EntryKind {
   if (stats.isFile()) return 'file';
   if (stats.isDirectory()) return 'directory';
   if (stats.isSymbolicLink()) return 'symlink';
@@ -69,7 +69,7 @@ export function openChildEntry(directory: FileHandle, name: string): Promise<Fil
 }
 
 /** A resolved path: the open parent directory and the entry's name in it. `name` is undefined for the root itself. */
-export interface Place {
+export interface ResolvedPath {
   readonly directory: FileHandle;
   readonly name: string | undefined;
 }
@@ -78,7 +78,7 @@ export interface Place {
  * Resolves `names`, calls `use` with the open parent directory, and closes everything afterwards. The last component is
  * not inspected, except that a symlink there is followed with `inside` and `followLast`.
  */
-export async function withPlace<T>(
+export async function withResolvedPath<T>(
   options: {
     root: string;
     names: readonly string[];
@@ -86,7 +86,7 @@ export async function withPlace<T>(
     only?: readonly string[] | undefined;
     followLast: boolean;
   },
-  use: (place: Place) => Promise<T>,
+  use: (place: ResolvedPath) => Promise<T>,
 ): Promise<T> {
   const walk = new Walk(options.root, options.links, options.only);
   try {
@@ -124,7 +124,7 @@ class Walk {
     );
   }
 
-  async to(names: readonly string[], followLast: boolean): Promise<Place> {
+  async to(names: readonly string[], followLast: boolean): Promise<ResolvedPath> {
     this.#stack.push(await openRoot(this.#root));
     const left = [...names];
     for (let name = left.shift(); name !== undefined; name = left.shift()) {

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { didYouMean, editDistance, nearest } from './suggestion.ts';
+import { didYouMean, editDistance, closestMatch } from './suggestion.ts';
 
 test('the distance counts slips of the finger', () => {
   assert.equal(editDistance('', 'abc'), 3);
@@ -12,11 +12,11 @@ test('the distance counts slips of the finger', () => {
 });
 
 test('only near names are suggested', () => {
-  assert.equal(nearest('drvier', ['driver', 'config']), 'driver');
-  assert.equal(nearest('Driver', ['driver']), 'driver');
-  assert.equal(nearest('xyz', ['driver', 'config']), undefined);
-  assert.equal(nearest('a', ['b']), 'b');
-  assert.equal(nearest('x'.repeat(1000), ['x'.repeat(999)]), undefined);
+  assert.equal(closestMatch('drvier', ['driver', 'config']), 'driver');
+  assert.equal(closestMatch('Driver', ['driver']), 'driver');
+  assert.equal(closestMatch('xyz', ['driver', 'config']), undefined);
+  assert.equal(closestMatch('a', ['b']), 'b');
+  assert.equal(closestMatch('x'.repeat(1000), ['x'.repeat(999)]), undefined);
 });
 
 test('the sentence is empty without a near name', () => {

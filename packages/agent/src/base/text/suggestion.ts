@@ -2,7 +2,7 @@
 // Spelling suggestions for "Did you mean …?" hints.
 
 /** Returns the candidate closest to `word`, if it is close enough for `word` to be a typo. */
-export function nearest(word: string, candidates: Iterable<string>): string | undefined {
+export function closestMatch(word: string, candidates: Iterable<string>): string | undefined {
   // A user's name of any length would make this slow for nothing.
   if (word.length > 64) return undefined;
   const limit = Math.max(1, Math.floor(word.length / 3));
@@ -21,7 +21,7 @@ export function nearest(word: string, candidates: Iterable<string>): string | un
 
 /** Returns ` Did you mean "x"?` to append to a sentence, or '' if no candidate is close. */
 export function didYouMean(word: string, candidates: Iterable<string>): string {
-  const name = nearest(word, candidates);
+  const name = closestMatch(word, candidates);
   return name === undefined ? '' : ` Did you mean ${JSON.stringify(name)}?`;
 }
 

@@ -3,8 +3,8 @@
 
 import { cpus } from 'node:os';
 import type { Agent, ConfigSource, LoadedConfig, StartReason } from '#agent';
-import { formatText, LogHub, nullMetrics, readBuild, systemClock, systemRandom } from '#base';
 import { type ConfigOrigin, StatusFile, withoutBootstrapWarning } from '#bootstrap';
+import { formatLogText, LogHub, nullMetrics, readBuildInfo, systemClock, systemRandom } from '#base';
 import type { CompiledConfig } from '#config';
 import type { CommandContext } from '../command.ts';
 import type { FlagSpecs } from '../flags.ts';
@@ -52,7 +52,7 @@ async function moveToEtcd({ ui }: CommandContext, config: CompiledConfig): Promi
   const { managedOptions } = await import('#agent');
   const { migrateState } = await import('#storage');
   const hub = new LogHub(systemClock, 'info');
-  hub.addSink((entry) => void ui.write(formatText(entry)).catch(() => {}));
+  hub.addSink((entry) => void ui.write(formatLogText(entry)).catch(() => {}));
   const log = hub.logger('state');
   try {
     const { rows, kept } = await migrateState(
@@ -68,7 +68,7 @@ async function moveToEtcd({ ui }: CommandContext, config: CompiledConfig): Promi
 
 /** What the agent's options need beside the configuration. */
 export const thisProgram = {
-  version: { serai: readBuild().version, nomad: nomadVersion },
+  version: { serai: readBuildInfo().version, nomad: nomadVersion },
   random: systemRandom,
   cpus: cpus().length,
 };
@@ -200,7 +200,7 @@ function summary(config: CompiledConfig, nodeId: string | undefined): string {
     ['Node Id', nodeId ?? 'none'],
     ['Region', `${config.region} (DC: ${config.datacenter})`],
     ['Server', String(config.server.enabled)],
-    ['Version', `${readBuild().version} (speaks Nomad ${nomadVersion})`],
+    ['Version', `${readBuildInfo().version} (speaks Nomad ${nomadVersion})`],
   ];
   const width = Math.max(...rows.map(([name]) => name.length));
   const lines = rows.map(([name, value]) => `${name.padStart(width + 1)}: ${value}`);

@@ -47,7 +47,7 @@ export async function download(source: string, options: DownloadOptions): Promis
       throw new Error(`no complete answer within ${(options.timeoutMs ?? downloadTimeoutMs) / 1000} s`, {
         cause: error,
       });
-    if (error instanceof TypeError) throw new Error('it is no UTF-8 text', { cause: error });
+    if (error instanceof TypeError) throw new Error('it is not valid UTF-8', { cause: error });
     throw error;
   }
 }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Runs an allocation's hooks.
 
-import { AppError, throughShortage } from '#base';
+import { AppError, retryOnResourceExhaustion } from '#base';
 import type { AllocSetup } from '../store/alloc-record.ts';
 import type { AllocHook, AllocHookContext } from './alloc-hook.ts';
 
@@ -20,7 +20,7 @@ export async function prerun(
   const { clock, signal } = context;
   let setup = before;
   for (const hook of hooks) {
-    const added = await throughShortage({ ...setupPatience, clock, signal }, () => hook.prerun?.(context));
+    const added = await retryOnResourceExhaustion({ ...setupPatience, clock, signal }, () => hook.prerun?.(context));
     setup = { ...setup, ...added };
   }
   return setup;

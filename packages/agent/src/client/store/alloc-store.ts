@@ -9,7 +9,7 @@ import { open, readdir, rename, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import type { Job } from '@serai/api';
-import { AppError, isShortage, type Logger, makeDurableDirectory, Semaphore, writeFileAtomic } from '#base';
+import { AppError, isResourceExhaustion, type Logger, makeDurableDirectory, Semaphore, writeFileAtomic } from '#base';
 import { jobBytes } from '#model';
 import { type AllocRecord, decodeStoredRecord, encodeRecord, type StoredRecord } from './alloc-record.ts';
 
@@ -79,7 +79,7 @@ export class AllocStore {
         records.push(withSharedJob(record, jobs));
       } catch (cause) {
         // nothing is wrong with the file, and what it tells of may still run
-        if (isShortage(cause)) throw cannotRead(path, cause);
+        if (isResourceExhaustion(cause)) throw cannotRead(path, cause);
         const aside = `${path}.corrupt`;
         await rename(path, aside);
         const error = new AppError(
@@ -231,7 +231,7 @@ async function readIntact(path: string): Promise<(StoredRecord & { readonly text
     const text = await readBounded(path);
     return { ...decodeStoredRecord(text), text };
   } catch (error) {
-    if (isShortage(error)) throw cannotRead(path, error);
+    if (isResourceExhaustion(error)) throw cannotRead(path, error);
     return undefined;
   }
 }

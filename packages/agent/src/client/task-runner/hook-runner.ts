@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Runs a task's hooks: before each start, while its process runs, and after it exits.
 
-import { AppError, isShortage } from '#base';
+import { AppError, isResourceExhaustion } from '#base';
 import { bareSetup, type TaskSetup } from '#drivers';
 import { buildTaskEnv } from '../task/env-builder.ts';
 import { visiblePaths } from '../task/visible-paths.ts';
@@ -96,5 +96,5 @@ function ownEnv(context: TaskContext): TaskSetup['env'] {
 
 /** Whether a task's start error may be temporary, so that its restart policy applies. */
 export function isRecoverable(error: AppError): boolean {
-  return ['unavailable', 'timeout', 'limit'].includes(error.code) || isShortage(error);
+  return ['unavailable', 'timeout', 'limit'].includes(error.code) || isResourceExhaustion(error);
 }

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { formatText, LogHub } from '#base';
+import { formatLogText, LogHub } from '#base';
 import { VirtualClock } from '#testing';
 import { Redactor } from '../task/redactor.ts';
 import { taskEvents } from '../task/task-events.ts';
@@ -12,7 +12,7 @@ test('what happens to a task is in its state and in the log', () => {
   const clock = new VirtualClock();
   const hub = new LogHub(clock);
   const lines: string[] = [];
-  hub.addSink((entry) => lines.push(formatText(entry)));
+  hub.addSink((entry) => lines.push(formatLogText(entry)));
   const machine = new TaskStateMachine(undefined, {
     redactor: new Redactor(() => ''),
     clock,

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { formatText, LogHub } from '#base';
+import { formatLogText, LogHub } from '#base';
 import { VirtualClock } from '#testing';
 import { maxTaskMessage, Redactor } from './redactor.ts';
 import { taskEvents } from './task-events.ts';
@@ -35,7 +35,7 @@ test('log fields are redacted, including errors and those of child loggers', () 
   const hub = new LogHub(new VirtualClock(), 'debug');
   let written = '';
   hub.addSink((entry) => {
-    written += formatText(entry);
+    written += formatLogText(entry);
   });
   const log = redactorOf('canary').logger(hub.logger('task'));
   log.warn('failed', { error: new Error('no canary') });

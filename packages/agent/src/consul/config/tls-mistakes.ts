@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Finds mistakes in Consul's `tls` block that would silently leave verification off.
 
-import { nearest } from '#base';
+import { closestMatch } from '#base';
 import { isPlainObject, type Plain } from './read.ts';
 
 const listeners = ['defaults', 'https', 'internal_rpc', 'grpc'];
@@ -16,7 +16,7 @@ export function tlsMistakes(tls: Plain | undefined): string[] {
       const path = `tls.${listener}.${key}`;
       if (switches.includes(key))
         return /^(true|false|null)$/.test(String(value)) ? [] : [`${path} must be true or false.`];
-      const meant = nearest(key, switches);
+      const meant = closestMatch(key, switches);
       return meant === undefined ? [] : [`invalid config key ${path}. Did you mean "${meant}"?`];
     });
   });

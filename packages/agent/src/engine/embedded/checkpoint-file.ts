@@ -3,7 +3,7 @@
 // made in a thread of its own.
 
 import { Worker } from 'node:worker_threads';
-import { AppError, programFiles } from '#base';
+import { AppError, installPaths } from '#base';
 import { encodeRowStream } from '../row-stream.ts';
 import type { Disk } from './disk.ts';
 import { openView, type ViewFiles, writeStream } from './state-view.ts';
@@ -55,7 +55,7 @@ export async function writeCheckpoint(disk: Disk, job: CheckpointJob, signal?: A
  */
 export function writeCheckpointInThread(job: CheckpointJob, signal: AbortSignal): Promise<void> {
   return new Promise((resolve, reject) => {
-    const worker = new Worker(programFiles.worker('engine/embedded/checkpoint-worker'), {
+    const worker = new Worker(installPaths.worker('engine/embedded/checkpoint-worker'), {
       workerData: job,
       name: 'checkpoint',
     });

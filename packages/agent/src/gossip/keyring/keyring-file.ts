@@ -3,7 +3,7 @@
 
 import { readFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import { AppError, makeDurableDirectory, userText, writeFileAtomic } from '#base';
+import { AppError, makeDurableDirectory, decodeTextFile, writeFileAtomic } from '#base';
 import { GossipKey } from './gossip-key.ts';
 import type { KeyringStore } from './key-manager.ts';
 import { Keyring } from './keyring.ts';
@@ -49,7 +49,7 @@ export class KeyringFile implements KeyringStore {
 function parseKeyring(bytes: Uint8Array, path: string): Keyring {
   let keys: unknown;
   try {
-    keys = JSON.parse(userText(bytes));
+    keys = JSON.parse(decodeTextFile(bytes));
   } catch {
     throw new AppError(
       'invalid',

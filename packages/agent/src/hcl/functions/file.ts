@@ -2,7 +2,7 @@
 // abspath basename dirname file filebase64 fileexists fileset pathexpand
 
 import { posix } from 'node:path';
-import { AppError, userText } from '#base';
+import { AppError, decodeTextFile } from '#base';
 import { define, text } from './define.ts';
 import { ArgumentError, type FileAccess, FunctionError, type FunctionSpec } from './spec.ts';
 
@@ -29,7 +29,7 @@ export function fileFunctions(files: FileAccess | undefined): readonly FunctionS
       const bytes = read(access(), args.text(0), budget.limits.stringLength);
       budget.chargeText(bytes.byteLength);
       try {
-        return userText(bytes);
+        return decodeTextFile(bytes);
       } catch (error) {
         throw new ArgumentError(
           0,

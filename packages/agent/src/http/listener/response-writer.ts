@@ -2,7 +2,7 @@
 // Writes HTTP responses to the connection.
 
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import { AppError, type Clock, inTurns } from '#base';
+import { AppError, type Clock, runCooperatively } from '#base';
 import type { Dialect, PlainAnswer } from '../dialects/dialect.ts';
 import { lingerMs, maxLargeResponses, streamStallMs } from '../limits.ts';
 import { sessionCookie } from '../request/session-cookie.ts';
@@ -64,7 +64,7 @@ export class AnswerWriter {
         const { shared = false } = outcome;
         const body =
           (shared && this.#bodies.kept(value, form)) ||
-          (await inTurns(this.#bodies.encode(value, form, shared)));
+          (await runCooperatively(this.#bodies.encode(value, form, shared)));
         const headers = [
           'Content-Type',
           jsonType,

@@ -2,7 +2,7 @@
 // Caches the encoded form of a gauge table until the table changes. It is encoded in blocks of rows, and unchanged
 // blocks are reused.
 
-import { type GaugeTable, hash32, type Labels, ownBytes } from '#base';
+import { type GaugeTable, hash32, type Labels, unpooledBuffer } from '#base';
 
 /**
  * How a gauge table is encoded. Each series is the name's `start`, the row's `before`, the value and the row's `after`.
@@ -107,7 +107,7 @@ function blockOf(names: readonly Name[], rows: readonly RowText[], known: Known[
   // What began with one of the others would stay as long as that row.
   for (const row of rows) known.delete(row);
   const bytes = names.map(({ start }, column) =>
-    ownBytes(
+    unpooledBuffer(
       rows.map(({ before, values, after }) => `${start}${before}${values[column] ?? 0}${after}`).join(''),
     ),
   );

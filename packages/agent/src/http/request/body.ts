@@ -3,7 +3,7 @@
 
 import type { IncomingMessage } from 'node:http';
 import { DecodeError, decode, parseExactJson, type RequestSpec } from '@serai/api';
-import { AppError, type Clock, inTurns } from '#base';
+import { AppError, type Clock, runCooperatively } from '#base';
 import { decodeJobBody, jobKeyProblemsInSlices } from '#model';
 import { bodyIdleTimeoutMs, bodyTimeoutMs, maxJsonContainers } from '../limits.ts';
 
@@ -95,7 +95,7 @@ export async function decodeBody(spec: RequestSpec, bytes: Buffer): Promise<unkn
   try {
     if (!spec.sparse) return decode(spec.schema, value);
     // null is an object without fields, as in Go.
-    const body = (await inTurns(decodeJobBody(spec.schema, value ?? {}))) as object;
+    const body = (await runCooperatively(decodeJobBody(spec.schema, value ?? {}))) as object;
     leftOut.set(body, text);
     return body;
   } catch (error) {
@@ -111,7 +111,7 @@ const leftOut = new WeakMap<object, string>();
 /** Returns messages about the keys of a job in this request body that decoding ignored. */
 export async function keyProblemsOf(body: object): Promise<readonly string[]> {
   const text = leftOut.get(body);
-  return text === undefined ? [] : await inTurns(jobKeyProblemsInSlices(text));
+  return text === undefined ? [] : await runCooperatively(jobKeyProblemsInSlices(text));
 }
 
 /** Whether a job in this body needs so much memory that it waits for a turn: see `maxLargeJobRequests`. */

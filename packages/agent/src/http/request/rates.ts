@@ -2,7 +2,7 @@
 // Rate limits for HTTP requests, per token and per IP address.
 
 import type { Security } from '@serai/api';
-import { type Clock, formatIp, type Metrics, parseIp, RateLimiter, rateCosts, tooMany } from '#base';
+import { type Clock, formatIp, type Metrics, parseIp, RateLimiter, rateCosts, tooManyRequestsError } from '#base';
 import type { Identity } from '../dependencies.ts';
 
 type RateClass = Security['rate'];
@@ -58,7 +58,7 @@ export class Rates {
   #check(waitMs: number, who: string): void {
     if (waitMs === 0) return;
     this.#metrics.incr('nomad.http.rate_limited');
-    throw tooMany(who, waitMs);
+    throw tooManyRequestsError(who, waitMs);
   }
 }
 

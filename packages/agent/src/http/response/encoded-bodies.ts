@@ -2,7 +2,7 @@
 // Cache of encoded JSON bodies. Objects from the state are immutable, so all blocking queries that wake at one index
 // share one buffer.
 
-import { type Clock, ownBytes, type Slices, type Timer } from '#base';
+import { type Clock, unpooledBuffer, type SlicedWork, type Timer } from '#base';
 import { encodedCacheBytes, keptUnreadMs, maxCachedAnswerBytes } from '../limits.ts';
 import { type Body, encodeInSlices, type Form } from './json-text.ts';
 
@@ -36,7 +36,7 @@ export class EncodedBodies {
    * `shared`: the object may be the very one that an earlier answer held, and never changes. Its text is kept from the
    * second time on: an object that is built for each answer is never seen twice.
    */
-  *encode(value: unknown, form: Form, shared: boolean): Slices<Body> {
+  *encode(value: unknown, form: Form, shared: boolean): SlicedWork<Body> {
     if (!shared || typeof value !== 'object' || value === null) return yield* encodeInSlices(value, form);
     const found = this.kept(value, form);
     if (found) return found;
@@ -46,7 +46,7 @@ export class EncodedBodies {
     const meanwhile = known?.forms[form];
     if (meanwhile) return meanwhile;
     if (known && Buffer.byteLength(body) <= maxCachedAnswerBytes)
-      return this.#keep(known, form, ownBytes(body));
+      return this.#keep(known, form, unpooledBuffer(body));
     if (!known) this.#entries.set(value, { forms: {}, bytes: 0, isRead: false });
     return body;
   }

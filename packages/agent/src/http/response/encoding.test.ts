@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { gunzipSync, inflateSync } from 'node:zlib';
 import { DecodeError } from '@serai/api';
-import { AppError, atOnce } from '#base';
+import { AppError, runToCompletion } from '#base';
 import { VirtualClock } from '#testing';
 import { metaHeaders } from '../dialects/nomad.ts';
 import { keptUnreadMs, maxCachedAnswerBytes } from '../limits.ts';
@@ -13,7 +13,7 @@ import { EncodedBodies } from './encoded-bodies.ts';
 import { describeFailure } from './failure.ts';
 import { type Body, encodeInSlices, type Form } from './json-text.ts';
 
-const encodeJson = (value: unknown, form: Form): string => atOnce(encodeInSlices(value, form)).toString();
+const encodeJson = (value: unknown, form: Form): string => runToCompletion(encodeInSlices(value, form)).toString();
 
 test('JSON is printed as Go does: no escaped HTML, nanoseconds in full', () => {
   assert.equal(encodeJson({ a: '<b> & c' }, 'plain'), '{"a":"<b> & c"}');
@@ -80,11 +80,11 @@ test('times that nobody set are null where Nomad says so, and texts of users sta
 test('a shared object is encoded for the first two readers and kept for the others', () => {
   const bodies = new EncodedBodies(new VirtualClock());
   const value = { a: 1 };
-  const first = atOnce(bodies.encode(value, 'plain', true));
+  const first = runToCompletion(bodies.encode(value, 'plain', true));
   assert.equal(bodies.bytes, 0);
-  const second = atOnce(bodies.encode(value, 'plain', true));
+  const second = runToCompletion(bodies.encode(value, 'plain', true));
   assert.notEqual(first, second);
-  assert.equal(atOnce(bodies.encode(value, 'plain', true)), second);
+  assert.equal(runToCompletion(bodies.encode(value, 'plain', true)), second);
   assert.equal(bodies.bytes, second.length);
 });
 
@@ -92,8 +92,8 @@ test('the pretty form is kept beside the plain one', () => {
   const bodies = new EncodedBodies(new VirtualClock());
   const value = { a: 1 };
   for (let i = 0; i < 3; i++) {
-    assert.equal(atOnce(bodies.encode(value, 'plain', true)).toString(), '{"a":1}');
-    assert.equal(atOnce(bodies.encode(value, 'pretty', true)).toString(), '{\n    "a": 1\n}\n');
+    assert.equal(runToCompletion(bodies.encode(value, 'plain', true)).toString(), '{"a":1}');
+    assert.equal(runToCompletion(bodies.encode(value, 'pretty', true)).toString(), '{\n    "a": 1\n}\n');
   }
 });
 
@@ -102,7 +102,7 @@ test('what is not shared is never kept, even if it is the same object', () => {
   const value = { a: 1 };
   for (let i = 0; i < 5; i++) {
     value.a = i;
-    assert.equal(atOnce(bodies.encode(value, 'plain', false)).toString(), `{"a":${i}}`);
+    assert.equal(runToCompletion(bodies.encode(value, 'plain', false)).toString(), `{"a":${i}}`);
   }
   assert.equal(bodies.bytes, 0);
 });
@@ -111,12 +111,12 @@ test('the least recently used goes when the limit is reached', () => {
   const bodies = new EncodedBodies(new VirtualClock(), 25);
   const values = [{ n: 'aaa' }, { n: 'bbb' }, { n: 'ccc' }];
   const [a, b, c] = values as [object, object, object];
-  for (const value of [a, b, a, b]) atOnce(bodies.encode(value, 'plain', true));
-  const keptA = atOnce(bodies.encode(a, 'plain', true));
-  for (const value of [c, c]) atOnce(bodies.encode(value, 'plain', true));
+  for (const value of [a, b, a, b]) runToCompletion(bodies.encode(value, 'plain', true));
+  const keptA = runToCompletion(bodies.encode(a, 'plain', true));
+  for (const value of [c, c]) runToCompletion(bodies.encode(value, 'plain', true));
   assert.ok(bodies.bytes <= 25);
-  assert.equal(atOnce(bodies.encode(a, 'plain', true)), keptA);
-  const anew = atOnce(bodies.encode(b, 'plain', true));
+  assert.equal(runToCompletion(bodies.encode(a, 'plain', true)), keptA);
+  const anew = runToCompletion(bodies.encode(b, 'plain', true));
   assert.equal(anew.toString(), '{"n":"bbb"}');
   assert.ok(bodies.bytes <= 25);
 });
@@ -125,7 +125,7 @@ test('what nobody reads any more goes', async () => {
   const clock = new VirtualClock();
   const bodies = new EncodedBodies(clock);
   const value = { a: 1 };
-  const read = (): Body => atOnce(bodies.encode(value, 'plain', true));
+  const read = (): Body => runToCompletion(bodies.encode(value, 'plain', true));
   read();
   const kept = read();
   for (let i = 0; i < 5; i++) {
@@ -139,7 +139,7 @@ test('what nobody reads any more goes', async () => {
 test('an answer that is too large is not kept', () => {
   const bodies = new EncodedBodies(new VirtualClock());
   const value = { text: 'x'.repeat(maxCachedAnswerBytes) };
-  for (let i = 0; i < 3; i++) atOnce(bodies.encode(value, 'plain', true));
+  for (let i = 0; i < 3; i++) runToCompletion(bodies.encode(value, 'plain', true));
   assert.equal(bodies.bytes, 0);
 });
 

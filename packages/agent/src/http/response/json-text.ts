@@ -2,7 +2,7 @@
 // Encodes JSON responses as Nomad does. Long lists are encoded in slices of a few milliseconds.
 
 import { zeroTime } from '@serai/api';
-import type { Slices } from '#base';
+import type { SlicedWork } from '#base';
 
 export type Form = 'plain' | 'pretty';
 
@@ -18,7 +18,7 @@ const step = '    ';
 export type Body = Buffer | string;
 
 /** Encodes a value as JSON in slices. The pretty form is indented by four spaces and ends with a newline. */
-export function* encodeInSlices(value: unknown, form: Form): Slices<Body> {
+export function* encodeInSlices(value: unknown, form: Form): SlicedWork<Body> {
   const end = form === 'pretty' ? '\n' : '';
   if (!isLarge(value, levels)) return withoutZeroTimes(textOf(value, { form, indent: '' })) + end;
   const done: Buffer[] = [];

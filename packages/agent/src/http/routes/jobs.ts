@@ -32,7 +32,7 @@ import {
   type Static,
   type WriteRequest,
 } from '@serai/api';
-import { AppError, inTurns } from '#base';
+import { AppError, runCooperatively } from '#base';
 import { canonicalizeSubmitted, jobBytes } from '#model';
 import { largeHistoryBytes } from '../limits.ts';
 import { keyProblemsOf } from '../request/body.ts';
@@ -345,7 +345,7 @@ async function prepare(
   const region = body.Region || named.region || own || call.agentRegion;
   const given = { ...spec, Namespace: namespace, Region: spec.Multiregion ? 'global' : region };
   // Which pool a job without one gets is known to the server: its namespace says so.
-  const job = await inTurns(canonicalizeSubmitted(given, { nodePool: '' }));
+  const job = await runCooperatively(canonicalizeSubmitted(given, { nodePool: '' }));
   return { job, write: { ...call.write(), Region: region, Namespace: namespace } };
 }
 

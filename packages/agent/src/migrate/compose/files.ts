@@ -2,7 +2,7 @@
 // What a container of a Compose file sees of volumes, folders, configs and secrets.
 
 import { posix } from 'node:path';
-import { AppError, shellWord } from '#base';
+import { AppError, shellQuote } from '#base';
 import { attribute, block, type Hcl } from './hcl.ts';
 import type { ServicePlace } from './service.ts';
 import { isSection, type MountUse, memoryMounts, mounts, type Section, scalar, section } from './values.ts';
@@ -135,7 +135,7 @@ function tellSecret(name: string, key: string, { job, file, before }: Place): vo
   const variable = scalar(secret['environment']);
   const item =
     path !== undefined
-      ? shellWord(`${key}=@${posix.normalize(path)}`)
-      : `${shellWord(key)}=${/^[A-Za-z_]\w*$/.test(variable ?? '') ? `"$${variable}"` : '…'}`;
-  before(`serai var put ${shellWord(`nomad/jobs/${job}`)} ${item}`);
+      ? shellQuote(`${key}=@${posix.normalize(path)}`)
+      : `${shellQuote(key)}=${/^[A-Za-z_]\w*$/.test(variable ?? '') ? `"$${variable}"` : '…'}`;
+  before(`serai var put ${shellQuote(`nomad/jobs/${job}`)} ${item}`);
 }

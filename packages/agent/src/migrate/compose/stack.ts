@@ -2,7 +2,7 @@
 // All services of a Compose file as one job. Those that can share a network are tasks of one group, and find each other by
 // name as before; the others get groups of their own.
 
-import { AppError, shellWord } from '#base';
+import { AppError, shellQuote } from '#base';
 import type { ComposeFile } from './document.ts';
 import { attribute, block, comment, type Hcl, quoted, writeHcl } from './hcl.ts';
 import { type ServicePlace, taskOf } from './service.ts';
@@ -226,7 +226,7 @@ function volumesOf(group: readonly Service[], { file, job, before, remarks }: Pl
         `the volume ${name} has options of its driver (${options.join(', ')}), which are left out: it is a new folder on the node`,
       );
     before.add(
-      `printf 'name = %s\\ntype = "host"\\nplugin_id = "mkdir"\\ncapability {\\n  access_mode = "single-node-multi-writer"\\n  attachment_mode = "file-system"\\n}\\n' ${shellWord(quoted(source))} | serai volume create -`,
+      `printf 'name = %s\\ntype = "host"\\nplugin_id = "mkdir"\\ncapability {\\n  access_mode = "single-node-multi-writer"\\n  attachment_mode = "file-system"\\n}\\n' ${shellQuote(quoted(source))} | serai volume create -`,
     );
     return block('volume', [name], [...attribute('type', 'host'), ...attribute('source', source)]);
   });

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Processes a job's task groups in slices of a few milliseconds each.
 
-import type { Slices } from '#base';
+import type { SlicedWork } from '#base';
 
 /** Tasks between two pauses: some milliseconds of work. */
 const tasksPerSlice = 40;
@@ -15,7 +15,7 @@ export function* overGroups<G, R>(
   groups: readonly G[],
   work: (group: G, index: number) => R,
   sizeOf: (group: G) => number = (group) => (group as Sized | null)?.Tasks?.length ?? 0,
-): Slices<R[]> {
+): SlicedWork<R[]> {
   const done: R[] = [];
   let tasks = 0;
   for (const [i, group] of groups.entries()) {

@@ -15,7 +15,7 @@ import {
   TaskGroup,
   type UpdateStrategy,
 } from '@serai/api';
-import { AppError, atOnce, type Slices } from '#base';
+import { AppError, runToCompletion, type SlicedWork } from '#base';
 import { mapPresent, overlay, present, textOr, withWeight } from './given.ts';
 import { canonicalizeGroup } from './group.ts';
 import { overGroups } from './group-slices.ts';
@@ -38,11 +38,11 @@ const completeJobs = new WeakSet<object>();
 
 /** Fills in all of a job's defaults. Rejecting invalid values is left to validation. */
 export function canonicalizeJob(input: Input<JobSpec>, options: CanonicalizeOptions = {}): Job {
-  return atOnce(canonicalizeInSlices(input, options));
+  return runToCompletion(canonicalizeInSlices(input, options));
 }
 
 /** Fills in all of a job's defaults in slices, so that a large submitted job does not block the event loop. */
-export function* canonicalizeInSlices(input: Input<JobSpec>, options: CanonicalizeOptions = {}): Slices<Job> {
+export function* canonicalizeInSlices(input: Input<JobSpec>, options: CanonicalizeOptions = {}): SlicedWork<Job> {
   if (completeJobs.has(input)) return inPool(input as Job, options.nodePool);
   const job = yield* withDefaults(input, options);
   completeJobs.add(job);
@@ -54,7 +54,7 @@ function inPool(job: Job, pool = 'default'): Job {
   return job.NodePool === '' && pool !== '' ? { ...job, NodePool: pool } : job;
 }
 
-function* withDefaults(input: Input<JobSpec>, options: CanonicalizeOptions): Slices<Job> {
+function* withDefaults(input: Input<JobSpec>, options: CanonicalizeOptions): SlicedWork<Job> {
   const id = input.ID ?? '';
   const name = textOr(input.Name, id);
   const type = textOr(input.Type, 'service');

@@ -2,7 +2,7 @@
 // Difference between two versions of a job, in the shape that `job plan` and `job history` print.
 
 import { Job, type JobDiff, Task, type TaskDiff, TaskGroup, type TaskGroupDiff } from '@serai/api';
-import { AppError, atOnce, type Slices } from '#base';
+import { AppError, runToCompletion, type SlicedWork } from '#base';
 import { overGroups } from '../canonicalize/group-slices.ts';
 import { compare, type DiffType } from './field-diff.ts';
 import { type Pair, pairType, structDiff } from './object-diff.ts';
@@ -16,7 +16,7 @@ export function diffJobs(
   next: Job | null | undefined,
   contextual = false,
 ): JobDiff {
-  return atOnce(diffInSlices(old, next, contextual));
+  return runToCompletion(diffInSlices(old, next, contextual));
 }
 
 /** Diffs two versions of a job in slices, so that large jobs do not block the event loop. */
@@ -24,7 +24,7 @@ export function* diffInSlices(
   old: Job | null | undefined,
   next: Job | null | undefined,
   contextual = false,
-): Slices<JobDiff> {
+): SlicedWork<JobDiff> {
   if (old && next && old.ID !== next.ID)
     throw new AppError('invalid', `can not diff jobs with different IDs: "${old.ID}" and "${next.ID}"`);
   const pair: Pair<Job> = { old: old ?? null, new: next ?? null };
@@ -62,7 +62,7 @@ function pairsByName<T extends { readonly Name: string }>(
   return names.map((name) => ({ old: before.get(name) ?? null, new: after.get(name) ?? null }));
 }
 
-function groupDiffs(job: Pair<Job>, contextual: boolean): Slices<TaskGroupDiff[]> {
+function groupDiffs(job: Pair<Job>, contextual: boolean): SlicedWork<TaskGroupDiff[]> {
   const pairs = pairsByName(job.old?.TaskGroups, job.new?.TaskGroups);
   const diff = (pair: Pair<TaskGroup>): TaskGroupDiff => {
     const fields = structDiff(TaskGroup, pair, false).fields;

@@ -2,7 +2,7 @@
 // Validates a canonicalized job, and reports all errors rather than only the first.
 
 import { Job, TaskGroup } from '@serai/api';
-import { atOnce, type Slices } from '#base';
+import { runToCompletion, type SlicedWork } from '#base';
 import { overGroups } from '../canonicalize/group-slices.ts';
 import { isSystemLike, jobTypes } from '../job-status.ts';
 import { ErrorList, quote } from './error-list.ts';
@@ -31,11 +31,11 @@ export const maxJobIdBytes = 1_024;
 
 /** Validates everything about a job that can be checked without a cluster. Driver names are checked elsewhere. */
 export function validateJob(job: Job, options: ValidateOptions = {}): Validation {
-  return atOnce(validateInSlices(job, options));
+  return runToCompletion(validateInSlices(job, options));
 }
 
 /** Validates a job in slices, so that a large submitted job does not block the event loop. */
-export function* validateInSlices(job: Job, options: ValidateOptions = {}): Slices<Validation> {
+export function* validateInSlices(job: Job, options: ValidateOptions = {}): SlicedWork<Validation> {
   const errors = new ErrorList();
   const tooLong = groupCountError(job);
   if (tooLong !== undefined) return { errors: [tooLong], warnings: [] };
@@ -101,7 +101,7 @@ function validateWhere(errors: ErrorList, job: Job): void {
   );
 }
 
-function* validateGroups(errors: ErrorList, job: Job): Slices<void> {
+function* validateGroups(errors: ErrorList, job: Job): SlicedWork<void> {
   const groups = job.TaskGroups ?? [];
   errors.addIf(groups.length === 0, 'Missing job task groups');
   const first = new Map<string, number>();

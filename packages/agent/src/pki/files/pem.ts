@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // The blocks of a PEM file (RFC 7468), with errors that say what is wrong with the file.
 
-import { AppError, userText, withoutMark } from '#base';
+import { AppError, decodeTextFile, stripBom } from '#base';
 
 export interface PemBlock {
   /** e.g. `CERTIFICATE`, `EC PRIVATE KEY` */
@@ -23,7 +23,7 @@ export const maxPemBytes = 1_048_576;
  */
 export function pemText(bytes: Uint8Array): string {
   try {
-    return userText(bytes);
+    return decodeTextFile(bytes);
   } catch {
     return Buffer.from(bytes).toString('latin1');
   }
@@ -38,7 +38,7 @@ export function pemBlocks(text: string, file: string): PemBlock[] {
   if (text.trim() === '') throw bad(file, 'is empty');
   const blocks: PemBlock[] = [];
   let open: { label: string; line: number; lines: string[] } | undefined;
-  for (const [index, raw] of withoutMark(text).split(/\r?\n/).entries()) {
+  for (const [index, raw] of stripBom(text).split(/\r?\n/).entries()) {
     const line = raw.trimEnd();
     const begin = /^-----BEGIN ([A-Z0-9 ]+)-----$/.exec(line)?.[1];
     const end = /^-----END ([A-Z0-9 ]+)-----$/.exec(line)?.[1];

@@ -2,7 +2,7 @@
 // Where allocations would go if they had to leave their nodes now.
 
 import type { Allocation, Node } from '@serai/api';
-import type { Slices } from '#base';
+import type { SlicedWork } from '#base';
 import { findTaskGroup } from '#model';
 import type { SchedulerDeps, StateView } from '../contract.ts';
 import { newFleet } from '../fleet/fleet.ts';
@@ -28,7 +28,7 @@ export interface Move {
 /**
  * Simulates where allocations would be placed if they left their nodes. Each uses the capacity that earlier ones left.
  */
-export function* findMoves({ state, deps, allocs, leaving }: MoveRequest): Slices<readonly Move[]> {
+export function* findMoves({ state, deps, allocs, leaving }: MoveRequest): SlicedWork<readonly Move[]> {
   const view = without(state, leaving);
   const fleet = newFleet();
   let placed: [row: number, alloc: Allocation][] = [];

@@ -3,7 +3,7 @@
 // which single changes would let it fit.
 
 import type { Allocation, Job, Node, TaskGroup } from '@serai/api';
-import type { Slices } from '#base';
+import type { SlicedWork } from '#base';
 import { allocIndex, allocName, isSystemLike, isTerminal } from '#model';
 import type { SchedulerDeps, StateView } from '../contract.ts';
 import { Placer } from '../placer.ts';
@@ -59,7 +59,7 @@ export interface Room {
   readonly ways: readonly Way[];
 }
 
-export function* findRoom(request: RoomRequest): Slices<Room> {
+export function* findRoom(request: RoomRequest): SlicedWork<Room> {
   const { state, deps, job, group, most } = request;
   const jobAllocs = state.allocsByJob(job.Namespace, job.ID);
   const placer = new Placer({

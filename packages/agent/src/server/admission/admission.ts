@@ -2,7 +2,7 @@
 // What a job goes through before it is stored: defaults, then every rule of `rules.ts`.
 
 import type { Job } from '@serai/api';
-import { AppError, atOnce, inTurns, type Slices } from '#base';
+import { AppError, runToCompletion, runCooperatively, type SlicedWork } from '#base';
 import {
   canonicalizeInSlices,
   checkJobSize,
@@ -37,7 +37,7 @@ export async function admitSpecification(
 ): Promise<{ job: Job; warnings: readonly string[] }> {
   const tooLong = groupCountError(submitted);
   if (tooLong !== undefined) throw new AppError('invalid', tooLong, { status: 500 });
-  await inTurns(checkJobSize(submitted));
+  await runCooperatively(checkJobSize(submitted));
   const job = await completed(context, submitted);
   // What is authorized is the request's namespace: it must be the one that is written to.
   if (namespace !== job.Namespace) {
@@ -46,7 +46,7 @@ export async function admitSpecification(
       `mismatched request namespace: the request is for ${JSON.stringify(namespace)}, the job for ${JSON.stringify(job.Namespace)}`,
     );
   }
-  const verdict = await inTurns(
+  const verdict = await runCooperatively(
     askRules(context, job, await aboutSubmitted(context, { submitted, job, submitter })),
   );
   refuseWrong(verdict);
@@ -61,9 +61,9 @@ export async function checkJob(
 ): Promise<Validation> {
   const tooLong = groupCountError(submitted);
   if (tooLong !== undefined) return { errors: [tooLong], warnings: [] };
-  await inTurns(checkJobSize(submitted));
+  await runCooperatively(checkJobSize(submitted));
   const job = await completed(context, submitted);
-  return await inTurns(askRules(context, job, await aboutSubmitted(context, { submitted, job, submitter })));
+  return await runCooperatively(askRules(context, job, await aboutSubmitted(context, { submitted, job, submitter })));
 }
 
 async function aboutSubmitted(
@@ -84,7 +84,7 @@ export function admitCopy(
   tx: StateReader,
   { job, ...about }: { readonly job: Job } & Omit<Asked, 'state' | 'copy'>,
 ): void {
-  refuseWrong(atOnce(askRules(context, job, { ...about, state: () => tx, copy: true })));
+  refuseWrong(runToCompletion(askRules(context, job, { ...about, state: () => tx, copy: true })));
 }
 
 /** What a user may leave out; secrets and fields that only servers set are dropped. */
@@ -92,7 +92,7 @@ export async function completed(
   context: Pick<AdmissionContext, 'store' | 'options' | 'vaults'>,
   submitted: Job,
 ): Promise<Job> {
-  const job = await inTurns(
+  const job = await runCooperatively(
     canonicalizeInSlices(submitted, {
       region: context.options.region,
       namespace: 'default',
@@ -125,7 +125,7 @@ function* askRules(
   { options, vaults, log, clock }: Omit<AdmissionContext, 'store'>,
   job: Job,
   { state, submitter, vaultRights, copy = false }: Asked,
-): Slices<Verdict> {
+): SlicedWork<Verdict> {
   const errors: string[] = [];
   const warnings: string[] = [];
   for (const rule of admissionRules) {
@@ -148,7 +148,7 @@ function* askRules(
   return { errors, warnings };
 }
 
-function isWork(asked: Findings | Slices<Findings>): asked is Slices<Findings> {
+function isWork(asked: Findings | SlicedWork<Findings>): asked is SlicedWork<Findings> {
   return Symbol.iterator in asked;
 }
 

@@ -2,7 +2,7 @@
 // What a rule about jobs is.
 
 import type { Job } from '@serai/api';
-import type { Slices } from '#base';
+import type { SlicedWork } from '#base';
 import type { StateReader } from '#state';
 import type { VaultClusters } from '#vault';
 import type { CoreOptions } from '../core/options.ts';
@@ -41,5 +41,5 @@ export interface AdmissionRule {
   /** True: Nomad answers with its error alone, as a bad request. */
   readonly alone?: boolean;
   /** The job is canonicalized. */
-  readonly check: (job: Job, cluster: Cluster) => Findings | Slices<Findings>;
+  readonly check: (job: Job, cluster: Cluster) => Findings | SlicedWork<Findings>;
 }

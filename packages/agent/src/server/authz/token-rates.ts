@@ -2,7 +2,7 @@
 // How much one token may ask for through other agents. What came in by this agent's own HTTP port was counted there.
 
 import type { RpcMethod } from '@serai/api';
-import { type Clock, type Metrics, RateLimiter, rateCosts, tooMany } from '#base';
+import { type Clock, type Metrics, RateLimiter, rateCosts, tooManyRequestsError } from '#base';
 import type { RpcContext } from '#rpc';
 import type { Caller } from './caller.ts';
 
@@ -38,6 +38,6 @@ export class TokenRates {
     const waitMs = this.#limiter.take(caller.id, rateCosts[call.method.access.rate]);
     if (waitMs === 0) return;
     this.#metrics.incr('nomad.rpc.rate_limited');
-    throw tooMany('with this token', waitMs);
+    throw tooManyRequestsError('with this token', waitMs);
   }
 }

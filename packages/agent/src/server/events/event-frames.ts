@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Deliveries → JSON. Those of one commit are encoded once for all subscribers with the same filter.
 
-import { ownBytes } from '#base';
+import { unpooledBuffer } from '#base';
 import { eventJson } from './events-of.ts';
 import type { Delivery } from './subscription.ts';
 
@@ -72,7 +72,7 @@ function* encoded({ index, events }: Delivery): Generator<Uint8Array> {
 }
 
 function frameOf(index: number, events: readonly string[]): Uint8Array {
-  return ownBytes(`{"Index":${index},"Events":[${events.join(',')}]}`);
+  return unpooledBuffer(`{"Index":${index},"Events":[${events.join(',')}]}`);
 }
 
 function sizeOf(frames: readonly Uint8Array[]): number {

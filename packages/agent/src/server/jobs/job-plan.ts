@@ -2,7 +2,7 @@
 // Job.Plan: what registering this job would do, found by running the scheduler on a view in which it is registered.
 
 import { type Job, Job_Plan, type PlanAnnotations, zeroTime } from '@serai/api';
-import { AppError, inTurns } from '#base';
+import { AppError, runCooperatively } from '#base';
 import { annotateDiff, diffInSlices, formatWarnings, jobSpecChanged } from '#model';
 import { acceptPlan, type Outcome, processEval, type StateView } from '#scheduler';
 import type { StateSnapshot } from '#state';
@@ -61,7 +61,7 @@ async function plan(
   });
   const diff = args.Diff
     ? annotateDiff(
-        await inTurns(diffInSlices(existing, planned, true)),
+        await runCooperatively(diffInSlices(existing, planned, true)),
         outcome.annotations?.DesiredTGUpdates,
       )
     : null;

@@ -2,7 +2,7 @@
 // Computes the diffs of a job's history, and bounds the size of the history.
 
 import type { Job, JobDiff } from '@serai/api';
-import { AppError, inTurns, Semaphore, type Slices } from '#base';
+import { AppError, runCooperatively, Semaphore, type SlicedWork } from '#base';
 import { diffInSlices, jobBytes } from '#model';
 
 /** Maximum total size in bytes of the job versions in one response. Requests for more get a 400. */
@@ -48,12 +48,12 @@ export class VersionDiffs {
         'invalid',
         `the versions of the job are too large to compare: ${mebibytes(bytes)}, and the limit is ${mebibytes(maxComparedBytes)}; request them without diffs`,
       );
-    const work = () => inTurns(diffAll(pairs));
+    const work = () => runCooperatively(diffAll(pairs));
     return await (bytes > largeComparisonBytes ? this.#large.run(signal, work) : work());
   }
 }
 
-function* diffAll(pairs: readonly Pair[]): Slices<JobDiff[]> {
+function* diffAll(pairs: readonly Pair[]): SlicedWork<JobDiff[]> {
   const diffs: JobDiff[] = [];
   for (const [old, next] of pairs) {
     diffs.push(yield* diffInSlices(old, next, true));

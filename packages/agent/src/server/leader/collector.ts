@@ -2,7 +2,7 @@
 // Garbage collection: deletes what is terminal and old enough, in steps small enough for one batch each. Each step looks
 // again at what it deletes: a job may have been registered again meanwhile, a silent node may have come back.
 
-import { inTurns, Steadiness } from '#base';
+import { runCooperatively, ClockJumpDetector } from '#base';
 import { isClientTerminal, isTerminal } from '#model';
 import {
   deleteAllocs,
@@ -28,7 +28,7 @@ const rowsPerJob = 10;
 export class Collector {
   readonly #context: CoreContext;
   readonly #times: TimeTable;
-  readonly #steadiness: Steadiness;
+  readonly #clockJumps: ClockJumpDetector;
   /** wall clock minus monotonic clock at the start of the term: a clock that is set makes nothing older */
   #offsetMs = 0;
   /** the round that runs now: a second one would find the same */
@@ -36,7 +36,7 @@ export class Collector {
 
   constructor(context: CoreContext) {
     this.#context = context;
-    this.#steadiness = new Steadiness(context.clock);
+    this.#clockJumps = new ClockJumpDetector(context.clock);
     const { gc } = context.options;
     this.#times = new TimeTable(
       Math.max(
@@ -95,7 +95,7 @@ export class Collector {
   /** Those that count no longer. Returns how many went. */
   async #expireTokens(force: boolean): Promise<number> {
     const { writes, clock, options } = this.#context;
-    if (!this.#steadiness.holds && !force) return 0;
+    if (!this.#clockJumps.isStable && !force) return 0;
     const nowMs = clock.nowMs();
     const expiredBeforeMs = force ? nowMs : nowMs - options.acl.tokenGcThresholdMs;
     let total = 0;
@@ -110,7 +110,7 @@ export class Collector {
 
   /** Looks at one snapshot, with pauses in which others go on. */
   #find(cutoffs: Cutoffs): Promise<Garbage> {
-    return inTurns(gatherGarbage(this.#context.store.snapshot(), cutoffs));
+    return runCooperatively(gatherGarbage(this.#context.store.snapshot(), cutoffs));
   }
 
   async #loseStrays(ids: readonly string[]): Promise<void> {

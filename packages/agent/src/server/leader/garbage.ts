@@ -3,7 +3,7 @@
 // as there are rows, so it goes in slices: a generator that yields when others should have their turn.
 
 import type { Allocation, Deployment, Job } from '@serai/api';
-import { atOnce, type Slices } from '#base';
+import { runToCompletion, type SlicedWork } from '#base';
 import {
   findTaskGroup,
   isClientTerminal,
@@ -52,10 +52,10 @@ const rowsPerSlice = 5_000;
 
 /** All at once. */
 export function findGarbage(state: StateReader, cutoffs: Cutoffs): Garbage {
-  return atOnce(gatherGarbage(state, cutoffs));
+  return runToCompletion(gatherGarbage(state, cutoffs));
 }
 
-export function* gatherGarbage(state: StateReader, cutoffs: Cutoffs): Slices<Garbage> {
+export function* gatherGarbage(state: StateReader, cutoffs: Cutoffs): SlicedWork<Garbage> {
   const found = new Found();
   const jobs = yield* deadJobs(state, cutoffs.jobs, found);
   yield* collectEvals(state, cutoffs, found);
@@ -92,7 +92,7 @@ class Found {
 }
 
 /** Jobs that are over with all that belongs to them: stopped ones, and batch jobs that ran to their end. */
-function* deadJobs(state: StateReader, cutoff: number, found: Found): Slices<DeadJob[]> {
+function* deadJobs(state: StateReader, cutoff: number, found: Found): SlicedWork<DeadJob[]> {
   const jobs: DeadJob[] = [];
   for (const job of state.jobs()) {
     if (found.isFull) break;
@@ -131,7 +131,7 @@ export function mayBeCollected(job: Job): boolean {
 }
 
 /** An evaluation goes with all its allocations, or not at all. */
-function* collectEvals(state: StateReader, cutoffs: Cutoffs, found: Found): Slices<void> {
+function* collectEvals(state: StateReader, cutoffs: Cutoffs, found: Found): SlicedWork<void> {
   for (const evaluation of state.evalsByCreation()) {
     if (found.isFull) return;
     if (found.look()) yield;
@@ -151,7 +151,7 @@ function* collectEvals(state: StateReader, cutoffs: Cutoffs, found: Found): Slic
 }
 
 /** Allocations whose evaluation is gone: an operator deleted it, or a round was cut short. */
-function* collectOrphans(state: StateReader, cutoffs: Cutoffs, found: Found): Slices<void> {
+function* collectOrphans(state: StateReader, cutoffs: Cutoffs, found: Found): SlicedWork<void> {
   for (const alloc of state.allocs()) {
     if (found.isFull) return;
     if (found.look()) yield;
@@ -184,7 +184,7 @@ function mayBeRescheduled(alloc: Allocation, job: Job): boolean {
 }
 
 /** Without the newest deployment of a running job a rollout that failed would begin again. */
-function* oldDeployments(state: StateReader, cutoff: number, found: Found): Slices<string[]> {
+function* oldDeployments(state: StateReader, cutoff: number, found: Found): SlicedWork<string[]> {
   const ids: string[] = [];
   for (const deployment of state.deploymentsByCreation()) {
     if (ids.length >= maxCollected) break;
@@ -204,7 +204,7 @@ function decides(state: StateReader, deployment: Deployment): boolean {
   return job.Version === deployment.JobVersion;
 }
 
-function* goneNodes(state: StateReader, cutoff: number, found: Found): Slices<string[]> {
+function* goneNodes(state: StateReader, cutoff: number, found: Found): SlicedWork<string[]> {
   const ids: string[] = [];
   for (const node of state.nodes()) {
     if (ids.length >= maxCollected) break;
@@ -216,7 +216,7 @@ function* goneNodes(state: StateReader, cutoff: number, found: Found): Slices<st
   return ids;
 }
 
-function* strays(state: StateReader, looked: Found): Slices<Allocation[]> {
+function* strays(state: StateReader, looked: Found): SlicedWork<Allocation[]> {
   const found: Allocation[] = [];
   const checked = new Set<string>();
   for (const alloc of state.allocs()) {

@@ -2,7 +2,7 @@
 // The region's own CA on this server: made at the first start, opened at every other, kept in order while it runs.
 
 import { zeroTime } from '@serai/api';
-import { Steadiness, TaskSet, type Timer } from '#base';
+import { ClockJumpDetector, TaskSet, type Timer } from '#base';
 import { createIntermediate, createRoot, revokedBy } from '#pki';
 import { makePrivateDirectory } from '#secrets';
 import {
@@ -39,7 +39,7 @@ export class Pki {
   readonly place: PkiPlace;
   readonly #dependencies: PkiDependencies;
   readonly #tasks: TaskSet;
-  readonly #steadiness: Steadiness;
+  readonly #clockJumps: ClockJumpDetector;
   #running: Running | undefined;
   #timer: Timer | undefined;
   #unsubscribe = (): void => {};
@@ -48,7 +48,7 @@ export class Pki {
     this.options = options;
     this.place = place;
     this.#dependencies = dependencies;
-    this.#steadiness = new Steadiness(dependencies.clock);
+    this.#clockJumps = new ClockJumpDetector(dependencies.clock);
     this.#tasks = new TaskSet(dependencies.log);
   }
 
@@ -112,7 +112,7 @@ export class Pki {
   async #tidyState(): Promise<void> {
     const { writes, clock, store, log } = this.#dependencies;
     const nowMs = clock.nowMs();
-    const { holds: isSteady } = this.#steadiness;
+    const { isStable: isSteady } = this.#clockJumps;
     for (;;) {
       if (!isSteady || !this.#hasExpired(nowMs)) break;
       const { result: gone } = await writes.write('expire certificates', (tx) => expirePki(tx, nowMs));

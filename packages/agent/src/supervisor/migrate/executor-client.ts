@@ -3,7 +3,7 @@
 // a process learns how it ended, and that is the executor.
 
 import { AppError, type Clock } from '#base';
-import { decodeMessage, GrpcSession, part, whole } from '#grpc';
+import { decodeMessage, GrpcSession, messageField, intField } from '#grpc';
 
 const service = '/hashicorp.nomad.plugins.executor.proto.Executor';
 /** Maximum size in bytes of a reply from an adopted Nomad executor, typically about 30. The excess is dropped. */
@@ -22,7 +22,7 @@ export class ExecutorClient {
 
   /** How the process ended, as wait4() gives it. Resolves when it has. */
   async wait(): Promise<number> {
-    const response = { process: part(1, { exitCode: whole(2), signal: whole(3) }) };
+    const response = { process: messageField(1, { exitCode: intField(2), signal: intField(3) }) };
     const { exitCode = 0, signal = 0 } = decodeMessage(response, await this.#call('Wait')).process ?? {};
     return signal > 0 ? signal & 0x7f : (exitCode & 0xff) << 8;
   }

@@ -2,7 +2,7 @@
 // Secrets for the templates of one task, read with the task's own token.
 
 import { X509Certificate } from 'node:crypto';
-import { AppError, type Clock, type Logger, type Random, type Secret, shellWord } from '#base';
+import { AppError, type Clock, type Logger, type Random, type Secret, shellQuote } from '#base';
 import type { Dependency, Reading, TemplateSource, VaultCertificate, VaultSecret } from '#template';
 import type { VaultCaller } from '../vault-client.ts';
 import { stringOrEmpty, stringsOrEmpty, type VaultRequest, type VaultResponse } from '../vault-client.ts';
@@ -71,7 +71,7 @@ export class VaultSource implements TemplateSource {
     const mount = this.#mounts.get(mountKey(path));
     const policy = 'a policy of the task must allow it';
     if (kind !== 'vault.read' || !mount) return policy;
-    return `${policy}; for all tasks: serai vault setup -read ${shellWord(secretApiPath(mountKey(path), mount, 'data'))}`;
+    return `${policy}; for all tasks: serai vault setup -read ${shellQuote(secretApiPath(mountKey(path), mount, 'data'))}`;
   }
 
   async *#lists(path: string, signal: AbortSignal): AsyncIterable<Reading> {

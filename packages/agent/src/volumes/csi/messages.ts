@@ -2,200 +2,200 @@
 // Messages of the Container Storage Interface, version 1, as far as they are sent or read here. The numbers are those of
 // its csi.proto.
 
-import { flag, pairs, part, parts, type Shape, text, texts, type ValueOf, whole } from '#grpc';
+import { boolField, stringMapField, messageField, repeatedMessageField, type MessageSchema, stringField, repeatedStringField, type MessageValue, intField } from '#grpc';
 
 /** A CSI gRPC method with its request and response messages. */
-export interface CsiMethod<Q extends Shape = Shape, A extends Shape = Shape> {
+export interface CsiMethod<Q extends MessageSchema = MessageSchema, A extends MessageSchema = MessageSchema> {
   readonly service: 'Identity' | 'Controller' | 'Node';
   readonly name: string;
   readonly request: Q;
   readonly answer: A;
 }
 
-const call = <Q extends Shape, A extends Shape>(
+const call = <Q extends MessageSchema, A extends MessageSchema>(
   service: CsiMethod['service'],
   name: string,
   { request, answer }: { readonly request: Q; readonly answer: A },
 ): CsiMethod<Q, A> => ({ service, name, request, answer });
 
 const nothing = {} as const;
-const typed = { type: whole(1) };
-const topology = { segments: pairs(1) };
-const timestamp = { seconds: whole(1), nanos: whole(2) };
+const typed = { type: intField(1) };
+const topology = { segments: stringMapField(1) };
+const timestamp = { seconds: intField(1), nanos: intField(2) };
 
 export const volumeCapability = {
-  block: part(1, nothing),
-  mount: part(2, { fsType: text(1), mountFlags: texts(2) }),
-  accessMode: part(3, { mode: whole(1) }),
+  block: messageField(1, nothing),
+  mount: messageField(2, { fsType: stringField(1), mountFlags: repeatedStringField(2) }),
+  accessMode: messageField(3, { mode: intField(1) }),
 };
 /** The CSI VolumeCapability message. */
-export type CsiWireCapability = ValueOf<typeof volumeCapability>;
+export type CsiWireCapability = MessageValue<typeof volumeCapability>;
 
 const contentSource = {
-  snapshot: part(1, { id: text(1) }),
-  volume: part(2, { id: text(1) }),
+  snapshot: messageField(1, { id: stringField(1) }),
+  volume: messageField(2, { id: stringField(1) }),
 };
 const volume = {
-  capacityBytes: whole(1),
-  id: text(2),
-  context: pairs(3),
-  source: part(4, contentSource),
-  topologies: parts(5, topology),
+  capacityBytes: intField(1),
+  id: stringField(2),
+  context: stringMapField(3),
+  source: messageField(4, contentSource),
+  topologies: repeatedMessageField(5, topology),
 };
 /** The CSI Volume message. */
-export type CsiWireVolume = ValueOf<typeof volume>;
+export type CsiWireVolume = MessageValue<typeof volume>;
 const snapshot = {
-  sizeBytes: whole(1),
-  id: text(2),
-  sourceVolumeId: text(3),
-  created: part(4, timestamp),
-  ready: flag(5),
+  sizeBytes: intField(1),
+  id: stringField(2),
+  sourceVolumeId: stringField(3),
+  created: messageField(4, timestamp),
+  ready: boolField(5),
 };
 /** The CSI Snapshot message. */
-export type CsiWireSnapshot = ValueOf<typeof snapshot>;
-const capacityRange = { requiredBytes: whole(1), limitBytes: whole(2) };
+export type CsiWireSnapshot = MessageValue<typeof snapshot>;
+const capacityRange = { requiredBytes: intField(1), limitBytes: intField(2) };
 
 /** The CSI methods that Serai calls. */
 export const csiMethods = {
   pluginInfo: call('Identity', 'GetPluginInfo', {
     request: nothing,
-    answer: { name: text(1), version: text(2) },
+    answer: { name: stringField(1), version: stringField(2) },
   }),
   pluginCapabilities: call('Identity', 'GetPluginCapabilities', {
     request: nothing,
-    answer: { capabilities: parts(1, { service: part(1, typed) }) },
+    answer: { capabilities: repeatedMessageField(1, { service: messageField(1, typed) }) },
   }),
-  probe: call('Identity', 'Probe', { request: nothing, answer: { ready: part(1, { value: flag(1) }) } }),
+  probe: call('Identity', 'Probe', { request: nothing, answer: { ready: messageField(1, { value: boolField(1) }) } }),
 
   controllerCapabilities: call('Controller', 'ControllerGetCapabilities', {
     request: nothing,
-    answer: { capabilities: parts(1, { rpc: part(1, typed) }) },
+    answer: { capabilities: repeatedMessageField(1, { rpc: messageField(1, typed) }) },
   }),
   createVolume: call('Controller', 'CreateVolume', {
     request: {
-      name: text(1),
-      capacity: part(2, capacityRange),
-      capabilities: parts(3, volumeCapability),
-      parameters: pairs(4),
-      secrets: pairs(5),
-      source: part(6, contentSource),
-      topology: part(7, { required: parts(1, topology), preferred: parts(2, topology) }),
+      name: stringField(1),
+      capacity: messageField(2, capacityRange),
+      capabilities: repeatedMessageField(3, volumeCapability),
+      parameters: stringMapField(4),
+      secrets: stringMapField(5),
+      source: messageField(6, contentSource),
+      topology: messageField(7, { required: repeatedMessageField(1, topology), preferred: repeatedMessageField(2, topology) }),
     },
-    answer: { volume: part(1, volume) },
+    answer: { volume: messageField(1, volume) },
   }),
   deleteVolume: call('Controller', 'DeleteVolume', {
-    request: { volumeId: text(1), secrets: pairs(2) },
+    request: { volumeId: stringField(1), secrets: stringMapField(2) },
     answer: nothing,
   }),
   controllerPublish: call('Controller', 'ControllerPublishVolume', {
     request: {
-      volumeId: text(1),
-      nodeId: text(2),
-      capability: part(3, volumeCapability),
-      readOnly: flag(4),
-      secrets: pairs(5),
-      context: pairs(6),
+      volumeId: stringField(1),
+      nodeId: stringField(2),
+      capability: messageField(3, volumeCapability),
+      readOnly: boolField(4),
+      secrets: stringMapField(5),
+      context: stringMapField(6),
     },
-    answer: { publishContext: pairs(1) },
+    answer: { publishContext: stringMapField(1) },
   }),
   controllerUnpublish: call('Controller', 'ControllerUnpublishVolume', {
-    request: { volumeId: text(1), nodeId: text(2), secrets: pairs(3) },
+    request: { volumeId: stringField(1), nodeId: stringField(2), secrets: stringMapField(3) },
     answer: nothing,
   }),
   validate: call('Controller', 'ValidateVolumeCapabilities', {
     request: {
-      volumeId: text(1),
-      context: pairs(2),
-      capabilities: parts(3, volumeCapability),
-      parameters: pairs(4),
-      secrets: pairs(5),
+      volumeId: stringField(1),
+      context: stringMapField(2),
+      capabilities: repeatedMessageField(3, volumeCapability),
+      parameters: stringMapField(4),
+      secrets: stringMapField(5),
     },
-    answer: { confirmed: part(1, { capabilities: parts(2, volumeCapability) }), message: text(2) },
+    answer: { confirmed: messageField(1, { capabilities: repeatedMessageField(2, volumeCapability) }), message: stringField(2) },
   }),
   expandVolume: call('Controller', 'ControllerExpandVolume', {
     request: {
-      volumeId: text(1),
-      capacity: part(2, capacityRange),
-      secrets: pairs(3),
-      capability: part(4, volumeCapability),
+      volumeId: stringField(1),
+      capacity: messageField(2, capacityRange),
+      secrets: stringMapField(3),
+      capability: messageField(4, volumeCapability),
     },
-    answer: { capacityBytes: whole(1), nodeExpansionRequired: flag(2) },
+    answer: { capacityBytes: intField(1), nodeExpansionRequired: boolField(2) },
   }),
   listVolumes: call('Controller', 'ListVolumes', {
-    request: { maxEntries: whole(1), startingToken: text(2) },
+    request: { maxEntries: intField(1), startingToken: stringField(2) },
     answer: {
-      entries: parts(1, {
-        volume: part(1, volume),
-        status: part(2, {
-          nodeIds: texts(1),
-          condition: part(2, { abnormal: flag(1), message: text(2) }),
+      entries: repeatedMessageField(1, {
+        volume: messageField(1, volume),
+        status: messageField(2, {
+          nodeIds: repeatedStringField(1),
+          condition: messageField(2, { abnormal: boolField(1), message: stringField(2) }),
         }),
       }),
-      nextToken: text(2),
+      nextToken: stringField(2),
     },
   }),
   createSnapshot: call('Controller', 'CreateSnapshot', {
-    request: { sourceVolumeId: text(1), name: text(2), secrets: pairs(3), parameters: pairs(4) },
-    answer: { snapshot: part(1, snapshot) },
+    request: { sourceVolumeId: stringField(1), name: stringField(2), secrets: stringMapField(3), parameters: stringMapField(4) },
+    answer: { snapshot: messageField(1, snapshot) },
   }),
   deleteSnapshot: call('Controller', 'DeleteSnapshot', {
-    request: { snapshotId: text(1), secrets: pairs(2) },
+    request: { snapshotId: stringField(1), secrets: stringMapField(2) },
     answer: nothing,
   }),
   listSnapshots: call('Controller', 'ListSnapshots', {
-    request: { maxEntries: whole(1), startingToken: text(2), secrets: pairs(5) },
-    answer: { entries: parts(1, { snapshot: part(1, snapshot) }), nextToken: text(2) },
+    request: { maxEntries: intField(1), startingToken: stringField(2), secrets: stringMapField(5) },
+    answer: { entries: repeatedMessageField(1, { snapshot: messageField(1, snapshot) }), nextToken: stringField(2) },
   }),
 
   nodeInfo: call('Node', 'NodeGetInfo', {
     request: nothing,
-    answer: { nodeId: text(1), maxVolumes: whole(2), topology: part(3, topology) },
+    answer: { nodeId: stringField(1), maxVolumes: intField(2), topology: messageField(3, topology) },
   }),
   nodeCapabilities: call('Node', 'NodeGetCapabilities', {
     request: nothing,
-    answer: { capabilities: parts(1, { rpc: part(1, typed) }) },
+    answer: { capabilities: repeatedMessageField(1, { rpc: messageField(1, typed) }) },
   }),
   stage: call('Node', 'NodeStageVolume', {
     request: {
-      volumeId: text(1),
-      publishContext: pairs(2),
-      stagingPath: text(3),
-      capability: part(4, volumeCapability),
-      secrets: pairs(5),
-      context: pairs(6),
+      volumeId: stringField(1),
+      publishContext: stringMapField(2),
+      stagingPath: stringField(3),
+      capability: messageField(4, volumeCapability),
+      secrets: stringMapField(5),
+      context: stringMapField(6),
     },
     answer: nothing,
   }),
   unstage: call('Node', 'NodeUnstageVolume', {
-    request: { volumeId: text(1), stagingPath: text(2) },
+    request: { volumeId: stringField(1), stagingPath: stringField(2) },
     answer: nothing,
   }),
   publish: call('Node', 'NodePublishVolume', {
     request: {
-      volumeId: text(1),
-      publishContext: pairs(2),
-      stagingPath: text(3),
-      targetPath: text(4),
-      capability: part(5, volumeCapability),
-      readOnly: flag(6),
-      secrets: pairs(7),
-      context: pairs(8),
+      volumeId: stringField(1),
+      publishContext: stringMapField(2),
+      stagingPath: stringField(3),
+      targetPath: stringField(4),
+      capability: messageField(5, volumeCapability),
+      readOnly: boolField(6),
+      secrets: stringMapField(7),
+      context: stringMapField(8),
     },
     answer: nothing,
   }),
   nodeExpand: call('Node', 'NodeExpandVolume', {
     request: {
-      volumeId: text(1),
-      volumePath: text(2),
-      capacity: part(3, capacityRange),
-      stagingPath: text(4),
-      capability: part(5, volumeCapability),
-      secrets: pairs(6),
+      volumeId: stringField(1),
+      volumePath: stringField(2),
+      capacity: messageField(3, capacityRange),
+      stagingPath: stringField(4),
+      capability: messageField(5, volumeCapability),
+      secrets: stringMapField(6),
     },
-    answer: { capacityBytes: whole(1) },
+    answer: { capacityBytes: intField(1) },
   }),
   unpublish: call('Node', 'NodeUnpublishVolume', {
-    request: { volumeId: text(1), targetPath: text(2) },
+    request: { volumeId: stringField(1), targetPath: stringField(2) },
     answer: nothing,
   }),
 } as const;

@@ -8,8 +8,8 @@ import {
   GrpcError,
   GrpcSession,
   grpcStatus,
-  type Shape,
-  type ValueOf,
+  type MessageSchema,
+  type MessageValue,
 } from '#grpc';
 import type { CsiMethod, CsiWireCapability } from './messages.ts';
 
@@ -75,23 +75,23 @@ export class CsiPluginClient {
   }
 
   /** Calls a method that takes no arguments, without retries. @throws AppError */
-  async ask<Q extends Shape, A extends Shape>(
+  async ask<Q extends MessageSchema, A extends MessageSchema>(
     method: CsiMethod<Q, A>,
     signal?: AbortSignal,
-  ): Promise<ValueOf<A>> {
+  ): Promise<MessageValue<A>> {
     try {
-      return await this.#once(method, {} as Partial<ValueOf<Q>>, { timeoutMs: askTimeoutMs, signal });
+      return await this.#once(method, {} as Partial<MessageValue<Q>>, { timeoutMs: askTimeoutMs, signal });
     } catch (error) {
       throw this.#told(method, error, {});
     }
   }
 
   /** Calls a volume operation, retrying while the plugin is busy. @throws AppError that names the plugin and method */
-  async work<Q extends Shape, A extends Shape>(
+  async work<Q extends MessageSchema, A extends MessageSchema>(
     method: CsiMethod<Q, A>,
-    request: Partial<ValueOf<Q>>,
+    request: Partial<MessageValue<Q>>,
     signal?: AbortSignal,
-  ): Promise<ValueOf<A>> {
+  ): Promise<MessageValue<A>> {
     const endMs = this.#clock.monotonicMs() + workTimeoutMs;
     for (let attempt = 0; ; attempt++) {
       try {
@@ -107,11 +107,11 @@ export class CsiPluginClient {
     }
   }
 
-  async #once<Q extends Shape, A extends Shape>(
+  async #once<Q extends MessageSchema, A extends MessageSchema>(
     { service, name, request: shape, answer }: CsiMethod<Q, A>,
-    request: Partial<ValueOf<Q>>,
+    request: Partial<MessageValue<Q>>,
     { timeoutMs, signal }: { readonly timeoutMs: number; readonly signal: AbortSignal | undefined },
-  ): Promise<ValueOf<A>> {
+  ): Promise<MessageValue<A>> {
     const session = await this.#connected();
     const path = `/csi.v1.${service}/${name}`;
     const limits = { timeoutMs, ...(signal ? { signal } : {}) };

@@ -9,7 +9,7 @@ import {
   CSINodeInfo as NodeSchema,
 } from '@serai/api';
 import { AppError } from '#base';
-import type { ValueOf } from '#grpc';
+import type { MessageValue } from '#grpc';
 import { csiControllerCapability, csiMethods, csiNodeCapability, csiPluginService } from './messages.ts';
 import { type CsiPluginClient, sanitizePluginMessage } from './plugin-client.ts';
 
@@ -28,7 +28,7 @@ const maxNameLength = 256;
 /** Maximum size in bytes of the topology that a CSI node plugin reports, as JSON. Larger ones are rejected. */
 const maxTopologyBytes = 4_096;
 
-type Abilities = ValueOf<(typeof csiMethods.controllerCapabilities)['answer']>;
+type Abilities = MessageValue<(typeof csiMethods.controllerCapabilities)['answer']>;
 
 /** Probes a CSI plugin and reads its capabilities. @throws AppError if it is not ready or a response is invalid */
 export async function fingerprintCsiPlugin(

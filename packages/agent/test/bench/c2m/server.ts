@@ -7,7 +7,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { request } from 'node:http';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { programFiles } from '#base';
+import { installPaths } from '#base';
 import { managedRequestLimits as limits } from '../../../src/engine/etcd/request-limits.ts';
 import { freePorts } from '../../../src/testing/free-ports.ts';
 
@@ -70,7 +70,7 @@ telemetry { prometheus_metrics = true }
 limits { rpc_max_conns_per_client = 0 }
 server {\nenabled = true\nbootstrap_expect = 1\n${state}\n}`,
     );
-    this.#run(process.env['SERAI_BENCH_PROGRAM'] ?? programFiles.launcher, ['agent', `-config=${file}`]);
+    this.#run(process.env['SERAI_BENCH_PROGRAM'] ?? installPaths.launcher, ['agent', `-config=${file}`]);
   }
 
   /** Returns the server's `state` block. */

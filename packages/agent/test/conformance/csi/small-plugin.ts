@@ -15,7 +15,7 @@ import {
 } from 'node:fs';
 import { createServer, type ServerHttp2Stream } from 'node:http2';
 import { join } from 'node:path';
-import { decodeMessage, encodeMessage, grpcStatus, type Shape } from '#grpc';
+import { decodeMessage, encodeMessage, grpcStatus, type MessageSchema } from '#grpc';
 import { csiMethods } from '#volumes';
 
 const [folder = '', nodeId = ''] = process.argv.slice(2);
@@ -248,8 +248,8 @@ async function serve(stream: ServerHttp2Stream, path: string): Promise<void> {
   stream.on('wantTrailers', () => stream.sendTrailers(trailers));
   if (!answer) return void stream.end();
   try {
-    const request = decodeMessage(found.method.request as Shape, Buffer.concat(chunks).subarray(5));
-    const message = encodeMessage(found.method.answer as Shape, answer(request as unknown as Args));
+    const request = decodeMessage(found.method.request as MessageSchema, Buffer.concat(chunks).subarray(5));
+    const message = encodeMessage(found.method.answer as MessageSchema, answer(request as unknown as Args));
     const head = Buffer.alloc(5);
     head.writeUInt32BE(message.length, 1);
     trailers = { 'grpc-status': '0', 'grpc-message': '' };

@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { parsePolicy } from '#acl';
-import { AppError, seededRandom, userText } from '#base';
+import { AppError, seededRandom, decodeTextFile } from '#base';
 import { parseConfig } from '#config';
 import { KeyringFile } from '#gossip';
 import { Diagnostics } from '#hcl';
@@ -35,13 +35,13 @@ const saved = (bytes: Uint8Array): string => {
 };
 
 const random = seededRandom(1);
-const document = (bytes: Uint8Array, json = false) => ({ source: userText(bytes), filename: 'file', json });
+const document = (bytes: Uint8Array, json = false) => ({ source: decodeTextFile(bytes), filename: 'file', json });
 const pem = `-----BEGIN CERTIFICATE-----\n${'QUJD'.repeat(16)}\n${'QUJD'.repeat(4)}\n-----END CERTIFICATE-----\n`;
 const job = (bytes: Uint8Array): unknown =>
-  parseJob({ source: userText(bytes), filename: 'file' }, { random }).job;
+  parseJob({ source: decodeTextFile(bytes), filename: 'file' }, { random }).job;
 const withVariables = (bytes: Uint8Array): unknown => {
   const source = 'variable "owner" {}\njob "x" { meta = { owner = var.owner } }';
-  const varFiles = [{ name: 'file', text: userText(bytes) }];
+  const varFiles = [{ name: 'file', text: decodeTextFile(bytes) }];
   return parseJob({ source, filename: 'x', varFiles }, { random }).job;
 };
 const config = (bytes: Uint8Array): unknown => {
@@ -107,7 +107,7 @@ const readers: readonly Reader[] = [
     syntax: 'hcl',
     text: '# Zoé\nnamespace "dev" {\n  policy = "read"\n}\n',
     read: (bytes) =>
-      parsePolicy(userText(bytes), { name: 'file' }).rules.map(({ line: _line, ...rule }) => rule),
+      parsePolicy(decodeTextFile(bytes), { name: 'file' }).rules.map(({ line: _line, ...rule }) => rule),
   },
   { name: 'agent configuration', syntax: 'hcl', text: 'name = "Zoé"\n', read: config },
   { name: 'agent configuration in JSON', syntax: 'json', text: '{\n  "name" : "Zoé"\n}\n', read: config },

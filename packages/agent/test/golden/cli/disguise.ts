@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Random ids ↔ ids of the same length in the order in which they appear, and numbers that depend on timing.
 
-import { programFiles } from '../../../src/base/index.ts';
+import { installPaths } from '../../../src/base/index.ts';
 
 const uuid = /\b([0-9a-f]{8})(-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12})?\b/g;
 const tail = '-0000-0000-0000-000000000000';
@@ -27,7 +27,7 @@ export class Disguise {
       .replace(/((?:Modify Index|Index)\s*[:=] |check-index |its index is )\d+/g, '$1<index>')
       .replace(/"(\w*Index)": \d+/g, '"$1": "<index>"')
       .replace(/^(Serai v)[\d.]+$/m, '$1<version>')
-      .replaceAll(programFiles.root, '<folder>')
+      .replaceAll(installPaths.root, '<folder>')
       .replace(/127\.0\.0\.1:[3-6]\d{4}\b/g, '127.0.0.1:44647');
   }
 

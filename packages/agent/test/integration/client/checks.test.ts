@@ -176,7 +176,7 @@ test('script: 0 passes, 1 warns, the rest is critical; a script that hangs is en
     });
   assert.deepEqual(await ended(0), { status: 'passing', output: 'said' });
   assert.deepEqual(await ended(1), { status: 'warning', output: 'said' });
-  assert.deepEqual(await ended(2, ''), { status: 'critical', output: 'nomad: script ended with 2' });
+  assert.deepEqual(await ended(2, ''), { status: 'critical', output: 'nomad: script exited with code 2' });
   assert.equal((await ended(0, 'ä'.repeat(5_000))).output, 'ä'.repeat(maxCheckOutputBytes / 2));
   const hanging = await run(
     0,

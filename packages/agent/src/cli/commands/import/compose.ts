@@ -3,7 +3,7 @@
 import { readFileSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import { basename, dirname, resolve } from 'node:path';
-import { AppError, shellWord, systemRandom } from '#base';
+import { AppError, shellQuote, systemRandom } from '#base';
 import { jobFormat, localFiles, parseJob } from '#jobspec';
 import type { Command, CommandContext } from '../../command.ts';
 import { exactArgs } from '../../common-flags.ts';
@@ -76,7 +76,7 @@ Variables are taken from the environment and from .env beside the file.`,
     for (const remark of stack.remarks) say(`mind  ${remark}`);
     if (stack.before.length > 0)
       say(`\nBefore it runs:\n${stack.before.map((line) => `  ${line}`).join('\n')}`);
-    if (out !== undefined) say(`\n${out} is written. Then: serai job run ${shellWord(out)}`);
+    if (out !== undefined) say(`\n${out} is written. Then: serai job run ${shellQuote(out)}`);
     return 0;
   },
 };

@@ -2,7 +2,7 @@
 // Where the text of a policy comes from, and what is said of it before it goes anywhere.
 
 import { AppError } from '#base';
-import { builtinPolicies, nomadImport, Policy, tasksHint } from '#sentinel';
+import { builtinPolicies, nomadImport, Policy, nomadImportWarning } from '#sentinel';
 import type { CommandContext } from '../../command.ts';
 import { readDocument } from '../../common-flags.ts';
 
@@ -11,7 +11,7 @@ const imports = new Map([['nomad', nomadImport]]);
 /** @throws AppError with line and column */
 export function readPolicyText(context: Pick<CommandContext, 'ui'>, name: string, text: string): Policy {
   const policy = new Policy(name, text, { imports });
-  if (policy.imports.includes('nomad')) context.ui.warn(`${name}: ${tasksHint}`);
+  if (policy.imports.includes('nomad')) context.ui.warn(`${name}: ${nomadImportWarning}`);
   return policy;
 }
 

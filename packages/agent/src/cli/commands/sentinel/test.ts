@@ -5,15 +5,15 @@ import { basename, dirname, join, resolve } from 'node:path';
 import { AppError } from '#base';
 import { canonicalizeJob } from '#model';
 import {
-  equal,
-  type Import,
+  valuesEqual,
+  type PolicyImport,
   MapValue,
   NativeObject,
   nomadImport,
   Policy,
   type PolicyInput,
-  reportLines,
-  showValue,
+  formatTrace,
+  formatPolicyValue,
   submissionGlobals,
   type Value,
 } from '#sentinel';
@@ -89,7 +89,7 @@ async function caseProblems(
   const globals = { ...(await jobGlobals(context, flags, { path, wanted })), ...wanted.globals };
   const input: PolicyInput = { globals, params: wanted.params, nowMs: context.clock.nowMs() };
   const outcome = policy.explain(input);
-  const report = reportLines(policy, outcome.rules);
+  const report = formatTrace(policy, outcome.rules);
   const problems = wanted.rules
     ? wrongRules(
         wanted.rules,
@@ -112,15 +112,15 @@ function wrongRules(
   return Object.entries(wanted).flatMap(([name, value]) => {
     const found = name === 'main' ? main : rules.get(name);
     if (found === undefined) return [`rule ${JSON.stringify(name)} was not asked for`];
-    return equal(found, value, { charge: () => {} })
+    return valuesEqual(found, value, { charge: () => {} })
       ? []
-      : [`${JSON.stringify(name)} is ${showValue(found)}, not ${showValue(value)}`];
+      : [`${JSON.stringify(name)} is ${formatPolicyValue(found)}, not ${formatPolicyValue(value)}`];
   });
 }
 
 /** A mock's data take the place of the import of that name. */
-function importsOf({ mocks }: PolicyCase): ReadonlyMap<string, Import> {
-  const replaced = Object.entries(mocks).map(([name, data]): [string, Import] => [
+function importsOf({ mocks }: PolicyCase): ReadonlyMap<string, PolicyImport> {
+  const replaced = Object.entries(mocks).map(([name, data]): [string, PolicyImport] => [
     name,
     () => new NativeObject(name, (field) => (data instanceof MapValue ? data.entries.get(field) : undefined)),
   ]);

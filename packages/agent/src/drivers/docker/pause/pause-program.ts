@@ -5,7 +5,7 @@
 import { createHash } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { AppError, programFiles, tarEnd } from '#base';
+import { AppError, installPaths, tarEnd } from '#base';
 import { archiveEnd, tarFile } from '../image/image-archive.ts';
 
 export const pausePath = '/pause';
@@ -20,7 +20,7 @@ const architectures: Readonly<Record<string, string>> = { amd64: 'x64', arm64: '
 export async function pauseProgram(arch: string): Promise<Buffer> {
   try {
     return await readFile(
-      join(programFiles.native, 'prebuilt', `serai-pause-${architectures[arch] ?? arch}`),
+      join(installPaths.native, 'prebuilt', `serai-pause-${architectures[arch] ?? arch}`),
     );
   } catch (cause) {
     throw new AppError(

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // base64decode base64encode csvdecode jsondecode jsonencode urlencode yamldecode yamlencode
 
-import { withoutMark } from '#base';
+import { stripBom } from '#base';
 import { measureValue } from '../../eval/measure.ts';
 import { any, define, nullable, text } from '../define.ts';
 import { ArgumentError, type FunctionSpec } from '../spec.ts';
@@ -24,15 +24,15 @@ export const encodingFunctions: readonly FunctionSpec[] = [
     budget.chargeText(result.length);
     return result;
   }),
-  define('csvdecode', [text('str')], (args, { budget }) => decodeCsv(withoutMark(args.text(0)), budget)),
-  define('jsondecode', [text('str')], (args, { budget }) => decodeJson(withoutMark(args.text(0)), budget)),
+  define('csvdecode', [text('str')], (args, { budget }) => decodeCsv(stripBom(args.text(0)), budget)),
+  define('jsondecode', [text('str')], (args, { budget }) => decodeJson(stripBom(args.text(0)), budget)),
   define('jsonencode', [nullable(any('val'))], (args, { budget }) => {
     measureValue(args.any(0), budget);
     const result = encodeJson(args.any(0));
     budget.chargeText(result.length);
     return result;
   }),
-  define('yamldecode', [text('src')], (args, { budget }) => decodeYaml(withoutMark(args.text(0)), budget)),
+  define('yamldecode', [text('src')], (args, { budget }) => decodeYaml(stripBom(args.text(0)), budget)),
   define('yamlencode', [nullable(any('value'))], (args, { budget }) => {
     measureValue(args.any(0), budget);
     return encodeYaml(args.any(0), budget);

@@ -2,14 +2,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { make, Service } from '@serai/api';
-import { atOnce } from '#base';
+import { runToCompletion } from '#base';
 import { mockJob, mockTaskGroup } from '#testing';
 import { jobWarnings } from './warnings.ts';
 
 test('a service that is registered nowhere is named', () => {
   const warnings = (Provider: string): string[] => {
     const Services = [make(Service, { Name: 'web', Provider })];
-    return atOnce(jobWarnings(mockJob({ TaskGroups: [mockTaskGroup({ Services })] }), {}));
+    return runToCompletion(jobWarnings(mockJob({ TaskGroups: [mockTaskGroup({ Services })] }), {}));
   };
   assert.match(warnings('consul').join(), /Service "web" is registered nowhere.*Write provider = "nomad"/);
   assert.deepEqual(warnings('nomad'), []);

@@ -2,7 +2,7 @@
 // Warnings about job settings that are valid but probably unintended.
 
 import { Job, type Task, TaskGroup } from '@serai/api';
-import type { Slices } from '#base';
+import type { SlicedWork } from '#base';
 import { isGateway } from '../../canonicalize/group.ts';
 import { overGroups } from '../../canonicalize/group-slices.ts';
 import { quote } from '../error-list.ts';
@@ -15,7 +15,7 @@ export interface WarningOptions {
   readonly catalog?: boolean;
 }
 
-export function* jobWarnings(job: Job, options: WarningOptions): Slices<string[]> {
+export function* jobWarnings(job: Job, options: WarningOptions): SlicedWork<string[]> {
   const warnings = shortDurations(Job, { ...job, TaskGroups: null });
   yield* overGroups(job.TaskGroups ?? [], (group) => {
     warnings.push(...shortDurations(TaskGroup, group, `TaskGroups[${group.Name}]`));

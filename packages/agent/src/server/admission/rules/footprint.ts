@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: MPL-2.0
 import type { Job } from '@serai/api';
-import type { Slices } from '#base';
+import type { SlicedWork } from '#base';
 import { footprintError } from '#model';
 import type { AdmissionRule, Findings } from '../rule.ts';
 
-function* check(job: Job): Slices<Findings> {
+function* check(job: Job): SlicedWork<Findings> {
   const error = yield* footprintError(job);
   return error === undefined ? {} : { errors: [error] };
 }

@@ -2,7 +2,7 @@
 // Deployments that failed, or wait for somebody.
 
 import type { Deployment, DeploymentState } from '@serai/api';
-import { shellWord } from '#base';
+import { shellQuote } from '#base';
 import type { Concern } from './concern.ts';
 import { lastFailure } from './failures.ts';
 import { type JobView, jobCommand, ofJob } from './job-view.ts';
@@ -78,7 +78,7 @@ function waiting(
     what: `Version ${job.Version} of ${job.ID} waits for ${isPromotion ? 'your promotion' : 'somebody to go on'}`,
     why: isPromotion ? 'its canaries are healthy' : 'somebody paused its deployment',
     next: isPromotion ? 'promote it, or fail it' : 'resume it, or fail it',
-    command: `serai deployment ${verb} ${shellWord(ID.slice(0, 8))}`,
+    command: `serai deployment ${verb} ${shellQuote(ID.slice(0, 8))}`,
     sinceMs: job.SubmitTime / 1e6,
   };
 }
@@ -93,7 +93,7 @@ function unhealthy(view: JobView, latest: Deployment, groups: readonly Deploymen
     what: `Version ${job.Version} of ${job.ID} does not get healthy`,
     why: `${sum(groups, 'HealthyAllocs')} of ${sum(groups, 'DesiredTotal')} allocations are healthy; ${reason(view, latest)}`,
     next: 'read what it logs, or fail the deployment',
-    command: `serai deployment status ${shellWord(latest.ID.slice(0, 8))}`,
+    command: `serai deployment status ${shellQuote(latest.ID.slice(0, 8))}`,
     sinceMs: job.SubmitTime / 1e6,
     ...(due.length > 0 ? { untilMs: Math.min(...due) } : {}),
   };

@@ -2,7 +2,7 @@
 // What ends soon: tokens, certificates that were not renewed, authorities.
 
 import type { PkiCertificate } from '@serai/api';
-import { shellWord } from '#base';
+import { shellQuote } from '#base';
 import type { StateReader } from '#state';
 import type { Concern } from './concern.ts';
 
@@ -95,7 +95,7 @@ function notRenewed({ Serial, Role, Holder, Issued, NotAfter }: PkiCertificate, 
     what: `The certificate of ${Role} ${name} was not renewed`,
     why: 'its agent does that by itself as long as it reaches a server',
     next: 'look at its agent; if the machine is gone for good, revoke its certificate',
-    command: `serai cert revoke ${shellWord(`${Role}/${Holder}`)}`,
+    command: `serai cert revoke ${shellQuote(`${Role}/${Holder}`)}`,
     sinceMs: issuedMs,
     untilMs,
     fromMs: untilMs - (untilMs - issuedMs) * lastPart,

@@ -2,7 +2,7 @@
 // What the concerns of one job have in common.
 
 import type { Allocation, Job } from '@serai/api';
-import { shellWord } from '#base';
+import { shellQuote } from '#base';
 import type { StateReader } from '#state';
 import type { Concern } from './concern.ts';
 
@@ -16,8 +16,8 @@ export interface JobView {
 
 /** `serai job status -namespace=prod web` */
 export function jobCommand(words: string, { Namespace, ID }: Pick<Job, 'Namespace' | 'ID'>): string {
-  const namespace = Namespace === 'default' ? '' : ` -namespace=${shellWord(Namespace)}`;
-  return `serai ${words}${namespace} ${shellWord(ID)}`;
+  const namespace = Namespace === 'default' ? '' : ` -namespace=${shellQuote(Namespace)}`;
+  return `serai ${words}${namespace} ${shellQuote(ID)}`;
 }
 
 export function ofJob(job: Job): Pick<Concern, 'object' | 'namespace' | 'id' | 'name'> {

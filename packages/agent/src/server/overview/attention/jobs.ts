@@ -2,7 +2,7 @@
 // What is wrong with one job, as the tables have it. Kept until one of its rows changes, so nothing here asks for the time.
 
 import type { Allocation, Job } from '@serai/api';
-import { shellWord } from '#base';
+import { shellQuote } from '#base';
 import { isSystemLike, isTerminal } from '#model';
 import type { StateReader } from '#state';
 import type { Concern } from './concern.ts';
@@ -108,7 +108,7 @@ function crashConcern({ job, allocs, live }: JobView): Concern | undefined {
     what: `Task ${last.task} of ${job.ID} crashes again and again`,
     why: `${last.text}; ${times.join(', ')}`,
     next: 'read what it logged before it ended; if the last version ran well, go back to it',
-    command: jobCommand(`alloc logs -stderr -task=${shellWord(last.task)} -job`, job),
+    command: jobCommand(`alloc logs -stderr -task=${shellQuote(last.task)} -job`, job),
     sinceMs: first,
     count: crashes.length,
     ...(waits ? {} : { goneMs: last.atMs + calmMs }),

@@ -2,7 +2,7 @@
 // Why a group of a job finds no room, for concerns that are shown. Each answer looks at every node, so it is kept for a moment.
 
 import type { Job } from '@serai/api';
-import { atOnce } from '#base';
+import { runToCompletion } from '#base';
 import { findRoom, newFleet } from '#scheduler';
 import type { StateSnapshot } from '#state';
 import type { CoreContext } from '../../core/context.ts';
@@ -59,7 +59,7 @@ export class Reasons {
     if (!group) return { why: `it has no group ${name} any more`, next: '' };
     const { clock, random } = this.#context;
     const deps = { random, nowNs: () => clock.nowNs(), fleet: this.#fleet };
-    const room = atOnce(findRoom({ state, deps, job, group, most: 0 }));
+    const room = runToCompletion(findRoom({ state, deps, job, group, most: 0 }));
     this.#fleet.rest();
     const [way] = room.ways;
     return {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Servers that are gone, and what keeps this one from its work.
 
-import { shellWord } from '#base';
+import { shellQuote } from '#base';
 import type { Peer } from '../../cluster/peers.ts';
 import type { Concern } from './concern.ts';
 
@@ -32,7 +32,7 @@ export function serverConcerns({ self, others, troubles, since }: ServersView): 
             ? `${all - failed.length} of ${all} servers are there: ${spare} more may fail`
             : `${all - failed.length} of ${all} servers are there: when one more fails, nothing can be changed any more`,
         next: 'start it again; if it is gone for good, remove it and let another one join',
-        command: `serai server force-leave ${shellWord(name)}`,
+        command: `serai server force-leave ${shellQuote(name)}`,
         sinceMs: Date.parse(since(id)),
       }),
     ),

@@ -8,7 +8,7 @@ import {
   Overview_Impact,
   type ServiceRegistration,
 } from '@serai/api';
-import { AppError, inTurns } from '#base';
+import { AppError, runCooperatively } from '#base';
 import { isSystemLike, isTerminal } from '#model';
 import { findMoves, type Move } from '#scheduler';
 import type { StateSnapshot } from '#state';
@@ -41,7 +41,7 @@ export function impactEndpoint(context: CoreContext): Endpoint {
     const deps = { random: context.random, nowNs: () => context.clock.nowNs() };
     const moving = seen.filter((alloc) => needsPlace(question, alloc));
     const { leaving } = question;
-    const moves = await inTurns(findMoves({ state, deps, allocs: moving, leaving }));
+    const moves = await runCooperatively(findMoves({ state, deps, allocs: moving, leaving }));
     const moveOf = new Map(moves.map((move) => [move.alloc.ID, move]));
     const Impact: Impact = {
       Allocations: seen.map((alloc) =>

@@ -2,7 +2,7 @@
 // Job.Placement: why allocations of a job wait, and how many more would fit.
 
 import { type GroupPlacement, Job_Placement } from '@serai/api';
-import { AppError, inTurns } from '#base';
+import { AppError, runCooperatively } from '#base';
 import { findRoom } from '#scheduler';
 import type { CoreContext } from '../../core/context.ts';
 import { type Endpoint, endpoint } from '../../core/endpoint.ts';
@@ -29,7 +29,7 @@ export function placementEndpoint(context: CoreContext): Endpoint {
     const Groups: GroupPlacement[] = [];
     const deps = { random: context.random, nowNs: () => context.clock.nowNs() };
     for (const group of groups) {
-      const room = await inTurns(findRoom({ state, deps, job, group, most: args.More }));
+      const room = await runCooperatively(findRoom({ state, deps, job, group, most: args.More }));
       Groups.push(groupPlacement({ job, group, state }, room, { showsNodes }));
     }
     return { Groups, ...metaAt(state.index) };

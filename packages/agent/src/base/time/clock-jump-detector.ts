@@ -10,7 +10,7 @@ const stepMs = 5 * 60_000;
 const pauseMs = 3_600_000;
 
 /** Detects jumps of the wall clock by comparing it with the monotonic clock. */
-export class Steadiness {
+export class ClockJumpDetector {
   readonly #clock: Pick<Clock, 'nowMs' | 'monotonicMs'>;
   /** wall clock minus monotonic clock */
   #offsetMs: number;

@@ -9,7 +9,7 @@ const places = 512;
 const known: string[] = new Array<string>(places).fill('');
 
 /** Decodes a range of a buffer as UTF-8, reusing a cached string for short values. */
-export function textOf(buffer: Buffer, start: number, length: number): string {
+export function decodeInterned(buffer: Buffer, start: number, length: number): string {
   if (length > shortBytes) return buffer.toString('utf8', start, start + length);
   let hash = 0;
   let bits = 0;

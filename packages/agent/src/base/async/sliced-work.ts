@@ -2,15 +2,15 @@
 // Splits long-running work into slices, so that one large request does not block the event loop.
 
 /** Long-running work as a generator that yields wherever it can be paused and returns its result. */
-export type Slices<T> = Generator<undefined, T, undefined>;
+export type SlicedWork<T> = Generator<undefined, T, undefined>;
 
 /** Runs sliced work to completion synchronously and returns its result. */
-export function atOnce<T>(work: Slices<T>): T {
+export function runToCompletion<T>(work: SlicedWork<T>): T {
   for (let slice = work.next(); ; slice = work.next()) if (slice.done) return slice.value;
 }
 
 /** Runs sliced work to completion, yielding to the event loop after each slice. */
-export async function inTurns<T>(work: Slices<T>): Promise<T> {
+export async function runCooperatively<T>(work: SlicedWork<T>): Promise<T> {
   for (let slice = work.next(); ; slice = work.next()) {
     if (slice.done) return slice.value;
     await new Promise<void>((resolve) => setImmediate(resolve));

@@ -15,7 +15,7 @@ const bootMs = 5 * 60_000;
 /** Rounding tolerance between the nanosecond clock and the wall clock, in milliseconds. */
 const roundingMs = 3;
 
-export interface SettledClockDependencies {
+export interface JumpTolerantClockDependencies {
   readonly clock: Clock;
   /** Milliseconds since boot, including time spent suspended. */
   readonly uptimeMs?: () => number;
@@ -29,7 +29,7 @@ interface Step {
 }
 
 /** A `Clock` that ignores a large jump of the system's wall clock until it has persisted for five minutes. */
-export class SettledClock implements Clock {
+export class JumpTolerantClock implements Clock {
   readonly #clock: Clock;
   readonly #uptimeMs: () => number;
   readonly #onJump: (stepMs: number) => void;
@@ -41,7 +41,7 @@ export class SettledClock implements Clock {
   #sleptMs: number;
   #step: Step | undefined;
 
-  constructor({ clock, uptimeMs = () => uptime() * 1_000, onJump = () => {} }: SettledClockDependencies) {
+  constructor({ clock, uptimeMs = () => uptime() * 1_000, onJump = () => {} }: JumpTolerantClockDependencies) {
     this.#clock = clock;
     this.#uptimeMs = uptimeMs;
     this.#onJump = onJump;

@@ -5,7 +5,7 @@
  * A budget that is refilled on each turn of the event loop. Awaiting a resolved promise does not let timers or I/O run,
  * so a chain of requests that are served from memory would otherwise block the process.
  */
-export class TurnBudget {
+export class EventLoopBudget {
   readonly #perTurn: number;
   readonly #waiting: { readonly cost: number; readonly resume: () => void }[] = [];
   #spent = 0;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Tracks background work, so that no promise is left unowned and stop() can wait for all of it.
 
-import type { Logger } from './log.ts';
+import type { Logger } from '../log.ts';
 
 /** A set of background operations that share an abort signal. `stop` aborts them and waits for them to finish. */
 export class TaskSet {

@@ -2,6 +2,6 @@
 // Shell quoting for user-chosen names in commands that people copy into a shell.
 
 /** Quotes a string, if necessary, so that a POSIX shell reads it as one literal word. */
-export function shellWord(text: string): string {
+export function shellQuote(text: string): string {
   return /^[\w@%+:,./][\w@%+=:,./-]*$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
 }

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { VirtualClock } from '#testing';
-import { SettledClock } from './settled-clock.ts';
+import { JumpTolerantClock } from './jump-tolerant-clock.ts';
 
 const minute = 60_000;
 const year = 365 * 24 * 60 * minute;
@@ -17,13 +17,13 @@ class Machine extends VirtualClock {
     return super.nowMs() + this.stepMs + this.sleptMs;
   }
   readonly jumps: number[] = [];
-  readonly clock: SettledClock;
+  readonly clock: JumpTolerantClock;
   readonly startMs: number;
 
   constructor() {
     super();
     this.startMs = super.monotonicMs();
-    this.clock = new SettledClock({
+    this.clock = new JumpTolerantClock({
       clock: this,
       uptimeMs: () => this.monotonicMs() - this.startMs + this.sleptMs + this.bootedMs,
       onJump: (stepMs) => this.jumps.push(stepMs),

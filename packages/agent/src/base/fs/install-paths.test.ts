@@ -6,16 +6,16 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
-import { programFiles, programFilesOf, readBuild } from './program-files.ts';
+import { installPaths, installPathsOf, readBuildInfo } from './install-paths.ts';
 
 test('sources find what they need in the checkout', () => {
-  const worker = fileURLToPath(programFiles.worker('jobspec/parse-worker'));
-  for (const path of [programFiles.launcher, programFiles.native, worker]) assert.ok(existsSync(path), path);
+  const worker = fileURLToPath(installPaths.worker('jobspec/parse-worker'));
+  for (const path of [installPaths.launcher, installPaths.native, worker]) assert.ok(existsSync(path), path);
 });
 
 test('an entry and a chunk of a bundle name the same files', () => {
   for (const module of ['/usr/lib/serai/dist/serai.mjs', '/usr/lib/serai/dist/chunks/chunk-A.mjs']) {
-    const files = programFilesOf(module);
+    const files = installPathsOf(module);
     assert.equal(files.root, '/usr/lib/serai');
     assert.equal(files.launcher, '/usr/lib/serai/serai');
     assert.equal(files.ui, '/usr/lib/serai/dist/ui');
@@ -29,11 +29,11 @@ test('a build says where it came from; without that its folder tells', (t) => {
   t.after(() => rmSync(directory, { recursive: true, force: true }));
   const root = join(directory, 'node_modules/serai');
   mkdirSync(join(root, 'dist'), { recursive: true });
-  const files = programFilesOf(join(root, 'dist/serai.mjs'));
+  const files = installPathsOf(join(root, 'dist/serai.mjs'));
   const says = (build: object): void => writeFileSync(files.build, JSON.stringify(build));
   says({ version: '1.2.3', commit: 'abc' });
-  assert.deepEqual(readBuild(files), { version: '1.2.3', commit: 'abc', installed: 'npm package' });
+  assert.deepEqual(readBuildInfo(files), { version: '1.2.3', commit: 'abc', installed: 'npm package' });
   says({ version: '1.2.3', commit: 'abc', installed: 'Debian package' });
-  assert.equal(readBuild(files).installed, 'Debian package');
-  assert.equal(readBuild().installed, 'checkout');
+  assert.equal(readBuildInfo(files).installed, 'Debian package');
+  assert.equal(readBuildInfo().installed, 'checkout');
 });

@@ -2,16 +2,16 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { VirtualClock } from '#testing';
-import { AppError } from './errors.ts';
-import { isShortage, throughShortage } from './shortage.ts';
+import { AppError } from '../errors.ts';
+import { isResourceExhaustion, retryOnResourceExhaustion } from './resource-exhaustion.ts';
 
 const system = (code: string): Error => Object.assign(new Error(`spawn ${code}`), { code });
 
 test('lack of processes, files, memory and room is a shortage, also as a cause', () => {
   for (const code of ['EAGAIN', 'ENOMEM', 'EMFILE', 'ENFILE', 'ENOSPC', 'EDQUOT'])
-    assert.equal(isShortage(new AppError('internal', 'x', { cause: system(code) })), true, code);
+    assert.equal(isResourceExhaustion(new AppError('internal', 'x', { cause: system(code) })), true, code);
   for (const other of [system('ENOENT'), system('EACCES'), new AppError('limit', 'x'), 'EAGAIN', undefined])
-    assert.equal(isShortage(other), false, String(other));
+    assert.equal(isResourceExhaustion(other), false, String(other));
 });
 
 test('it is tried again while the machine is short, and only then', async () => {
@@ -23,15 +23,15 @@ test('it is tried again while the machine is short, and only then', async () => 
     if (typeof answer === 'number') return answer;
     throw answer;
   };
-  const work = throughShortage(options, next);
+  const work = retryOnResourceExhaustion(options, next);
   for (let i = 0; i < 2; i++) {
     await clock.waitForTimers(1);
     await clock.advance(100);
   }
   assert.equal(await work, 7);
   answers.push(system('ENOENT'), 8);
-  await assert.rejects(throughShortage(options, next), /ENOENT/);
+  await assert.rejects(retryOnResourceExhaustion(options, next), /ENOENT/);
   answers.length = 0;
   answers.push(system('ENOSPC'), 9);
-  await assert.rejects(throughShortage({ ...options, attempts: 1 }, next), /ENOSPC/);
+  await assert.rejects(retryOnResourceExhaustion({ ...options, attempts: 1 }, next), /ENOSPC/);
 });

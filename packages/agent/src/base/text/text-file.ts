@@ -8,12 +8,12 @@ import { isUtf8 } from 'node:buffer';
  * Decodes a user's file as UTF-8 or UTF-16. Throws an Error that names the invalid line and byte, to which the caller
  * adds the file name.
  */
-export function userText(bytes: Uint8Array): string {
+export function decodeTextFile(bytes: Uint8Array): string {
   const utf16 = utf16Order(bytes);
-  if (utf16) return withLines(withoutMark(decodeUtf16(bytes, utf16)));
+  if (utf16) return withLines(stripBom(decodeUtf16(bytes, utf16)));
   const buffer = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   if (!isUtf8(buffer)) throw new Error(describeBytes(buffer));
-  return withLines(withoutMark(buffer.toString('utf8')));
+  return withLines(stripBom(buffer.toString('utf8')));
 }
 
 /** Old systems end lines with a carriage return alone. */
@@ -22,7 +22,7 @@ function withLines(text: string): string {
 }
 
 /** Removes a leading byte order mark from a string. */
-export function withoutMark(text: string): string {
+export function stripBom(text: string): string {
   return text.startsWith('\u{feff}') ? text.slice(1) : text;
 }
 
@@ -30,7 +30,7 @@ export function withoutMark(text: string): string {
  * Removes the trailing carriage return from the values of Serai's environment variables. Sourcing a file with Windows
  * line endings (`source .env`) leaves one.
  */
-export function cleanEnvironment(
+export function stripEnvCarriageReturns(
   env: Readonly<Record<string, string | undefined>>,
 ): Readonly<Record<string, string | undefined>> {
   const ours = Object.entries(env).filter(

@@ -2,7 +2,7 @@
 // Detects and retries temporary resource exhaustion (processes, file descriptors, memory, disk space). Such failures do
 // not mean that the operation itself is invalid.
 
-import type { Clock } from './clock.ts';
+import type { Clock } from '../time/clock.ts';
 
 const shortages: ReadonlySet<unknown> = new Set([
   'EAGAIN',
@@ -17,7 +17,7 @@ const shortages: ReadonlySet<unknown> = new Set([
 const maxCauses = 10;
 
 /** Whether an error, or one of its causes, reports that the system ran out of a resource. */
-export function isShortage(error: unknown): boolean {
+export function isResourceExhaustion(error: unknown): boolean {
   let at = error;
   for (let depth = 0; depth < maxCauses && at instanceof Error; depth++, at = at.cause)
     if ('code' in at && shortages.has(at.code)) return true;
@@ -25,21 +25,21 @@ export function isShortage(error: unknown): boolean {
 }
 
 /** Runs `work` and retries it while it fails from resource exhaustion. Rethrows the error of the last attempt. */
-export async function throughShortage<T>(
-  { clock, attempts, pauseMs, signal }: ShortageOptions,
+export async function retryOnResourceExhaustion<T>(
+  { clock, attempts, pauseMs, signal }: ExhaustionRetryOptions,
   work: () => T | Promise<T>,
 ): Promise<T> {
   for (let attempt = 1; ; attempt++) {
     try {
       return await work();
     } catch (error) {
-      if (attempt >= attempts || !isShortage(error)) throw error;
+      if (attempt >= attempts || !isResourceExhaustion(error)) throw error;
       await clock.sleep(pauseMs, signal);
     }
   }
 }
 
-export interface ShortageOptions {
+export interface ExhaustionRetryOptions {
   readonly clock: Clock;
   readonly attempts: number;
   readonly pauseMs: number;

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { textOf } from './short-text.ts';
+import { decodeInterned } from './intern.ts';
 
 test('a text is what its bytes say, whatever was read before', () => {
   const text = fc.oneof(
@@ -13,7 +13,7 @@ test('a text is what its bytes say, whatever was read before', () => {
   fc.assert(
     fc.property(text, (given) => {
       const bytes = Buffer.from(`<${given}>`);
-      assert.equal(textOf(bytes, 1, bytes.length - 2), given);
+      assert.equal(decodeInterned(bytes, 1, bytes.length - 2), given);
     }),
     { numRuns: 5_000 },
   );

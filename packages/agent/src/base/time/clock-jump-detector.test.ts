@@ -2,17 +2,17 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Steadiness } from './steadiness.ts';
+import { ClockJumpDetector } from './clock-jump-detector.ts';
 
 const hour = 3_600_000;
 
 test('after the clock was set it takes an hour to be trusted with deletions', () => {
   const at = { wallMs: 0, monotonicMs: 0 };
-  const steadiness = new Steadiness({ nowMs: () => at.wallMs, monotonicMs: () => at.monotonicMs });
+  const clockJumps = new ClockJumpDetector({ nowMs: () => at.wallMs, monotonicMs: () => at.monotonicMs });
   const pass = (ms: number, jumpMs = 0): boolean => {
     at.monotonicMs += ms;
     at.wallMs += ms + jumpMs;
-    return steadiness.holds;
+    return clockJumps.isStable;
   };
   assert.equal(pass(0), true, 'from the start');
   assert.equal(pass(hour, 1_000), true, 'small steps are nothing');

@@ -10,7 +10,7 @@ import { basename, dirname, join } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 
 /** The paths of the files in a Serai installation. */
-export interface ProgramFiles {
+export interface InstallPaths {
   /** The installation directory. */
   readonly root: string;
   readonly launcher: string;
@@ -30,7 +30,7 @@ export interface ProgramFiles {
  * Returns the paths of the installation's files.
  * @param module path of a module of `base`, as source or in the bundle
  */
-export function programFilesOf(module: string): ProgramFiles {
+export function installPathsOf(module: string): InstallPaths {
   const folder = dirname(module);
   const isSource = module.endsWith('.ts');
   const root = isSource
@@ -51,10 +51,10 @@ export function programFilesOf(module: string): ProgramFiles {
 }
 
 /** The paths of the running installation. */
-export const programFiles: ProgramFiles = programFilesOf(fileURLToPath(import.meta.url));
+export const installPaths: InstallPaths = installPathsOf(fileURLToPath(import.meta.url));
 
 /** The version and origin of a Serai installation. */
-export interface Build {
+export interface BuildInfo {
   readonly version: string;
   /** Git commit of the sources, or '' if unknown. */
   readonly commit: string;
@@ -63,7 +63,7 @@ export interface Build {
 }
 
 /** Reads the version, commit and installation method of an installation, by default the running one. */
-export function readBuild({ root, build }: Pick<ProgramFiles, 'root' | 'build'> = programFiles): Build {
+export function readBuildInfo({ root, build }: Pick<InstallPaths, 'root' | 'build'> = installPaths): BuildInfo {
   const { version, commit = '', installed = kindOf(root) } = JSON.parse(readFileSync(build, 'utf8'));
   return { version, commit, installed };
 }

@@ -5,7 +5,7 @@
 /**
  * Returns the data in a buffer that does not share its memory. Returns the same buffer if it already owns its memory.
  */
-export function ownBytes(from: string | Buffer): Buffer {
+export function unpooledBuffer(from: string | Buffer): Buffer {
   if (typeof from !== 'string' && from.length === from.buffer.byteLength) return from;
   const own = Buffer.allocUnsafeSlow(Buffer.byteLength(from));
   if (typeof from === 'string') own.write(from);

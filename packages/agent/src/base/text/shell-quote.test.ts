@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { test } from 'node:test';
-import { shellWord } from './shell-word.ts';
+import { shellQuote } from './shell-quote.ts';
 
 test('a shell reads back what was written, and runs none of it', () => {
   const texts = [
@@ -22,9 +22,9 @@ test('a shell reads back what was written, and runs none of it', () => {
     '\\',
     '$HOME',
   ];
-  const said = execFileSync('sh', ['-c', `printf '%s\\0' ${texts.map(shellWord).join(' ')}`], {
+  const said = execFileSync('sh', ['-c', `printf '%s\\0' ${texts.map(shellQuote).join(' ')}`], {
     encoding: 'utf8',
   });
   assert.deepEqual(said.split('\0').slice(0, -1), texts);
-  assert.equal(shellWord('batch/dispatch-17'), 'batch/dispatch-17');
+  assert.equal(shellQuote('batch/dispatch-17'), 'batch/dispatch-17');
 });

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { cleanEnvironment, userText } from './user-text.ts';
+import { decodeTextFile, stripEnvCarriageReturns } from './text-file.ts';
 
 const utf16be = (text: string): Buffer => Buffer.from(text, 'utf16le').swap16();
 
@@ -15,25 +15,29 @@ test('the same text comes out however it was saved', () => {
     utf16be(`\u{feff}${text}`),
     utf16be(text),
   ])
-    assert.equal(userText(bytes), text);
-  for (const short of ['', 'a', 'ab', 'abc']) assert.equal(userText(Buffer.from(short)), short);
+    assert.equal(decodeTextFile(bytes), text);
+  for (const short of ['', 'a', 'ab', 'abc']) assert.equal(decodeTextFile(Buffer.from(short)), short);
 });
 
 test('other encodings are told with line, character and next step', () => {
-  assert.throws(() => userText(Buffer.from('a\nbé "Jörg"\n', 'latin1')), {
+  assert.throws(() => decodeTextFile(Buffer.from('a\nbé "Jörg"\n', 'latin1')), {
     message:
-      'it is no UTF-8 text: line 2 holds the byte 0xE9 ("é" in Latin-1 and Windows-1252); save the file as UTF-8',
+      'it is not valid UTF-8: line 2 contains the byte 0xE9 ("é" in Latin-1 and Windows-1252); save the file as UTF-8',
   });
   assert.throws(
-    () => userText(Buffer.concat([Buffer.from('grün '), Buffer.from([0xff])])),
-    /line 1 holds the byte 0xFF/,
+    () => decodeTextFile(Buffer.concat([Buffer.from('grün '), Buffer.from([0xff])])),
+    /line 1 contains the byte 0xFF/,
   );
-  assert.throws(() => userText(Buffer.from([0xff, 0xfe, 0x00, 0xd8])), /UTF-16 text, but is damaged/);
+  assert.throws(() => decodeTextFile(Buffer.from([0xff, 0xfe, 0x00, 0xd8])), /UTF-16 text, but is damaged/);
 });
 
 test('values that a file with Windows line ends put into the environment lose the end', () => {
   const env = { NOMAD_TOKEN: 'secret\r', SERAI_CONTEXT: 'home', OTHER: 'x\r' };
-  assert.deepEqual(cleanEnvironment(env), { NOMAD_TOKEN: 'secret', SERAI_CONTEXT: 'home', OTHER: 'x\r' });
+  assert.deepEqual(stripEnvCarriageReturns(env), {
+    NOMAD_TOKEN: 'secret',
+    SERAI_CONTEXT: 'home',
+    OTHER: 'x\r',
+  });
   const clean = { NOMAD_TOKEN: 'secret' };
-  assert.equal(cleanEnvironment(clean), clean);
+  assert.equal(stripEnvCarriageReturns(clean), clean);
 });

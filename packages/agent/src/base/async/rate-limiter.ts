@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
 // Token bucket rate limiting: each caller has a bucket that refills steadily, and each call takes its cost from it.
 
-import type { Clock } from './clock.ts';
-import { AppError } from './errors.ts';
+import { AppError } from '../errors.ts';
+import type { Clock } from '../time/clock.ts';
 
 /**
  * Maximum number of callers that a rate limiter tracks. The least recently seen is evicted and starts again with a full
@@ -65,7 +65,7 @@ export class RateLimiter {
 export const rateCosts = { read: 1, list: 2, write: 5, stream: 5, expensive: 20 } as const;
 
 /** Creates the "too many requests" error, which includes the time after which to retry. */
-export function tooMany(who: string, waitMs: number): AppError {
+export function tooManyRequestsError(who: string, waitMs: number): AppError {
   const seconds = Math.max(1, Math.ceil(waitMs / 1_000));
   return new AppError('limit', `too many requests ${who}: try again in ${seconds} s`, {
     context: { retryAfterSeconds: seconds },

@@ -3,17 +3,17 @@
 // pure, with no access to the clock, the network or files. The language must not know about jobs: `nomad/` defines how
 // policies see them.
 
-export type { TracedPart, TracedRule } from './eval/tracer.ts';
-export type { Position } from './fault.ts';
-export { type Import, objectOf, ofTexts } from './imports/define.ts';
+export type { TracedExpression, TracedRule } from './eval/tracer.ts';
+export { nativeObject, type PolicyImport, stringFunction } from './imports/define.ts';
 export * from './limits.ts';
 export { type BuiltinPolicy, builtinPolicies } from './nomad/builtin.ts';
 export * from './nomad/globals.ts';
-export { policyValue } from './nomad/objects.ts';
-export { nomadImport, tasksHint } from './nomad/tasks-import.ts';
+export { toPolicyValue } from './nomad/objects.ts';
+export { nomadImport, nomadImportWarning } from './nomad/tasks-import.ts';
 export * from './policy.ts';
-export { reportLines } from './report.ts';
-export { equal } from './value/equal.ts';
+export type { Position } from './policy-error.ts';
+export { formatTrace } from './report.ts';
+export { valuesEqual } from './value/equal.ts';
+export { formatPolicyValue } from './value/format.ts';
 export { fromJson, listOf, mapOf } from './value/json.ts';
-export { showValue } from './value/text.ts';
 export * from './value/value.ts';

@@ -4,7 +4,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Policy, type PolicyOutcome } from './policy.ts';
-import { reportLines } from './report.ts';
+import { formatTrace } from './report.ts';
 import { fromJson } from './value/json.ts';
 
 const task = (name: string, driver: string, config: object, memory_mb: number): object => ({
@@ -98,7 +98,7 @@ small = rule { job.task_groups[0].count < 5 }
   const policy = new Policy('drivers.sentinel', text);
   const { passed, rules } = policy.explain(input);
   assert.equal(passed, false);
-  assert.deepEqual(reportLines(policy, rules), [
+  assert.deepEqual(formatTrace(policy, rules), [
     'FALSE - drivers.sentinel:2:8 - Rule "main"',
     '  FALSE - drivers.sentinel:2:15 - drivers and small',
     'FALSE - drivers.sentinel:3:11 - Rule "drivers"',

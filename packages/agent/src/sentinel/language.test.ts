@@ -4,8 +4,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Policy } from './policy.ts';
+import { formatPolicyValue } from './value/format.ts';
 import { fromJson } from './value/json.ts';
-import { showValue } from './value/text.ts';
 
 const nowMs = Date.parse('2026-01-02T10:00:00Z');
 
@@ -14,7 +14,7 @@ function resultOf(text: string): string {
     globals: { given: fromJson({ list: [1, 2], none: null, deep: { a: 1 } }) },
     nowMs,
   });
-  return value === null && message !== '' ? `error: ${message}` : showValue(value);
+  return value === null && message !== '' ? `error: ${message}` : formatPolicyValue(value);
 }
 
 /** Expressions and their values. */
@@ -103,7 +103,7 @@ const expressions: Readonly<Record<string, readonly (readonly [string, string])[
     ['map [1, 2] as x { x * 2 }', '[2, 4]'],
     [
       'all null as x { true }',
-      'error: "all" can\'t go through null: write "… else []" where it may be missing',
+      'error: "all" can\'t iterate over null: write "… else []" where it may be missing',
     ],
   ],
   'functions that are always there': [
@@ -145,7 +145,7 @@ const policies: readonly (readonly [name: string, text: string, value: string])[
     'main = rule when undefined { true }',
     'undefined',
   ],
-  ['a rule that needs itself', 'main = rule { main }', 'error: this rule needs its own value'],
+  ['a rule that needs itself', 'main = rule { main }', 'error: this rule depends on itself'],
   [
     'blocks have no scope, functions change outer names',
     'n = 0\nadd = func(x) { n = n + x\nreturn n }\nif true { y = 2 }\nadd(y)\nadd(3)\nmain = n',
@@ -194,20 +194,20 @@ const refused: readonly (readonly [string, RegExp])[] = [
   ['main = true && false', /p:1:13: "&" has no meaning here: write "and"/],
   ['main = a not defined', /write "is not"/],
   ['main = 08', /leading 0 means octal/],
-  ['main = "a', /has no end/],
-  ['main = "\\q"', /is no escape/],
-  ['import "http"\nmain = true', /p:1:1: a policy can not reach the network/],
-  ['import "tfplan/v2"\nmain = true', /needs a name of its own/],
+  ['main = "a', /unterminated string/],
+  ['main = "\\q"', /is not a valid escape sequence/],
+  ['import "http"\nmain = true', /p:1:1: policies cannot access the network/],
+  ['import "tfplan/v2"\nmain = true', /needs an alias/],
   ['import "foo"\nmain = true', /there is no import "foo"; there are base64/],
   ['import "time"\nx = time\nmain = true', /p:2:5: time is an import, not a value/],
-  ['main = true\nimport "time"', /imports stand before/],
+  ['main = true\nimport "time"', /imports must come first/],
   ['l = []\nl = append(l, 1)\nmain = true', /p:2:5: this changes its list/],
   ['a = {}\na.b = 1\nmain = true', /a field can't be set: write \["b"\]/],
   ['break\nmain = true', /outside of a loop/],
   ['return 1\nmain = true', /outside of a function/],
-  ['map = 1\nmain = true', /there must be a value/],
+  ['map = 1\nmain = true', /expected a value/],
   [`main = ${'('.repeat(300)}1${')'.repeat(300)}`, /nested more than 200/],
-  ['main = rule { true', /but there is the end of the policy/],
+  ['main = rule { true', /but found the end of the policy/],
 ];
 
 test('what is wrong is told with line and column', () => {
@@ -216,11 +216,11 @@ test('what is wrong is told with line and column', () => {
 
 test('a policy has an end, whatever it does', () => {
   const endless = 'f = func(n) { return f(n + 1) }\nmain = f(0)';
-  assert.match(resultOf(endless), /call each other more than 500/);
+  assert.match(resultOf(endless), /calls are nested more than 500/);
   const busy = 'x = 0\nfor range(100000) as a { for range(100000) as b { x += 1 } }\nmain = x';
   assert.match(resultOf(busy), /more than 1000000 steps/);
   const huge = 's = "0123456789"\nfor range(100) as i { s += s }\nmain = length(s)';
-  assert.match(resultOf(huge), /a text of more than/);
+  assert.match(resultOf(huge), /a string of more than/);
   assert.match(resultOf(`main = ${'1 + '.repeat(5000)}1`), /levels deep/);
   const wide = `x = 1\nfor range(1000) as i { y = [${'x, '.repeat(5000)}] }\nmain = true`;
   assert.match(resultOf(wide), /more than 1000000 steps/);
@@ -246,9 +246,12 @@ test('operations are charged for the values that they walk or produce', () => {
 
 test('what a policy is given it may change, and the next one finds it as it was', () => {
   const globals = { job: fromJson({ tags: ['a'], meta: { x: '1' } }) };
-  const changing = new Policy('p', 'append(job.tags, "b")\njob.meta["x"] = "2"\nmain = [job.tags, job.meta]');
-  const before = showValue(globals.job);
+  const beforeMutation = new Policy(
+    'p',
+    'append(job.tags, "b")\njob.meta["x"] = "2"\nmain = [job.tags, job.meta]',
+  );
+  const before = formatPolicyValue(globals.job);
   for (let i = 0; i < 2; i++)
-    assert.equal(showValue(changing.run({ globals, nowMs }).value), '[["a", "b"], {"x": "2"}]');
-  assert.equal(showValue(globals.job), before);
+    assert.equal(formatPolicyValue(beforeMutation.run({ globals, nowMs }).value), '[["a", "b"], {"x": "2"}]');
+  assert.equal(formatPolicyValue(globals.job), before);
 });

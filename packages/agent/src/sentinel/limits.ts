@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// How much a policy may need. Counted in steps, not in time: a result never depends on the machine.
+// Resource limits for policies. Work is counted in steps instead of time, so results do not depend on the host's speed.
 
 /**
  * Maximum size in bytes of a Sentinel policy. Larger ones are rejected. Published policies have up to about 10,000

@@ -1,52 +1,55 @@
 // SPDX-License-Identifier: MPL-2.0
-// A policy: read once, asked often.
+// The entry point of the Sentinel interpreter.
 
 import { AppError } from '#base';
 import { builtins } from './eval/builtins.ts';
-import { Machine } from './eval/machine.ts';
-import type { Patterns } from './eval/operating.ts';
+import { Interpreter } from './eval/interpreter.ts';
+import type { RegexCache } from './eval/operator-context.ts';
 import { Rule, Scope } from './eval/scope.ts';
 import { type TracedRule, Tracer } from './eval/tracer.ts';
-import { PolicyFault, type Position, positionAt } from './fault.ts';
-import type { Import } from './imports/define.ts';
-import { standardImports } from './imports/list.ts';
+import type { PolicyImport } from './imports/define.ts';
+import { standardImports } from './imports/standard-imports.ts';
+import { PolicyError, type Position, positionAt } from './policy-error.ts';
 import type { PolicyTree } from './syntax/ast.ts';
 import { checkPolicy } from './syntax/checks.ts';
 import { parsePolicy } from './syntax/parser.ts';
-import { copyOf } from './value/json.ts';
-import { showValue } from './value/text.ts';
+import { formatPolicyValue } from './value/format.ts';
+import { deepCopy } from './value/json.ts';
 import { ListValue, MapValue, typeOf, Undefined, type Value } from './value/value.ts';
 
+/** The data that one policy run is evaluated against. */
 export interface PolicyInput {
-  /** what the policy sees without an import: `job`, `namespace`, … */
+  /** Global variables, such as `job` and `namespace`. */
   readonly globals: Readonly<Record<string, Value>>;
   readonly params?: Readonly<Record<string, Value>>;
   readonly nowMs: number;
 }
 
+/** The result of one policy run. */
 export interface PolicyOutcome {
   readonly passed: boolean;
-  /** of `main`; null when there is none */
+  /** The value of `main`, or null after an error. */
   readonly value: Value;
-  /** why it did not pass, for people; empty when it did */
+  /** Why the policy failed, or '' if it passed. */
   readonly message: string;
-  /** where it went wrong, or first became undefined */
+  /** Where the error occurred or the undefined value originated. */
   readonly position: Position | undefined;
-  /** what it printed */
+  /** The output of `print`. */
   readonly output: string;
 }
 
 export interface PolicyOptions {
-  /** besides the standard ones */
-  readonly imports?: ReadonlyMap<string, Import>;
+  /** Imports in addition to the standard ones. */
+  readonly imports?: ReadonlyMap<string, PolicyImport>;
 }
 
+/** A parsed and validated Sentinel policy that can be run any number of times. */
 export class Policy {
   readonly name: string;
   readonly text: string;
   readonly #tree: PolicyTree;
-  readonly #imports: ReadonlyMap<string, Import>;
-  readonly #patterns: Patterns = new Map();
+  readonly #imports: ReadonlyMap<string, PolicyImport>;
+  readonly #patterns: RegexCache = new Map();
 
   /** @throws AppError `invalid` with line and column */
   constructor(name: string, text: string, options: PolicyOptions = {}) {
@@ -58,13 +61,13 @@ export class Policy {
       this.#checkImports();
       checkPolicy(this.#tree);
     } catch (error) {
-      if (!(error instanceof PolicyFault)) throw error;
+      if (!(error instanceof PolicyError)) throw error;
       const { line, column } = positionAt(text, error.offset);
       throw new AppError('invalid', `${name}:${line}:${column}: ${error.message}`);
     }
   }
 
-  /** Names of what it imports. */
+  /** The paths of the policy's imports. */
   get imports(): readonly string[] {
     return this.#tree.imports.map(({ path }) => path);
   }
@@ -73,7 +76,7 @@ export class Policy {
     return this.#run(input, undefined);
   }
 
-  /** The same once more, with how its rules came to their values. */
+  /** Like `run`, but also returns a trace of each rule. */
   explain(input: PolicyInput): PolicyOutcome & { readonly rules: readonly TracedRule[] } {
     const tracer = new Tracer();
     return { ...this.#run(input, tracer), rules: tracer.rules };
@@ -83,35 +86,35 @@ export class Policy {
     for (const { path, at } of this.#tree.imports) {
       if (this.#imports.has(path)) continue;
       if (path === 'http')
-        throw new PolicyFault(at, 'a policy can not reach the network: there is no import "http"');
+        throw new PolicyError(at, 'policies cannot access the network: there is no import "http"');
       const known = [...this.#imports.keys()].join(', ');
-      throw new PolicyFault(at, `there is no import ${JSON.stringify(path)}; there are ${known}`);
+      throw new PolicyError(at, `unknown import ${JSON.stringify(path)}; available imports: ${known}`);
     }
   }
 
   #run(input: PolicyInput, tracer: Tracer | undefined): PolicyOutcome {
-    const machine = new Machine(this.#patterns, tracer);
-    const { budget } = machine;
+    const interpreter = new Interpreter(this.#patterns, tracer);
+    const { budget } = interpreter;
     try {
-      const scope = this.#scopeOf(machine, input);
-      machine.statements.run(this.#tree.body, scope);
+      const scope = this.#scopeOf(interpreter, input);
+      interpreter.statements.run(this.#tree.body, scope);
       const main = scope.get('main');
-      const result = main instanceof Rule ? machine.force(main, 'main', main.code.at) : (main ?? null);
-      // a list that was given to the policy gets its own elements back when this is over
-      const value = copyOf(result, machine.at(0));
+      const result = main instanceof Rule ? interpreter.force(main, 'main', main.code.at) : (main ?? null);
+      // Copy the result, because `restore` undoes mutations of input collections.
+      const value = deepCopy(result, interpreter.at(0));
       return { value, output: budget.output, ...this.#verdict(value) };
     } catch (error) {
-      if (!(error instanceof PolicyFault) && !(error instanceof RangeError)) throw error;
-      const offset = error instanceof PolicyFault ? error.offset : 0;
+      if (!(error instanceof PolicyError) && !(error instanceof RangeError)) throw error;
+      const offset = error instanceof PolicyError ? error.offset : 0;
       const position = positionAt(this.text, offset);
-      const message = error instanceof PolicyFault ? error.message : 'the policy goes too deep';
+      const message = error instanceof PolicyError ? error.message : 'the policy is nested too deeply';
       return { passed: false, value: null, message, position, output: budget.output };
     } finally {
-      machine.restore();
+      interpreter.restore();
     }
   }
 
-  #scopeOf(machine: Machine, { globals, params = {}, nowMs }: PolicyInput): Scope {
+  #scopeOf(interpreter: Interpreter, { globals, params = {}, nowMs }: PolicyInput): Scope {
     const scope = new Scope(builtins);
     for (const [name, value] of Object.entries(globals)) scope.declare(name, value);
     for (const { path, name } of this.#tree.imports) {
@@ -119,11 +122,12 @@ export class Policy {
       if (make) scope.declare(name, make({ nowMs, globals }));
     }
     for (const { name, fallback, at } of this.#tree.params) {
-      if (Object.hasOwn(globals, name)) throw new PolicyFault(at, `${JSON.stringify(name)} is there already`);
+      if (Object.hasOwn(globals, name))
+        throw new PolicyError(at, `${JSON.stringify(name)} is already defined`);
       const given = Object.hasOwn(params, name) ? params[name] : undefined;
-      const value = given ?? (fallback && machine.evaluate(fallback, scope));
+      const value = given ?? (fallback && interpreter.evaluate(fallback, scope));
       if (value === undefined)
-        throw new PolicyFault(at, `the parameter ${name} has no value: give it a default`);
+        throw new PolicyError(at, `the parameter ${name} has no value: give it a default`);
       scope.declare(name, value);
     }
     return scope;
@@ -133,17 +137,20 @@ export class Policy {
     const failed = (message: string, position?: Position) => ({ passed: false, message, position });
     if (value instanceof Undefined) {
       const position = positionAt(this.text, value.at);
-      return failed(`"main" is undefined: what stands there has no value (… else … gives it one)`, position);
+      return failed(
+        `"main" is undefined: the expression at this position has no value (use "else" to give it a default)`,
+        position,
+      );
     }
     const isList = value instanceof ListValue || value instanceof MapValue;
     if (value === null || typeof value === 'object' ? !isList : false)
-      return failed(`"main" is ${typeOf(value)}: it must be a bool, or a list of what is wrong`);
+      return failed(`"main" is ${typeOf(value)}: it must be a bool, or a list of violations`);
     const passed = isFine(value);
-    return { passed, message: passed ? '' : `"main" is ${showValue(value)}`, position: undefined };
+    return { passed, message: passed ? '' : `"main" is ${formatPolicyValue(value)}`, position: undefined };
   }
 }
 
-/** True, or nothing that is wrong. */
+/** Whether a value of `main` passes: true, zero or empty. */
 function isFine(value: Value): boolean {
   if (typeof value === 'boolean') return value;
   if (value instanceof ListValue) return value.items.length === 0;

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: MPL-2.0
-// How a policy came to its result, as lines for people.
+// Formats a policy trace for users.
 
-import type { TracedPart, TracedRule } from './eval/tracer.ts';
-import { positionAt } from './fault.ts';
-import { showValue } from './value/text.ts';
+import type { TracedExpression, TracedRule } from './eval/tracer.ts';
+import { positionAt } from './policy-error.ts';
+import { formatPolicyValue } from './value/format.ts';
 import { Undefined, type Value } from './value/value.ts';
 
 /**
@@ -13,8 +13,8 @@ const maxSource = 100;
 /** Maximum number of lines in one Sentinel report. Further ones are only counted. */
 const maxLines = 60;
 
-/** Each rule that was asked for, `main` first; below it what its value comes from. */
-export function reportLines(
+/** Formats a policy trace: one line per evaluated rule, `main` first, then the subexpressions that decided it. */
+export function formatTrace(
   { name, text }: { readonly name: string; readonly text: string },
   rules: readonly TracedRule[],
 ): readonly string[] {
@@ -24,7 +24,7 @@ export function reportLines(
     const { line, column } = positionAt(text, at);
     return `${name}:${line}:${column}`;
   };
-  const write = (part: TracedPart, indent: string): void => {
+  const write = (part: TracedExpression, indent: string): void => {
     for (const inner of decisive(part)) {
       lines.push(
         () =>
@@ -42,19 +42,19 @@ export function reportLines(
   return lines.length > maxLines ? [...shown, `… ${lines.length - maxLines} more lines`] : shown;
 }
 
-/** Of many parts those that have the value of the whole; all when none has it. */
-function decisive({ value, parts }: TracedPart): readonly TracedPart[] {
+/** Returns the subexpressions with the same value as their parent, or all of them if none has it. */
+function decisive({ value, parts }: TracedExpression): readonly TracedExpression[] {
   if (parts.length === 0) return parts;
   const whole = verdict(value);
   const same = parts.filter((part) => verdict(part.value) === whole);
   if (same.length === 0) return parts;
-  // a thousand tasks that are fine say no more than one
+  // One passing element is enough as an example.
   return value === true ? same.slice(0, 1) : same;
 }
 
 function verdict(value: Value): string {
   if (value instanceof Undefined) return 'UNDEFINED';
-  return typeof value === 'boolean' ? String(value).toUpperCase() : showValue(value, maxSource);
+  return typeof value === 'boolean' ? String(value).toUpperCase() : formatPolicyValue(value, maxSource);
 }
 
 function source(text: string, { at, end }: { readonly at: number; readonly end: number }): string {
@@ -62,7 +62,7 @@ function source(text: string, { at, end }: { readonly at: number; readonly end: 
   return words.length > maxSource ? `${words.slice(0, maxSource)}…` : words;
 }
 
-function seen(text: string, { saw }: TracedPart): string {
-  if (saw.length === 0) return '';
-  return ` (${saw.map((each) => `${source(text, each)} is ${each.value}`).join(', ')})`;
+function seen(text: string, { operands }: TracedExpression): string {
+  if (operands.length === 0) return '';
+  return ` (${operands.map((each) => `${source(text, each)} is ${each.value}`).join(', ')})`;
 }

@@ -1,19 +1,20 @@
 // SPDX-License-Identifier: MPL-2.0
-// Parts of values: fields, elements, slices; and how an element is set.
+// Field access, indexing, slicing and element assignment on Sentinel values.
 
 import {
   keyOf,
   ListValue,
   MapValue,
   NativeObject,
-  textSteps,
+  stringSteps,
   typeOf,
   Undefined,
   type Value,
 } from '../value/value.ts';
-import type { Operating } from './operating.ts';
+import type { OperatorContext } from './operator-context.ts';
 
-export function fieldOf(of: Value, name: string, on: Operating): Value {
+/** Evaluates `of.name`. A missing field is undefined. */
+export function fieldOf(of: Value, name: string, on: OperatorContext): Value {
   if (of instanceof Undefined) return of;
   if (of instanceof MapValue) return known(of.entries.get(name), on);
   if (of instanceof NativeObject) {
@@ -24,16 +25,17 @@ export function fieldOf(of: Value, name: string, on: Operating): Value {
   return on.fail(`${typeOf(of)} has no field ${JSON.stringify(name)}`);
 }
 
-function known(value: Value | undefined, on: Operating): Value {
+function known(value: Value | undefined, on: OperatorContext): Value {
   return value === undefined ? on.undefined() : value;
 }
 
-export function elementOf(of: Value, index: Value, on: Operating): Value {
+/** Evaluates `of[index]` on a list or map. A missing element is undefined. */
+export function elementOf(of: Value, index: Value, on: OperatorContext): Value {
   if (of instanceof Undefined) return of;
   if (index instanceof Undefined) return index;
   if (of === null) return on.undefined();
   if (of instanceof MapValue) {
-    on.charge(textSteps(index));
+    on.charge(stringSteps(index));
     const key = keyOf(index);
     if (key === undefined) return on.fail(`${typeOf(index)} can't be a key`);
     return known(of.entries.get(key), on);
@@ -42,23 +44,28 @@ export function elementOf(of: Value, index: Value, on: Operating): Value {
   return known(of.items[positionIn(of, index, on)], on);
 }
 
-/** From the end when negative. */
-function positionIn(list: ListValue, index: Value, on: Operating): number {
-  if (typeof index !== 'bigint') return on.fail(`an element of a list has a number, not ${typeOf(index)}`);
+/** Resolves a list index. A negative one counts from the end. */
+function positionIn(list: ListValue, index: Value, on: OperatorContext): number {
+  if (typeof index !== 'bigint') return on.fail(`a list index must be an int, not ${typeOf(index)}`);
   return Number(index < 0n ? index + BigInt(list.items.length) : index);
 }
 
-export function sliceOf(of: Value, low: Value | undefined, high: Value | undefined, on: Operating): Value {
+/** Evaluates `of[low:high]` on a list or on the bytes of a string. Out-of-range bounds give undefined. */
+export function sliceOf(
+  of: Value,
+  low: Value | undefined,
+  high: Value | undefined,
+  on: OperatorContext,
+): Value {
   if (of instanceof Undefined) return of;
   if (low instanceof Undefined) return low;
   if (high instanceof Undefined) return high;
   if (of === null) return on.undefined();
   if (typeof of !== 'string' && !(of instanceof ListValue)) return on.fail(`${typeOf(of)} has no slices`);
-  on.charge(textSteps(of));
+  on.charge(stringSteps(of));
   const whole = typeof of === 'string' ? Buffer.from(of) : of.items;
   const [from, to] = [low ?? 0n, high ?? BigInt(whole.length)];
-  if (typeof from !== 'bigint' || typeof to !== 'bigint')
-    return on.fail('a slice goes from number to number');
+  if (typeof from !== 'bigint' || typeof to !== 'bigint') return on.fail('slice bounds must be ints');
   if (from < 0n || from > to || to > BigInt(whole.length)) return on.undefined();
   on.charge((Number(to - from) >> 2) + 1);
   const [start, end] = [Number(from), Number(to)];
@@ -67,15 +74,15 @@ export function sliceOf(of: Value, low: Value | undefined, high: Value | undefin
     : new ListValue((whole as Value[]).slice(start, end));
 }
 
-/** The collection must have been told that it changes. */
-export function setElement(of: Value, index: Value, value: Value, on: Operating): void {
+/** Performs `of[index] = value`. The caller must first call `beforeMutation` for the collection. */
+export function setElement(of: Value, index: Value, value: Value, on: OperatorContext): void {
   if (of instanceof MapValue) {
-    on.charge(textSteps(index));
+    on.charge(stringSteps(index));
     const key = keyOf(index) ?? on.fail(`${typeOf(index)} can't be a key`);
     of.entries.set(key, value);
   } else if (of instanceof ListValue) {
     const at = positionIn(of, index, on);
     if (!(at in of.items)) on.fail(`the list has no element ${String(index)}: "append" adds one`);
     of.items[at] = value;
-  } else on.fail(`${typeOf(of)} has no elements that could be set`);
+  } else on.fail(`${typeOf(of)} does not support element assignment`);
 }

@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: MPL-2.0
-// What is left of what a run may use.
+// Enforces the resource limits of one policy run.
 
-import { PolicyFault } from '../fault.ts';
 import { maxPolicyCalls, maxPolicyDepth, maxPolicyOutput, maxPolicySteps, maxPolicyText } from '../limits.ts';
-import { printed } from '../value/text.ts';
+import { PolicyError } from '../policy-error.ts';
+import { formatPrintArguments } from '../value/format.ts';
 import type { Value } from '../value/value.ts';
 
-export class Budget {
+/** Tracks the steps, nesting depth, call depth and printed output of one policy run against their limits. */
+export class RunBudget {
   #steps = maxPolicySteps;
   #depth = 0;
   #calls = 0;
@@ -19,13 +20,16 @@ export class Budget {
   charge(steps: number, at: number): void {
     this.#steps -= steps;
     if (this.#steps < 0)
-      throw new PolicyFault(at, `the policy needs more than ${maxPolicySteps} steps: does a loop end?`);
+      throw new PolicyError(
+        at,
+        `the policy needs more than ${maxPolicySteps} steps: check for an infinite loop`,
+      );
   }
 
-  /** Nobody catches what a policy throws: only those who come back must leave. */
+  /** Enters one nesting level. Errors end the whole run, so `leave` is needed only on a normal return. */
   enter(at: number): void {
     if (++this.#depth > maxPolicyDepth)
-      throw new PolicyFault(at, `the evaluation goes more than ${maxPolicyDepth} levels deep`);
+      throw new PolicyError(at, `the evaluation is nested more than ${maxPolicyDepth} levels deep`);
     this.charge(1, at);
   }
   leave(): void {
@@ -34,23 +38,23 @@ export class Budget {
 
   enterCall(at: number): void {
     if (++this.#calls > maxPolicyCalls)
-      throw new PolicyFault(at, `functions call each other more than ${maxPolicyCalls} levels deep`);
+      throw new PolicyError(at, `function calls are nested more than ${maxPolicyCalls} levels deep`);
   }
   leaveCall(): void {
     this.#calls -= 1;
   }
 
-  /** Before or after a text of this length is made. */
+  /** Charges for creating a string of this length, and enforces the string size limit. */
   chargeText(length: number, at: number): void {
     if (length > maxPolicyText)
-      throw new PolicyFault(at, `the policy makes a text of more than ${maxPolicyText} characters`);
+      throw new PolicyError(at, `the policy creates a string of more than ${maxPolicyText} characters`);
     this.charge(length >> 4, at);
   }
 
   print(values: readonly Value[], at: number): void {
     const left = maxPolicyOutput - this.#output.length;
     if (left <= 0) return;
-    const text = printed(values, left, { charge: (steps) => this.charge(steps, at) });
+    const text = formatPrintArguments(values, left, { charge: (steps) => this.charge(steps, at) });
     this.#output += text.length < left ? `${text}\n` : `${text.slice(0, left)}…\n`;
   }
 }

@@ -1,17 +1,17 @@
 // SPDX-License-Identifier: MPL-2.0
-// The names that every policy has.
+// Sentinel's built-in constants and functions.
 
 import { maxPolicyOutput } from '../limits.ts';
-import { toBool, toFloat, toInt, toText } from '../value/convert.ts';
-import { order } from '../value/equal.ts';
-import { printed } from '../value/text.ts';
+import { toBool, toFloat, toInt, toStringValue } from '../value/convert.ts';
+import { compareValues } from '../value/equal.ts';
+import { formatPrintArguments } from '../value/format.ts';
 import {
-  type Caller,
+  type CallContext,
   keyOf,
   ListValue,
   MapValue,
   NativeFunction,
-  textSteps,
+  stringSteps,
   typeOf,
   Undefined,
   type Value,
@@ -22,7 +22,7 @@ import { Scope } from './scope.ts';
 /** Maximum number of elements that Sentinel's `range` may create. More are a runtime error. */
 const maxRange = 100_000n;
 
-type Run = (caller: Caller, ...args: Value[]) => Value;
+type Run = (caller: CallContext, ...args: Value[]) => Value;
 
 const functions: Readonly<Record<string, readonly [least: number, most: number, run: Run]>> = {
   length: [1, 1, length],
@@ -34,7 +34,7 @@ const functions: Readonly<Record<string, readonly [least: number, most: number, 
   compare: [2, 2, compare],
   int: [1, 1, conversion(toInt)],
   float: [1, 1, conversion(toFloat)],
-  string: [1, 1, conversion(toText)],
+  string: [1, 1, conversion(toStringValue)],
   bool: [1, 1, conversion(toBool)],
   print: [
     0,
@@ -47,26 +47,29 @@ const functions: Readonly<Record<string, readonly [least: number, most: number, 
   error: [
     0,
     Number.POSITIVE_INFINITY,
-    (caller, ...values) => caller.fail(printed(values, maxPolicyOutput, caller)),
+    (caller, ...values) => caller.fail(formatPrintArguments(values, maxPolicyOutput, caller)),
   ],
 };
 
-/** The scope around all others: nothing in it can be set. */
+/** The outermost scope, which holds the read-only built-in constants and functions. */
 export const builtins = new Scope();
-builtins.fix('true', true);
-builtins.fix('false', false);
-builtins.fix('null', null);
+builtins.declareConstant('true', true);
+builtins.declareConstant('false', false);
+builtins.declareConstant('null', null);
 for (const [name, [least, most, run]] of Object.entries(functions))
-  builtins.fix(name, new NativeFunction(name, [least, most], (args, caller) => run(caller, ...args)));
+  builtins.declareConstant(
+    name,
+    new NativeFunction(name, [least, most], (args, caller) => run(caller, ...args)),
+  );
 
 function conversion(convert: (value: Value) => Value | undefined): Run {
   return (caller, value = null) => {
-    caller.charge(textSteps(value) * 2);
+    caller.charge(stringSteps(value) * 2);
     return convert(value) ?? (value instanceof Undefined ? value : new Undefined(caller.at));
   };
 }
 
-function length(caller: Caller, of: Value = null): Value {
+function length(caller: CallContext, of: Value = null): Value {
   if (of instanceof Undefined) return of;
   if (typeof of === 'string') {
     caller.charge(of.length >> 8);
@@ -76,30 +79,30 @@ function length(caller: Caller, of: Value = null): Value {
   return of instanceof MapValue ? BigInt(of.entries.size) : caller.fail(`${typeOf(of)} has no length`);
 }
 
-function membersOf(caller: Caller, of: Value = null, members: (map: MapValue) => Value[]): Value {
+function membersOf(caller: CallContext, of: Value = null, members: (map: MapValue) => Value[]): Value {
   if (of instanceof Undefined) return of;
   if (!(of instanceof MapValue)) return caller.fail(`${typeOf(of)} has no keys: it must be a map`);
   caller.charge(of.entries.size);
   return new ListValue(members(of));
 }
 
-function append(caller: Caller, list: Value = null, value: Value = null): Value {
+function append(caller: CallContext, list: Value = null, value: Value = null): Value {
   if (!(list instanceof ListValue)) return caller.fail(`"append" needs a list, not ${typeOf(list)}`);
-  caller.changing(list);
+  caller.beforeMutation(list);
   list.items.push(value);
   return new Undefined(caller.at);
 }
 
-function remove(caller: Caller, map: Value = null, key: Value = null): Value {
+function remove(caller: CallContext, map: Value = null, key: Value = null): Value {
   if (!(map instanceof MapValue)) return caller.fail(`"delete" needs a map, not ${typeOf(map)}`);
-  caller.charge(textSteps(key));
+  caller.charge(stringSteps(key));
   const known = keyOf(key);
-  caller.changing(map);
+  caller.beforeMutation(map);
   if (known !== undefined) map.entries.delete(known);
   return new Undefined(caller.at);
 }
 
-function range(caller: Caller, ...given: Value[]): Value {
+function range(caller: CallContext, ...given: Value[]): Value {
   const numbers = given.map((each) =>
     typeof each === 'bigint' ? each : caller.fail('"range" needs whole numbers'),
   );
@@ -114,11 +117,11 @@ function range(caller: Caller, ...given: Value[]): Value {
   return new ListValue(Array.from({ length: Number(count) }, (_, i) => start + BigInt(i) * step));
 }
 
-function compare(caller: Caller, a: Value = null, b: Value = null): Value {
+function compare(caller: CallContext, a: Value = null, b: Value = null): Value {
   if (a instanceof Undefined) return a;
   if (b instanceof Undefined) return b;
-  const sign = order(a, b, caller);
+  const sign = compareValues(a, b, caller);
   return sign === undefined
-    ? caller.fail(`"compare" needs two numbers or two texts, not ${typeOf(a)} and ${typeOf(b)}`)
+    ? caller.fail(`"compare" needs two numbers or two strings, not ${typeOf(a)} and ${typeOf(b)}`)
     : BigInt(Math.sign(sign));
 }

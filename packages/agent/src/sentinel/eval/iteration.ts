@@ -1,17 +1,17 @@
 // SPDX-License-Identifier: MPL-2.0
-// What loops and quantifiers go through, and the names that they give it.
+// Iteration over lists and maps, shared by `for` loops and quantifiers.
 
 import { ListValue, type MapValue, Undefined, type Value, valueOfKey } from '../value/value.ts';
 import { Scope } from './scope.ts';
 
-/** Index or key, and value. */
+/** Returns the [index, value] pairs of a list or the [key, value] pairs of a map. */
 export function pairsOf(of: ListValue | MapValue): Iterable<readonly [Value, Value]> {
   return of instanceof ListValue
     ? of.items.map((item, i) => [BigInt(i), item] as const)
     : [...of.entries].map(([key, value]) => [valueOfKey(key), value] as const);
 }
 
-/** One name stands for a list's value, but for a map's key. */
+/** Creates the scope of one iteration. A single loop variable is bound to a list's value or a map's key. */
 export function iterationScope(
   parent: Scope,
   names: readonly [string] | readonly [string, string],
@@ -24,7 +24,7 @@ export function iterationScope(
   return scope;
 }
 
-/** One for each element, in which the names stand for it. */
+/** Creates one scope per element of a collection, with the loop variables bound. */
 export function scopesOf(
   over: ListValue | MapValue,
   names: readonly [string] | readonly [string, string],
@@ -38,7 +38,7 @@ export function scopesOf(
   return Array.from(pairsOf(over), ([key, value]) => iterationScope(parent, names, { key, value, isMap }));
 }
 
-/** For those who wonder why there is nothing. */
-export function hintFor(value: Value): string {
+/** Returns a hint to append to the error for iterating over null or undefined, or '' for other values. */
+export function iterationHint(value: Value): string {
   return value === null || value instanceof Undefined ? ': write "… else []" where it may be missing' : '';
 }

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
-// What operators make of two values. What is undefined stays so, with the place where it came up first.
+// Binary operators. An undefined operand propagates, keeping the position where it originated.
 
-import type { Arithmetic, Comparison } from '../syntax/ast.ts';
-import { equal, order } from '../value/equal.ts';
+import type { ArithmeticOperator, ComparisonOperator } from '../syntax/ast.ts';
+import { compareValues, valuesEqual } from '../value/equal.ts';
 import {
   int64,
   isNumber,
@@ -10,14 +10,20 @@ import {
   ListValue,
   MapValue,
   searchSteps,
-  textSteps,
+  stringSteps,
   typeOf,
   Undefined,
   type Value,
 } from '../value/value.ts';
-import type { Operating } from './operating.ts';
+import type { OperatorContext } from './operator-context.ts';
 
-export function arithmetic(operator: Arithmetic, left: Value, right: Value, on: Operating): Value {
+/** Applies an arithmetic operator. `+` also concatenates strings and lists. */
+export function arithmetic(
+  operator: ArithmeticOperator,
+  left: Value,
+  right: Value,
+  on: OperatorContext,
+): Value {
   if (left instanceof Undefined) return left;
   if (right instanceof Undefined) return right;
   if (isNumber(left) && isNumber(right)) return numbers(operator, left, right, on);
@@ -32,7 +38,12 @@ export function arithmetic(operator: Arithmetic, left: Value, right: Value, on: 
   return on.fail(`"${operator}" can't take ${typeOf(left)} and ${typeOf(right)}: convert one of them`);
 }
 
-function numbers(operator: Arithmetic, left: bigint | number, right: bigint | number, on: Operating): Value {
+function numbers(
+  operator: ArithmeticOperator,
+  left: bigint | number,
+  right: bigint | number,
+  on: OperatorContext,
+): Value {
   if (typeof left === 'bigint' && typeof right === 'bigint') {
     if (right === 0n && (operator === '/' || operator === '%')) return on.fail('division by zero');
     return int64(integers(operator, left, right));
@@ -44,21 +55,22 @@ function numbers(operator: Arithmetic, left: bigint | number, right: bigint | nu
   return operator === '/' ? a / b : a % b;
 }
 
-function integers(operator: Arithmetic, a: bigint, b: bigint): bigint {
+function integers(operator: ArithmeticOperator, a: bigint, b: bigint): bigint {
   if (operator === '+') return a + b;
   if (operator === '-') return a - b;
   if (operator === '*') return a * b;
   return operator === '/' ? a / b : a % b;
 }
 
-export function compare(operator: Comparison, left: Value, right: Value, on: Operating): Value {
+/** Applies a comparison operator, including `contains`, `in` and `matches`. */
+export function compare(operator: ComparisonOperator, left: Value, right: Value, on: OperatorContext): Value {
   if (left instanceof Undefined) return left;
   if (right instanceof Undefined) return right;
   switch (operator) {
     case 'is':
-      return equal(left, right, on);
+      return valuesEqual(left, right, on);
     case 'is not':
-      return !equal(left, right, on);
+      return !valuesEqual(left, right, on);
     case 'contains':
       return contains(left, right, on);
     case 'not contains':
@@ -72,7 +84,7 @@ export function compare(operator: Comparison, left: Value, right: Value, on: Ope
     case 'not matches':
       return !matches(left, right, on);
     default:
-      return ordered(operator, order(left, right, on)) ?? on.undefined();
+      return ordered(operator, compareValues(left, right, on)) ?? on.undefined();
   }
 }
 
@@ -83,26 +95,26 @@ function ordered(operator: '<' | '<=' | '>' | '>=', sign: number | undefined): b
   return operator === '>' ? sign > 0 : sign >= 0;
 }
 
-function contains(collection: Value, value: Value, on: Operating): boolean {
+function contains(collection: Value, value: Value, on: OperatorContext): boolean {
   if (collection instanceof ListValue) {
     on.charge(collection.items.length >> 2);
-    return collection.items.some((item) => equal(item, value, on));
+    return collection.items.some((item) => valuesEqual(item, value, on));
   }
   if (collection instanceof MapValue) {
-    on.charge(textSteps(value));
+    on.charge(stringSteps(value));
     const key = keyOf(value);
     return key !== undefined && collection.entries.has(key);
   }
   if (typeof collection !== 'string') return on.fail(`${typeOf(collection)} can't contain anything`);
-  if (typeof value !== 'string') return on.fail(`a text can't contain ${typeOf(value)}`);
+  if (typeof value !== 'string') return on.fail(`a string can't contain ${typeOf(value)}`);
   on.chargeText(collection.length);
   on.charge(searchSteps(collection, value));
   return collection.includes(value);
 }
 
-/** Anywhere in the text: `^` and `$` hold the ends. */
-function matches(text: Value, pattern: Value, on: Operating): boolean {
+/** Matches anywhere in the string, unless the pattern is anchored. */
+function matches(text: Value, pattern: Value, on: OperatorContext): boolean {
   if (typeof text !== 'string' || typeof pattern !== 'string')
-    return on.fail(`"matches" needs two texts, not ${typeOf(text)} and ${typeOf(pattern)}`);
+    return on.fail(`"matches" needs two strings, not ${typeOf(text)} and ${typeOf(pattern)}`);
   return on.matches(text, pattern);
 }

@@ -1,20 +1,21 @@
 // SPDX-License-Identifier: MPL-2.0
 // all, any, filter and map.
 
-import { PolicyFault } from '../fault.ts';
+import { PolicyError } from '../policy-error.ts';
 import type { QuantifierExpression } from '../syntax/ast.ts';
 import { mapFrom } from '../value/json.ts';
 import { ListValue, MapValue, sizeOf, typeOf, Undefined, type Value } from '../value/value.ts';
 import type { Evaluator } from './evaluator.ts';
-import { hintFor, iterationScope, pairsOf, scopesOf } from './iteration.ts';
+import { iterationHint, iterationScope, pairsOf, scopesOf } from './iteration.ts';
 import type { Scope } from './scope.ts';
 
-export function quantified(expression: QuantifierExpression, scope: Scope, on: Evaluator): Value {
+/** Evaluates an `all`, `any`, `filter` or `map` expression. */
+export function evaluateQuantifier(expression: QuantifierExpression, scope: Scope, on: Evaluator): Value {
   const { form, over: source, names, body } = expression;
   const over = on.evaluate(source, scope);
   if (over instanceof Undefined) return over;
   if (!(over instanceof ListValue) && !(over instanceof MapValue))
-    throw new PolicyFault(source.at, `"${form}" can't go through ${typeOf(over)}${hintFor(over)}`);
+    throw new PolicyError(source.at, `"${form}" can't iterate over ${typeOf(over)}${iterationHint(over)}`);
   on.budget.charge(sizeOf(over), expression.at);
   const isMap = over instanceof MapValue;
   const scopeOf = (key: Value, value: Value): Scope => iterationScope(scope, names, { key, value, isMap });
@@ -26,7 +27,7 @@ export function quantified(expression: QuantifierExpression, scope: Scope, on: E
 
 type Judge = (key: Value, value: Value) => boolean | Undefined;
 
-/** As a chain of `and`, or of `or`: what is undefined stays so, unless an `or` finds something true behind it. */
+/** Evaluates like a chain of `and` or `or`: undefined propagates, unless `any` later finds a true element. */
 function chained(
   scopes: readonly Scope[],
   form: 'all' | 'any',

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: MPL-2.0
-// Names and what they stand for. A function, a loop and a quantifier each have a scope within the one around them.
+// Lexical scopes. Each function call, loop iteration and quantifier iteration has its own.
 
 import type { RuleExpression } from '../syntax/ast.ts';
 import type { Value } from '../value/value.ts';
 
-/** Worked out at its first use, with what its names stand for then; the value stays for the whole run. */
+/** A Sentinel rule, which is evaluated lazily on first use and memoized for the rest of the run. */
 export class Rule {
   readonly code: RuleExpression;
   readonly scope: Scope;
@@ -17,9 +17,10 @@ export class Rule {
   }
 }
 
+/** Maps variable names to values and rules, falling back to the enclosing scope. */
 export class Scope {
   readonly #parent: Scope | undefined;
-  /** Each element of a collection has a scope of its own, with one or two names: a map only for more. */
+  /** Most scopes are iterations with one variable, so the first is stored inline and a Map is created only for more. */
   readonly #first: string | undefined;
   #value: Value | Rule;
   #names: Map<string, Value | Rule> | undefined;
@@ -40,7 +41,7 @@ export class Scope {
     return undefined;
   }
 
-  /** In this scope, whatever those around it have. */
+  /** Declares a variable in this scope, shadowing any outer one. */
   declare(name: string, value: Value | Rule): void {
     if (this.#first === name) this.#value = value;
     else {
@@ -49,14 +50,14 @@ export class Scope {
     }
   }
 
-  /** `declare`, and it can't be set again. */
-  fix(name: string, value: Value): void {
+  /** Declares a read-only variable in this scope. */
+  declareConstant(name: string, value: Value): void {
     this.declare(name, value);
     this.#fixed ??= new Set();
     this.#fixed.add(name);
   }
 
-  /** In the scope that has the name, else in this one. False: it can't be set again. */
+  /** Assigns to the innermost variable of that name, or declares it here. Returns false if it is read-only. */
   set(name: string, value: Value | Rule): boolean {
     for (let scope: Scope | undefined = this; scope; scope = scope.#parent) {
       if (scope.#first !== name && !scope.#names?.has(name)) continue;

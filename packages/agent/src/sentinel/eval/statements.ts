@@ -1,29 +1,30 @@
 // SPDX-License-Identifier: MPL-2.0
-// Statements, one after another.
+// Executes Sentinel statements.
 
-import { PolicyFault } from '../fault.ts';
+import { PolicyError } from '../policy-error.ts';
 import type { Expression, Statement } from '../syntax/ast.ts';
-import { equal } from '../value/equal.ts';
+import { valuesEqual } from '../value/equal.ts';
 import { FunctionValue, ListValue, MapValue, sizeOf, typeOf, Undefined, type Value } from '../value/value.ts';
 import { elementOf, setElement } from './access.ts';
 import type { Evaluator } from './evaluator.ts';
-import { hintFor, iterationScope, pairsOf } from './iteration.ts';
+import { iterationHint, iterationScope, pairsOf } from './iteration.ts';
 import { arithmetic } from './operators.ts';
 import { Rule, type Scope } from './scope.ts';
 
-/** How a list of statements ended; a value: by `return`. */
-export type Ending = 'done' | 'break' | 'continue' | { readonly returned: Value };
+/** How a statement list ended: normally, or by `break`, `continue` or `return`. */
+type Completion = 'done' | 'break' | 'continue' | { readonly returned: Value };
 
 type Of<Kind extends Statement['kind']> = Extract<Statement, { kind: Kind }>;
 
-export class Statements {
+/** Executes statement lists, using an `Evaluator` for their expressions. */
+export class StatementRunner {
   readonly #on: Evaluator;
 
   constructor(on: Evaluator) {
     this.#on = on;
   }
 
-  run(body: readonly Statement[], scope: Scope): Ending {
+  run(body: readonly Statement[], scope: Scope): Completion {
     for (const statement of body) {
       this.#on.budget.enter(statement.at);
       const ending = this.#one(statement, scope);
@@ -33,7 +34,7 @@ export class Statements {
     return 'done';
   }
 
-  #one(statement: Statement, scope: Scope): Ending {
+  #one(statement: Statement, scope: Scope): Completion {
     switch (statement.kind) {
       case 'break':
       case 'continue':
@@ -61,21 +62,21 @@ export class Statements {
     }
   }
 
-  #case(statement: Of<'case'>, scope: Scope): Ending {
+  #case(statement: Of<'case'>, scope: Scope): Completion {
     const subject = statement.subject ? this.#on.evaluate(statement.subject, scope) : true;
     const chosen = statement.branches.find(({ values }) =>
       values.some((value) => {
         this.#on.budget.charge(1, value.at);
-        return equal(subject, this.#on.evaluate(value, scope), this.#on.at(value.at));
+        return valuesEqual(subject, this.#on.evaluate(value, scope), this.#on.at(value.at));
       }),
     );
     return this.run(chosen ? chosen.body : statement.otherwise, scope);
   }
 
-  #for(statement: Of<'for'>, scope: Scope): Ending {
+  #for(statement: Of<'for'>, scope: Scope): Completion {
     const over = this.#on.evaluate(statement.over, scope);
     if (!(over instanceof ListValue) && !(over instanceof MapValue))
-      throw new PolicyFault(statement.over.at, `"for" can't go through ${typeOf(over)}${hintFor(over)}`);
+      throw new PolicyError(statement.over.at, `"for" can't iterate over ${typeOf(over)}${iterationHint(over)}`);
     this.#on.budget.charge(sizeOf(over), statement.at);
     for (const [key, value] of pairsOf(over)) {
       const inner = iterationScope(scope, statement.names, { key, value, isMap: over instanceof MapValue });
@@ -87,33 +88,33 @@ export class Statements {
   }
 
   #declare({ name, value, at }: Of<'function'>, scope: Scope): void {
-    if (scope.get(name) !== undefined) throw new PolicyFault(at, `${JSON.stringify(name)} is a name already`);
-    scope.fix(name, new FunctionValue(value, scope));
+    if (scope.get(name) !== undefined) throw new PolicyError(at, `${JSON.stringify(name)} is already defined`);
+    scope.declareConstant(name, new FunctionValue(value, scope));
   }
 
   #assign({ target, operator, value, at }: Of<'assign'>, scope: Scope): void {
-    // a rule is worked out when somebody asks for it
+    // Rules are evaluated lazily.
     const next =
       value.kind === 'rule' && !operator ? new Rule(value, scope) : this.#on.evaluate(value, scope);
     if (target.kind === 'index') this.#assignElement({ target, operator, at }, next, scope);
     if (target.kind !== 'name') return;
     const { name } = target;
     const sum = operator ? this.#combined(this.#on.evaluate(target, scope), operator, next, at) : next;
-    if (!scope.set(name, sum)) throw new PolicyFault(at, `${JSON.stringify(name)} can't be set again`);
+    if (!scope.set(name, sum)) throw new PolicyError(at, `${JSON.stringify(name)} can't be reassigned`);
   }
 
-  /** A list grows in place: whoever else holds it sees that. */
+  /** Applies a compound assignment. `+=` extends a list in place, so other references see the change. */
   #combined(
     former: Value,
     operator: NonNullable<Of<'assign'>['operator']>,
     next: Value | Rule,
     at: number,
   ): Value {
-    if (next instanceof Rule) throw new PolicyFault(at, 'a rule is no number');
+    if (next instanceof Rule) throw new PolicyError(at, 'a rule cannot be used in a compound assignment');
     if (operator !== '+' || !(former instanceof ListValue) || !(next instanceof ListValue))
       return arithmetic(operator, former, next, this.#on.at(at));
     this.#on.budget.charge(next.items.length, at);
-    this.#on.changing(former);
+    this.#on.beforeMutation(former);
     for (const item of [...next.items]) former.items.push(item);
     return former;
   }
@@ -127,13 +128,13 @@ export class Statements {
     next: Value | Rule,
     scope: Scope,
   ): void {
-    if (next instanceof Rule) throw new PolicyFault(at, 'a rule needs a name of its own');
+    if (next instanceof Rule) throw new PolicyError(at, 'a rule must be assigned to a name');
     const of = this.#on.evaluate(target.of, scope);
     const index = this.#on.evaluate(target.index, scope);
     const value = operator ? this.#combined(elementOf(of, index, this.#on.at(at)), operator, next, at) : next;
     if (of instanceof Undefined)
-      throw new PolicyFault(target.of.at, 'there is nothing here whose element could be set');
-    if (of instanceof ListValue || of instanceof MapValue) this.#on.changing(of);
+      throw new PolicyError(target.of.at, 'cannot set an element of an undefined value');
+    if (of instanceof ListValue || of instanceof MapValue) this.#on.beforeMutation(of);
     setElement(of, index, value, this.#on.at(at));
   }
 }

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: MPL-2.0
-// Writes down how the rules of a policy came to their values. A policy gives the same result each time, so this is done
-// in a second run, when somebody wants to know.
+// Records how each rule of a policy was evaluated. Policies are deterministic, so tracing is done in a second run and
+// only on request.
 
 import type { Expression, RuleExpression } from '../syntax/ast.ts';
-import { showValue } from '../value/text.ts';
+import { formatPolicyValue } from '../value/format.ts';
 import { Undefined, type Value } from '../value/value.ts';
 
 /**
@@ -16,24 +16,26 @@ const maxRules = 500;
 /** Maximum length in characters of a compared value shown in a Sentinel trace. Longer values are truncated. */
 const maxSeen = 100;
 
-export interface TracedPart {
-  /** place in the policy's text */
+/** A traced subexpression with its result and its own traced subexpressions. */
+export interface TracedExpression {
+  /** Start offset in the policy source. */
   readonly at: number;
   readonly end: number;
   readonly value: Value;
-  /** what was compared: the text of the operand's place, and its value */
-  readonly saw: readonly { readonly at: number; readonly end: number; readonly value: string }[];
-  readonly parts: readonly TracedPart[];
+  /** For a comparison, the source range and formatted value of each non-literal operand. */
+  readonly operands: readonly { readonly at: number; readonly end: number; readonly value: string }[];
+  readonly parts: readonly TracedExpression[];
 }
 
-export interface TracedRule extends TracedPart {
-  /** undefined: it has no name of its own */
+/** The trace of one rule evaluation. */
+export interface TracedRule extends TracedExpression {
+  /** Undefined for an anonymous rule. */
   readonly name: string | undefined;
 }
 
 interface Open {
-  readonly parts: TracedPart[];
-  readonly saw: { at: number; end: number; value: string }[];
+  readonly parts: TracedExpression[];
+  readonly operands: { at: number; end: number; value: string }[];
 }
 
 const shown: ReadonlySet<Expression['kind']> = new Set([
@@ -47,8 +49,9 @@ const shown: ReadonlySet<Expression['kind']> = new Set([
 
 const plainNames: ReadonlySet<string> = new Set(['true', 'false', 'null']);
 
+/** Collects the trace of one policy run. */
 export class Tracer {
-  /** in the order in which they were asked for */
+  /** In order of first use. */
   readonly rules: TracedRule[] = [];
   #open: Open | undefined;
   #count = 0;
@@ -57,23 +60,23 @@ export class Tracer {
   rule(name: string | undefined, { at, end }: RuleExpression, work: () => Value): Value {
     const place = this.rules.length;
     if (place >= maxRules) return this.#within(work).value;
-    // its place is kept: rules that it asks for come behind it
-    this.rules.push({ name, at, end, value: null, saw: [], parts: [] });
-    const { value, parts, saw } = this.#within(work);
-    this.rules[place] = { name, at, end, value, saw, parts };
+    // Reserve the slot, so that rules that this one uses come after it.
+    this.rules.push({ name, at, end, value: null, operands: [], parts: [] });
+    const { value, parts, operands } = this.#within(work);
+    this.rules[place] = { name, at, end, value, operands, parts };
     return value;
   }
 
   watch({ kind, at, end }: Expression, work: () => Value): Value {
     const around = this.#open;
     if (!around || !shown.has(kind) || ++this.#count > maxParts) return work();
-    const { value, parts, saw } = this.#within(work);
-    around.parts.push({ at, end, value, saw, parts });
+    const { value, parts, operands } = this.#within(work);
+    around.parts.push({ at, end, value, operands, parts });
     return value;
   }
 
-  /** The operands of a comparison that are no plain values. */
-  saw({ left, right }: Extract<Expression, { kind: 'comparison' }>, first: Value, second: Value): void {
+  /** Records the non-literal operands of a comparison. */
+  operands({ left, right }: Extract<Expression, { kind: 'comparison' }>, first: Value, second: Value): void {
     if (!this.#open || ++this.#comparisons > maxParts) return;
     const pairs = [
       [left, first],
@@ -84,13 +87,13 @@ export class Tracer {
       const isPlain =
         kind === 'literal' || kind === 'list' || (kind === 'name' && plainNames.has(operand.name));
       if (isPlain || value instanceof Undefined) continue;
-      this.#open.saw.push({ at, end, value: showValue(value, maxSeen) });
+      this.#open.operands.push({ at, end, value: formatPolicyValue(value, maxSeen) });
     }
   }
 
   #within(work: () => Value): { value: Value } & Open {
     const around = this.#open;
-    const own: Open = { parts: [], saw: [] };
+    const own: Open = { parts: [], operands: [] };
     this.#open = own;
     const value = work();
     this.#open = around;

@@ -1,23 +1,23 @@
 // SPDX-License-Identifier: MPL-2.0
-// collection: what functions say of the elements of lists and maps.
+// The `collection` import.
 
-import { equal } from '../value/equal.ts';
+import { valuesEqual } from '../value/equal.ts';
 import {
-  type Caller,
+  type CallContext,
   FunctionValue,
   ListValue,
   MapValue,
   sizeOf,
-  textSteps,
+  stringSteps,
   typeOf,
   Undefined,
   type Value,
   valueOfKey,
 } from '../value/value.ts';
-import { type Import, objectOf, ofValues } from './define.ts';
+import { type PolicyImport, nativeObject, valueFunction } from './define.ts';
 
 const fields = {
-  filter: ofValues(
+  filter: valueFunction(
     'collection.filter',
     [2, 2],
     (caller, items = null, test = null) =>
@@ -27,7 +27,7 @@ const fields = {
           .map(([value]) => value),
       ),
   ),
-  reject: ofValues(
+  reject: valueFunction(
     'collection.reject',
     [2, 2],
     (caller, items = null, test = null) =>
@@ -37,11 +37,11 @@ const fields = {
           .map(([value]) => value),
       ),
   ),
-  find: ofValues('collection.find', [2, 2], (caller, items = null, test = null) => {
+  find: valueFunction('collection.find', [2, 2], (caller, items = null, test = null) => {
     const found = elements(caller, items).find((pair) => holds(caller, test, pair));
     return found ? found[0] : new Undefined(caller.at);
   }),
-  matches: ofValues(
+  matches: valueFunction(
     'collection.matches',
     [2, 2],
     (caller, items = null, partial = null) =>
@@ -51,13 +51,14 @@ const fields = {
           .filter((value) => hasPart(caller, value, partial)),
       ),
   ),
-  reduce: ofValues('collection.reduce', [2, 3], reduce),
+  reduce: valueFunction('collection.reduce', [2, 3], reduce),
 };
 
-export const collection: Import = () => objectOf('collection', fields);
+/** Sentinel's `collection` import: filter, find and reduce over lists and maps. */
+export const collection: PolicyImport = () => nativeObject('collection', fields);
 
 /** Value, and index or key. */
-function elements(caller: Caller, items: Value): (readonly [Value, Value])[] {
+function elements(caller: CallContext, items: Value): (readonly [Value, Value])[] {
   if (items instanceof ListValue || items instanceof MapValue) caller.charge(sizeOf(items));
   if (items instanceof ListValue) return items.items.map((item, i) => [item, BigInt(i)] as const);
   if (items instanceof MapValue)
@@ -65,31 +66,31 @@ function elements(caller: Caller, items: Value): (readonly [Value, Value])[] {
   return caller.fail(`this needs a list or a map, not ${typeOf(items)}`);
 }
 
-/** Functions take as many arguments as they care for. */
-function asked(caller: Caller, callee: Value, args: readonly Value[]): Value {
+/** Calls a callback with only as many arguments as it declares. */
+function asked(caller: CallContext, callee: Value, args: readonly Value[]): Value {
   return caller.call(
     callee,
     callee instanceof FunctionValue ? args.slice(0, callee.code.params.length) : args,
   );
 }
 
-function holds(caller: Caller, test: Value, pair: readonly [Value, Value]): boolean {
+function holds(caller: CallContext, test: Value, pair: readonly [Value, Value]): boolean {
   return asked(caller, test, pair) === true;
 }
 
-function hasPart(caller: Caller, value: Value, part: Value): boolean {
+function hasPart(caller: CallContext, value: Value, part: Value): boolean {
   caller.charge(1);
-  if (!(part instanceof MapValue)) return equal(value, part, caller);
+  if (!(part instanceof MapValue)) return valuesEqual(value, part, caller);
   if (!(value instanceof MapValue)) return false;
   for (const [key, item] of part.entries) {
-    caller.charge(textSteps(key));
+    caller.charge(stringSteps(key));
     const own = value.entries.get(key);
     if (own === undefined || !hasPart(caller, own, item)) return false;
   }
   return true;
 }
 
-function reduce(caller: Caller, items: Value = null, add: Value = null, initial?: Value): Value {
+function reduce(caller: CallContext, items: Value = null, add: Value = null, initial?: Value): Value {
   const pairs = elements(caller, items);
   const [first] = pairs;
   if (initial === undefined && !first) return new Undefined(caller.at);

@@ -4,28 +4,30 @@
 import { AppError } from '#base';
 import { fromJson, toJson } from '../value/json.ts';
 import { NativeFunction, NativeObject, typeOf, type Value } from '../value/value.ts';
-import { type Import, objectOf, ofTexts } from './define.ts';
+import { type PolicyImport, nativeObject, stringFunction } from './define.ts';
 
-/** The last version of the language whose description this follows. */
+/** The Sentinel version whose specification this implementation follows. */
 const languageVersion = '0.40.0';
 
-export const types: Import = () =>
-  objectOf('types', {
+/** Sentinel's `types` import. */
+export const types: PolicyImport = () =>
+  nativeObject('types', {
     type_of: new NativeFunction('types.type_of', [1, 1], ([value = null]) => typeOf(value)),
   });
 
-export const json: Import = () =>
-  objectOf('json', {
-    unmarshal: ofTexts('json.unmarshal', [1, 1], (caller, text = '') => {
+/** Sentinel's `json` import. */
+export const json: PolicyImport = () =>
+  nativeObject('json', {
+    unmarshal: stringFunction('json.unmarshal', [1, 1], (caller, text = '') => {
       caller.charge(text.length >> 2);
       try {
         return fromJson(JSON.parse(text));
       } catch (error) {
-        return caller.fail(`this is no JSON: ${AppError.from(error).message}`);
+        return caller.fail(`invalid JSON: ${AppError.from(error).message}`);
       }
     }),
     marshal: new NativeFunction('json.marshal', [1, 1], ([value = null], caller) => toJson(value, caller)),
-    valid: ofTexts('json.valid', [1, 1], (caller, text = '') => {
+    valid: stringFunction('json.valid', [1, 1], (caller, text = '') => {
       caller.charge(text.length >> 2);
       try {
         JSON.parse(text);
@@ -38,14 +40,14 @@ export const json: Import = () =>
 
 const coded = (name: string, encoding: 'base64' | 'base64url', encode: boolean): readonly [string, Value] => [
   name,
-  ofTexts(`base64.${name}`, [1, 1], (caller, text = '') => {
+  stringFunction(`base64.${name}`, [1, 1], (caller, text = '') => {
     if (encode) {
       const plain = Buffer.from(text).toString(encoding);
       return encoding === 'base64url' ? plain + '='.repeat((4 - (plain.length % 4)) % 4) : plain;
     }
     const alphabet = encoding === 'base64' ? /^[A-Za-z0-9+/\r\n]*={0,2}$/ : /^[A-Za-z0-9_\r\n-]*={0,2}$/;
     if (!alphabet.test(text) || text.replace(/[\r\n]/g, '').length % 4 !== 0)
-      return caller.fail(`this is no ${encoding}`);
+      return caller.fail(`invalid ${encoding}`);
     return Buffer.from(text, encoding).toString();
   }),
 ];
@@ -56,7 +58,8 @@ const base64Fields = Object.fromEntries([
   coded('urlencode', 'base64url', true),
   coded('urldecode', 'base64url', false),
 ]);
-export const base64: Import = () => objectOf('base64', base64Fields);
+/** Sentinel's `base64` import. */
+export const base64: PolicyImport = () => nativeObject('base64', base64Fields);
 
 const unitFields = Object.fromEntries(
   ['kilobyte', 'megabyte', 'gigabyte', 'terabyte', 'petabyte'].map((name, i) => [
@@ -64,7 +67,9 @@ const unitFields = Object.fromEntries(
     1024n ** BigInt(i + 1),
   ]),
 );
-export const units: Import = () => objectOf('units', unitFields);
+/** Sentinel's `units` import: byte size constants. */
+export const units: PolicyImport = () => nativeObject('units', unitFields);
 
-export const runtime: Import = () =>
+/** Sentinel's `runtime` import: the language version. */
+export const runtime: PolicyImport = () =>
   new NativeObject('runtime', (name) => (name === 'version' ? languageVersion : undefined));

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: MPL-2.0
-// Numbers of 100 digits.
+// The `decimal` import.
 
 import { Decimal as Library } from 'decimal.js';
-import { type Caller, int64, NativeFunction, NativeObject, typeOf, type Value } from '../value/value.ts';
-import { type Import, ofValues } from './define.ts';
+import { type CallContext, int64, NativeFunction, NativeObject, typeOf, type Value } from '../value/value.ts';
+import { type PolicyImport, valueFunction } from './define.ts';
 
-/** Digits, and powers of ten either way: what is beyond them is 0 or infinity. */
+/** Precision and exponent range. Values outside the range become 0 or infinity. */
 const Decimal = Library.clone({ precision: 100, maxE: 10_000, minE: -10_000, toExpPos: 100, toExpNeg: -100 });
 /** Steps of one operation. */
 const operationSteps = 500;
@@ -81,19 +81,20 @@ const parts: Readonly<Record<string, (a: Library) => Value>> = {
 };
 
 const fields: Readonly<Record<string, Value>> = {
-  new: ofValues('decimal.new', [1, 1], (caller, value = null) => made(read(caller, value))),
+  new: valueFunction('decimal.new', [1, 1], (caller, value = null) => made(read(caller, value))),
   nan: made(new Decimal(Number.NaN)),
-  infinity: ofValues('decimal.infinity', [0, 1], (caller, sign = 1n) =>
+  infinity: valueFunction('decimal.infinity', [0, 1], (caller, sign = 1n) =>
     made(new Decimal(read(caller, sign).isNegative() ? '-Infinity' : 'Infinity')),
   ),
-  is_nan: ofValues('decimal.is_nan', [1, 1], (caller, value = null) => read(caller, value).isNaN()),
-  is_infinite: ofValues('decimal.is_infinite', [1, 1], (caller, value = null) => {
+  is_nan: valueFunction('decimal.is_nan', [1, 1], (caller, value = null) => read(caller, value).isNaN()),
+  is_infinite: valueFunction('decimal.is_infinite', [1, 1], (caller, value = null) => {
     const number = read(caller, value);
     return !number.isFinite() && !number.isNaN();
   }),
 };
 
-export const decimal: Import = () => new NativeObject('decimal', (name) => own(fields, plain(name)));
+/** Sentinel's `decimal` import: decimal arithmetic with 100 significant digits. */
+export const decimal: PolicyImport = () => new NativeObject('decimal', (name) => own(fields, plain(name)));
 
 function plain(name: string): string {
   return own(aliases, name) ?? name;
@@ -103,7 +104,7 @@ function own<T>(table: Readonly<Record<string, T>>, name: string): T | undefined
   return Object.hasOwn(table, name) ? table[name] : undefined;
 }
 
-function read(caller: Caller, value: Value): Library {
+function read(caller: CallContext, value: Value): Library {
   caller.charge(operationSteps);
   const known = value instanceof NativeObject ? numberOf.get(value) : undefined;
   if (known) return known;
@@ -114,7 +115,7 @@ function read(caller: Caller, value: Value): Library {
   try {
     return new Decimal(String(value));
   } catch {
-    return caller.fail(`${JSON.stringify(String(value))} is no number`);
+    return caller.fail(`${JSON.stringify(String(value))} is not a number`);
   }
 }
 
@@ -126,10 +127,10 @@ function made(number: Library): NativeObject {
     if (part) return part(number);
     const test = own(tests, name);
     if (test)
-      return ofValues(`decimal.${name}`, [1, 1], (caller, other = null) => test(number, read(caller, other)));
+      return valueFunction(`decimal.${name}`, [1, 1], (caller, other = null) => test(number, read(caller, other)));
     const two = own(binary, name);
     if (two)
-      return ofValues(`decimal.${name}`, [1, 1], (caller, other = null) => {
+      return valueFunction(`decimal.${name}`, [1, 1], (caller, other = null) => {
         caller.charge(extraSteps);
         return made(two(number, read(caller, other)));
       });

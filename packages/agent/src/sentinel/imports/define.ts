@@ -1,39 +1,42 @@
 // SPDX-License-Identifier: MPL-2.0
-// How an import is written down.
+// Helpers for defining Sentinel imports.
 
-import { type Caller, NativeFunction, NativeObject, typeOf, Undefined, type Value } from '../value/value.ts';
+import { type CallContext, NativeFunction, NativeObject, typeOf, Undefined, type Value } from '../value/value.ts';
 
 type Fields = Readonly<Record<string, Value>>;
 
+/** The per-run data that an import may read. */
 export interface ImportContext {
-  /** when the run began */
+  /** Start time of the run, in Unix milliseconds. */
   readonly nowMs: number;
-  /** what the policy sees without an import */
+  /** The policy's global variables. */
   readonly globals: Readonly<Record<string, Value>>;
 }
 
-/** What a policy can import, made anew for each run. */
-export type Import = (context: ImportContext) => NativeObject;
+/** A factory for a module that policies can import. It is called once per run. */
+export type PolicyImport = (context: ImportContext) => NativeObject;
 
-export function objectOf(name: string, fields: Fields): NativeObject {
+/** Creates a Sentinel object with a fixed set of fields. */
+export function nativeObject(name: string, fields: Fields): NativeObject {
   return new NativeObject(name, (field) => (Object.hasOwn(fields, field) ? fields[field] : undefined));
 }
 
-/** A function of texts. What is undefined stays so. */
-export function ofTexts(
+/** Defines a native function whose arguments must be strings. It returns undefined if any argument is undefined. */
+export function stringFunction(
   name: string,
   arity: readonly [number, number],
-  run: (caller: Caller, ...texts: string[]) => Value,
+  run: (caller: CallContext, ...texts: string[]) => Value,
 ): NativeFunction {
-  return ofValues(name, arity, (caller, ...values) =>
-    run(caller, ...values.map((value) => textOf(caller, name, value))),
+  return valueFunction(name, arity, (caller, ...values) =>
+    run(caller, ...values.map((value) => stringArgument(caller, name, value))),
   );
 }
 
-export function ofValues(
+/** Defines a native function that returns undefined if any argument is undefined. */
+export function valueFunction(
   name: string,
   arity: readonly [number, number],
-  run: (caller: Caller, ...values: Value[]) => Value,
+  run: (caller: CallContext, ...values: Value[]) => Value,
 ): NativeFunction {
   return new NativeFunction(name, arity, (args, caller) => {
     const missing = args.find((value) => value instanceof Undefined);
@@ -41,8 +44,9 @@ export function ofValues(
   });
 }
 
-export function textOf(caller: Caller, name: string, value: Value | undefined): string {
-  if (typeof value !== 'string') return caller.fail(`${name} needs a text, not ${typeOf(value ?? null)}`);
+/** Returns an argument of function `name` as a string and charges for reading it. Fails for any other type. */
+export function stringArgument(caller: CallContext, name: string, value: Value | undefined): string {
+  if (typeof value !== 'string') return caller.fail(`${name} needs a string, not ${typeOf(value ?? null)}`);
   caller.charge(value.length >> 4);
   return value;
 }

@@ -4,14 +4,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Policy } from '../policy.ts';
-import { showValue } from '../value/text.ts';
+import { formatPolicyValue } from '../value/format.ts';
 
 const nowMs = Date.parse('2026-01-02T10:20:30.5Z');
 
 function resultOf(imported: string, expression: string): string {
   const policy = new Policy('p', `import ${JSON.stringify(imported)} as i\nmain = ${expression}`);
   const { value, message } = policy.run({ globals: {}, nowMs });
-  return value === null ? `error: ${message}` : showValue(value);
+  return value === null ? `error: ${message}` : formatPolicyValue(value);
 }
 
 const cases: Readonly<Record<string, readonly (readonly [string, string])[]>> = {
@@ -27,7 +27,7 @@ const cases: Readonly<Record<string, readonly (readonly [string, string])[]>> = 
     ['i.join([1, ["b", 1.01]], "-")', '"1-b-1.01"'],
     ['i.to_upper("ß")', '"SS"'],
     ['i.has_prefix(undefined, "a")', 'undefined'],
-    ['i.has_prefix(1, "a")', 'error: strings.has_prefix needs a text, not int'],
+    ['i.has_prefix(1, "a")', 'error: strings.has_prefix needs a string, not int'],
     ['i.nothing', 'undefined'],
   ],
   types: [
@@ -55,7 +55,7 @@ const cases: Readonly<Record<string, readonly (readonly [string, string])[]>> = 
     ['i.is_contained("fd00::/8", "fd01::1")', 'true'],
     ['i.is_equal("10.0.0.1", "10.0.0.1/32")', 'true'],
     ['i.is_ipv6("::1")', 'true'],
-    ['i.is_equal("x", "10.0.0.1")', 'error: "x" is no address: write 10.0.0.1 or 10.0.0.0/8'],
+    ['i.is_equal("x", "10.0.0.1")', 'error: "x" is not an IP address: write 10.0.0.1 or 10.0.0.0/8'],
   ],
   time: [
     ['[i.now.hour, i.now.weekday, i.now.weekday_name, i.now.month_name]', '[10, 5, "Friday", "January"]'],
@@ -66,7 +66,7 @@ const cases: Readonly<Record<string, readonly (readonly [string, string])[]>> = 
     ['i.now.add(2 * i.hour).hour', '12'],
     [
       'i.load("2026-13-01T00:00:00Z")',
-      'error: "2026-13-01T00:00:00Z" is no time: write 2006-01-02T15:04:05Z',
+      'error: "2026-13-01T00:00:00Z" is not a time: write 2006-01-02T15:04:05Z',
     ],
   ],
   version: [
@@ -74,7 +74,7 @@ const cases: Readonly<Record<string, readonly (readonly [string, string])[]>> = 
     ['i.new("1.2.3").gt("1.2")', 'true'],
     ['i.new("1.2.3").satisfies("~> 1.2, != 1.2.4")', 'true'],
     ['i.new("2.0.0-beta").sat(">= 1.0")', 'false'],
-    ['i.new("x")', 'error: "x" is no version: write 1.2.3'],
+    ['i.new("x")', 'error: "x" is not a version: write 1.2.3'],
   ],
   decimal: [
     ['i.new("0.1").add("0.2").is("0.3")', 'true'],
@@ -83,7 +83,7 @@ const cases: Readonly<Record<string, readonly (readonly [string, string])[]>> = 
     ['i.new(-1).sqrt().string', '"NaN"'],
     ['i.is_infinite(i.infinity(-1))', 'true'],
     ['[i.new("-1.50").sign, i.new("-1.5").coefficient, i.new("-1.5").exponent]', '[-1, "15", -1]'],
-    ['i.new("x")', 'error: "x" is no number'],
+    ['i.new("x")', 'error: "x" is not a number'],
   ],
   collection: [
     ['i.filter([2, 3, 4], func(el) { return el % 2 is 0 })', '[2, 4]'],

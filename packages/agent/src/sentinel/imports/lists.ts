@@ -1,19 +1,19 @@
 // SPDX-License-Identifier: MPL-2.0
 // collection/lists
 
-import { equal } from '../value/equal.ts';
-import { type Caller, isNumber, ListValue, typeOf, type Value } from '../value/value.ts';
-import { type Import, objectOf, ofValues } from './define.ts';
+import { valuesEqual } from '../value/equal.ts';
+import { type CallContext, isNumber, ListValue, typeOf, type Value } from '../value/value.ts';
+import { type PolicyImport, nativeObject, valueFunction } from './define.ts';
 
-/** Lists in one call. */
+/** Most lists that one call accepts. */
 const most = 100;
 
 const ofLists = (
   name: string,
   least: number,
-  run: (caller: Caller, lists: readonly Value[][]) => Value[],
+  run: (caller: CallContext, lists: readonly Value[][]) => Value[],
 ): Value =>
-  ofValues(
+  valueFunction(
     `lists.${name}`,
     [least, most],
     (caller, ...values) =>
@@ -41,14 +41,14 @@ const fields = {
     ),
   ),
   union: ofLists('union', 1, (caller, lists) => unique(caller, lists.flat())),
-  sum: ofValues('lists.sum', [1, 1], (caller, list = null) =>
+  sum: valueFunction('lists.sum', [1, 1], (caller, list = null) =>
     itemsOf(caller, list).reduce<number>(
       (sum, item) =>
         isNumber(item) ? sum + Number(item) : caller.fail(`lists.sum can't add ${typeOf(item)}`),
       0,
     ),
   ),
-  sort: ofValues(
+  sort: valueFunction(
     'lists.sort',
     [2, 2],
     (caller, list = null, by = null) =>
@@ -61,20 +61,21 @@ const fields = {
   ),
 };
 
-export const lists: Import = () => objectOf('collection/lists', fields);
+/** Sentinel's `collection/lists` import: set operations, sum and sort. */
+export const lists: PolicyImport = () => nativeObject('collection/lists', fields);
 
-function itemsOf(caller: Caller, value: Value): Value[] {
+function itemsOf(caller: CallContext, value: Value): Value[] {
   if (!(value instanceof ListValue)) return caller.fail(`this needs a list, not ${typeOf(value)}`);
   caller.charge(value.items.length);
   return value.items;
 }
 
-function has(caller: Caller, items: readonly Value[], item: Value): boolean {
+function has(caller: CallContext, items: readonly Value[], item: Value): boolean {
   caller.charge(items.length >> 2);
-  return items.some((other) => equal(other, item, caller));
+  return items.some((other) => valuesEqual(other, item, caller));
 }
 
-function unique(caller: Caller, items: readonly Value[]): Value[] {
+function unique(caller: CallContext, items: readonly Value[]): Value[] {
   const kept: Value[] = [];
   for (const item of items) if (!has(caller, kept, item)) kept.push(item);
   return kept;

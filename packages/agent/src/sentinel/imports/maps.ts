@@ -1,43 +1,43 @@
 // SPDX-License-Identifier: MPL-2.0
-// collection/maps: parts of maps by a path such as `groups.*.count`.
+// The `collection/maps` import.
 
 import {
-  type Caller,
+  type CallContext,
   ListValue,
   MapValue,
   sizeOf,
-  textSteps,
+  stringSteps,
   typeOf,
   Undefined,
   type Value,
 } from '../value/value.ts';
-import { type Import, objectOf, ofValues, textOf } from './define.ts';
+import { type PolicyImport, nativeObject, valueFunction, stringArgument } from './define.ts';
 
 /** Maximum number of keys in one path passed to Sentinel's maps import. More are a runtime error. */
 const maxPathKeys = 50;
 
 const fields = {
-  get: ofValues('maps.get', [2, 3], (caller, of = null, path, fallback) => {
+  get: valueFunction('maps.get', [2, 3], (caller, of = null, path, fallback) => {
     const found = get(caller, mapOf(caller, of), keysOf(caller, path));
     return found instanceof Undefined && fallback !== undefined ? fallback : found;
   }),
-  has: ofValues('maps.has', [2, 2], (caller, of = null, path) => {
+  has: valueFunction('maps.has', [2, 2], (caller, of = null, path) => {
     const found = get(caller, mapOf(caller, of), keysOf(caller, path));
     return !(found instanceof Undefined);
   }),
-  set: ofValues('maps.set', [3, 3], (caller, of = null, path, value = null) =>
+  set: valueFunction('maps.set', [3, 3], (caller, of = null, path, value = null) =>
     changed(caller, mapOf(caller, of), keysOf(caller, path), value),
   ),
-  unset: ofValues('maps.unset', [2, 3], (caller, of = null, path) =>
+  unset: valueFunction('maps.unset', [2, 3], (caller, of = null, path) =>
     changed(caller, mapOf(caller, of), keysOf(caller, path), undefined),
   ),
-  omit: ofValues('maps.omit', [2, 2], (caller, of = null, paths = null) =>
+  omit: valueFunction('maps.omit', [2, 2], (caller, of = null, paths = null) =>
     pathsOf(caller, paths).reduce<Value>(
       (map, path) => emptied(caller, changed(caller, map, path, undefined), path),
       mapOf(caller, of),
     ),
   ),
-  pick: ofValues('maps.pick', [2, 2], (caller, of = null, paths = null) => {
+  pick: valueFunction('maps.pick', [2, 2], (caller, of = null, paths = null) => {
     const map = mapOf(caller, of);
     return pathsOf(caller, paths).reduce<Value>(
       (picked, path) => merged(caller, picked, only(caller, map, path)),
@@ -46,31 +46,32 @@ const fields = {
   }),
 };
 
-export const maps: Import = () => objectOf('collection/maps', fields);
+/** Sentinel's `collection/maps` import: reads and changes nested maps by a path such as `groups.*.count`. */
+export const maps: PolicyImport = () => nativeObject('collection/maps', fields);
 
-function mapOf(caller: Caller, value: Value): MapValue {
+function mapOf(caller: CallContext, value: Value): MapValue {
   return value instanceof MapValue ? value : caller.fail(`this needs a map, not ${typeOf(value)}`);
 }
 
-function keysOf(caller: Caller, path: Value | undefined): readonly string[] {
-  const keys = textOf(caller, 'a path', path).split('.', maxPathKeys + 1);
+function keysOf(caller: CallContext, path: Value | undefined): readonly string[] {
+  const keys = stringArgument(caller, 'a path', path).split('.', maxPathKeys + 1);
   caller.charge(keys.length);
   return keys.length > maxPathKeys ? caller.fail(`a path has ${maxPathKeys} keys at most`) : keys;
 }
 
-function pathsOf(caller: Caller, paths: Value): readonly (readonly string[])[] {
+function pathsOf(caller: CallContext, paths: Value): readonly (readonly string[])[] {
   return paths instanceof ListValue
     ? paths.items.map((path) => keysOf(caller, path))
     : caller.fail('this needs a list of paths');
 }
 
 /** Charges for visiting or copying one level of a value. */
-function chargeLevel(caller: Caller, of: Value): void {
+function chargeLevel(caller: CallContext, of: Value): void {
   caller.charge(1 + (of instanceof ListValue || of instanceof MapValue ? sizeOf(of) : 0));
 }
 
-function get(caller: Caller, of: Value, [key, ...rest]: readonly string[]): Value {
-  caller.charge(1 + textSteps(key));
+function get(caller: CallContext, of: Value, [key, ...rest]: readonly string[]): Value {
+  caller.charge(1 + stringSteps(key));
   if (key === undefined) return of;
   if (of instanceof ListValue && key === '*') {
     const found = of.items.map((item) => get(caller, item, rest));
@@ -85,9 +86,9 @@ function get(caller: Caller, of: Value, [key, ...rest]: readonly string[]): Valu
   return next === undefined ? new Undefined(caller.at) : get(caller, next, rest);
 }
 
-/** A copy with the value at the path; undefined: without what is there. */
+/** Returns a copy with `value` at the path, or with the path removed if `value` is undefined. */
 function changed(
-  caller: Caller,
+  caller: CallContext,
   of: Value,
   [key = '', ...rest]: readonly string[],
   value: Value | undefined,
@@ -114,8 +115,8 @@ function changed(
   return new MapValue(entries);
 }
 
-/** What held nothing but the part that was left out is left out as well. */
-function emptied(caller: Caller, of: Value, path: readonly string[]): Value {
+/** Removes the collections along the path that have become empty. */
+function emptied(caller: CallContext, of: Value, path: readonly string[]): Value {
   const [key = '', ...rest] = path;
   if (rest.length === 0) return of;
   chargeLevel(caller, of);
@@ -143,7 +144,7 @@ function isEmpty(value: Value): boolean {
 }
 
 /** The map with nothing but this path. */
-function only(caller: Caller, of: Value, [key, ...rest]: readonly string[]): Value {
+function only(caller: CallContext, of: Value, [key, ...rest]: readonly string[]): Value {
   caller.charge(1);
   if (key === undefined) return of;
   if (of instanceof ListValue) {
@@ -155,7 +156,7 @@ function only(caller: Caller, of: Value, [key, ...rest]: readonly string[]): Val
   return new MapValue(new Map(next === undefined ? [] : [[key, only(caller, next, rest)]]));
 }
 
-function merged(caller: Caller, a: Value, b: Value): Value {
+function merged(caller: CallContext, a: Value, b: Value): Value {
   chargeLevel(caller, a);
   chargeLevel(caller, b);
   if (a instanceof ListValue && b instanceof ListValue) return new ListValue([...a.items, ...b.items]);

@@ -2,32 +2,33 @@
 
 import { isIP } from 'node:net';
 import { type Cidr, cidrContains, parseCidr } from '#base';
-import type { Caller } from '../value/value.ts';
-import { type Import, objectOf, ofTexts } from './define.ts';
+import type { CallContext } from '../value/value.ts';
+import { type PolicyImport, nativeObject, stringFunction } from './define.ts';
 
 /** Steps for parsing and comparing one network. */
 const networkSteps = 20;
 
 const fields = {
-  is_contained: ofTexts('sockaddr.is_contained', [2, 2], (caller, outer = '', inner = '') => {
+  is_contained: stringFunction('sockaddr.is_contained', [2, 2], (caller, outer = '', inner = '') => {
     const [around, within] = [networkOf(caller, outer), networkOf(caller, inner)];
     return around.prefix <= within.prefix && cidrContains(around, within.address);
   }),
-  is_equal: ofTexts('sockaddr.is_equal', [2, 2], (caller, a = '', b = '') => {
+  is_equal: stringFunction('sockaddr.is_equal', [2, 2], (caller, a = '', b = '') => {
     const [one, other] = [networkOf(caller, a), networkOf(caller, b)];
     return one.prefix === other.prefix && cidrContains(one, other.address);
   }),
-  is_ipv4: ofTexts('sockaddr.is_ipv4', [1, 1], (_, text = '') => isIP(text.split('/', 1)[0] ?? '') === 4),
-  is_ipv6: ofTexts('sockaddr.is_ipv6', [1, 1], (_, text = '') => isIP(text.split('/', 1)[0] ?? '') === 6),
+  is_ipv4: stringFunction('sockaddr.is_ipv4', [1, 1], (_, text = '') => isIP(text.split('/', 1)[0] ?? '') === 4),
+  is_ipv6: stringFunction('sockaddr.is_ipv6', [1, 1], (_, text = '') => isIP(text.split('/', 1)[0] ?? '') === 6),
 };
 
-export const sockaddr: Import = () => objectOf('sockaddr', fields);
+/** Sentinel's `sockaddr` import: tests on IP addresses and CIDR networks. */
+export const sockaddr: PolicyImport = () => nativeObject('sockaddr', fields);
 
 /** An address alone is a network of one. */
-function networkOf(caller: Caller, text: string): Cidr {
+function networkOf(caller: CallContext, text: string): Cidr {
   caller.charge(networkSteps);
   return (
     parseCidr(text, { prefixOptional: true }) ??
-    caller.fail(`${JSON.stringify(text)} is no address: write 10.0.0.1 or 10.0.0.0/8`)
+    caller.fail(`${JSON.stringify(text)} is not an IP address: write 10.0.0.1 or 10.0.0.0/8`)
   );
 }

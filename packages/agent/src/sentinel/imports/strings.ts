@@ -2,27 +2,27 @@
 
 import { maxPolicyText } from '../limits.ts';
 import {
-  type Caller,
+  type CallContext,
   ListValue,
   type NativeFunction,
   searchSteps,
-  textSteps,
+  stringSteps,
   typeOf,
   type Value,
 } from '../value/value.ts';
-import { type Import, objectOf, ofTexts, ofValues, textOf } from './define.ts';
+import { type PolicyImport, nativeObject, stringFunction, valueFunction, stringArgument } from './define.ts';
 
 type Text = (text: string, other: string) => Value;
 
 const pure = (name: string, count: 1 | 2, run: Text): readonly [string, NativeFunction] => [
   name,
-  ofTexts(`strings.${name}`, [count, count], (_, text = '', other = '') => run(text, other)),
+  stringFunction(`strings.${name}`, [count, count], (_, text = '', other = '') => run(text, other)),
 ];
 
 /** A function that splits its arguments into characters, which costs more than reading them. */
 const trimming = (name: string, run: Text): readonly [string, NativeFunction] => [
   name,
-  ofTexts(`strings.${name}`, [2, 2], (caller, text = '', set = '') => {
+  stringFunction(`strings.${name}`, [2, 2], (caller, text = '', set = '') => {
     caller.charge((text.length + set.length) >> 2);
     return run(text, set);
   }),
@@ -43,12 +43,13 @@ const fields = {
     pure('to_lower', 1, (text) => text.toLowerCase()),
     pure('to_upper', 1, (text) => text.toUpperCase()),
   ]),
-  replace: ofValues('strings.replace', [3, 4], replace),
-  split: ofValues('strings.split', [2, 2], split),
-  join: ofValues('strings.join', [2, 2], join),
+  replace: valueFunction('strings.replace', [3, 4], replace),
+  split: valueFunction('strings.split', [2, 2], split),
+  join: valueFunction('strings.join', [2, 2], join),
 };
 
-export const strings: Import = () => objectOf('strings', fields);
+/** Sentinel's `strings` import. */
+export const strings: PolicyImport = () => nativeObject('strings', fields);
 
 /** `set` is characters, not a word. */
 function trimStart(text: string, set: string): string {
@@ -64,17 +65,17 @@ function trimEnd(text: string, set: string): string {
   return characters.slice(0, characters.findLastIndex((char) => !trimmed.has(char)) + 1).join('');
 }
 
-function replace(caller: Caller, ...values: Value[]): Value {
+function replace(caller: CallContext, ...values: Value[]): Value {
   const [text = '', old = '', next = ''] = values
     .slice(0, 3)
-    .map((each) => textOf(caller, 'strings.replace', each));
+    .map((each) => stringArgument(caller, 'strings.replace', each));
   const count = values[3];
   if (count !== undefined && typeof count !== 'bigint')
     return caller.fail('strings.replace needs a number last');
   caller.charge(searchSteps(text, old));
   const parts = text.split(old);
   const times = count === undefined || count < 0n ? parts.length : Number(count);
-  if (text.length + parts.length * next.length > maxPolicyText) return caller.fail('the text gets too long');
+  if (text.length + parts.length * next.length > maxPolicyText) return caller.fail('the resulting string is too long');
   caller.charge((parts.length >> 2) + ((parts.length * next.length) >> 4));
   const done = parts.slice(0, times + 1).join(next);
   const rest = parts.slice(times + 1);
@@ -82,17 +83,17 @@ function replace(caller: Caller, ...values: Value[]): Value {
 }
 
 /** A list comes back as it is. */
-function split(caller: Caller, text: Value = null, separator: Value = null): Value {
+function split(caller: CallContext, text: Value = null, separator: Value = null): Value {
   if (text instanceof ListValue) return text;
-  const whole = textOf(caller, 'strings.split', text);
-  const by = textOf(caller, 'strings.split', separator);
+  const whole = stringArgument(caller, 'strings.split', text);
+  const by = stringArgument(caller, 'strings.split', separator);
   caller.charge((whole.length >> 2) + searchSteps(whole, by));
   return new ListValue(by === '' ? [...whole] : whole.split(by));
 }
 
 /** Nested lists are flattened. */
-function join(caller: Caller, list: Value = null, separator: Value = null): Value {
-  const by = textOf(caller, 'strings.join', separator);
+function join(caller: CallContext, list: Value = null, separator: Value = null): Value {
+  const by = stringArgument(caller, 'strings.join', separator);
   const words: string[] = [];
   let length = -by.length;
   const add = (value: Value): void => {
@@ -104,11 +105,11 @@ function join(caller: Caller, list: Value = null, separator: Value = null): Valu
     if (typeof value === 'object') caller.fail(`strings.join can't write ${typeOf(value)}`);
     const word = String(value);
     length += word.length + by.length;
-    if (length > maxPolicyText) caller.fail('the text gets too long');
+    if (length > maxPolicyText) caller.fail('the resulting string is too long');
     words.push(word);
   };
   add(list);
   const text = words.join(by);
-  caller.charge(textSteps(text));
+  caller.charge(stringSteps(text));
   return text;
 }

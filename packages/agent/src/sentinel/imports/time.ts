@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
-// Times are in UTC, and now is the same for a whole run.
+// The `time` import.
 
-import { type Caller, int64, isNumber, NativeObject, typeOf, type Value } from '../value/value.ts';
-import { type Import, ofValues } from './define.ts';
+import { type CallContext, int64, isNumber, NativeObject, typeOf, type Value } from '../value/value.ts';
+import { type PolicyImport, valueFunction } from './define.ts';
 
 const nsPerMs = 1_000_000n;
 /** Durations, in nanoseconds. `time.hour` is one of them, not the hour of the day. */
@@ -27,9 +27,10 @@ const timeSteps = 20;
 /** Nanoseconds of each time that was made here. */
 const momentOf = new WeakMap<NativeObject, bigint>();
 
-export const time: Import = ({ nowMs }) => {
+/** Sentinel's `time` import. Times are in UTC, and `now` is constant during a run. */
+export const time: PolicyImport = ({ nowMs }) => {
   const now = timespace(BigInt(Math.trunc(nowMs)) * nsPerMs);
-  const load = ofValues('time.load', [1, 1], (caller, value = null) => {
+  const load = valueFunction('time.load', [1, 1], (caller, value = null) => {
     caller.charge(timeSteps);
     return timespace(nsOf(caller, value));
   });
@@ -41,21 +42,21 @@ export const time: Import = ({ nowMs }) => {
 };
 
 /** A time, Unix seconds, or RFC 3339. */
-function nsOf(caller: Caller, value: Value): bigint {
+function nsOf(caller: CallContext, value: Value): bigint {
   const known = value instanceof NativeObject ? momentOf.get(value) : undefined;
   if (known !== undefined) return known;
   if (typeof value === 'bigint') return inRange(caller, value * 1_000n * nsPerMs);
   if (typeof value === 'number') return inRange(caller, BigInt(Math.round(value * 1_000)) * nsPerMs);
-  if (typeof value !== 'string') return caller.fail(`${typeOf(value)} is no time`);
+  if (typeof value !== 'string') return caller.fail(`${typeOf(value)} is not a time`);
   const parts = /^(\d{4}-\d\d-\d\d[Tt]\d\d:\d\d:\d\d)(?:\.(\d{1,9}))?([Zz]|[+-]\d\d:\d\d)$/.exec(value);
   const ms = parts ? Date.parse(`${parts[1]}${parts[3]}`.toUpperCase()) : Number.NaN;
-  if (Number.isNaN(ms)) return caller.fail(`${JSON.stringify(value)} is no time: write 2006-01-02T15:04:05Z`);
+  if (Number.isNaN(ms)) return caller.fail(`${JSON.stringify(value)} is not a time: write 2006-01-02T15:04:05Z`);
   return BigInt(ms) * nsPerMs + BigInt((parts?.[2] ?? '').padEnd(9, '0'));
 }
 
-function inRange(caller: Caller, ns: bigint): bigint {
+function inRange(caller: CallContext, ns: bigint): bigint {
   const ms = ns / nsPerMs;
-  return ms > maxMs || ms < -maxMs ? caller.fail('there is no such time') : ns;
+  return ms > maxMs || ms < -maxMs ? caller.fail('the time is out of range') : ns;
 }
 
 function floorDiv(a: bigint, b: bigint): bigint {
@@ -65,7 +66,7 @@ function floorDiv(a: bigint, b: bigint): bigint {
 function timespace(ns: bigint): NativeObject {
   const date = new Date(Number(floorDiv(ns, nsPerMs)));
   const compared = (by: string, test: (other: bigint) => boolean): Value =>
-    ofValues(`time.${by}`, [1, 1], (caller, other = null) => test(nsOf(caller, other)));
+    valueFunction(`time.${by}`, [1, 1], (caller, other = null) => test(nsOf(caller, other)));
   const fields: Readonly<Record<string, () => Value>> = {
     year: () => BigInt(date.getUTCFullYear()),
     month: () => BigInt(date.getUTCMonth() + 1),
@@ -85,12 +86,12 @@ function timespace(ns: bigint): NativeObject {
     after: () => compared('after', (other) => ns > other),
     equal: () => compared('equal', (other) => ns === other),
     add: () =>
-      ofValues('time.add', [1, 1], (caller, by = null) => {
+      valueFunction('time.add', [1, 1], (caller, by = null) => {
         if (!isNumber(by)) return caller.fail('time.add needs a duration');
         caller.charge(timeSteps);
         return timespace(inRange(caller, ns + BigInt(Math.trunc(Number(by)))));
       }),
-    sub: () => ofValues('time.sub', [1, 1], (caller, other = null) => int64(ns - nsOf(caller, other))),
+    sub: () => valueFunction('time.sub', [1, 1], (caller, other = null) => int64(ns - nsOf(caller, other))),
   };
   const made = new NativeObject(
     'timespace',

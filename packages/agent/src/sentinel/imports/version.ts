@@ -2,8 +2,8 @@
 
 import { AppError } from '#base';
 import { compareVersions, parseVersion, parseVersionConstraint, type Version } from '#model';
-import { type Caller, NativeObject, type Value } from '../value/value.ts';
-import { type Import, objectOf, ofTexts } from './define.ts';
+import { type CallContext, NativeObject, type Value } from '../value/value.ts';
+import { type PolicyImport, nativeObject, stringFunction } from './define.ts';
 
 const comparisons: Readonly<Record<string, (sign: number) => Value>> = {
   greater_than: (sign) => sign > 0,
@@ -26,9 +26,10 @@ const aliases: Readonly<Record<string, string>> = {
 /** Steps for parsing a version, in addition to one per character. */
 const parseSteps = 20;
 
-export const version: Import = () =>
-  objectOf('version', {
-    new: ofTexts('version.new', [1, 1], (caller, text = '') => versionOf(text, parsed(caller, text))),
+/** Sentinel's `version` import: parses and compares semantic versions. */
+export const version: PolicyImport = () =>
+  nativeObject('version', {
+    new: stringFunction('version.new', [1, 1], (caller, text = '') => versionOf(text, parsed(caller, text))),
   });
 
 function versionOf(text: string, own: Version): NativeObject {
@@ -44,19 +45,19 @@ function versionOf(text: string, own: Version): NativeObject {
   return new NativeObject('version', (given) => {
     const name = Object.hasOwn(aliases, given) ? (aliases[given] ?? given) : given;
     if (name === 'satisfies')
-      return ofTexts('version.satisfies', [1, 1], (caller, constraint = '') =>
+      return stringFunction('version.satisfies', [1, 1], (caller, constraint = '') =>
         satisfies(caller, text, constraint),
       );
     const judge = Object.hasOwn(comparisons, name) ? comparisons[name] : undefined;
     if (judge)
-      return ofTexts(`version.${name}`, [1, 1], (caller, other = '') =>
+      return stringFunction(`version.${name}`, [1, 1], (caller, other = '') =>
         judge(compareVersions(own, parsed(caller, other))),
       );
     return Object.hasOwn(fields, name) ? fields[name] : undefined;
   });
 }
 
-function satisfies(caller: Caller, text: string, constraint: string): boolean {
+function satisfies(caller: CallContext, text: string, constraint: string): boolean {
   caller.charge(parseSteps + text.length + constraint.length);
   try {
     return parseVersionConstraint(constraint, 'version').matches(text);
@@ -65,7 +66,7 @@ function satisfies(caller: Caller, text: string, constraint: string): boolean {
   }
 }
 
-function parsed(caller: Caller, text: string): Version {
+function parsed(caller: CallContext, text: string): Version {
   caller.charge(parseSteps + text.length);
-  return parseVersion(text) ?? caller.fail(`${JSON.stringify(text)} is no version: write 1.2.3`);
+  return parseVersion(text) ?? caller.fail(`${JSON.stringify(text)} is not a version: write 1.2.3`);
 }

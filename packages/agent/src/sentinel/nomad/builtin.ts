@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: MPL-2.0
-// Policies that come with the program. `sentinel apply -builtin` stores one of them as a policy like any other, which
-// everybody can read and change.
+// Policies that ship with Serai. `sentinel apply -builtin` stores one as an ordinary policy that can be read and edited.
 
+/** The description and source of a Sentinel policy that ships with Serai. */
 export interface BuiltinPolicy {
   readonly description: string;
   readonly text: string;
 }
 
-/** For each task of the job. */
+/** Returns a policy that requires `condition` for every task of the job. */
 const eachTask = (condition: string): string => `main = rule {
   all job.task_groups as group {
     all group.tasks as task {
@@ -17,19 +17,20 @@ const eachTask = (condition: string): string => `main = rule {
 }
 `;
 
+/** The Sentinel policies that ship with Serai, by name. */
 export const builtinPolicies: Readonly<Record<string, BuiltinPolicy>> = {
   'no-privileged': {
-    description: 'No container may have the rights of its machine',
+    description: 'Containers must not run privileged',
     text: `# privileged containers are as good as root on their machine; drivers also take a string, which may be a variable
 ${eachTask('string(task.config.privileged else false) matches "(?i)^(false|f|0|)$"')}`,
   },
   'image-digests': {
-    description: 'Images are named by their digest, so that nobody can exchange them',
+    description: 'Images must be pinned by digest, so that they cannot be replaced',
     text: `# name@sha256:… is one image for ever, a tag is not
 ${eachTask('task.config.image is not defined or task.config.image matches "@sha256:[0-9a-f]{64}$"')}`,
   },
   'image-registries': {
-    description: 'Images come from the registries that are listed',
+    description: 'Images must come from the listed registries',
     text: `import "strings"
 
 param registries default ["docker.io"]
@@ -52,7 +53,7 @@ ${eachTask(`task.config.image is not defined or
         (registry_of(task.config.image) in registries and (task.config.load else "") is "")`)}`,
   },
   'no-plain-secrets': {
-    description: 'Secrets are not written into the env block of a job',
+    description: 'The env block of a job must not contain secrets',
     text: `# whoever may read the job reads them: use a template with a variable, or Vault
 secret_name = "(?i)(passw(or)?d|secret|token|api_?key|private_?key|credential)"
 
@@ -61,7 +62,7 @@ ${eachTask(`all task.env as name, value {
       }`)}`,
   },
   'readonly-host-volumes': {
-    description: 'Folders of the machines are mounted read-only',
+    description: 'Host volumes must be mounted read-only',
     text: `main = rule {
   all job.task_groups as group {
     all group.volumes as _, volume {

@@ -1,33 +1,35 @@
 // SPDX-License-Identifier: MPL-2.0
-// What a policy of the scope `submit-job` sees without an import.
+// The global variables of policies with the scope `submit-job`.
 
 import { ACLToken, Job, Namespace } from '@serai/api';
 import type { Value } from '../value/value.ts';
-import { policyValue } from './objects.ts';
+import { toPolicyValue } from './objects.ts';
 
-export interface Submission {
+/** A job submission as Sentinel policies evaluate it. */
+export interface JobSubmissionInput {
   readonly job: Job;
-  /** the stored job of that name */
+  /** The currently registered version of the job, if any. */
   readonly existing: Job | undefined;
   readonly namespace: Namespace | undefined;
-  /** of who submits it, without its secret; undefined: it has none */
+  /** The submitter's ACL token without its secret, if there is one. */
   readonly token: Omit<ACLToken, 'SecretID'> | undefined;
 }
 
-/** Secrets, and what policies can't know yet. */
+/** Job fields that hold secrets, which policies must not see. */
 const hiddenOfJob: ReadonlySet<string> = new Set(['VaultToken', 'ConsulToken']);
 
+/** Returns the global variables (`job`, `namespace` and so on) that a `submit-job` policy sees. */
 export function submissionGlobals({
   job,
   existing,
   namespace,
   token,
-}: Submission): Readonly<Record<string, Value>> {
+}: JobSubmissionInput): Readonly<Record<string, Value>> {
   return {
-    job: policyValue(Job, job, hiddenOfJob),
-    existing_job: existing ? policyValue(Job, existing, hiddenOfJob) : null,
+    job: toPolicyValue(Job, job, hiddenOfJob),
+    existing_job: existing ? toPolicyValue(Job, existing, hiddenOfJob) : null,
     job_exists: existing !== undefined,
-    namespace: namespace ? policyValue(Namespace, namespace) : null,
-    nomad_acl_token: token ? policyValue(ACLToken, { ...token, SecretID: '<redacted>' }) : null,
+    namespace: namespace ? toPolicyValue(Namespace, namespace) : null,
+    nomad_acl_token: token ? toPolicyValue(ACLToken, { ...token, SecretID: '<redacted>' }) : null,
   };
 }

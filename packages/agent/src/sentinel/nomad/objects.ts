@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: MPL-2.0
-// Objects of the API as policies see them: `TaskGroups` is `task_groups`, what is empty is there, keys that users chose
-// stay as they are.
+// Converts API objects to Sentinel values. Field names become snake_case, empty fields are present, and user-defined
+// map keys are unchanged.
 
 import type { Schema } from '@serai/api';
 import { fromJson } from '../value/json.ts';
 import { ListValue, type MapKey, MapValue, type Value } from '../value/value.ts';
 
-/** A run of capitals is one word: `MemoryMB` is `memory_mb`. */
+/** Converts an API field name to snake_case. A run of capitals is one word: `MemoryMB` becomes `memory_mb`. */
 export function fieldName(name: string): string {
   return name
     .replace(/([a-z0-9])([A-Z])/g, '$1_$2')
@@ -26,8 +26,8 @@ function fieldsOf(schema: Schema): readonly (readonly [string, string, Schema])[
   return names;
 }
 
-/** `hidden`: fields of the object itself that policies don't get. */
-export function policyValue<T>(schema: Schema<T>, value: T, hidden: ReadonlySet<string> = new Set()): Value {
+/** Converts an API object to a Sentinel value with snake_case fields, omitting the top-level fields in `hidden`. */
+export function toPolicyValue<T>(schema: Schema<T>, value: T, hidden: ReadonlySet<string> = new Set()): Value {
   return read(schema, value, hidden);
 }
 

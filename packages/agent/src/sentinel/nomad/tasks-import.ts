@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: MPL-2.0
-// import "nomad": the original has no such thing, but guides write it. `nomad.tasks` are the tasks of all groups of the
-// job; options of their drivers that nobody set are there, as drivers take them.
+// The `nomad` import. Nomad has no such import, but some guides use it.
 
-import { type Import, objectOf } from '../imports/define.ts';
+import { type PolicyImport, nativeObject } from '../imports/define.ts';
 import { ListValue, MapValue, type Value } from '../value/value.ts';
 
-/** Options that are off when nobody sets them. */
+/** Driver options that default to false. */
 const offByDefault = [
   'privileged',
   'readonly_rootfs',
@@ -15,17 +14,19 @@ const offByDefault = [
   'advertise_ipv6_address',
 ];
 
-export const tasksHint = `import "nomad" is taken as it is meant, but Nomad has no such import. The same for both:
+/** The warning for a policy that imports "nomad", with a portable alternative. */
+export const nomadImportWarning = `import "nomad" works in Serai, but Nomad has no such import. This form works in both:
   main = rule {
     all job.task_groups as group {
       all group.tasks as task { (task.config.privileged else false) is not true }
     }
   }`;
 
-export const nomadImport: Import = ({ globals }) => {
+/** The `nomad` import. `nomad.tasks` lists the tasks of all groups, with unset boolean driver options as false. */
+export const nomadImport: PolicyImport = ({ globals }) => {
   // Built before the policy runs, so the work depends on the job alone.
   const tasks = new ListValue(tasksOf(globals['job'] ?? null));
-  return objectOf('nomad', { tasks, ...(globals['job'] === undefined ? {} : { job: globals['job'] }) });
+  return nativeObject('nomad', { tasks, ...(globals['job'] === undefined ? {} : { job: globals['job'] }) });
 };
 
 function tasksOf(job: Value): Value[] {

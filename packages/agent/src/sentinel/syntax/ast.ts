@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: MPL-2.0
-// The tree of a policy. `at` and `end`: its place in the text.
+// The syntax tree of a Sentinel policy.
 
-export interface Place {
+/** Start and end offsets of a node in the policy source. */
+export interface SourceRange {
   readonly at: number;
   readonly end: number;
 }
 
-export type Comparison =
+export type ComparisonOperator =
   | 'is'
   | 'is not'
   | '<'
@@ -19,11 +20,12 @@ export type Comparison =
   | 'not contains'
   | 'matches'
   | 'not matches';
-export type Arithmetic = '+' | '-' | '*' | '/' | '%';
-export type Logic = 'and' | 'or' | 'xor';
+export type ArithmeticOperator = '+' | '-' | '*' | '/' | '%';
+export type LogicalOperator = 'and' | 'or' | 'xor';
 export type Quantifier = 'all' | 'any' | 'filter' | 'map';
 
-export type Expression = Place &
+/** An expression node of a Sentinel syntax tree. */
+export type Expression = SourceRange &
   (
     | { readonly kind: 'literal'; readonly value: string | bigint | number }
     | { readonly kind: 'name'; readonly name: string }
@@ -33,20 +35,20 @@ export type Expression = Place &
     | { readonly kind: 'not'; readonly operand: Expression }
     | {
         readonly kind: 'arithmetic';
-        readonly operator: Arithmetic;
+        readonly operator: ArithmeticOperator;
         readonly left: Expression;
         readonly right: Expression;
       }
     | { readonly kind: 'else'; readonly left: Expression; readonly right: Expression }
     | {
         readonly kind: 'comparison';
-        readonly operator: Comparison;
+        readonly operator: ComparisonOperator;
         readonly left: Expression;
         readonly right: Expression;
       }
     | {
         readonly kind: 'logic';
-        readonly operator: Logic;
+        readonly operator: LogicalOperator;
         readonly left: Expression;
         readonly right: Expression;
       }
@@ -70,34 +72,38 @@ export type Expression = Place &
     | QuantifierExpression
   );
 
-export interface FunctionExpression extends Place {
+/** A function literal: `func(params) { body }`. */
+export interface FunctionExpression extends SourceRange {
   readonly kind: 'func';
   readonly params: readonly string[];
   readonly body: readonly Statement[];
 }
 
-export interface RuleExpression extends Place {
+/** A rule: `rule [when condition] { body }`. */
+export interface RuleExpression extends SourceRange {
   readonly kind: 'rule';
   readonly when: Expression | undefined;
   readonly body: Expression;
 }
 
-export interface QuantifierExpression extends Place {
+/** A quantifier, such as `all items as item { body }`. */
+export interface QuantifierExpression extends SourceRange {
   readonly kind: 'quantifier';
   readonly form: Quantifier;
   readonly over: Expression;
-  /** of one name: the value, or a map's key; of two: index or key, and value */
+  /** One variable binds a list's value or a map's key. Two bind the index or key, and the value. */
   readonly names: readonly [string] | readonly [string, string];
   readonly body: Expression;
 }
 
-export type Statement = Place &
+/** A statement node of a Sentinel syntax tree. */
+export type Statement = SourceRange &
   (
     | {
         readonly kind: 'assign';
         readonly target: Expression;
         /** undefined: `=` */
-        readonly operator: Arithmetic | undefined;
+        readonly operator: ArithmeticOperator | undefined;
         readonly value: Expression;
       }
     | { readonly kind: 'function'; readonly name: string; readonly value: FunctionExpression }
@@ -124,21 +130,25 @@ export type Statement = Place &
     | { readonly kind: 'expression'; readonly value: Expression }
   );
 
+/** One `when` branch of a `case` statement. */
 export interface CaseBranch {
   readonly values: readonly Expression[];
   readonly body: readonly Statement[];
 }
 
-export interface ImportDeclaration extends Place {
+/** `import "path" [as name]`. */
+export interface ImportDeclaration extends SourceRange {
   readonly path: string;
   readonly name: string;
 }
 
-export interface ParameterDeclaration extends Place {
+/** `param name [default fallback]`. */
+export interface ParameterDeclaration extends SourceRange {
   readonly name: string;
   readonly fallback: Expression | undefined;
 }
 
+/** The syntax tree of a whole Sentinel policy. */
 export interface PolicyTree {
   readonly imports: readonly ImportDeclaration[];
   readonly params: readonly ParameterDeclaration[];

@@ -1,39 +1,40 @@
 // SPDX-License-Identifier: MPL-2.0
-// What is wrong with a policy though its sentences are right: found before it runs.
+// Static checks on a parsed policy.
 
-import { PolicyFault } from '../fault.ts';
+import { PolicyError } from '../policy-error.ts';
 import type { Expression, PolicyTree, Statement } from './ast.ts';
 
-/** They change their argument and return nothing. */
+/** Built-in functions that mutate their argument and return nothing. */
 const changers: ReadonlySet<string> = new Set(['append', 'delete']);
 
-/** @throws PolicyFault */
+/** Checks a parsed policy for semantic errors, such as a missing `main` or a misused import. @throws PolicyError */
 export function checkPolicy({ imports, params, body }: PolicyTree): void {
   const imported = new Set<string>();
   for (const { name, at } of imports) {
-    if (imported.has(name)) throw new PolicyFault(at, `${JSON.stringify(name)} is imported twice`);
+    if (imported.has(name)) throw new PolicyError(at, `${JSON.stringify(name)} is imported twice`);
     imported.add(name);
   }
   for (const { name, at, fallback } of params) {
-    if (imported.has(name)) throw new PolicyFault(at, `${JSON.stringify(name)} is an import already`);
+    if (imported.has(name))
+      throw new PolicyError(at, `${JSON.stringify(name)} is already the name of an import`);
     if (fallback && !isConstant(fallback))
-      throw new PolicyFault(fallback.at, 'the default of a parameter is a plain value');
+      throw new PolicyError(fallback.at, 'the default of a parameter must be a literal');
   }
   for (const node of nodesOf(body)) {
     if (node.kind === 'assign' && node.target.kind === 'name' && imported.has(node.target.name))
-      throw new PolicyFault(node.at, `${JSON.stringify(node.target.name)} is an import and can't be set`);
+      throw new PolicyError(node.at, `${JSON.stringify(node.target.name)} is an import and can't be set`);
     for (const part of partsOf(node)) {
       if (part.kind === 'name' && imported.has(part.name) && node.kind !== 'field')
-        throw new PolicyFault(part.at, `${part.name} is an import, not a value: use one of its fields`);
+        throw new PolicyError(part.at, `${part.name} is an import, not a value: use one of its fields`);
       if (isChange(part) && node.kind !== 'expression')
-        throw new PolicyFault(
+        throw new PolicyError(
           part.at,
-          'this changes its list or map in place and returns nothing: write it alone',
+          'this changes its list or map in place and returns nothing: call it as a statement',
         );
     }
   }
   if (!body.some(setsMain))
-    throw new PolicyFault(0, 'the policy has no "main": write main = rule { … } with what must be true');
+    throw new PolicyError(0, 'the policy has no "main": write main = rule { … } with what must be true');
 }
 
 function setsMain(statement: Statement): boolean {
@@ -63,7 +64,7 @@ function* nodesOf(body: readonly Node[]): Generator<Node> {
   }
 }
 
-/** Whatever has a kind is a part, however deep it lies in lists. */
+/** Returns the child nodes: all nested objects that have a `kind`. */
 function partsOf(node: Node): Node[] {
   return Object.values(node).flatMap(nodesIn);
 }

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
-// A place in the list of tokens, and what to say when it is not the expected one.
+// The token stream that the Sentinel parsers read.
 
-import { PolicyFault } from '../fault.ts';
 import { maxPolicyNesting } from '../limits.ts';
+import { PolicyError } from '../policy-error.ts';
 import type { Token } from './token.ts';
 
 const joining = new Set([
@@ -21,7 +21,8 @@ const joining = new Set([
   '==',
 ]);
 
-export class Cursor {
+/** A position in a token list, with helpers that consume expected tokens or throw a syntax error. */
+export class TokenCursor {
   readonly #tokens: readonly Token[];
   #at = 0;
   #depth = 0;
@@ -56,7 +57,7 @@ export class Cursor {
     return token.kind === 'sign' && token.text === sign;
   }
 
-  /** A name: `defined` is one, but for its place. */
+  /** Whether the current token is this name. Used for contextual keywords such as `defined`. */
   isName(text: string): boolean {
     return this.token.kind === 'name' && this.token.text === text;
   }
@@ -89,24 +90,24 @@ export class Cursor {
     return this.take().text;
   }
 
-  /** @throws PolicyFault at this token */
+  /** @throws PolicyError at this token */
   fail(expected: string): never {
     const { token } = this;
     const before = this.#tokens[this.#at - 1];
     if (before?.kind === 'stop' && before.text !== ';' && joining.has(token.text))
-      throw new PolicyFault(
+      throw new PolicyError(
         token.start,
-        `a line can't begin with ${JSON.stringify(token.text)}: put it at the end of the line before`,
+        `a line can't begin with ${JSON.stringify(token.text)}: put it at the end of the previous line`,
       );
     const found = ['end', 'stop'].includes(token.kind) ? token.text : JSON.stringify(token.text);
-    throw new PolicyFault(token.start, `${expected}, but there is ${found}`);
+    throw new PolicyError(token.start, `${expected}, but found ${found}`);
   }
 
   nested<T>(parse: () => T): T {
     if (++this.#depth > maxPolicyNesting)
-      throw new PolicyFault(
+      throw new PolicyError(
         this.start,
-        `this is nested more than ${maxPolicyNesting} levels deep: give parts of it names`,
+        `this is nested more than ${maxPolicyNesting} levels deep: assign parts of it to variables`,
       );
     const result = parse();
     this.#depth -= 1;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
-// What stands behind a backslash in a text.
+// Escape sequences in string literals.
 
-import { PolicyFault } from '../fault.ts';
+import { PolicyError } from '../policy-error.ts';
 
 const simple: Readonly<Record<string, string>> = {
   a: '\x07',
@@ -15,7 +15,10 @@ const simple: Readonly<Record<string, string>> = {
   '"': '"',
 };
 
-/** `\ooo` and `\xhh` are one byte, `\uhhhh` and `\Uhhhhhhhh` a character. @throws PolicyFault */
+/**
+ * Decodes the escape sequence at `at`. `\ooo` and `\xhh` are one byte; `\uhhhh` and `\Uhhhhhhhh` are a code point.
+ * @throws PolicyError
+ */
 export function readEscape(text: string, at: number): { value: string | Uint8Array; end: number } {
   const letter = text[at + 1] ?? '';
   const plain = Object.hasOwn(simple, letter) ? simple[letter] : undefined;
@@ -28,6 +31,9 @@ export function readEscape(text: string, at: number): { value: string | Uint8Arr
   const digits = short ?? long ?? '';
   const point = Number.parseInt(digits, 16);
   if (!(point <= 0x10ffff) || (point >= 0xd800 && point <= 0xdfff))
-    throw new PolicyFault(at, `${text.slice(at, at + 2)} is no escape: write \\\\ for a backslash`);
+    throw new PolicyError(
+      at,
+      `${text.slice(at, at + 2)} is not a valid escape sequence: write \\\\ for a backslash`,
+    );
   return { value: String.fromCodePoint(point), end: at + 2 + digits.length };
 }

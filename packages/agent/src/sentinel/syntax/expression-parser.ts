@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: MPL-2.0
-// Expressions: from `or`, which binds least, down to names and values.
+// Parses Sentinel expressions, from `or` (lowest precedence) down to names and literals.
 
-import type { Arithmetic, Comparison, Expression, Logic, Quantifier, Statement } from './ast.ts';
-import type { Cursor } from './cursor.ts';
+import type { ArithmeticOperator, ComparisonOperator, Expression, LogicalOperator, Quantifier, Statement } from './ast.ts';
+import type { TokenCursor } from './cursor.ts';
 
-const comparisons: Readonly<Record<string, Comparison>> = {
+const comparisons: Readonly<Record<string, ComparisonOperator>> = {
   '==': 'is',
   '!=': 'is not',
   '<': '<',
@@ -16,12 +16,13 @@ const comparisons: Readonly<Record<string, Comparison>> = {
   matches: 'matches',
 };
 
+/** A recursive descent parser for Sentinel expressions. */
 export class ExpressionParser {
-  readonly #cursor: Cursor;
+  readonly #cursor: TokenCursor;
   readonly #block: () => readonly Statement[];
 
   /** `block`: reads the statements of a function, braces included */
-  constructor(cursor: Cursor, block: () => readonly Statement[]) {
+  constructor(cursor: TokenCursor, block: () => readonly Statement[]) {
     this.#cursor = cursor;
     this.#block = block;
   }
@@ -34,7 +35,7 @@ export class ExpressionParser {
     return this.#logic(['or', 'xor'], () => this.#logic(['and'], () => this.#relation()));
   }
 
-  #logic(operators: readonly Logic[], next: () => Expression): Expression {
+  #logic(operators: readonly LogicalOperator[], next: () => Expression): Expression {
     let left = next();
     for (;;) {
       const operator = operators.find((each) => this.#cursor.accept(each));
@@ -69,7 +70,7 @@ export class ExpressionParser {
     const operator = token.kind === 'sign' ? comparisons[token.text] : undefined;
     const canBeNegated = operator === 'in' || operator === 'contains' || operator === 'matches';
     if (negated && !canBeNegated)
-      cursor.fail('behind "not" there must be in, contains or matches (or write "is not")');
+      cursor.fail('"not" must be followed by in, contains or matches (or write "is not")');
     if (operator === undefined) return undefined;
     cursor.take();
     const right = this.#alternative();
@@ -90,7 +91,7 @@ export class ExpressionParser {
     return this.#arithmetic(['+', '-'], () => this.#arithmetic(['*', '/', '%'], () => this.#unary()));
   }
 
-  #arithmetic(operators: readonly Arithmetic[], next: () => Expression): Expression {
+  #arithmetic(operators: readonly ArithmeticOperator[], next: () => Expression): Expression {
     let left = next();
     for (;;) {
       const operator = operators.find((each) => this.#cursor.accept(each));
@@ -164,7 +165,7 @@ export class ExpressionParser {
     if (cursor.accept('func')) return this.function(at);
     if (cursor.accept('rule')) return this.#rule(at);
     const form = (['all', 'any', 'filter', 'map'] as const).find((each) => cursor.accept(each));
-    return form ? this.#quantifier(form, at) : cursor.fail('there must be a value');
+    return form ? this.#quantifier(form, at) : cursor.fail('expected a value');
   }
 
   /** Up to the closing bracket, which it takes. */
@@ -193,7 +194,7 @@ export class ExpressionParser {
     return { kind: 'map', pairs, at, end: cursor.end };
   }
 
-  /** Behind `func` and, where it has one, the name. */
+  /** Parses a function's parameters and body, after `func` and the optional name. */
   function(at: number): Extract<Expression, { kind: 'func' }> {
     const cursor = this.#cursor;
     cursor.expect('(', 'a function');
@@ -234,7 +235,7 @@ export class ExpressionParser {
     cursor.expect('{', what);
     const body = this.parse();
     cursor.acceptStop();
-    if (!cursor.accept('}')) cursor.fail(`${what} holds one expression and then "}"`);
+    if (!cursor.accept('}')) cursor.fail(`${what} must contain one expression and then "}"`);
     return body;
   }
 }

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: MPL-2.0
-// A whole policy: imports, parameters, statements.
+// Parses a whole policy: imports, parameters and statements.
 
-import { PolicyFault } from '../fault.ts';
 import { maxPolicyBytes } from '../limits.ts';
+import { PolicyError } from '../policy-error.ts';
 import type {
-  Arithmetic,
+  ArithmeticOperator,
   CaseBranch,
   Expression,
   ImportDeclaration,
@@ -12,25 +12,25 @@ import type {
   PolicyTree,
   Statement,
 } from './ast.ts';
-import { Cursor } from './cursor.ts';
+import { TokenCursor } from './cursor.ts';
 import { ExpressionParser } from './expression-parser.ts';
-import { scan } from './scanner.ts';
+import { tokenize } from './scanner.ts';
 
-/** @throws PolicyFault at the first thing that is wrong */
+/** Parses the source of a Sentinel policy. @throws PolicyError at the first syntax error */
 export function parsePolicy(text: string): PolicyTree {
   if (Buffer.byteLength(text) > maxPolicyBytes)
-    throw new PolicyFault(0, `a policy may have ${maxPolicyBytes} bytes`);
-  return new Parser(new Cursor(scan(text))).policy();
+    throw new PolicyError(0, `the policy is larger than ${maxPolicyBytes} bytes`);
+  return new Parser(new TokenCursor(tokenize(text))).policy();
 }
 
 class Parser {
-  readonly #cursor: Cursor;
+  readonly #cursor: TokenCursor;
   readonly #expressions: ExpressionParser;
-  /** around the place where it reads */
+  /** The number of enclosing loops and functions. */
   #loops = 0;
   #functions = 0;
 
-  constructor(cursor: Cursor) {
+  constructor(cursor: TokenCursor) {
     this.#cursor = cursor;
     this.#expressions = new ExpressionParser(cursor, () => this.#functionBody());
   }
@@ -43,11 +43,10 @@ class Parser {
       if (this.#cursor.acceptStop()) continue;
       const at = this.#cursor.start;
       if (this.#cursor.accept('import')) {
-        if (params.length + body.length > 0)
-          throw new PolicyFault(at, 'imports stand before everything else');
+        if (params.length + body.length > 0) throw new PolicyError(at, 'imports must come first');
         imports.push(this.#import(at));
       } else if (this.#cursor.accept('param')) {
-        if (body.length > 0) throw new PolicyFault(at, 'parameters stand before the statements');
+        if (body.length > 0) throw new PolicyError(at, 'parameters must come before statements');
         params.push(this.#parameter(at));
       } else body.push(this.#statement());
       this.#endOfStatement();
@@ -70,7 +69,7 @@ class Parser {
     if (this.#cursor.accept('as'))
       return { path, name: this.#cursor.name('"as"'), at, end: this.#cursor.end };
     if (!/^[\p{L}_][\p{L}\p{Nd}_]*$/u.test(path))
-      throw new PolicyFault(token.start, `this import needs a name of its own: import ${token.text} as name`);
+      throw new PolicyError(token.start, `this import needs an alias: import ${token.text} as name`);
     return { path, name: path, at, end: this.#cursor.end };
   }
 
@@ -128,11 +127,11 @@ class Parser {
     }
     for (const kind of ['break', 'continue'] as const) {
       if (!cursor.accept(kind)) continue;
-      if (this.#loops === 0) throw new PolicyFault(at, `"${kind}" stands outside of a loop`);
+      if (this.#loops === 0) throw new PolicyError(at, `"${kind}" is outside of a loop`);
       return { kind, ...place() };
     }
     if (cursor.accept('return')) {
-      if (this.#functions === 0) throw new PolicyFault(at, '"return" stands outside of a function');
+      if (this.#functions === 0) throw new PolicyError(at, '"return" is outside of a function');
       return { kind: 'return', value: this.#expressions.parse(), ...place() };
     }
     return this.#assignment(this.#expressions.parse());
@@ -147,11 +146,11 @@ class Parser {
     return { kind: 'expression', value: target, at, end: cursor.end };
   }
 
-  #assign(target: Expression, operator: Arithmetic | undefined): Statement {
+  #assign(target: Expression, operator: ArithmeticOperator | undefined): Statement {
     if (target.kind === 'field')
-      throw new PolicyFault(target.at, `a field can't be set: write ["${target.name}"] = …`);
+      throw new PolicyError(target.at, `a field can't be set: write ["${target.name}"] = …`);
     if (target.kind !== 'name' && target.kind !== 'index')
-      throw new PolicyFault(target.at, 'only a name, or an element of a list or map, can be set');
+      throw new PolicyError(target.at, 'only a name, or an element of a list or map, can be set');
     const value = this.#expressions.parse();
     return { kind: 'assign', target, operator, value, at: target.at, end: this.#cursor.end };
   }
@@ -181,7 +180,7 @@ class Parser {
         otherwise = this.#statementsUntil(() => cursor.is('}'));
         continue;
       }
-      if (!cursor.accept('when')) cursor.fail('"case" holds "when", "else" and then "}"');
+      if (!cursor.accept('when')) cursor.fail('"case" expects "when", "else" and then "}"');
       const values = [this.#expressions.parse()];
       while (cursor.accept(',')) values.push(this.#expressions.parse());
       cursor.expect(':', '"when"');

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: MPL-2.0
-// From text to tokens. A line's end is a token where it ends a statement.
+// The Sentinel lexer. A line break is a token where it ends a statement.
 
-import { PolicyFault } from '../fault.ts';
+import { PolicyError } from '../policy-error.ts';
 import { readEscape } from './escape.ts';
-import { endingSigns, reservedWords, signs, type Token, wordOperators } from './token.ts';
+import { punctuators, reservedWords, statementEndingTokens, type Token, wordOperators } from './token.ts';
 
 const blank = /[ \t\r\uFEFF]+/y;
 const lineComment = /(?:#|\/\/)[^\n]*/y;
@@ -11,8 +11,8 @@ const name = /[\p{L}_][\p{L}\p{Nd}_]*/uy;
 const number = /0[xX][0-9a-fA-F]*|(?:\d+\.?\d*|\.\d+)(?:[eE][+-]?\d+)?/y;
 const largestInteger = 2n ** 63n - 1n;
 
-/** @throws PolicyFault */
-export function scan(text: string): readonly Token[] {
+/** Splits the source of a Sentinel policy into tokens. @throws PolicyError */
+export function tokenize(text: string): readonly Token[] {
   const scanner = new Scanner(text);
   while (scanner.next());
   return scanner.tokens;
@@ -57,14 +57,15 @@ class Scanner {
 
   #blockComment(): void {
     const end = this.#text.indexOf('*/', this.#at + 2);
-    if (end < 0) throw new PolicyFault(this.#at, 'this comment has no end: add */');
+    if (end < 0) throw new PolicyError(this.#at, 'unterminated comment: add */');
     if (this.#text.slice(this.#at, end).includes('\n')) this.#lineEnds();
     this.#at = end + 2;
   }
 
   #lineEnds(): void {
     const last = this.tokens.at(-1);
-    if (!last || last.kind === 'stop' || (last.kind === 'sign' && !endingSigns.has(last.text))) return;
+    if (!last || last.kind === 'stop' || (last.kind === 'sign' && !statementEndingTokens.has(last.text)))
+      return;
     this.tokens.push({ kind: 'stop', text: 'the end of the line', start: this.#at, end: this.#at });
   }
 
@@ -85,7 +86,7 @@ class Scanner {
     const text = this.#match(number);
     if (text === undefined) return false;
     const follows = this.#text[this.#at] ?? '';
-    if (/[\p{L}\p{Nd}_]/u.test(follows)) throw new PolicyFault(start, `${text}${follows}… is no number`);
+    if (/[\p{L}\p{Nd}_]/u.test(follows)) throw new PolicyError(start, `${text}${follows}… is not a number`);
     const isFloat = /[.eE]/.test(text) && !/^0[xX]/.test(text);
     this.tokens.push({
       kind: 'value',
@@ -98,7 +99,7 @@ class Scanner {
   }
 
   #sign(): void {
-    const text = signs.find((sign) => this.#text.startsWith(sign, this.#at));
+    const text = punctuators.find((sign) => this.#text.startsWith(sign, this.#at));
     if (text !== undefined) {
       this.#push('sign', text);
       return;
@@ -106,7 +107,7 @@ class Scanner {
     const foreign = { '&': 'write "and"', '|': 'write "or"', '?': 'write "else" or "if"' };
     const char = String.fromCodePoint(this.#text.codePointAt(this.#at) ?? 0);
     const hint = Object.hasOwn(foreign, char) ? `: ${foreign[char as keyof typeof foreign]}` : '';
-    throw new PolicyFault(this.#at, `${JSON.stringify(char)} has no meaning here${hint}`);
+    throw new PolicyError(this.#at, `${JSON.stringify(char)} has no meaning here${hint}`);
   }
 
   #quoted(): void {
@@ -115,7 +116,7 @@ class Scanner {
     this.#at += 1;
     for (;;) {
       const char = this.#text[this.#at];
-      if (char === undefined || char === '\n') throw new PolicyFault(start, 'this text has no end: add "');
+      if (char === undefined || char === '\n') throw new PolicyError(start, 'unterminated string: add "');
       if (char === '"') break;
       if (char === '\\') {
         const escaped = readEscape(this.#text, this.#at);
@@ -135,7 +136,7 @@ class Scanner {
   #raw(): void {
     const start = this.#at;
     const end = this.#text.indexOf('`', start + 1);
-    if (end < 0) throw new PolicyFault(start, 'this text has no end: add `');
+    if (end < 0) throw new PolicyError(start, 'unterminated string: add `');
     this.#at = end + 1;
     this.#pushText(start, this.#text.slice(start + 1, end));
   }
@@ -158,7 +159,7 @@ class Scanner {
   }
 }
 
-/** Bytes that were written one by one may be a character together. */
+/** Joins the parts of a string literal. Consecutive byte escapes may form one UTF-8 character. */
 function joined(parts: readonly (string | Uint8Array)[]): string {
   if (parts.every((part) => typeof part === 'string')) return parts.join('');
   return Buffer.concat(parts.map((part) => (typeof part === 'string' ? Buffer.from(part) : part))).toString();
@@ -168,8 +169,8 @@ function joined(parts: readonly (string | Uint8Array)[]): string {
 function integer(text: string, at: number): bigint {
   const isOctal = /^0\d/.test(text);
   if ((isOctal && /[89]/.test(text)) || /^0[xX]$/.test(text))
-    throw new PolicyFault(at, `${text} is no number${isOctal ? ': a leading 0 means octal' : ''}`);
+    throw new PolicyError(at, `${text} is not a number${isOctal ? ': a leading 0 means octal' : ''}`);
   const value = BigInt(isOctal ? `0o${text.slice(1)}` : text);
-  if (value > largestInteger) throw new PolicyFault(at, `${text} is more than 64 bits can hold`);
+  if (value > largestInteger) throw new PolicyError(at, `${text} does not fit in 64 bits`);
   return value;
 }

@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: MPL-2.0
-// The words of Sentinel.
+// Sentinel's tokens, keywords and operators.
 
+/** A lexical token of a Sentinel policy, with its source offsets. */
 export type Token =
-  /** a name, or any word behind a dot */
+  /** An identifier, or any word after a dot. */
   | { readonly kind: 'name'; readonly text: string; readonly start: number; readonly end: number }
-  /** a reserved word or an operator, written or sign */
+  /** A keyword, operator or punctuation mark. */
   | { readonly kind: 'sign'; readonly text: string; readonly start: number; readonly end: number }
   | {
       readonly kind: 'value';
@@ -13,7 +14,7 @@ export type Token =
       readonly start: number;
       readonly end: number;
     }
-  /** the end of a statement: `;`, or a line's end behind what can end one */
+  /** The end of a statement: `;`, or a line break after a token that can end one. */
   | { readonly kind: 'stop'; readonly text: string; readonly start: number; readonly end: number }
   | { readonly kind: 'end'; readonly text: string; readonly start: number; readonly end: number };
 
@@ -25,8 +26,8 @@ export const reservedWords: ReadonlySet<string> = new Set(
 
 export const wordOperators: ReadonlySet<string> = new Set('and contains in is matches not or xor'.split(' '));
 
-/** Behind these a line's end ends the statement, besides names and values. */
-export const endingSigns: ReadonlySet<string> = new Set([
+/** The keywords and brackets after which a line break ends a statement, as it does after names and literals. */
+export const statementEndingTokens: ReadonlySet<string> = new Set([
   'break',
   'continue',
   'return',
@@ -36,8 +37,8 @@ export const endingSigns: ReadonlySet<string> = new Set([
   '}',
 ]);
 
-/** Longest first. */
-export const signs: readonly string[] = [
+/** Operators and punctuation marks, longest first. */
+export const punctuators: readonly string[] = [
   ...['==', '!=', '<=', '>=', '+=', '-=', '*=', '/=', '%='],
   ...['+', '-', '*', '/', '%', '<', '>', '!', '=', '(', ')', '[', ']', '{', '}', ',', ':', '.'],
 ];

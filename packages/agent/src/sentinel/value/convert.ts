@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: MPL-2.0
-// The functions int, float, string and bool. What has no sense becomes undefined.
+// The conversion functions `int`, `float`, `string` and `bool`. Each returns undefined if the value cannot be converted.
 
 import { int64, isNumber, type Value } from './value.ts';
 
-/** Rounded towards zero; text as it stands in policies, `"010"` is 8. */
+/** Sentinel's `int()`. Floats are truncated, and strings are parsed like literals, so `"010"` is 8. */
 export function toInt(value: Value): bigint | undefined {
   if (typeof value === 'bigint') return value;
   if (typeof value === 'number') return Number.isFinite(value) ? int64(BigInt(Math.trunc(value))) : undefined;
@@ -19,6 +19,7 @@ export function toInt(value: Value): bigint | undefined {
   return int64(sign === '-' ? -size : size);
 }
 
+/** Sentinel's `float()`. Returns undefined if the value cannot be converted. */
 export function toFloat(value: Value): number | undefined {
   if (isNumber(value)) return Number(value);
   if (typeof value === 'boolean') return value ? 1 : 0;
@@ -26,8 +27,8 @@ export function toFloat(value: Value): number | undefined {
   return Number(value);
 }
 
-/** Floats with six decimals. */
-export function toText(value: Value): string | undefined {
+/** Sentinel's `string()`. Floats get six decimal places. */
+export function toStringValue(value: Value): string | undefined {
   if (typeof value === 'string') return value;
   if (typeof value === 'number') return value.toFixed(6);
   return typeof value === 'bigint' || typeof value === 'boolean' ? String(value) : undefined;
@@ -38,6 +39,7 @@ const truths: Readonly<Record<string, boolean>> = Object.fromEntries([
   ...['0', 'f', 'F', 'false', 'False', 'FALSE'].map((text) => [text, false]),
 ]);
 
+/** Sentinel's `bool()`. Returns undefined if the value cannot be converted. */
 export function toBool(value: Value): boolean | undefined {
   if (typeof value === 'boolean') return value;
   if (isNumber(value)) return Number(value) !== 0;

@@ -1,29 +1,29 @@
 // SPDX-License-Identifier: MPL-2.0
-// When two values are equal, and which of two comes first.
+// Equality and ordering of Sentinel values.
 
-import { isNumber, ListValue, MapValue, type Meter, NativeObject, textSteps, type Value } from './value.ts';
+import { isNumber, ListValue, MapValue, type StepMeter, NativeObject, stringSteps, type Value } from './value.ts';
 
 /**
- * An integer equals the float of its value; lists by their order; values of other types never.
+ * Deep equality of Sentinel values. An int equals the same float; other values of different types are never equal.
  * Each visited element is charged: values share parts, so a cheap one can be huge as a tree.
  */
-export function equal(a: Value, b: Value, meter: Meter): boolean {
+export function valuesEqual(a: Value, b: Value, meter: StepMeter): boolean {
   if (typeof a === 'string' && typeof b === 'string' && a.length === b.length) meter.charge(a.length >> 8);
   if (a === b) return true;
-  if (isNumber(a) && isNumber(b)) return order(a, b, meter) === 0;
+  if (isNumber(a) && isNumber(b)) return compareValues(a, b, meter) === 0;
   if (a instanceof ListValue && b instanceof ListValue) {
     if (a.items.length !== b.items.length) return false;
     return a.items.every((item, i) => {
       meter.charge(1);
-      return equal(item, b.items[i] ?? null, meter);
+      return valuesEqual(item, b.items[i] ?? null, meter);
     });
   }
   if (a instanceof MapValue && b instanceof MapValue) {
     if (a.entries.size !== b.entries.size) return false;
     for (const [key, value] of a.entries) {
-      meter.charge(1 + textSteps(key));
+      meter.charge(1 + stringSteps(key));
       const other = b.entries.get(key);
-      if (other === undefined || !equal(value, other, meter)) return false;
+      if (other === undefined || !valuesEqual(value, other, meter)) return false;
     }
     return true;
   }
@@ -37,8 +37,8 @@ function sameText(a: NativeObject, b: NativeObject): boolean {
   return typeof text === 'string' && text === b.field('string');
 }
 
-/** Negative, zero or positive; undefined: they have no order. Text is ordered by its bytes. */
-export function order(a: Value, b: Value, meter: Meter): number | undefined {
+/** Compares two numbers, or two strings by their bytes. Returns a sign, or undefined if they have no order. */
+export function compareValues(a: Value, b: Value, meter: StepMeter): number | undefined {
   if (isNumber(a) && isNumber(b)) {
     // exact, also between a large integer and a float
     if (a < b) return -1;
@@ -46,7 +46,7 @@ export function order(a: Value, b: Value, meter: Meter): number | undefined {
     return Number.isNaN(Number(a)) || Number.isNaN(Number(b)) ? undefined : 0;
   }
   if (typeof a !== 'string' || typeof b !== 'string') return undefined;
-  meter.charge(textSteps(a) + textSteps(b));
+  meter.charge(stringSteps(a) + stringSteps(b));
   if (a === b) return 0;
   return Buffer.compare(Buffer.from(a), Buffer.from(b));
 }

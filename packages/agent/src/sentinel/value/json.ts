@@ -1,16 +1,16 @@
 // SPDX-License-Identifier: MPL-2.0
-// Between the values of a policy and those of JSON.
+// Converts between Sentinel values and JSON, and constructs collections.
 
 import {
-  type Caller,
+  type CallContext,
   keyOf,
   ListValue,
   type MapKey,
   MapValue,
-  type Meter,
+  type StepMeter,
   NativeObject,
   sizeOf,
-  textSteps,
+  stringSteps,
   Undefined,
   type Value,
 } from './value.ts';
@@ -18,7 +18,7 @@ import {
 /** Maximum nesting depth of JSON that is converted to Sentinel values. Deeper JSON is rejected. */
 const maxJsonDepth = 200;
 
-/** Whole numbers become integers. What JSON does not have is null. */
+/** Converts parsed JSON to a Sentinel value. Whole numbers become ints, and non-JSON values become null. */
 export function fromJson(value: unknown, depth = 0): Value {
   if (depth > maxJsonDepth) throw new RangeError('nested too deeply');
   if (typeof value === 'number') return Number.isSafeInteger(value) ? BigInt(value) : value;
@@ -30,13 +30,13 @@ export function fromJson(value: unknown, depth = 0): Value {
   return new MapValue(entries);
 }
 
-type JsonCaller = Pick<Caller, 'fail' | 'charge'>;
+type JsonCaller = Pick<CallContext, 'fail' | 'charge'>;
 
-/** Undefined members are left out. */
+/** Serializes a Sentinel value as JSON, omitting undefined map members. */
 export function toJson(value: Value, caller: JsonCaller): string {
   const parts: string[] = [];
   const write = (text: string): void => {
-    caller.charge(textSteps(text));
+    caller.charge(stringSteps(text));
     parts.push(text);
   };
   const visit = (item: Value): void => {
@@ -73,24 +73,26 @@ function scalarJson(value: Exclude<Value, ListValue | MapValue>, caller: JsonCal
 }
 
 /** Returns a deep copy, charging for each element. */
-export function copyOf(value: Value, meter: Meter): Value {
+export function deepCopy(value: Value, meter: StepMeter): Value {
   if (!(value instanceof ListValue || value instanceof MapValue)) return value;
   meter.charge(1 + sizeOf(value));
-  if (value instanceof ListValue) return new ListValue(value.items.map((item) => copyOf(item, meter)));
+  if (value instanceof ListValue) return new ListValue(value.items.map((item) => deepCopy(item, meter)));
   return new MapValue(
-    new Map(Array.from(value.entries, ([key, item]) => [key, copyOf(item, meter)] as const)),
+    new Map(Array.from(value.entries, ([key, item]) => [key, deepCopy(item, meter)] as const)),
   );
 }
 
+/** Creates a Sentinel list from a copy of `items`. */
 export function listOf(items: readonly Value[]): ListValue {
   return new ListValue([...items]);
 }
 
+/** Creates a Sentinel map from the properties of an object. */
 export function mapOf(fields: Readonly<Record<string, Value>>): MapValue {
   return new MapValue(new Map(Object.entries(fields)));
 }
 
-/** Undefined: one of the keys can't be one. */
+/** Creates a Sentinel map from key-value pairs. Returns undefined if a key has an invalid type. */
 export function mapFrom(pairs: Iterable<readonly [Value, Value]>): MapValue | undefined {
   const entries = new Map<MapKey, Value>();
   for (const [keyValue, value] of pairs) {

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: MPL-2.0
-// The values of Sentinel: an integer is a bigint, a float a number, text a string, null null.
+// Sentinel's runtime values.
 
 import type { FunctionExpression } from '../syntax/ast.ts';
 
+/** A Sentinel runtime value. An int is a bigint and a float is a number. */
 export type Value =
   | Undefined
   | null
@@ -16,7 +17,7 @@ export type Value =
   | NativeFunction
   | NativeObject;
 
-/** Carries where it came up first: that is what a user must know when a policy fails for it. */
+/** Sentinel's `undefined`. It records where it originated, so that a failing policy can report that position. */
 export class Undefined {
   /** offset in the policy's text */
   readonly at: number;
@@ -25,6 +26,7 @@ export class Undefined {
   }
 }
 
+/** A mutable Sentinel list. */
 export class ListValue {
   items: Value[];
   constructor(items: Value[]) {
@@ -32,9 +34,10 @@ export class ListValue {
   }
 }
 
-/** An integer and a float of one value are one key. */
+/** The normalized key of a Sentinel map. An int and an equal float are the same key. */
 export type MapKey = string | number | bigint | boolean;
 
+/** A mutable Sentinel map. */
 export class MapValue {
   entries: Map<MapKey, Value>;
   constructor(entries: Map<MapKey, Value>) {
@@ -42,7 +45,7 @@ export class MapValue {
   }
 }
 
-/** The scope in which a function was made is the evaluation's own affair. */
+/** A user-defined Sentinel function with the scope that it closes over, which is opaque outside the interpreter. */
 export class FunctionValue {
   readonly code: FunctionExpression;
   readonly scope: object;
@@ -53,28 +56,29 @@ export class FunctionValue {
 }
 
 /** Counts work against the policy's step limit. */
-export interface Meter {
-  /** @throws PolicyFault when the policy has used up its steps */
+export interface StepMeter {
+  /** @throws PolicyError when the policy has used up its steps */
   charge(steps: number): void;
 }
 
-/** What a native function may do besides looking at its arguments. */
-export interface Caller extends Meter {
+/** The interpreter services available to a native function during one call. */
+export interface CallContext extends StepMeter {
   /** offset of the call */
   readonly at: number;
   call(callee: Value, args: readonly Value[]): Value;
-  /** must be told before a list or map is changed in place */
-  changing(collection: ListValue | MapValue): void;
+  /** Must be called before a list or map is mutated, so that the change can be undone after the run. */
+  beforeMutation(collection: ListValue | MapValue): void;
   print(values: readonly Value[]): void;
-  /** @throws PolicyFault at the call */
+  /** @throws PolicyError at the call */
   fail(message: string): never;
 }
 
+/** A Sentinel function that is implemented in TypeScript. */
 export class NativeFunction {
   readonly name: string;
-  /** fewest and most arguments */
+  /** Minimum and maximum number of arguments. */
   readonly arity: readonly [number, number];
-  readonly run: (args: readonly Value[], caller: Caller) => Value;
+  readonly run: (args: readonly Value[], caller: CallContext) => Value;
   constructor(name: string, arity: readonly [number, number], run: NativeFunction['run']) {
     this.name = name;
     this.arity = arity;
@@ -82,7 +86,7 @@ export class NativeFunction {
   }
 }
 
-/** An import, or something that an import made (a time, a version, a decimal): fields, and nothing else. */
+/** A read-only object with computed fields: an import, or a time, version or decimal that one created. */
 export class NativeObject {
   readonly name: string;
   /** undefined: there is no such field */
@@ -96,6 +100,7 @@ export class NativeObject {
   }
 }
 
+/** Returns the Sentinel type name of a value, as `types.type_of` reports it. */
 export function typeOf(value: Value): string {
   if (value === null) return 'null';
   if (value instanceof Undefined) return 'undefined';
@@ -112,7 +117,7 @@ export function isNumber(value: Value): value is bigint | number {
   return typeof value === 'bigint' || typeof value === 'number';
 }
 
-/** Undefined: it can't be a key. */
+/** Converts a value to a map key. Returns undefined if its type cannot be a key. */
 export function keyOf(value: Value): MapKey | undefined {
   if (typeof value === 'string' || typeof value === 'boolean') return value;
   if (typeof value === 'number') return Number.isInteger(value) ? keyOf(BigInt(value)) : value;
@@ -122,7 +127,7 @@ export function keyOf(value: Value): MapKey | undefined {
 }
 
 /** Steps for reading a string once; other values cost nothing. */
-export function textSteps(value: Value | undefined): number {
+export function stringSteps(value: Value | undefined): number {
   return typeof value === 'string' ? value.length >> 4 : 0;
 }
 
@@ -135,11 +140,12 @@ export function sizeOf(collection: ListValue | MapValue): number {
   return collection instanceof ListValue ? collection.items.length : collection.entries.size;
 }
 
+/** Converts a map key back to a Sentinel value. */
 export function valueOfKey(key: MapKey): Value {
   return typeof key === 'number' && Number.isInteger(key) ? BigInt(key) : key;
 }
 
-/** 64 bits, as the language has them: more wraps around. */
+/** Wraps an integer to the signed 64-bit range. */
 export function int64(value: bigint): bigint {
   return BigInt.asIntN(64, value);
 }

@@ -2,8 +2,8 @@
 // What the stored policies say of a job.
 
 import type { Job, SentinelPolicy } from '@serai/api';
-import { AppError, type Slices } from '#base';
-import { nomadImport, Policy, type PolicyInput, reportLines, submissionGlobals } from '#sentinel';
+import { AppError, type SlicedWork } from '#base';
+import { nomadImport, Policy, type PolicyInput, formatTrace, submissionGlobals } from '#sentinel';
 import type { StateReader } from '#state';
 import type { Findings, Submitter } from './rule.ts';
 
@@ -30,7 +30,7 @@ export interface Submitted {
 }
 
 /** Asks every policy; others may have their turn in between. */
-export function* judge({ job, state, submitter, nowMs }: Submitted): Slices<Findings> {
+export function* judge({ job, state, submitter, nowMs }: Submitted): SlicedWork<Findings> {
   const policies = [...state.list('sentinelPolicies')].filter(
     ({ Namespace }) => (Namespace ?? '') === '' || Namespace === job.Namespace,
   );
@@ -69,7 +69,7 @@ function failureOf(row: SentinelPolicy, input: PolicyInput): string | undefined 
     const { message, position, output, rules } = policy.explain(input);
     const place = position ? `${row.Name}:${position.line}:${position.column}: ` : '';
     const said = output === '' ? [] : ['', 'Print messages:', output.trimEnd()];
-    return ['', `${place}${message}`, ...said, '', ...reportLines(policy, rules)].join('\n');
+    return ['', `${place}${message}`, ...said, '', ...formatTrace(policy, rules)].join('\n');
   } catch (error) {
     return AppError.from(error).message;
   }

@@ -3,7 +3,7 @@
 
 import assert from 'node:assert/strict';
 import fc from 'fast-check';
-import { maxPolicyOutput, Policy, reportLines } from '#sentinel';
+import { maxPolicyOutput, Policy, formatTrace } from '#sentinel';
 
 const imports = [
   'base64',
@@ -144,7 +144,7 @@ export function staysBounded(text: string): void {
   const policy = new Policy('p', text);
   const { output, rules } = policy.explain({ globals: {}, nowMs: 0 });
   assert.ok(output.length <= maxPolicyOutput + 2);
-  assert.ok(reportLines(policy, rules).join('\n').length < 1_000_000);
+  assert.ok(formatTrace(policy, rules).join('\n').length < 1_000_000);
 }
 
 export async function check(options: Pick<fc.Parameters, 'seed' | 'numRuns'>): Promise<void> {

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: MPL-2.0
-// A value as people read it: what `print` writes, and what traces show.
+// Formats Sentinel values for `print` and traces.
 
 import {
   ListValue,
   type MapKey,
   MapValue,
-  type Meter,
+  type StepMeter,
   NativeObject,
   Undefined,
   type Value,
@@ -19,11 +19,11 @@ interface Output {
   /** Appends text; returns false once the limit is exceeded. */
   readonly write: (text: string) => boolean;
   readonly limit: number;
-  readonly meter: Meter | undefined;
+  readonly meter: StepMeter | undefined;
 }
 
 /** Formats a value. The work depends on `limit`, not on the size of the value. */
-export function showValue(value: Value, limit = maxShown, meter?: Meter): string {
+export function formatPolicyValue(value: Value, limit = maxShown, meter?: StepMeter): string {
   const parts: string[] = [];
   let length = 0;
   const write = (text: string): boolean => {
@@ -74,12 +74,12 @@ function show(value: Value, output: Output): boolean {
 }
 
 /** Formats the arguments of `print`: strings without quotes. Stops after the argument that exceeds `limit`. */
-export function printed(values: readonly Value[], limit: number, meter: Meter): string {
+export function formatPrintArguments(values: readonly Value[], limit: number, meter: StepMeter): string {
   const parts: string[] = [];
   let left = limit;
   for (const value of values) {
     if (left < 0) break;
-    const text = typeof value === 'string' ? value.slice(0, left + 1) : showValue(value, left, meter);
+    const text = typeof value === 'string' ? value.slice(0, left + 1) : formatPolicyValue(value, left, meter);
     parts.push(text);
     left -= text.length + 1;
   }

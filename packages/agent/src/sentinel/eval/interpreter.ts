@@ -1,59 +1,60 @@
 // SPDX-License-Identifier: MPL-2.0
-// Expressions, and what they call.
+// The Sentinel interpreter: evaluates expressions, rules and function calls.
 
-import { PolicyFault } from '../fault.ts';
+import { PolicyError } from '../policy-error.ts';
 import type { Expression } from '../syntax/ast.ts';
 import { mapFrom } from '../value/json.ts';
 import {
-  type Caller,
+  type CallContext,
   FunctionValue,
   int64,
   isNumber,
   ListValue,
   MapValue,
   NativeFunction,
-  textSteps,
+  stringSteps,
   typeOf,
   Undefined,
   type Value,
 } from '../value/value.ts';
 import { elementOf, fieldOf, sliceOf } from './access.ts';
-import { Budget } from './budget.ts';
+import { RunBudget } from './budget.ts';
 import type { Evaluator } from './evaluator.ts';
-import { Operating, type Patterns } from './operating.ts';
+import { OperatorContext, type RegexCache } from './operator-context.ts';
 import { arithmetic, compare } from './operators.ts';
-import { quantified } from './quantifier.ts';
+import { evaluateQuantifier } from './quantifier.ts';
 import { Rule, Scope } from './scope.ts';
-import { Statements } from './statements.ts';
+import { StatementRunner } from './statements.ts';
 import type { Tracer } from './tracer.ts';
 
 type Of<Kind extends Expression['kind']> = Extract<Expression, { kind: Kind }>;
 
-export class Machine implements Evaluator {
-  readonly budget = new Budget();
+/** A tree-walking interpreter for one run of a Sentinel policy. */
+export class Interpreter implements Evaluator {
+  readonly budget = new RunBudget();
   readonly #tracer: Tracer | undefined;
-  readonly #statements = new Statements(this);
-  /** what was given to the policy and changed by it, as it was */
+  readonly #statements = new StatementRunner(this);
+  /** For each collection that the policy mutated, a function that restores it. */
   readonly #changed = new Map<ListValue | MapValue, () => void>();
-  readonly #operating: Operating;
+  readonly #operatorContext: OperatorContext;
 
-  /** `patterns`: kept from run to run */
-  constructor(patterns: Patterns, tracer?: Tracer) {
+  /** @param patterns the policy's cache of compiled regular expressions, which outlives the run */
+  constructor(patterns: RegexCache, tracer?: Tracer) {
     this.#tracer = tracer;
-    this.#operating = new Operating(this.budget, patterns);
+    this.#operatorContext = new OperatorContext(this.budget, patterns);
   }
 
-  get statements(): Statements {
+  get statements(): StatementRunner {
     return this.#statements;
   }
 
-  /** Values may be shared between policies: each begins with what was given. */
+  /** Undoes all mutations, because input values are shared between policies. */
   restore(): void {
     for (const undo of this.#changed.values()) undo();
     this.#changed.clear();
   }
 
-  changing(collection: ListValue | MapValue): void {
+  beforeMutation(collection: ListValue | MapValue): void {
     if (this.#changed.has(collection)) return;
     if (collection instanceof ListValue) {
       const { items } = collection;
@@ -71,7 +72,7 @@ export class Machine implements Evaluator {
   }
 
   evaluate(expression: Expression, scope: Scope): Value {
-    // half of all there is; whatever they stand in pays for them
+    // Literals and names are half of all nodes, so their parent expression pays for them.
     if (expression.kind === 'literal') return expression.value;
     if (expression.kind === 'name') return this.#name(expression, scope);
     this.budget.enter(expression.at);
@@ -87,9 +88,9 @@ export class Machine implements Evaluator {
     return typeof value === 'boolean' || value instanceof Undefined ? value : new Undefined(expression.at);
   }
 
-  at(offset: number): Operating {
-    this.#operating.offset = offset;
-    return this.#operating;
+  at(offset: number): OperatorContext {
+    this.#operatorContext.offset = offset;
+    return this.#operatorContext;
   }
 
   #evaluate(expression: Exclude<Expression, { kind: 'literal' | 'name' }>, scope: Scope): Value {
@@ -101,7 +102,7 @@ export class Machine implements Evaluator {
       case 'logic':
         return this.#logic(expression, scope);
       case 'quantifier':
-        return quantified(expression, scope, this);
+        return evaluateQuantifier(expression, scope, this);
       case 'call':
         return this.#call(expression, scope);
       case 'else': {
@@ -117,7 +118,7 @@ export class Machine implements Evaluator {
     }
   }
 
-  /** What makes a new value of others. */
+  /** Evaluates the expressions that construct a new value. */
   #made(
     expression: Of<'index' | 'slice' | 'arithmetic' | 'sign' | 'list' | 'map' | 'func' | 'rule'>,
     scope: Scope,
@@ -152,21 +153,21 @@ export class Machine implements Evaluator {
     const entries = pairs.map(
       ([key, item]) => [this.evaluate(key, scope), this.evaluate(item, scope)] as const,
     );
-    for (const [key] of entries) this.budget.charge(textSteps(key), at);
-    return mapFrom(entries) ?? this.at(at).fail('a key is a text, a number or a bool');
+    for (const [key] of entries) this.budget.charge(stringSteps(key), at);
+    return mapFrom(entries) ?? this.at(at).fail('a map key must be a string, a number or a bool');
   }
 
   #name({ name, at }: Of<'name'>, scope: Scope): Value {
     if (name === 'undefined') return new Undefined(at);
     const found = scope.get(name);
-    if (found === undefined) throw new PolicyFault(at, `there is no ${JSON.stringify(name)} here`);
+    if (found === undefined) throw new PolicyError(at, `${JSON.stringify(name)} is not defined`);
     return found instanceof Rule ? this.force(found, name, at) : found;
   }
 
-  /** The value of a rule. `name`: by which it was asked for first. */
+  /** Evaluates a rule on first use and returns its memoized value. `name` labels it in the trace. */
   force(rule: Rule, name: string | undefined, at: number): Value {
     if (rule.state === 'done') return rule.value;
-    if (rule.state === 'busy') throw new PolicyFault(at, 'this rule needs its own value');
+    if (rule.state === 'busy') throw new PolicyError(at, 'this rule depends on itself');
     rule.state = 'busy';
     const work = (): Value => this.#ruleValue(rule);
     rule.value = this.#tracer ? this.#tracer.rule(name, rule.code, work) : work();
@@ -176,7 +177,7 @@ export class Machine implements Evaluator {
 
   #ruleValue({ code, scope }: Rule): Value {
     const applies = code.when ? this.truth(code.when, scope) : true;
-    // when nobody can say whether it applies, it does not pass
+    // A rule whose `when` condition is undefined does not pass.
     if (applies instanceof Undefined) return applies;
     return applies ? this.evaluate(code.body, scope) : true;
   }
@@ -184,7 +185,7 @@ export class Machine implements Evaluator {
   #comparison(expression: Of<'comparison'>, scope: Scope): Value {
     const left = this.evaluate(expression.left, scope);
     const right = this.evaluate(expression.right, scope);
-    this.#tracer?.saw(expression, left, right);
+    this.#tracer?.operands(expression, left, right);
     return compare(expression.operator, left, right, this.at(expression.at));
   }
 
@@ -213,7 +214,7 @@ export class Machine implements Evaluator {
     if (typeof value === 'string') return (value === '') !== negated;
     if (value instanceof ListValue) return (value.items.length === 0) !== negated;
     if (value instanceof MapValue) return (value.entries.size === 0) !== negated;
-    throw new PolicyFault(at, `"is empty" is for texts, lists and maps, not for ${typeOf(value)}`);
+    throw new PolicyError(at, `"is empty" applies to strings, lists and maps, not to ${typeOf(value)}`);
   }
 
   #call({ callee, args, at }: Of<'call'>, scope: Scope): Value {
@@ -234,7 +235,7 @@ export class Machine implements Evaluator {
         throw wrongCount(callee.name, args.length, callee.arity, at);
       return callee.run(args, this.#caller(at));
     }
-    if (!(callee instanceof FunctionValue)) throw new PolicyFault(at, `${typeOf(callee)} can't be called`);
+    if (!(callee instanceof FunctionValue)) throw new PolicyError(at, `${typeOf(callee)} can't be called`);
     const { params, body } = callee.code;
     if (args.length !== params.length)
       throw wrongCount('this function', args.length, [params.length, params.length], at);
@@ -246,7 +247,7 @@ export class Machine implements Evaluator {
     return typeof ending === 'object' ? ending.returned : new Undefined(at);
   }
 
-  #caller(at: number): Caller {
+  #caller(at: number): CallContext {
     return {
       at,
       charge: (steps) => this.budget.charge(steps, at),
@@ -254,18 +255,18 @@ export class Machine implements Evaluator {
         this.budget.charge(1, at);
         return this.call(callee, args, at);
       },
-      changing: (collection) => this.changing(collection),
+      beforeMutation: (collection) => this.beforeMutation(collection),
       print: (values) => this.budget.print(values, at),
       fail: (message) => {
-        throw new PolicyFault(at, message);
+        throw new PolicyError(at, message);
       },
     };
   }
 }
 
-function signed(operator: '+' | '-', value: Value, on: Operating): Value {
+function signed(operator: '+' | '-', value: Value, on: OperatorContext): Value {
   if (value instanceof Undefined) return value;
-  if (!isNumber(value)) return on.fail(`"${operator}" can't stand before ${typeOf(value)}`);
+  if (!isNumber(value)) return on.fail(`"${operator}" can't be applied to ${typeOf(value)}`);
   if (operator === '+') return value;
   return typeof value === 'bigint' ? int64(-value) : -value;
 }
@@ -275,7 +276,7 @@ function wrongCount(
   count: number,
   [least, most]: readonly [number, number],
   at: number,
-): PolicyFault {
+): PolicyError {
   const wanted = least === most ? String(least) : `${least} to ${most}`;
-  return new PolicyFault(at, `${name} takes ${wanted} arguments, not ${count}`);
+  return new PolicyError(at, `${name} takes ${wanted} arguments, not ${count}`);
 }

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: MPL-2.0
-// What operators may ask of the evaluation: for the place in the text where they stand.
+// The services that operators need from the interpreter.
 
 import { RE2JS } from 're2js';
 import { AppError, checkRegexSize } from '#base';
-import { PolicyFault } from '../fault.ts';
+import { PolicyError } from '../policy-error.ts';
 import { Undefined } from '../value/value.ts';
-import type { Budget } from './budget.ts';
+import type { RunBudget } from './budget.ts';
 
 /** Maximum number of compiled regular expressions cached per Sentinel policy. Further ones are not cached. */
 const maxPatterns = 100;
@@ -22,18 +22,19 @@ interface Pattern {
   readonly size: number;
 }
 
-/** Compiled patterns by their text. */
-export type Patterns = Map<string, Pattern>;
+/** Compiled regular expressions by their source. */
+export type RegexCache = Map<string, Pattern>;
 
-export class Operating {
-  /** of the operator that works; its operands are worked out by then */
+/** Lets an operator charge steps, fail and match regular expressions at its position in the policy. */
+export class OperatorContext {
+  /** Source offset of the current operator. */
   offset = 0;
-  readonly #budget: Budget;
-  readonly #patterns: Patterns;
+  readonly #budget: RunBudget;
+  readonly #patterns: RegexCache;
   /** Patterns that this run has paid for, so that its steps don't depend on earlier runs. */
-  readonly #paid: Patterns = new Map();
+  readonly #paid: RegexCache = new Map();
 
-  constructor(budget: Budget, patterns: Patterns) {
+  constructor(budget: RunBudget, patterns: RegexCache) {
     this.#budget = budget;
     this.#patterns = patterns;
   }
@@ -45,12 +46,12 @@ export class Operating {
     this.#budget.chargeText(length, this.offset);
   }
 
-  /** @throws PolicyFault */
+  /** @throws PolicyError */
   fail(message: string): never {
-    throw new PolicyFault(this.offset, message);
+    throw new PolicyError(this.offset, message);
   }
 
-  /** undefined, from here on */
+  /** Creates an undefined value that originates at the current operator. */
   undefined(): Undefined {
     return new Undefined(this.offset);
   }
@@ -76,7 +77,7 @@ export class Operating {
       if (size <= maxKeptPatternSize && this.#patterns.size < maxPatterns) this.#patterns.set(text, pattern);
       return pattern;
     } catch (error) {
-      return this.fail(`the pattern ${JSON.stringify(text)} is wrong: ${AppError.from(error).message}`);
+      return this.fail(`the pattern ${JSON.stringify(text)} is invalid: ${AppError.from(error).message}`);
     }
   }
 }

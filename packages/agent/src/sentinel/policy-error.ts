@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
-// What is wrong with a policy, and where.
+// Policy errors and source positions.
 
+/** A line and column in a policy's source. */
 export interface Position {
   /** from 1 */
   readonly line: number;
@@ -8,9 +9,9 @@ export interface Position {
   readonly column: number;
 }
 
-/** `offset`: into the policy's text, in UTF-16 units. */
-export class PolicyFault extends Error {
-  override readonly name = 'PolicyFault';
+/** A syntax or runtime error in a Sentinel policy. `offset` is its source position in UTF-16 code units. */
+export class PolicyError extends Error {
+  override readonly name = 'PolicyError';
   readonly offset: number;
 
   constructor(offset: number, message: string) {
@@ -19,6 +20,7 @@ export class PolicyFault extends Error {
   }
 }
 
+/** Converts an offset in a policy's source to a line and column. */
 export function positionAt(text: string, offset: number): Position {
   const before = text.slice(0, offset);
   const start = before.lastIndexOf('\n') + 1;

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: MPL-2.0
-// What every policy can import. None of it reaches anything outside.
+// The table of standard imports.
 
 import { collection } from './collection.ts';
 import { base64, json, runtime, types, units } from './data.ts';
 import { decimal } from './decimal.ts';
-import type { Import } from './define.ts';
+import type { PolicyImport } from './define.ts';
 import { lists } from './lists.ts';
 import { maps } from './maps.ts';
 import { sockaddr } from './sockaddr.ts';
@@ -12,7 +12,8 @@ import { strings } from './strings.ts';
 import { time } from './time.ts';
 import { version } from './version.ts';
 
-export const standardImports: ReadonlyMap<string, Import> = new Map([
+/** The imports available to every policy, by path. None of them performs I/O. */
+export const standardImports: ReadonlyMap<string, PolicyImport> = new Map([
   ['base64', base64],
   ['collection', collection],
   ['collection/lists', lists],

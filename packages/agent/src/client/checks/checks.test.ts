@@ -148,7 +148,7 @@ test('a script that takes too long is killed and counts as a failure', async (t)
   bench.server.put(alloc);
   await bench.until(() => bench.tasks.has('web') && scripts(bench)[0]?.killed === true);
   const [result] = await results(bench, alloc);
-  assert.deepEqual([result?.Status, result?.Output], ['failure', 'nomad: no answer within 1s']);
+  assert.deepEqual([result?.Status, result?.Output], ['failure', 'nomad: no response within 1s']);
 });
 
 test('a deployment waits for the checks, and for min_healthy_time after they passed', async (t) => {

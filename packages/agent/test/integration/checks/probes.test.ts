@@ -125,7 +125,7 @@ test('grpc: the serving status and errors are reported in the words of Nomad or 
 test('grpc: a malformed response is critical', async (t) => {
   const { port } = await listen(t, http2.createServer().on('stream', health));
   assert.match(await jobCheck(port, { GRPCService: 'garbled' }), /^critical: nomad: grpc status 5: /);
-  assert.match(await jobCheck(port, { GRPCService: 'large' }), /^critical: nomad: the answer is too long/);
+  assert.match(await jobCheck(port, { GRPCService: 'large' }), /^critical: nomad: the response is too large/);
   assert.match(
     await jobCheck(port, { GRPCService: 'twice' }),
     /^critical: .* more than one response message/,
@@ -139,7 +139,7 @@ test('grpc and h2ping: a silent server times out and its connection is closed', 
   );
   const Timeout = 0.1 * second;
   for (const GRPCUseTLS of [false, true])
-    assert.equal(await jobCheck(port, { Timeout, GRPCUseTLS }), 'critical: nomad: no answer within 0.1s');
+    assert.equal(await jobCheck(port, { Timeout, GRPCUseTLS }), 'critical: nomad: no response within 0.1s');
   assert.equal(
     await catalogCheck({ H2PING: `127.0.0.1:${port}`, Timeout }),
     'critical: timed out after 0.1s',

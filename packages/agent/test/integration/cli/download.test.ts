@@ -77,7 +77,7 @@ test('what is no job file', async (t) => {
   });
   await assert.rejects(get(`${url}/none`), /the server answers 404/);
   await assert.rejects(get(`${url}/large`), /larger than 1000 bytes/);
-  await assert.rejects(get(`${url}/bytes`), /no UTF-8 text/);
+  await assert.rejects(get(`${url}/bytes`), /not valid UTF-8/);
   await assert.rejects(get(`${url}/elsewhere`), /leads to .*not safer/);
   await assert.rejects(
     download(`${url}/slow`, { maxBytes: 100, signal: never, timeoutMs: 50 }),

@@ -152,7 +152,7 @@ test('tcp: who takes connections passes, who does not is critical', async (t) =>
 test('a service that does not answer in time is critical', async (t) => {
   const port = await web(t, () => {});
   const outcome = await run(port, { Timeout: 0.05 * second });
-  assert.deepEqual(outcome, { status: 'critical', output: 'nomad: no answer within 0.05s' });
+  assert.deepEqual(outcome, { status: 'critical', output: 'nomad: no response within 0.05s' });
 });
 
 test('the end of the check ends a try that hangs', async (t) => {
@@ -186,7 +186,7 @@ test('script: 0 passes, 1 warns, the rest is critical; a script that hangs is en
         new Promise((_, reject) => signal.addEventListener('abort', () => reject(signal.reason))),
     },
   );
-  assert.deepEqual(hanging, { status: 'critical', output: 'nomad: no answer within 0.05s' });
+  assert.deepEqual(hanging, { status: 'critical', output: 'nomad: no response within 0.05s' });
 });
 
 test('a type that is not known is critical', async () => {

@@ -6,7 +6,7 @@ import { isIP } from 'node:net';
 import { hostname, tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { make, SchedulerConfiguration } from '@serai/api';
-import { AppError, type LogLevel, installPaths, type Random } from '#base';
+import { AppError, installPaths, type LogLevel, type Random } from '#base';
 import { heldPaths, type TlsOptions, tlsRules } from '#certs';
 import { type CompiledConfig, splitHostPort } from '#config';
 import { catalogOptions } from '#consul';

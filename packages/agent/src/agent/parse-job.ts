@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Parses job files for the HTTP API. The source is untrusted, so file access is disabled and computation is limited.
 
-import { type Clock, runCooperatively, type Random } from '#base';
+import { type Clock, type Random, runCooperatively } from '#base';
 import type { ParseJob } from '#http';
 import { parseJobAsync } from '#jobspec';
 import { canonicalizeSubmitted, checkJobSize } from '#model';

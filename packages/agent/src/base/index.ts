@@ -3,8 +3,8 @@
 // Nomad's objects.
 
 export * from './async/backoff.ts';
-export { Notifier } from './async/notifier.ts';
 export * from './async/event-loop-budget.ts';
+export { Notifier } from './async/notifier.ts';
 export * from './async/rate-limiter.ts';
 export * from './async/resource-exhaustion.ts';
 export * from './async/semaphore.ts';

@@ -14,7 +14,8 @@ test('however many allocations there were, the agent can still begin to count', 
   metrics.sample('nomad.http.request', 1);
   metrics.gauge('nomad.client.uptime', 1);
   const { counters, samples, gauges } = metrics.totals();
-  for (const table of [counters, samples, gauges]) assert.equal(table.length, maxSeries - reservedAgentSeries + 1);
+  for (const table of [counters, samples, gauges])
+    assert.equal(table.length, maxSeries - reservedAgentSeries + 1);
 });
 
 test('what is removed makes room', () => {

@@ -46,7 +46,11 @@ export function snappyDecode(block: Uint8Array, maxBytes: number): Buffer {
     if (value < 128) break;
     if (shift === 4) throw damaged();
   }
-  if (length > maxBytes) throw new AppError('invalid', `the decompressed size of ${length} bytes exceeds the limit of ${maxBytes}`);
+  if (length > maxBytes)
+    throw new AppError(
+      'invalid',
+      `the decompressed size of ${length} bytes exceeds the limit of ${maxBytes}`,
+    );
   const out = Buffer.alloc(length);
   let end = 0;
   const copy = (offset: number, count: number): void => {

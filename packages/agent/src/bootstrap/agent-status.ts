@@ -84,7 +84,9 @@ export function readStatus({ statusFile }: Layout): AgentStatus | undefined {
   try {
     const status = decode(readFileSync(statusFile, 'utf8')) as AgentStatus;
     const { pid, identity } = status.process;
-    return status.version === readBuildInfo().version && processIdentity(pid) === identity ? status : undefined;
+    return status.version === readBuildInfo().version && processIdentity(pid) === identity
+      ? status
+      : undefined;
   } catch {
     // Missing, or left incomplete by a crash.
     return undefined;

@@ -4,7 +4,15 @@
 import { isIP } from 'node:net';
 import { createSecureContext } from 'node:tls';
 import { AppError } from '#base';
-import { decodeMessage, encodeMessage, GrpcError, GrpcSession, type GrpcTls, stringField, intField } from '#grpc';
+import {
+  decodeMessage,
+  encodeMessage,
+  GrpcError,
+  GrpcSession,
+  type GrpcTls,
+  intField,
+  stringField,
+} from '#grpc';
 import type { CheckOutcome, CheckTls, ProbeContext } from './probe.ts';
 
 /** Bytes of a gRPC health response; a longer one fails the probe. */

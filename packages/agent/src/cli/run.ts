@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // From the command line to an exit code: find the command, parse its flags, run it, tell errors in words.
 
-import { stripEnvCarriageReturns, installPaths, systemClock } from '#base';
+import { installPaths, stripEnvCarriageReturns, systemClock } from '#base';
 import { type Command, type CommandContext, UsageError } from './command.ts';
 import { type CommandEntry, commandTable, resolveCommand } from './command-table.ts';
 import { apiFlags } from './connection/settings.ts';

@@ -44,7 +44,8 @@ export class MessageSplitter {
     if (first && first.length < headerBytes) this.#chunks = [Buffer.concat(this.#chunks, this.#have)];
     const header = this.#chunks[0] as Buffer;
     const length = header.readUInt32BE(1);
-    if (header[0] !== 0) throw new AppError('internal', 'the response is compressed, but compression was not requested');
+    if (header[0] !== 0)
+      throw new AppError('internal', 'the response is compressed, but compression was not requested');
     if (length > this.#maxBytes) {
       throw new GrpcError(grpcStatus.resourceExhausted, `the response is too large: ${length} bytes`);
     }

@@ -2,7 +2,17 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { decodeMessage, encodeMessage, boolField, stringMapField, messageField, repeatedMessageField, stringField, repeatedStringField, intField } from './message.ts';
+import {
+  boolField,
+  decodeMessage,
+  encodeMessage,
+  intField,
+  messageField,
+  repeatedMessageField,
+  repeatedStringField,
+  stringField,
+  stringMapField,
+} from './message.ts';
 
 const inner = { name: stringField(1), size: intField(2) };
 const shape = {
@@ -42,7 +52,10 @@ test('messages come back as they were written, lists in their order', () => {
 
 test('fields that nobody knows are passed over, and what is missing is zero', () => {
   const message = encodeMessage({ ...shape, more: stringField(9) }, { name: 'x', more: 'unknown' });
-  assert.deepEqual(decodeMessage({ name: stringField(1), size: intField(2) }, message), { name: 'x', size: 0 });
+  assert.deepEqual(decodeMessage({ name: stringField(1), size: intField(2) }, message), {
+    name: 'x',
+    size: 0,
+  });
 });
 
 test('bytes that are no message are an error, never anything else', () => {

@@ -72,7 +72,10 @@ export const stringMapField = (number: number): FieldCodec<Readonly<Record<strin
 });
 
 /** Declares a nested message field. An absent message is undefined, which differs from an empty one. */
-export const messageField = <S extends MessageSchema>(number: number, shape: S): FieldCodec<MessageValue<S> | undefined> => ({
+export const messageField = <S extends MessageSchema>(
+  number: number,
+  shape: S,
+): FieldCodec<MessageValue<S> | undefined> => ({
   number,
   zero: undefined,
   write: (writer, value) => {
@@ -82,7 +85,10 @@ export const messageField = <S extends MessageSchema>(number: number, shape: S):
 });
 
 /** Declares a repeated nested message field. */
-export const repeatedMessageField = <S extends MessageSchema>(number: number, shape: S): FieldCodec<readonly MessageValue<S>[]> => ({
+export const repeatedMessageField = <S extends MessageSchema>(
+  number: number,
+  shape: S,
+): FieldCodec<readonly MessageValue<S>[]> => ({
   number,
   zero: [],
   write: (writer, values) => {
@@ -114,7 +120,11 @@ export function decodeMessage<S extends MessageSchema>(shape: S, message: Buffer
 }
 
 /** Writes the fields in reverse order, as `ProtoWriter` requires. */
-function writeFields<S extends MessageSchema>(writer: ProtoWriter, shape: S, value: Partial<MessageValue<S>>): void {
+function writeFields<S extends MessageSchema>(
+  writer: ProtoWriter,
+  shape: S,
+  value: Partial<MessageValue<S>>,
+): void {
   const given = value as Readonly<Record<string, unknown>>;
   for (const [name, field] of Object.entries(shape).toReversed())
     if (given[name] !== undefined) field.write(writer, given[name]);

@@ -16,7 +16,7 @@
 // Untrusted text on the main thread: parse with `inlineLimits`; when diagnostics.limitReached, do it again in a worker
 // thread with `defaultLimits` (runInWorker + answerParent).
 
-export { didYouMean, editDistance, closestMatch } from '#base';
+export { closestMatch, didYouMean, editDistance } from '#base';
 export * from './body/attribute.ts';
 export * from './body/body.ts';
 export * from './body/object-body.ts';

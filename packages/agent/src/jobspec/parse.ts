@@ -2,7 +2,7 @@
 // A job file to the job that is submitted. Only what was written is in it: defaults are filled in by the server.
 
 import { type Input, type JobSpec, parseExactJson } from '@serai/api';
-import { type Random, decodeTextFile, stripBom } from '#base';
+import { decodeTextFile, type Random, stripBom } from '#base';
 import {
   type Block,
   Body,

@@ -2,7 +2,7 @@
 // Finds misspelled and duplicate keys in a JSON job, which decoding would silently ignore.
 
 import { fieldName, JobSpec, type Schema } from '@serai/api';
-import { runToCompletion, didYouMean, type SlicedWork } from '#base';
+import { didYouMean, runToCompletion, type SlicedWork } from '#base';
 
 /** Maximum number of problems reported about the keys of one JSON document. Further ones are omitted. */
 const maxProblems = 20;

@@ -198,7 +198,7 @@ const refused: readonly (readonly [string, RegExp])[] = [
   ['main = "\\q"', /is not a valid escape sequence/],
   ['import "http"\nmain = true', /p:1:1: policies cannot access the network/],
   ['import "tfplan/v2"\nmain = true', /needs an alias/],
-  ['import "foo"\nmain = true', /there is no import "foo"; there are base64/],
+  ['import "foo"\nmain = true', /unknown import "foo"; available imports: base64/],
   ['import "time"\nx = time\nmain = true', /p:2:5: time is an import, not a value/],
   ['main = true\nimport "time"', /imports must come first/],
   ['l = []\nl = append(l, 1)\nmain = true', /p:2:5: this changes its list/],

@@ -131,7 +131,9 @@ export class Supervisor {
   async attach(stateDir: string): Promise<SupervisedTask> {
     const { clock } = this.#deps;
     // a machine that is short of files must not make a task that runs an unknown one
-    const text = await retryOnResourceExhaustion({ clock, ...patience }, () => readIfThere(join(stateDir, 'pid')));
+    const text = await retryOnResourceExhaustion({ clock, ...patience }, () =>
+      readIfThere(join(stateDir, 'pid')),
+    );
     const record = parseProcessRecord(text);
     if (!record) throw new AppError('not-found', 'nothing is known of the task: its state directory is gone');
     return await this.#watched(stateDir, record);

@@ -14,7 +14,7 @@ import {
   RecentCalls,
   SecurityWatch,
 } from '#audit';
-import { AppError, must, installPaths, TaskSet } from '#base';
+import { AppError, installPaths, must, TaskSet } from '#base';
 import type { AgentTls } from '#certs';
 import { type AgentPort, tlsReport } from '#certs';
 import { buildConsul, Client, takeNodeBack } from '#client';

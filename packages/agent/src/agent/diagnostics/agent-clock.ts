@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // The agent's clock, and its reaction when the system clock jumps.
 
-import { type Clock, type Logger, type Metrics, JumpTolerantClock, systemClock } from '#base';
+import { type Clock, JumpTolerantClock, type Logger, type Metrics, systemClock } from '#base';
 
 interface Parts {
   readonly log: Logger;

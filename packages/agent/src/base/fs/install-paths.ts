@@ -63,7 +63,10 @@ export interface BuildInfo {
 }
 
 /** Reads the version, commit and installation method of an installation, by default the running one. */
-export function readBuildInfo({ root, build }: Pick<InstallPaths, 'root' | 'build'> = installPaths): BuildInfo {
+export function readBuildInfo({
+  root,
+  build,
+}: Pick<InstallPaths, 'root' | 'build'> = installPaths): BuildInfo {
   const { version, commit = '', installed = kindOf(root) } = JSON.parse(readFileSync(build, 'utf8'));
   return { version, commit, installed };
 }

@@ -29,9 +29,9 @@ import { type MeasureOptions, measureTree, type TreeUsage } from './usage.ts';
 import {
   childPath,
   type EntryKind,
+  entryKindOf,
   errorCode,
   fsError,
-  entryKindOf,
   type LinkPolicy,
   linkError,
   openChildDirectory,

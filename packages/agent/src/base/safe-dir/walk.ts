@@ -220,11 +220,7 @@ export function fsError(error: unknown, path: string): AppError {
     case 'ENOENT':
       return new AppError('not-found', `${quoted} does not exist`, cause);
     case 'ENOTDIR':
-      return new AppError(
-        'not-found',
-        `${quoted} or one of its parents is not a directory`,
-        cause,
-      );
+      return new AppError('not-found', `${quoted} or one of its parents is not a directory`, cause);
     case 'ELOOP':
       return linkError(path);
     case 'EEXIST':

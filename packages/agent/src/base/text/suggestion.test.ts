@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { didYouMean, editDistance, closestMatch } from './suggestion.ts';
+import { closestMatch, didYouMean, editDistance } from './suggestion.ts';
 
 test('the distance counts slips of the finger', () => {
   assert.equal(editDistance('', 'abc'), 3);

@@ -41,7 +41,11 @@ export class JumpTolerantClock implements Clock {
   #sleptMs: number;
   #step: Step | undefined;
 
-  constructor({ clock, uptimeMs = () => uptime() * 1_000, onJump = () => {} }: JumpTolerantClockDependencies) {
+  constructor({
+    clock,
+    uptimeMs = () => uptime() * 1_000,
+    onJump = () => {},
+  }: JumpTolerantClockDependencies) {
     this.#clock = clock;
     this.#uptimeMs = uptimeMs;
     this.#onJump = onJump;

@@ -3,8 +3,8 @@
 
 import { cpus } from 'node:os';
 import type { Agent, ConfigSource, LoadedConfig, StartReason } from '#agent';
-import { type ConfigOrigin, StatusFile, withoutBootstrapWarning } from '#bootstrap';
 import { formatLogText, LogHub, nullMetrics, readBuildInfo, systemClock, systemRandom } from '#base';
+import { type ConfigOrigin, StatusFile, withoutBootstrapWarning } from '#bootstrap';
 import type { CompiledConfig } from '#config';
 import type { CommandContext } from '../command.ts';
 import type { FlagSpecs } from '../flags.ts';

@@ -20,7 +20,9 @@ export async function prerun(
   const { clock, signal } = context;
   let setup = before;
   for (const hook of hooks) {
-    const added = await retryOnResourceExhaustion({ ...setupPatience, clock, signal }, () => hook.prerun?.(context));
+    const added = await retryOnResourceExhaustion({ ...setupPatience, clock, signal }, () =>
+      hook.prerun?.(context),
+    );
     setup = { ...setup, ...added };
   }
   return setup;

@@ -9,7 +9,14 @@ import { open, readdir, rename, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import type { Job } from '@serai/api';
-import { AppError, isResourceExhaustion, type Logger, makeDurableDirectory, Semaphore, writeFileAtomic } from '#base';
+import {
+  AppError,
+  isResourceExhaustion,
+  type Logger,
+  makeDurableDirectory,
+  Semaphore,
+  writeFileAtomic,
+} from '#base';
 import { jobBytes } from '#model';
 import { type AllocRecord, decodeStoredRecord, encodeRecord, type StoredRecord } from './alloc-record.ts';
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Turns a DNS query packet into a response packet. Malformed input gets a short error or no response.
 
-import { type Clock, type Logger, type Random, RateLimiter, EventLoopBudget } from '#base';
+import { type Clock, EventLoopBudget, type Logger, type Random, RateLimiter } from '#base';
 import type { CatalogSource } from '../catalog/source.ts';
 import { answerQuestion } from './answer.ts';
 import { emptyAnswer, encodeFitting, plainUdpBytes, type Way } from './fit.ts';

@@ -3,7 +3,7 @@
 
 import { readFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import { AppError, makeDurableDirectory, decodeTextFile, writeFileAtomic } from '#base';
+import { AppError, decodeTextFile, makeDurableDirectory, writeFileAtomic } from '#base';
 import { GossipKey } from './gossip-key.ts';
 import type { KeyringStore } from './key-manager.ts';
 import { Keyring } from './keyring.ts';

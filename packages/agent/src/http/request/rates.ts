@@ -2,7 +2,15 @@
 // Rate limits for HTTP requests, per token and per IP address.
 
 import type { Security } from '@serai/api';
-import { type Clock, formatIp, type Metrics, parseIp, RateLimiter, rateCosts, tooManyRequestsError } from '#base';
+import {
+  type Clock,
+  formatIp,
+  type Metrics,
+  parseIp,
+  RateLimiter,
+  rateCosts,
+  tooManyRequestsError,
+} from '#base';
 import type { Identity } from '../dependencies.ts';
 
 type RateClass = Security['rate'];

@@ -2,7 +2,7 @@
 // Cache of encoded JSON bodies. Objects from the state are immutable, so all blocking queries that wake at one index
 // share one buffer.
 
-import { type Clock, unpooledBuffer, type SlicedWork, type Timer } from '#base';
+import { type Clock, type SlicedWork, type Timer, unpooledBuffer } from '#base';
 import { encodedCacheBytes, keptUnreadMs, maxCachedAnswerBytes } from '../limits.ts';
 import { type Body, encodeInSlices, type Form } from './json-text.ts';
 

@@ -13,7 +13,8 @@ import { EncodedBodies } from './encoded-bodies.ts';
 import { describeFailure } from './failure.ts';
 import { type Body, encodeInSlices, type Form } from './json-text.ts';
 
-const encodeJson = (value: unknown, form: Form): string => runToCompletion(encodeInSlices(value, form)).toString();
+const encodeJson = (value: unknown, form: Form): string =>
+  runToCompletion(encodeInSlices(value, form)).toString();
 
 test('JSON is printed as Go does: no escaped HTML, nanoseconds in full', () => {
   assert.equal(encodeJson({ a: '<b> & c' }, 'plain'), '{"a":"<b> & c"}');

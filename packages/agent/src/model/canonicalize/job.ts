@@ -42,7 +42,10 @@ export function canonicalizeJob(input: Input<JobSpec>, options: CanonicalizeOpti
 }
 
 /** Fills in all of a job's defaults in slices, so that a large submitted job does not block the event loop. */
-export function* canonicalizeInSlices(input: Input<JobSpec>, options: CanonicalizeOptions = {}): SlicedWork<Job> {
+export function* canonicalizeInSlices(
+  input: Input<JobSpec>,
+  options: CanonicalizeOptions = {},
+): SlicedWork<Job> {
   if (completeJobs.has(input)) return inPool(input as Job, options.nodePool);
   const job = yield* withDefaults(input, options);
   completeJobs.add(job);

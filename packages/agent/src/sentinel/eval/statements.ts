@@ -76,7 +76,10 @@ export class StatementRunner {
   #for(statement: Of<'for'>, scope: Scope): Completion {
     const over = this.#on.evaluate(statement.over, scope);
     if (!(over instanceof ListValue) && !(over instanceof MapValue))
-      throw new PolicyError(statement.over.at, `"for" can't iterate over ${typeOf(over)}${iterationHint(over)}`);
+      throw new PolicyError(
+        statement.over.at,
+        `"for" can't iterate over ${typeOf(over)}${iterationHint(over)}`,
+      );
     this.#on.budget.charge(sizeOf(over), statement.at);
     for (const [key, value] of pairsOf(over)) {
       const inner = iterationScope(scope, statement.names, { key, value, isMap: over instanceof MapValue });
@@ -88,7 +91,8 @@ export class StatementRunner {
   }
 
   #declare({ name, value, at }: Of<'function'>, scope: Scope): void {
-    if (scope.get(name) !== undefined) throw new PolicyError(at, `${JSON.stringify(name)} is already defined`);
+    if (scope.get(name) !== undefined)
+      throw new PolicyError(at, `${JSON.stringify(name)} is already defined`);
     scope.declareConstant(name, new FunctionValue(value, scope));
   }
 

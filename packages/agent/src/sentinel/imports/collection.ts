@@ -14,7 +14,7 @@ import {
   type Value,
   valueOfKey,
 } from '../value/value.ts';
-import { type PolicyImport, nativeObject, valueFunction } from './define.ts';
+import { nativeObject, type PolicyImport, valueFunction } from './define.ts';
 
 const fields = {
   filter: valueFunction(

@@ -4,7 +4,7 @@
 import { AppError } from '#base';
 import { fromJson, toJson } from '../value/json.ts';
 import { NativeFunction, NativeObject, typeOf, type Value } from '../value/value.ts';
-import { type PolicyImport, nativeObject, stringFunction } from './define.ts';
+import { nativeObject, type PolicyImport, stringFunction } from './define.ts';
 
 /** The Sentinel version whose specification this implementation follows. */
 const languageVersion = '0.40.0';

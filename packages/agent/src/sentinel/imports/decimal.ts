@@ -127,7 +127,9 @@ function made(number: Library): NativeObject {
     if (part) return part(number);
     const test = own(tests, name);
     if (test)
-      return valueFunction(`decimal.${name}`, [1, 1], (caller, other = null) => test(number, read(caller, other)));
+      return valueFunction(`decimal.${name}`, [1, 1], (caller, other = null) =>
+        test(number, read(caller, other)),
+      );
     const two = own(binary, name);
     if (two)
       return valueFunction(`decimal.${name}`, [1, 1], (caller, other = null) => {

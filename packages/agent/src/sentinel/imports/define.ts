@@ -1,7 +1,14 @@
 // SPDX-License-Identifier: MPL-2.0
 // Helpers for defining Sentinel imports.
 
-import { type CallContext, NativeFunction, NativeObject, typeOf, Undefined, type Value } from '../value/value.ts';
+import {
+  type CallContext,
+  NativeFunction,
+  NativeObject,
+  typeOf,
+  Undefined,
+  type Value,
+} from '../value/value.ts';
 
 type Fields = Readonly<Record<string, Value>>;
 

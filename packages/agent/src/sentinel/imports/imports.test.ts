@@ -46,7 +46,7 @@ const cases: Readonly<Record<string, readonly (readonly [string, string])[]>> = 
     ['i.encode("hé?>")', '"aMOpPz4="'],
     ['i.urlencode("hé?>")', '"aMOpPz4="'],
     ['i.decode(i.encode("hé"))', '"hé"'],
-    ['i.decode("%")', 'error: this is no base64'],
+    ['i.decode("%")', 'error: invalid base64'],
   ],
   units: [['i.gigabyte', '1073741824']],
   sockaddr: [

@@ -3,7 +3,7 @@
 
 import { valuesEqual } from '../value/equal.ts';
 import { type CallContext, isNumber, ListValue, typeOf, type Value } from '../value/value.ts';
-import { type PolicyImport, nativeObject, valueFunction } from './define.ts';
+import { nativeObject, type PolicyImport, valueFunction } from './define.ts';
 
 /** Most lists that one call accepts. */
 const most = 100;

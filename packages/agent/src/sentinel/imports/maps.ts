@@ -11,7 +11,7 @@ import {
   Undefined,
   type Value,
 } from '../value/value.ts';
-import { type PolicyImport, nativeObject, valueFunction, stringArgument } from './define.ts';
+import { nativeObject, type PolicyImport, stringArgument, valueFunction } from './define.ts';
 
 /** Maximum number of keys in one path passed to Sentinel's maps import. More are a runtime error. */
 const maxPathKeys = 50;

@@ -3,7 +3,7 @@
 import { isIP } from 'node:net';
 import { type Cidr, cidrContains, parseCidr } from '#base';
 import type { CallContext } from '../value/value.ts';
-import { type PolicyImport, nativeObject, stringFunction } from './define.ts';
+import { nativeObject, type PolicyImport, stringFunction } from './define.ts';
 
 /** Steps for parsing and comparing one network. */
 const networkSteps = 20;
@@ -17,8 +17,16 @@ const fields = {
     const [one, other] = [networkOf(caller, a), networkOf(caller, b)];
     return one.prefix === other.prefix && cidrContains(one, other.address);
   }),
-  is_ipv4: stringFunction('sockaddr.is_ipv4', [1, 1], (_, text = '') => isIP(text.split('/', 1)[0] ?? '') === 4),
-  is_ipv6: stringFunction('sockaddr.is_ipv6', [1, 1], (_, text = '') => isIP(text.split('/', 1)[0] ?? '') === 6),
+  is_ipv4: stringFunction(
+    'sockaddr.is_ipv4',
+    [1, 1],
+    (_, text = '') => isIP(text.split('/', 1)[0] ?? '') === 4,
+  ),
+  is_ipv6: stringFunction(
+    'sockaddr.is_ipv6',
+    [1, 1],
+    (_, text = '') => isIP(text.split('/', 1)[0] ?? '') === 6,
+  ),
 };
 
 /** Sentinel's `sockaddr` import: tests on IP addresses and CIDR networks. */

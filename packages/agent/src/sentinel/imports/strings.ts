@@ -10,7 +10,7 @@ import {
   typeOf,
   type Value,
 } from '../value/value.ts';
-import { type PolicyImport, nativeObject, stringFunction, valueFunction, stringArgument } from './define.ts';
+import { nativeObject, type PolicyImport, stringArgument, stringFunction, valueFunction } from './define.ts';
 
 type Text = (text: string, other: string) => Value;
 
@@ -75,7 +75,8 @@ function replace(caller: CallContext, ...values: Value[]): Value {
   caller.charge(searchSteps(text, old));
   const parts = text.split(old);
   const times = count === undefined || count < 0n ? parts.length : Number(count);
-  if (text.length + parts.length * next.length > maxPolicyText) return caller.fail('the resulting string is too long');
+  if (text.length + parts.length * next.length > maxPolicyText)
+    return caller.fail('the resulting string is too long');
   caller.charge((parts.length >> 2) + ((parts.length * next.length) >> 4));
   const done = parts.slice(0, times + 1).join(next);
   const rest = parts.slice(times + 1);

@@ -50,7 +50,8 @@ function nsOf(caller: CallContext, value: Value): bigint {
   if (typeof value !== 'string') return caller.fail(`${typeOf(value)} is not a time`);
   const parts = /^(\d{4}-\d\d-\d\d[Tt]\d\d:\d\d:\d\d)(?:\.(\d{1,9}))?([Zz]|[+-]\d\d:\d\d)$/.exec(value);
   const ms = parts ? Date.parse(`${parts[1]}${parts[3]}`.toUpperCase()) : Number.NaN;
-  if (Number.isNaN(ms)) return caller.fail(`${JSON.stringify(value)} is not a time: write 2006-01-02T15:04:05Z`);
+  if (Number.isNaN(ms))
+    return caller.fail(`${JSON.stringify(value)} is not a time: write 2006-01-02T15:04:05Z`);
   return BigInt(ms) * nsPerMs + BigInt((parts?.[2] ?? '').padEnd(9, '0'));
 }
 

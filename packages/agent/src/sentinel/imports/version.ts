@@ -3,7 +3,7 @@
 import { AppError } from '#base';
 import { compareVersions, parseVersion, parseVersionConstraint, type Version } from '#model';
 import { type CallContext, NativeObject, type Value } from '../value/value.ts';
-import { type PolicyImport, nativeObject, stringFunction } from './define.ts';
+import { nativeObject, type PolicyImport, stringFunction } from './define.ts';
 
 const comparisons: Readonly<Record<string, (sign: number) => Value>> = {
   greater_than: (sign) => sign > 0,

@@ -27,7 +27,11 @@ function fieldsOf(schema: Schema): readonly (readonly [string, string, Schema])[
 }
 
 /** Converts an API object to a Sentinel value with snake_case fields, omitting the top-level fields in `hidden`. */
-export function toPolicyValue<T>(schema: Schema<T>, value: T, hidden: ReadonlySet<string> = new Set()): Value {
+export function toPolicyValue<T>(
+  schema: Schema<T>,
+  value: T,
+  hidden: ReadonlySet<string> = new Set(),
+): Value {
   return read(schema, value, hidden);
 }
 

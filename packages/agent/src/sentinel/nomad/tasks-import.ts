@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // The `nomad` import. Nomad has no such import, but some guides use it.
 
-import { type PolicyImport, nativeObject } from '../imports/define.ts';
+import { nativeObject, type PolicyImport } from '../imports/define.ts';
 import { ListValue, MapValue, type Value } from '../value/value.ts';
 
 /** Driver options that default to false. */

@@ -1,7 +1,14 @@
 // SPDX-License-Identifier: MPL-2.0
 // Parses Sentinel expressions, from `or` (lowest precedence) down to names and literals.
 
-import type { ArithmeticOperator, ComparisonOperator, Expression, LogicalOperator, Quantifier, Statement } from './ast.ts';
+import type {
+  ArithmeticOperator,
+  ComparisonOperator,
+  Expression,
+  LogicalOperator,
+  Quantifier,
+  Statement,
+} from './ast.ts';
 import type { TokenCursor } from './cursor.ts';
 
 const comparisons: Readonly<Record<string, ComparisonOperator>> = {

@@ -1,7 +1,15 @@
 // SPDX-License-Identifier: MPL-2.0
 // Equality and ordering of Sentinel values.
 
-import { isNumber, ListValue, MapValue, type StepMeter, NativeObject, stringSteps, type Value } from './value.ts';
+import {
+  isNumber,
+  ListValue,
+  MapValue,
+  NativeObject,
+  type StepMeter,
+  stringSteps,
+  type Value,
+} from './value.ts';
 
 /**
  * Deep equality of Sentinel values. An int equals the same float; other values of different types are never equal.

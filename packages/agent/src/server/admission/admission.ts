@@ -2,7 +2,7 @@
 // What a job goes through before it is stored: defaults, then every rule of `rules.ts`.
 
 import type { Job } from '@serai/api';
-import { AppError, runToCompletion, runCooperatively, type SlicedWork } from '#base';
+import { AppError, runCooperatively, runToCompletion, type SlicedWork } from '#base';
 import {
   canonicalizeInSlices,
   checkJobSize,
@@ -63,7 +63,9 @@ export async function checkJob(
   if (tooLong !== undefined) return { errors: [tooLong], warnings: [] };
   await runCooperatively(checkJobSize(submitted));
   const job = await completed(context, submitted);
-  return await runCooperatively(askRules(context, job, await aboutSubmitted(context, { submitted, job, submitter })));
+  return await runCooperatively(
+    askRules(context, job, await aboutSubmitted(context, { submitted, job, submitter })),
+  );
 }
 
 async function aboutSubmitted(

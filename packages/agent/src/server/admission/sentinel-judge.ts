@@ -3,7 +3,7 @@
 
 import type { Job, SentinelPolicy } from '@serai/api';
 import { AppError, type SlicedWork } from '#base';
-import { nomadImport, Policy, type PolicyInput, formatTrace, submissionGlobals } from '#sentinel';
+import { formatTrace, nomadImport, Policy, type PolicyInput, submissionGlobals } from '#sentinel';
 import type { StateReader } from '#state';
 import type { Findings, Submitter } from './rule.ts';
 

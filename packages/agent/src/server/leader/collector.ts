@@ -2,7 +2,7 @@
 // Garbage collection: deletes what is terminal and old enough, in steps small enough for one batch each. Each step looks
 // again at what it deletes: a job may have been registered again meanwhile, a silent node may have come back.
 
-import { runCooperatively, ClockJumpDetector } from '#base';
+import { ClockJumpDetector, runCooperatively } from '#base';
 import { isClientTerminal, isTerminal } from '#model';
 import {
   deleteAllocs,

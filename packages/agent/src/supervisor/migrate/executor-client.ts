@@ -3,7 +3,7 @@
 // a process learns how it ended, and that is the executor.
 
 import { AppError, type Clock } from '#base';
-import { decodeMessage, GrpcSession, messageField, intField } from '#grpc';
+import { decodeMessage, GrpcSession, intField, messageField } from '#grpc';
 
 const service = '/hashicorp.nomad.plugins.executor.proto.Executor';
 /** Maximum size in bytes of a reply from an adopted Nomad executor, typically about 30. The excess is dropped. */

@@ -2,7 +2,17 @@
 // Messages of the Container Storage Interface, version 1, as far as they are sent or read here. The numbers are those of
 // its csi.proto.
 
-import { boolField, stringMapField, messageField, repeatedMessageField, type MessageSchema, stringField, repeatedStringField, type MessageValue, intField } from '#grpc';
+import {
+  boolField,
+  intField,
+  type MessageSchema,
+  type MessageValue,
+  messageField,
+  repeatedMessageField,
+  repeatedStringField,
+  stringField,
+  stringMapField,
+} from '#grpc';
 
 /** A CSI gRPC method with its request and response messages. */
 export interface CsiMethod<Q extends MessageSchema = MessageSchema, A extends MessageSchema = MessageSchema> {
@@ -65,7 +75,10 @@ export const csiMethods = {
     request: nothing,
     answer: { capabilities: repeatedMessageField(1, { service: messageField(1, typed) }) },
   }),
-  probe: call('Identity', 'Probe', { request: nothing, answer: { ready: messageField(1, { value: boolField(1) }) } }),
+  probe: call('Identity', 'Probe', {
+    request: nothing,
+    answer: { ready: messageField(1, { value: boolField(1) }) },
+  }),
 
   controllerCapabilities: call('Controller', 'ControllerGetCapabilities', {
     request: nothing,
@@ -79,7 +92,10 @@ export const csiMethods = {
       parameters: stringMapField(4),
       secrets: stringMapField(5),
       source: messageField(6, contentSource),
-      topology: messageField(7, { required: repeatedMessageField(1, topology), preferred: repeatedMessageField(2, topology) }),
+      topology: messageField(7, {
+        required: repeatedMessageField(1, topology),
+        preferred: repeatedMessageField(2, topology),
+      }),
     },
     answer: { volume: messageField(1, volume) },
   }),
@@ -110,7 +126,10 @@ export const csiMethods = {
       parameters: stringMapField(4),
       secrets: stringMapField(5),
     },
-    answer: { confirmed: messageField(1, { capabilities: repeatedMessageField(2, volumeCapability) }), message: stringField(2) },
+    answer: {
+      confirmed: messageField(1, { capabilities: repeatedMessageField(2, volumeCapability) }),
+      message: stringField(2),
+    },
   }),
   expandVolume: call('Controller', 'ControllerExpandVolume', {
     request: {
@@ -135,7 +154,12 @@ export const csiMethods = {
     },
   }),
   createSnapshot: call('Controller', 'CreateSnapshot', {
-    request: { sourceVolumeId: stringField(1), name: stringField(2), secrets: stringMapField(3), parameters: stringMapField(4) },
+    request: {
+      sourceVolumeId: stringField(1),
+      name: stringField(2),
+      secrets: stringMapField(3),
+      parameters: stringMapField(4),
+    },
     answer: { snapshot: messageField(1, snapshot) },
   }),
   deleteSnapshot: call('Controller', 'DeleteSnapshot', {
@@ -144,7 +168,10 @@ export const csiMethods = {
   }),
   listSnapshots: call('Controller', 'ListSnapshots', {
     request: { maxEntries: intField(1), startingToken: stringField(2), secrets: stringMapField(5) },
-    answer: { entries: repeatedMessageField(1, { snapshot: messageField(1, snapshot) }), nextToken: stringField(2) },
+    answer: {
+      entries: repeatedMessageField(1, { snapshot: messageField(1, snapshot) }),
+      nextToken: stringField(2),
+    },
   }),
 
   nodeInfo: call('Node', 'NodeGetInfo', {

@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { parsePolicy } from '#acl';
-import { AppError, seededRandom, decodeTextFile } from '#base';
+import { AppError, decodeTextFile, seededRandom } from '#base';
 import { parseConfig } from '#config';
 import { KeyringFile } from '#gossip';
 import { Diagnostics } from '#hcl';
@@ -35,7 +35,11 @@ const saved = (bytes: Uint8Array): string => {
 };
 
 const random = seededRandom(1);
-const document = (bytes: Uint8Array, json = false) => ({ source: decodeTextFile(bytes), filename: 'file', json });
+const document = (bytes: Uint8Array, json = false) => ({
+  source: decodeTextFile(bytes),
+  filename: 'file',
+  json,
+});
 const pem = `-----BEGIN CERTIFICATE-----\n${'QUJD'.repeat(16)}\n${'QUJD'.repeat(4)}\n-----END CERTIFICATE-----\n`;
 const job = (bytes: Uint8Array): unknown =>
   parseJob({ source: decodeTextFile(bytes), filename: 'file' }, { random }).job;

@@ -3,7 +3,7 @@
 
 import assert from 'node:assert/strict';
 import fc from 'fast-check';
-import { maxPolicyOutput, Policy, formatTrace } from '#sentinel';
+import { formatTrace, maxPolicyOutput, Policy } from '#sentinel';
 
 const imports = [
   'base64',

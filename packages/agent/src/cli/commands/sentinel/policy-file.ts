@@ -2,7 +2,7 @@
 // Where the text of a policy comes from, and what is said of it before it goes anywhere.
 
 import { AppError } from '#base';
-import { builtinPolicies, nomadImport, Policy, nomadImportWarning } from '#sentinel';
+import { builtinPolicies, nomadImport, nomadImportWarning, Policy } from '#sentinel';
 import type { CommandContext } from '../../command.ts';
 import { readDocument } from '../../common-flags.ts';
 

@@ -5,17 +5,17 @@ import { basename, dirname, join, resolve } from 'node:path';
 import { AppError } from '#base';
 import { canonicalizeJob } from '#model';
 import {
-  valuesEqual,
-  type PolicyImport,
+  formatPolicyValue,
+  formatTrace,
   MapValue,
   NativeObject,
   nomadImport,
   Policy,
+  type PolicyImport,
   type PolicyInput,
-  formatTrace,
-  formatPolicyValue,
   submissionGlobals,
   type Value,
+  valuesEqual,
 } from '#sentinel';
 import type { Command, CommandContext } from '../../command.ts';
 import { jobFileFlags, readDocument } from '../../common-flags.ts';

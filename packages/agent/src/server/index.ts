@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// A server of the region: endpoints over the state, and the leader's duties (eval broker, workers, plan applier,
-// heartbeats, deployments, garbage collection). Must not know how agents are configured, HTTP, or the client.
+// The server role: RPC endpoints over the state, and the leader's services (evaluation broker, scheduler workers, plan
+// applier, heartbeats, deployments, garbage collection). It must not depend on agent configuration, HTTP or the client.
 
 export type { AgentRequest } from './authz/authorize.ts';
 export type { Caller } from './authz/caller.ts';

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What the composition root hands to a server.
+// The settings and services that the agent passes to a server.
 
 import type { AgentFacts, AgentTlsStatus, Trouble } from '@serai/api';
 import type { Auditor, LoggedCall } from '#audit';
@@ -21,33 +21,35 @@ import type { IntroductionOptions } from './nodes/options.ts';
 import type { PkiOptions } from './pki/options.ts';
 import type { SearchOptions } from './search/options.ts';
 
+/** All settings of a server. */
 export interface ServerOptions extends CoreOptions {
-  /** address of the RPC listener; null: none, everybody who calls is in this process */
+  /** The RPC listener's address, or null to accept in-process calls only. */
   readonly rpcBind: { readonly host: string; readonly port: number } | null;
   readonly heartbeat: HeartbeatOptions;
   readonly evalBroker: EvalBrokerOptions;
-  /** the event stream; `bufferSize`: commits kept for subscribers that ask for an earlier index */
+  /** Event stream settings. `bufferSize` is the number of commits buffered for late subscribers. */
   readonly events: { readonly enabled: boolean; readonly bufferSize: number };
   readonly search: SearchOptions;
-  /** which new nodes are let in; left out: as usual */
+  /** Admission of new nodes. */
   readonly introduction?: IntroductionOptions;
   readonly limits: {
     readonly handshakeTimeoutMs: number;
     readonly maxConnsPerClient: number;
-    /** units a second of a token that comes in through other agents; left out: no limit */
+    /** The rate limit for tokens forwarded by other agents, in units per second. No limit by default. */
     readonly rates?: { readonly perToken: number; readonly exemptManagement: boolean };
   };
   readonly keyring: KeyringOptions;
-  /** the region's own CA; without it certificates come from elsewhere, or there are none */
+  /** The built-in CA. Undefined if certificates are issued elsewhere or TLS is off. */
   readonly pki?: PkiOptions;
-  /** who may do what in the catalog; left out: as for everything else, and nobody without a token */
+  /** The catalog's ACL settings. By default they follow the region's, and anonymous requests are denied. */
   readonly catalogAcl?: CatalogAclOptions;
-  /** those that are enabled; left out: jobs can't use any */
+  /** The enabled Vault clusters. */
   readonly vaults?: readonly VaultClusterOptions[];
-  /** sessions with clients; what is left out is as usual */
+  /** Overrides for the limits of multiplexed client sessions. */
   readonly yamux?: Partial<YamuxLimits>;
 }
 
+/** The services that the agent provides to a server. */
 export interface ServerDependencies {
   readonly engine: Engine;
   readonly clock: Clock;
@@ -56,26 +58,26 @@ export interface ServerDependencies {
   readonly metrics: Metrics;
   /** Decides whether the RPC port is encrypted; without it the port is plain. */
   readonly tls?: TlsStore;
-  /** the other servers; left out: there are none */
+  /** The gossip pool. Undefined for a single server. */
   readonly gossip?: ServerGossip;
-  /** where the others are; left out: as gossip says */
+  /** The other servers. Defaults to the gossip pool's. */
   readonly peers?: Peers;
-  /** who holds the state together with this server; left out: nobody, or somebody else sees to it */
+  /** Members of the managed etcd. Undefined for a single server or an external etcd. */
   readonly stateMembers?: StateMembers | undefined;
-  /** the agent's certificates; left out: it does not tell */
+  /** Reports the agent's certificates. */
   readonly tlsStatus?: (signal: AbortSignal) => Promise<AgentTlsStatus>;
-  /** how the agent is set up; left out: it does not tell */
+  /** Reports the agent's configuration for the security audit. */
   readonly agentFacts?: (signal: AbortSignal) => Promise<AgentFacts>;
   /** Throws to reject the stored state at startup, or a snapshot before it is restored. */
   readonly checkState?: (tables: TableSet, origin: 'stored' | 'snapshot') => void;
-  /** what the agent remembers of calls, newest first; left out: nothing */
+  /** Returns the agent's recent calls, newest first. */
   readonly recentCalls?: () => readonly LoggedCall[];
-  /** what the agent shows of itself; left out: nothing */
+  /** The agent's logs and profiles. */
   readonly insight?: AgentInsight;
-  /** what keeps a server from its work on this machine; left out: nothing */
+  /** Returns the health conditions of the host. */
   readonly machineTroubles?: () => readonly Trouble[];
-  /** opens the way to a vault; left out: over HTTP */
+  /** Connects to a Vault cluster. Defaults to HTTP. */
   readonly connectVault?: VaultClustersDependencies['connect'];
-  /** gets calls from other machines; left out: nobody */
+  /** The audit log for calls from other machines. */
   readonly auditor?: Auditor;
 }

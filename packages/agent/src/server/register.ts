@@ -58,6 +58,7 @@ import { vaultEndpoints } from './vault/derive-tokens.ts';
 import { csiEndpoints } from './volumes/csi/endpoints.ts';
 import { volumeEndpoints } from './volumes/volume-endpoints.ts';
 
+/** Returns all request-response RPC endpoints of a server. */
 export function serverEndpoints(context: ServerContext): readonly Endpoint[] {
   return [
     ...statusEndpoints(context),
@@ -105,6 +106,7 @@ export function serverEndpoints(context: ServerContext): readonly Endpoint[] {
   ];
 }
 
+/** Returns all streaming RPC endpoints of a server. */
 export function serverStreams(context: ServerContext): readonly StreamEndpoint[] {
   return [
     ...snapshotEndpoints(context),
@@ -115,6 +117,7 @@ export function serverStreams(context: ServerContext): readonly StreamEndpoint[]
   ];
 }
 
+/** Registers every endpoint on the router, wrapped with peer checks, forwarding, auditing, ACLs and rate limits. */
 export function registerEndpoints(router: Router, context: ServerContext): void {
   for (const { method, handler } of serverEndpoints(context)) {
     const metric = metricName(method.name);
@@ -171,12 +174,12 @@ function guardOf(context: ServerContext, { method, args, rpc }: IncomingCall): G
   return new Guard({ method, token, namespace, rpc, fromServer }, context);
 }
 
-/** A blocking query: what its caller may do can change before it answers. */
+/** Whether the call is a blocking query, during which the caller's permissions can change. */
 function waits(args: unknown): boolean {
   return ((args as { MinQueryIndex?: number }).MinQueryIndex ?? 0) > 0;
 }
 
-/** Nothing goes out before the handler has asked for what it has to ask. */
+/** Wraps a stream so that no frame is sent before the handler has checked permissions. */
 function guardedStream(stream: RpcStream, guard: Guard, running?: () => void): RpcStream {
   return {
     send: (frame) => {
@@ -189,13 +192,13 @@ function guardedStream(stream: RpcStream, guard: Guard, running?: () => void): R
   };
 }
 
-/** The router of the join channel: nothing else can be called there. */
+/** Registers the join endpoints, the only ones available on the join channel. */
 export function registerJoin(router: Router, context: ServerContext): void {
   for (const { method, handler } of joinEndpoints(context)) {
     router.handle(method, async (args, rpc) => {
       const startMs = context.clock.monotonicMs();
       try {
-        // Who joins may not know the region yet.
+        // A joining agent may not know the region yet.
         if ((args as { Region?: string }).Region !== '') checkRegion(context, args);
         const of = { method, args, rpc };
         const answer = async (guard: Guard): Promise<unknown> => handler(args, { ...rpc, guard });
@@ -209,7 +212,7 @@ export function registerJoin(router: Router, context: ServerContext): void {
   }
 }
 
-/** Plain connections, and those whose names are not to be verified, are as open as the operator left them. */
+/** Throws if the peer's certificate or node secret doesn't allow the call. */
 function checkPeer(context: ServerContext, call: IncomingCall): void {
   const refusal = refusalOf(context, call);
   if (!refusal) return;
@@ -258,7 +261,7 @@ const otherNames: Readonly<Record<string, string>> = {
   'ServiceRegistration.DeleteByNodeID': 'ServiceRegistration.DeleteNodeID',
 };
 
-/** `Job.GetJobVersions` → `nomad.nomad.job.get_job_versions`; Nomad calls the Node service "client". */
+/** Returns an RPC method's timing metric, such as `nomad.nomad.job.get_job_versions` for `Job.GetJobVersions`. */
 export function metricName(method: string): string {
   const [service = '', name = ''] = (otherNames[method] ?? method).split('.');
   const snake = (text: string): string => text.replace(/([a-z0-9])([A-Z])/g, '$1_$2').toLowerCase();

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What is told about jobs, queues and what waits for room. Read from state when somebody looks at the metrics:
-// so nothing is kept for jobs that are gone.
+// Gauges for jobs, queues and blocked evaluations. They are computed on each scrape, so deleted jobs leave nothing behind.
 
 import type { Evaluation, JobSummary } from '@serai/api';
 import type { GaugeTable, Labels, MetricsSnapshot, Series } from '#base';
@@ -10,22 +9,25 @@ import type { ServerContext } from './context.ts';
 import { ReplyCache } from './core/query.ts';
 
 type Gauge = Series & { readonly value: number };
+/** A server's gauges, with the job summary gauges as a compact table. */
 export type ServerGauges = Pick<MetricsSnapshot, 'gauges' | 'table'>;
 
-/** Job summaries that are told, a group each; the rest is left out. */
+/** Maximum number of task groups that get job summary gauges. */
 export const maxSummaryGauges = 20_000;
 
+/** Inputs for computing a server's gauges. */
 export interface GaugeOptions {
-  /** the others tell of themselves only */
+  /** Whether this server is the leader. Followers only report their own gauges. */
   readonly leads: boolean;
-  /** also of jobs that were dispatched or launched by a schedule */
+  /** Whether to include dispatched and periodic child jobs. */
   readonly children: boolean;
-  /** tokens of tasks that wait for their end */
+  /** Number of Vault tokens waiting to be revoked. */
   readonly revoking: number;
 }
 
 const ofJobs = new ReplyCache(['jobs', 'jobSummaries']);
 
+/** Computes a server's gauges from the current state. */
 export function serverGauges(
   { store, broker, vaults, clock }: Pick<ServerContext, 'store' | 'broker' | 'vaults' | 'clock'>,
   options: GaugeOptions,
@@ -103,7 +105,7 @@ interface Room {
   memory: number;
 }
 
-/** What the evaluations that wait ask for: of each job, and of each kind of node that was full. */
+/** Sums the resources that blocked evaluations need, by job and by exhausted node class. */
 function blockedGauges(blocked: readonly Evaluation[], gauge: Tell): void {
   const jobs = new Map<string, Room & { readonly labels: Labels }>();
   const classes = new Map<string, Room & { readonly labels: Labels }>();

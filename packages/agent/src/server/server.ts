@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// A server: state, its write loop, the RPC endpoints, and the leader's duties while this server leads.
+// Creates and wires a server's services.
 
 import { type Evaluation, type IssuedCertificate, make, Pki_Renew, type Static } from '@serai/api';
 import { managementAcl } from '#acl';
@@ -52,6 +52,7 @@ import { registerEndpoints, registerJoin } from './register.ts';
 import { type ServerGauges, serverGauges } from './server-gauges.ts';
 import { VariableLocks } from './variables/variable-locks.ts';
 
+/** The server role of an agent: the state, its write loop, the RPC endpoints and, on the leader, the schedulers. */
 export class Server {
   readonly #options: ServerOptions;
   readonly #deps: ServerDependencies;
@@ -103,28 +104,28 @@ export class Server {
     return this.#context;
   }
 
-  /** For what the agent answers by itself. @throws AppError `denied` */
+  /** Authorizes a request that the agent serves itself. @throws AppError `denied` */
   authorize(request: AgentRequest): Caller {
     return authorize(this.#context, request);
   }
 
-  /** For the client of this agent, which may have to register with another server. */
+  /** Signs an introduction token for this agent's client, which may register with another server. */
   introduce(node: NodeIntroduction): string {
     return introduce(this.#context, node, introductionDefaults.defaultTtlMs);
   }
 
-  /** Those who work on evaluations here. */
+  /** This server's scheduler workers. */
   get workers(): Workers {
     return this.#leader.workers;
   }
 
-  /** What is told about jobs and queues: by the leader alone, so that sums over all servers are right. */
+  /** Returns the gauges. Only the leader reports jobs and queues, so that sums across servers are correct. */
   gauges(options: { readonly children: boolean }): ServerGauges {
     const { leading: leads, revoking } = this.#leader;
     return serverGauges(this.#context, { ...options, leads, revoking });
   }
 
-  /** What can change while it runs. */
+  /** Applies the settings that can be reloaded at run time. */
   async configure({ heartbeat, vaults = [] }: Pick<ServerOptions, 'heartbeat' | 'vaults'>): Promise<void> {
     this.#context.heartbeats.configure(heartbeat);
     await this.#context.vaults.configure(vaults);
@@ -146,7 +147,7 @@ export class Server {
     this.#parts.onStop('engine', () => engine.close());
     await store.load(await engine.open());
     this.#deps.checkState?.(store.snapshot().tables, 'stored');
-    // Where others write too, only who leads may.
+    // With a shared engine, only the leader starts the write loop.
     if (!engine.shared) await this.#parts.start('write loop', writes);
     // Before anybody can connect: the listener needs the certificate.
     if (engine.shared) await this.#leadership.follow();
@@ -159,7 +160,7 @@ export class Server {
     await this.#leadership.start();
   }
 
-  /** Before everything that has secrets in the state. Called again when it failed half-way. */
+  /** Starts the keyring and the CA. It is called again after a partial failure. */
   async #startSealed(): Promise<void> {
     const { keyring, pki } = this.#context;
     if (!this.#keyringOpen) await this.#parts.start('keyring', keyring);
@@ -167,13 +168,13 @@ export class Server {
     if (pki) await this.#parts.start('pki', pki);
   }
 
-  /** Another server leads, where there is one. */
+  /** Transfers leadership to another server, if this one leads and there is another. */
   async standBack(): Promise<void> {
     const { engine } = this.#deps;
     if (this.#leader.leading && isShared(engine)) await engine.transferLeadership();
   }
 
-  /** Calls that wait for a change are answered with an error first. */
+  /** Stops the server, first failing blocking queries. */
   async stop(): Promise<void> {
     this.#stopping.abort(new AppError('unavailable', leavingText));
     this.#context.events?.close();
@@ -309,7 +310,7 @@ export class Server {
     const args = make(Pki_Renew.request, { Region: region, ...request });
     const to = calls.to({ region, address: leader.address });
     const { Issued: issued } = await to.call(Pki_Renew, args, { signal: this.#stopping.signal });
-    if (!issued) throw new AppError('unavailable', 'the leader answered without a certificate');
+    if (!issued) throw new AppError('unavailable', 'the leader returned no certificate');
     return issued;
   }
 

@@ -11,6 +11,7 @@ import type { TableSet } from './tables/table.ts';
 import { newEdit } from './tree/tree.ts';
 import { DeferOperation, type RowChange, Tx } from './tx.ts';
 
+/** A queued state operation with the callbacks that settle its promise. */
 export interface PendingWrite {
   readonly name: string;
   readonly operation: (tx: Tx) => unknown;
@@ -22,9 +23,9 @@ type Outcome = { readonly result: unknown } | { readonly error: AppError };
 
 /** One operation of a committed batch, with the row changes that this operation made. */
 export interface CommittedOperation {
-  /** as passed to `WriteLoop.write`; '' when another server wrote it */
+  /** The name passed to `WriteLoop.write`, or '' if another server wrote it. */
   readonly name: string;
-  /** by stored key; `before` is what this operation found */
+  /** By stored key. `before` is the row as this operation found it. */
   readonly changes: ReadonlyMap<string, RowChange>;
 }
 
@@ -40,6 +41,7 @@ interface Written extends StoredChange {
   readonly bytes: number;
 }
 
+/** The starting tables and size limits of a new batch. */
 export interface OpenBatchOptions {
   readonly index: number;
   readonly tables: TableSet;
@@ -55,6 +57,7 @@ const ownChanges = 1;
 const changeOverheadBytes = 16;
 const ownBytes = 1024;
 
+/** Runs operations on a draft of the tables and collects their changes for one commit. */
 export class OpenBatch {
   readonly index: number;
   readonly members: Member[] = [];
@@ -83,14 +86,14 @@ export class OpenBatch {
     return this.#rows.size;
   }
 
-  /** From before the batch to after it. */
+  /** Returns the net row changes of the whole batch. */
   changes(): RowChange[] {
     const changes: RowChange[] = [];
     for (const { change } of this.#rows.values()) changes.push(change);
     return changes;
   }
 
-  /** Runs one operation; `full`: it belongs to the next batch. What throws leaves no trace but its error. */
+  /** Runs one operation. Returns `full` if it must wait for the next batch. An operation that throws is rolled back. */
   run(pending: PendingWrite): 'taken' | 'full' {
     if (this.members.length > 0 && this.size >= this.#options.targetChanges) return 'full';
     const { index, tableIndexes, freezeRows } = this.#options;
@@ -149,7 +152,7 @@ export class OpenBatch {
     return next;
   }
 
-  /** What goes to the engine. */
+  /** Returns the encoded changes for the engine. */
   stored(): StoredChange[] {
     const stored: StoredChange[] = [];
     for (const { key, value } of this.#rows.values()) stored.push({ key, value });

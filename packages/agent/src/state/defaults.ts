@@ -22,6 +22,7 @@ export const defaultAutopilotConfig: AutopilotConfig = make(AutopilotConfig, {
   ServerStabilizationTime: 10_000_000_000,
 });
 
+/** The built-in `default` namespace. */
 export const defaultNamespace: Namespace = make(Namespace, {
   Name: 'default',
   Description: 'Default shared namespace',

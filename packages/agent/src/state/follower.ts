@@ -5,6 +5,7 @@ import { AppError, type Clock, type Logger, TaskSet } from '#base';
 import type { StateEngine } from './state-engine.ts';
 import type { StateStore } from './store.ts';
 
+/** Services that `StateFollower` needs. */
 export interface StateFollowerDependencies {
   readonly engine: Pick<StateEngine, 'open' | 'follow'>;
   readonly store: StateStore;
@@ -12,7 +13,7 @@ export interface StateFollowerDependencies {
   readonly log: Logger;
 }
 
-/** Pause after the stream broke. Milliseconds. */
+/** Delay before reconnecting to the commit stream, in milliseconds. */
 const retryMs = 500;
 
 /**
@@ -50,10 +51,10 @@ export class StateFollower {
       } catch (error) {
         if (signal.aborted) return;
         const { code } = AppError.from(error);
-        // Too far behind: the batches in between are gone, the rows are not. A gap is mended in the same way.
+        // If the missed batches were compacted, or there is a gap, reload all rows.
         stale = stale || code === 'conflict' || code === 'internal';
         if (code === 'conflict') continue;
-        log.warn('stream of commits broke', { index: store.index, error });
+        log.warn('commit stream interrupted', { index: store.index, error });
         await clock.sleep(retryMs, signal);
       }
     }
@@ -67,11 +68,11 @@ export class StateFollower {
     }
   }
 
-  /** Unless somebody has done it already. */
+  /** Reloads the whole state, unless the store has already reached the index. */
   async #reload(index: number): Promise<void> {
     const { engine, store, log } = this.#with;
     if (store.index >= index) return;
-    log.info('reading all state again', { index });
+    log.info('reloading the state', { index });
     await store.load(await engine.open());
   }
 }

@@ -6,6 +6,7 @@ import type { Allocation, AllocMetric, NodeScoreMeta } from '@serai/api';
 
 type Counts = Readonly<Record<string, number>>;
 
+/** Deduplicates equal strings and objects among loaded allocations, to save memory. */
 export class Interner {
   readonly #texts = new Map<string, string>();
   readonly #objects = new Map<string, unknown>();
@@ -13,12 +14,12 @@ export class Interner {
   readonly #counts = new Map<number, Counts>();
   readonly #maxValues: number;
 
-  /** `maxValues`: distinct values of a kind that are remembered; then all are forgotten. */
+  /** `maxValues` is the number of distinct values per kind at which the cache is cleared. */
   constructor(maxValues: number) {
     this.#maxValues = maxValues;
   }
 
-  /** The row was just parsed and nobody has seen it: it is changed in place. */
+  /** Interns a freshly parsed allocation in place. */
   alloc(alloc: Allocation): Allocation {
     if (alloc.Metrics) this.#metrics(alloc.Metrics);
     return Object.assign(alloc, {
@@ -36,7 +37,7 @@ export class Interner {
     });
   }
 
-  /** As a whole no two are equal: each has the time that its placement took. */
+  /** Interns the parts of the metrics. The whole is unique because of its allocation time. */
   #metrics(metrics: { -readonly [K in keyof AllocMetric]: AllocMetric[K] }): void {
     metrics.NodesAvailable &&= this.#same(metrics.NodesAvailable);
     metrics.ClassFiltered &&= this.#same(metrics.ClassFiltered);
@@ -76,7 +77,7 @@ export class Interner {
   }
 }
 
-/** In their order, too: answers are printed in it. */
+/** Compares key order too, since it appears in responses. */
 function areEqual(a: Counts, b: Counts): boolean {
   const names = Object.keys(a);
   let at = 0;

@@ -18,9 +18,10 @@ import { type JobVersion, type Rows, type TableName, tableNames } from './tables
 import { changeRow, emptyTables, type MutableTableSet, type TableSet } from './tables/table.ts';
 import { type Edit, newEdit } from './tree/tree.ts';
 
-/** Distinct values that rows can share: they come in any order, so those of all nodes and jobs. */
+/** Maximum number of distinct values interned while loading. Rows arrive in any order, so it covers all nodes and jobs. */
 const sharedValues = 200_000;
 
+/** The tables loaded from an engine, with the index of each table's last change. */
 export interface LoadedTables {
   readonly tables: TableSet;
   readonly tableIndexes: TableIndexes;

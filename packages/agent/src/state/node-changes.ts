@@ -8,6 +8,7 @@ import type { RowChange } from './tx.ts';
 /** Maximum number of commits whose node changes are remembered. A scheduler that lags further compares all nodes. */
 const maxCommits = 1024;
 
+/** Remembers which nodes each recent commit changed, including through their allocations. */
 export class NodeChanges {
   readonly #commits: { readonly index: number; readonly nodes: ReadonlySet<string> }[] = [];
   /** nothing is known up to this index */
@@ -30,7 +31,7 @@ export class NodeChanges {
     this.#floor = index;
   }
 
-  /** Changed after `from`, up to and including `to`; undefined when that is not remembered. */
+  /** Returns the nodes changed after `from` and up to `to`, or undefined if `from` is too old. */
   between(from: number, to: number): Set<string> | undefined {
     if (from < this.#floor) return undefined;
     const nodes = new Set<string>();

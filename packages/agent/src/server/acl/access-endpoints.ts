@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// ACL.Authorize for agents that have no tables, ACL.GetRefusal for operators.
+// ACL.Authorize, for agents that have no state, and ACL.GetRefusal, which explains a denied request.
 
 import { ACL_Authorize, ACL_GetRefusal, type ACLRefusal, type AgentRight, agentRights } from '@serai/api';
 import { describeAction } from '#acl';
@@ -11,14 +11,15 @@ import { type Args, type Endpoint, endpoint } from '../core/endpoint.ts';
 import { metaAt, namespaceOf } from '../core/query.ts';
 import type { AclContext } from './context.ts';
 
-/** Characters of an operation's name that are kept. */
+/** Maximum recorded length of an operation name, in characters. */
 const maxOperation = 128;
-/** For other servers to say whether they refused something. Milliseconds. */
+/** Timeout for looking up a denied request on another server, in milliseconds. */
 const askTimeoutMs = 3_000;
 
+/** Returns the endpoints that authorize agent requests and look up denied requests. */
 export function accessEndpoints(context: AclContext): readonly Endpoint[] {
   return [
-    // Whoever has a token may ask what it is good for.
+    // Any token may query its own permissions.
     endpoint(ACL_Authorize, (args, rpc) => {
       const caller = authorize(context, {
         token: args.AuthToken,
@@ -48,7 +49,7 @@ export function accessEndpoints(context: AclContext): readonly Endpoint[] {
   ];
 }
 
-/** The server that refused keeps it, and nobody knows which one that was. */
+/** Queries all other servers, since only the server that denied a request stores it. */
 async function refusalElsewhere(
   { servers, calls }: AclContext,
   args: Args<typeof ACL_GetRefusal>,

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What all ACL.* methods share: without ACLs they refuse.
+// Helpers shared by the ACL.* endpoints.
 
 import type { RpcMethod } from '@serai/api';
 import { AppError } from '#base';
@@ -7,9 +7,10 @@ import { formatErrors } from '#model';
 import type { CoreContext } from '../core/context.ts';
 import { type Endpoint, endpoint, type Handler } from '../core/endpoint.ts';
 
-/** Policies, tokens, roles and the like in one request. */
+/** Maximum number of ACL objects, such as policies, tokens or roles, in one request. */
 export const maxAclObjectsAtOnce = 100;
 
+/** Defines an endpoint that fails with "ACL support disabled" when ACLs are off. */
 export function aclEndpoint<M extends RpcMethod>(
   context: CoreContext,
   method: M,
@@ -21,17 +22,17 @@ export function aclEndpoint<M extends RpcMethod>(
   });
 }
 
-/** The items, which must be at least one and not too many. */
+/** Returns the ACL objects of a request. Throws if there are none or too many. */
 export function someOf<T>(items: readonly T[] | null, what: string): readonly T[] {
   if (!items || items.length === 0) throw new AppError('invalid', `must specify as least one ${what}`);
   if (items.length <= maxAclObjectsAtOnce) return items;
   throw new AppError(
     'limit',
-    `${items.length} ACL objects at once, at most ${maxAclObjectsAtOnce} are taken`,
+    `too many ACL objects in one request: ${items.length} (the limit is ${maxAclObjectsAtOnce})`,
   );
 }
 
-/** @throws AppError `invalid` with Nomad's words before what is wrong */
+/** Throws `invalid` in Nomad's format if the object at position `at` of a request has validation errors. */
 export function refuseIfWrong(what: string, at: number, errors: readonly string[]): void {
   if (errors.length === 0) return;
   throw new AppError('invalid', `${what} ${at} invalid: ${formatErrors(errors)}`);

@@ -17,6 +17,7 @@ import { aclRoleEndpoints } from './role-endpoints.ts';
 import { sessionEndpoints } from './sessions.ts';
 import { aclTokenEndpoints } from './token-endpoints.ts';
 
+/** Returns the ACL.* RPC endpoints. */
 export function aclEndpoints(context: AclContext): readonly Endpoint[] {
   return [
     aclBootstrapEndpoint(context),

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// ACL.Bootstrap: the first management token. Nobody has a token then, so nobody is asked for one.
+// ACL.Bootstrap creates the first management token, so it requires no token.
 
 import { readFile } from 'node:fs/promises';
 import { ACL_Bootstrap, ACLToken, make } from '@serai/api';
@@ -12,6 +12,7 @@ import { hashOf, sealedSecret, shownToken } from './token.ts';
 
 const uuid = /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/i;
 
+/** Returns the ACL.Bootstrap endpoint, which creates the first management token. */
 export function aclBootstrapEndpoint(context: AclContext): Endpoint {
   return aclEndpoint(context, ACL_Bootstrap, async ({ BootstrapSecret }) => {
     if (BootstrapSecret !== '' && !uuid.test(BootstrapSecret)) {
@@ -48,7 +49,7 @@ export function aclBootstrapEndpoint(context: AclContext): Endpoint {
   });
 }
 
-/** What an operator wrote into the reset file of this server; 0: nothing that counts. */
+/** Reads the index in this server's ACL reset file. Returns 0 if the file is missing or invalid. */
 async function readResetIndex({ options, log }: AclContext): Promise<number> {
   const { resetFile } = options.acl;
   if (resetFile === undefined) return 0;

@@ -1,26 +1,28 @@
 // SPDX-License-Identifier: MPL-2.0
-// What a caller may see of access control although it does not manage it: what it holds itself.
+// The ACL objects that a caller may read without a management token: its own.
 
 import { AppError } from '#base';
 import { type AclTokenRow, aclToken, rolesOf, type StateReader } from '#state';
 import { anonymousId } from '../authz/caller.ts';
 import type { ServerCall } from '../core/endpoint.ts';
 
+/** The caller's own token, roles and policies. */
 export interface Holder {
   readonly management: boolean;
-  /** undefined: no token */
+  /** Undefined if the caller presented no ACL token. */
   readonly token: AclTokenRow | undefined;
-  /** ids */
+  /** Role IDs. */
   readonly roles: ReadonlySet<string>;
-  /** names, those of the roles included */
+  /** Policy names, including those granted through roles. */
   readonly policies: ReadonlySet<string>;
 }
 
+/** Looks up the token, roles and policies of an RPC's caller. */
 export function holderOf(state: StateReader, { guard }: ServerCall): Holder {
   const management = guard.allows({ on: 'management' });
   const { kind, id } = guard.caller;
   const token = kind === 'token' ? aclToken(state, id) : undefined;
-  // Who shows no token has the policy of that name.
+  // Callers without a token get the anonymous policy.
   if (!token) return { management, token, roles: new Set(), policies: new Set([anonymousId]) };
   const roles = rolesOf(state, token);
   const ofRoles = roles.flatMap(({ Policies }) => (Policies ?? []).map(({ Name }) => Name));
@@ -32,4 +34,5 @@ export function holderOf(state: StateReader, { guard }: ServerCall): Holder {
   };
 }
 
+/** Creates Nomad's generic "Permission denied" error. */
 export const denied = (): AppError => new AppError('denied', 'Permission denied');

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// ACL.UpsertOneTimeToken, ACL.ExchangeOneTimeToken: a token goes to a browser without standing in an address for good.
+// One-time tokens hand an ACL token to a browser without putting its secret in a URL.
 
 import { ACL_ExchangeOneTimeToken, ACL_UpsertOneTimeToken, isSessionSecret } from '@serai/api';
 import { putOneTimeToken, secretHash, takeOneTimeToken } from '#state';
@@ -10,15 +10,16 @@ import { aclEndpoint } from './acl-endpoint.ts';
 import { denied, holderOf } from './holder.ts';
 import { currentRoles, shownToken } from './token.ts';
 
-/** How long a one-time token can be exchanged. Milliseconds: ten minutes. */
+/** Lifetime of a one-time token, in milliseconds. */
 export const oneTimeTokenTtlMs = 600_000;
 
+/** Returns the RPC endpoints that create and exchange one-time tokens. */
 export function oneTimeTokenEndpoints(context: CoreContext): readonly Endpoint[] {
   const { clock, random, store, writes: loop } = context;
   return [
     aclEndpoint(context, ACL_UpsertOneTimeToken, async (args, rpc) => {
       const { token } = holderOf(store.snapshot(), rpc);
-      // Whoever has a browser must not get the token out of it.
+      // A browser session must not be exchangeable for the token behind it.
       if (!token || isSessionSecret(args.AuthToken)) throw denied();
       const OneTimeSecretID = random.uuid();
       const row = {

@@ -26,6 +26,7 @@ import { rulesJson } from './rules-json.ts';
 
 const manage = { on: 'management' } as const;
 
+/** Returns the RPC endpoints that read and write ACL policies. */
 export function aclPolicyEndpoints(context: CoreContext): readonly Endpoint[] {
   return [
     ...readEndpoints(context),

@@ -52,6 +52,7 @@ function* policyHolders(state: StateReader, nowMs: number): Generator<readonly [
   }
 }
 
+/** Lists the namespaces in which callers without a management token can run raw_exec tasks, with the nodes and callers. */
 export function rawExecExposures(state: StateReader, nowMs: number): RawExecExposure[] {
   const reaching = reachingNamespaces(state);
   if (reaching.length === 0) return [];

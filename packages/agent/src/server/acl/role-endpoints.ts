@@ -22,6 +22,7 @@ import { holderOf } from './holder.ts';
 
 const manage = { on: 'management' } as const;
 
+/** Returns the RPC endpoints that read and write ACL roles. */
 export function aclRoleEndpoints(context: CoreContext): readonly Endpoint[] {
   return [
     ...listEndpoints(context),
@@ -89,7 +90,7 @@ function getEndpoints(context: CoreContext): readonly Endpoint[] {
       watch.table('aclRoles');
       const found = find(snapshot);
       const caller = holderOf(snapshot, call.rpc);
-      // Who may not see it does not learn whether it is there.
+      // Don't reveal whether the role exists.
       if (!found || !caller.roles.has(found.ID)) call.rpc.guard.demand(manage);
       return {
         index: found?.ModifyIndex ?? snapshot.tableIndex('aclRoles'),

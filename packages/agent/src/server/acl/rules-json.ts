@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: MPL-2.0
-// The rules of a policy as a tree, in the shape that Nomad's tools read.
+// The `RulesJSON` field of an ACL policy.
 
 import type { ACLPolicy } from '@serai/api';
 import { type ParsedPolicy, type PolicyRule, parsePolicy } from '#acl';
 
-/** null for a text that can't be read any more: it was stored by a version that knew other words. */
+/** Returns a policy's rules in the JSON shape that Nomad's tools read, or null if this version can't parse them. */
 export function rulesJson(policy: Pick<ACLPolicy, 'Name' | 'Rules'>): object | null {
   let parsed: ParsedPolicy;
   try {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// ACL.CreateSession, ACL.ListSessions, ACL.EndSession: a browser gets a cookie instead of a token. What it may do is what the token
-// may do; it ends with it, after some hours, or when somebody ends it.
+// Web UI sessions. A browser holds a cookie instead of an ACL token and has that token's permissions. A session ends
+// when its token does, when it expires, or when it is revoked.
 
 import {
   ACL_CreateSession,
@@ -27,18 +27,19 @@ import { query } from '../core/query.ts';
 import { aclEndpoint } from './acl-endpoint.ts';
 import { denied, holderOf } from './holder.ts';
 
-/** Longest session. Milliseconds: twelve hours. */
+/** Maximum lifetime of a web UI session, in milliseconds. */
 export const sessionTtlMs = 12 * 3_600_000;
 const secretBytes = 32;
-/** Characters that are kept of how a browser calls itself. */
+/** Maximum stored length of a session's user agent and address, in characters. */
 const maxBrowser = 200;
 
+/** Returns the RPC endpoints that create, list and end web UI sessions. */
 export function sessionEndpoints(context: CoreContext): readonly Endpoint[] {
   const { clock, random, store, writes: loop } = context;
   return [
     aclEndpoint(context, ACL_CreateSession, async (args, rpc) => {
       const { token } = holderOf(store.snapshot(), rpc);
-      // A session makes no other one: it would outlive itself.
+      // A session can't create another one, which would extend its lifetime.
       if (!token || isSessionSecret(args.AuthToken)) throw denied();
       const nowMs = clock.nowMs();
       const tokenEndsMs = token.ExpirationTime === null ? Infinity : Date.parse(token.ExpirationTime);

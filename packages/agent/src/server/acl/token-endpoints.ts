@@ -30,6 +30,7 @@ import { holderOf } from './holder.ts';
 import { rawExecWarnings } from './raw-exec.ts';
 import { admitToken, currentRoles, readableSecret, shownToken } from './token.ts';
 
+/** Returns the RPC endpoints that read and write ACL tokens. */
 export function aclTokenEndpoints(context: AclContext): readonly Endpoint[] {
   return [
     listEndpoint(context),
@@ -123,10 +124,10 @@ function readEndpoints(context: AclContext): readonly Endpoint[] {
   ];
 }
 
-/** A session of the web UI is known to nobody but its cookie. */
+/** Hides a web UI session secret, which only its cookie may contain. */
 const shownSecret = (secret: string): string => (isSessionSecret(secret) ? '' : secret);
 
-/** For a browser that is signed in: its token, which ends with the session. */
+/** Finds the token for a token or session secret. A session's token carries the session's expiration time. */
 function tokenOf(state: StateReader, secret: string): AclTokenRow | undefined {
   const session = sessionOf(state, secret);
   if (!session) return aclTokenBySecretHash(state, secretHash(secret));

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// From what a user asks for to the row of a token, and back to what is shown of it.
+// Converts ACL tokens between their API form and their stored rows.
 
 import { type ACLToken, type ACLTokenRoleLink, zeroTime } from '@serai/api';
 import { AppError, type Clock, type Random } from '#base';
@@ -10,6 +10,7 @@ import { contentHash } from '../core/content-hash.ts';
 import type { AclOptions } from '../core/options.ts';
 import { tokenSecretPurpose } from '../keyring/sealed-fields.ts';
 
+/** Services needed to create an ACL token. */
 export interface TokenDependencies {
   readonly keyring: Sealer;
   readonly options: { readonly acl: AclOptions };
@@ -17,21 +18,22 @@ export interface TokenDependencies {
   readonly random: Random;
 }
 
-/** A row that may be stored, and the secret of a new one. */
+/** A validated ACL token row, with its secret if the token is new. */
 export interface AdmittedToken {
   readonly row: NewAclToken;
-  /** '' : the token is there already */
+  /** Empty when an existing token is updated. */
   readonly secret: string;
 }
 
+/** Returns the configured range of ACL token TTLs, in nanoseconds. */
 export const ttlRange = ({ minTokenTtlMs, maxTokenTtlMs }: AclOptions): TtlRange => ({
   min: minTokenTtlMs * 1e6,
   max: maxTokenTtlMs * 1e6,
 });
 
 /**
- * An accessor ID means a change of that token.
- * @throws AppError `invalid` in Nomad's words
+ * Validates a submitted ACL token and builds its row. A token with an accessor ID updates the existing one.
+ * @throws AppError `invalid` with Nomad's messages
  */
 export function admitToken(
   token: ACLToken,
@@ -66,7 +68,7 @@ export function admitToken(
   return { row: { ...row, Hash: hashOf(row) }, secret };
 }
 
-/** What is kept of a secret so that it can be read again: nothing, unless the configuration asks for it. */
+/** Returns a token row's encrypted secret field, which is absent unless `acl.token_secrets_readable` is set. */
 export function sealedSecret(
   existing: AclTokenRow | undefined,
   made: { readonly AccessorID: string; readonly secret: string },
@@ -77,7 +79,7 @@ export function sealedSecret(
   return { SealedSecret: keyring.seal(made.secret, tokenSecretPurpose(made.AccessorID)) };
 }
 
-/** For a management token, where the configuration allows it; '' otherwise. */
+/** Decrypts a token's stored secret. Returns '' unless `acl.token_secrets_readable` is set and the secret was stored. */
 export function readableSecret(
   { AccessorID, SealedSecret }: AclTokenRow,
   { options, keyring }: Pick<TokenDependencies, 'options' | 'keyring'>,
@@ -86,7 +88,7 @@ export function readableSecret(
   return keyring.open(SealedSecret, tokenSecretPurpose(AccessorID));
 }
 
-/** What makes two tokens the same; neither the secret nor anything made of it. */
+/** Computes the content hash of an ACL token, excluding everything derived from its secret. */
 export function hashOf({ SecretHash: _, SealedSecret: _sealed, ...content }: NewAclToken): string {
   return contentHash(content);
 }
@@ -126,7 +128,7 @@ function wrongExpiry(
   return [checkTokenTtl(ttl, ttlRange(of.acl)) ?? []].flat();
 }
 
-/** As the API shows it. `secret` only where the caller has it already, or gets it for the first time. */
+/** Converts a stored ACL token to its API form. Pass `secret` only if the caller already has it or just created it. */
 export function shownToken(
   { SecretHash: _, SealedSecret: _sealed, ...row }: AclTokenRow,
   secret = '',
@@ -134,7 +136,7 @@ export function shownToken(
   return { ...row, SecretID: secret };
 }
 
-/** Roles that are gone are left out; those that are there have their present names. */
+/** Returns a token's role links with current names, omitting deleted roles. */
 export function currentRoles(
   state: StateReader,
   row: Pick<AclTokenRow, 'Roles'>,

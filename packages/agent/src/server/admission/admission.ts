@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What a job goes through before it is stored: defaults, then every rule of `rules.ts`.
+// Job admission: applies defaults, then every rule in `rules.ts`, before a job is stored.
 
 import type { Job } from '@serai/api';
 import { AppError, runCooperatively, runToCompletion, type SlicedWork } from '#base';
@@ -27,8 +27,8 @@ interface AdmissionContext extends Pick<CoreContext, 'store' | 'options' | 'log'
 const somebody: Submitter = { accessorId: anonymousId, overrides: false };
 
 /**
- * A job as a user wrote it, as it would be stored. Throws what is wrong with it.
- * @param namespace of the request
+ * Applies defaults and admission rules to a submitted job, and returns it as it would be stored. Throws if it is invalid.
+ * @param namespace The namespace of the request.
  */
 export async function admitSpecification(
   context: AdmissionContext,
@@ -39,7 +39,7 @@ export async function admitSpecification(
   if (tooLong !== undefined) throw new AppError('invalid', tooLong, { status: 500 });
   await runCooperatively(checkJobSize(submitted));
   const job = await completed(context, submitted);
-  // What is authorized is the request's namespace: it must be the one that is written to.
+  // The request's namespace is the one that was authorized, so the job must be written there.
   if (namespace !== job.Namespace) {
     throw new AppError(
       'invalid',
@@ -53,7 +53,7 @@ export async function admitSpecification(
   return { job, warnings: verdict.warnings };
 }
 
-/** What is wrong with a job as it was sent. */
+/** Runs the admission rules on a submitted job and returns their errors and warnings. */
 export async function checkJob(
   context: AdmissionContext,
   submitted: Job,
@@ -77,9 +77,9 @@ async function aboutSubmitted(
 }
 
 /**
- * A job that a server makes of a stored one: its child, an earlier version, the same with another count. What the
- * cluster allows may have changed since that one came in. Part of an operation.
- * @param of `vaultRights`: where whoever asked for it must have the rights of the job in its vaults
+ * Runs the admission rules on a job derived from a stored one: a child, a revert or a new count. Cluster policy may have
+ * changed since the original was submitted. Runs inside a state operation and throws if the job is rejected.
+ * Pass `vaultRights` if the caller must hold the job's Vault policies.
  */
 export function admitCopy(
   context: Omit<AdmissionContext, 'store'>,
@@ -89,7 +89,7 @@ export function admitCopy(
   refuseWrong(runToCompletion(askRules(context, job, { ...about, state: () => tx, copy: true })));
 }
 
-/** What a user may leave out; secrets and fields that only servers set are dropped. */
+/** Fills in a submitted job's defaults and implied constraints, and removes its Consul and Vault tokens. */
 export async function completed(
   context: Pick<AdmissionContext, 'store' | 'options' | 'vaults'>,
   submitted: Job,
@@ -105,13 +105,13 @@ export async function completed(
   return withImpliedConstraints({ ...withLogins(context, job), ConsulToken: '', VaultToken: '' });
 }
 
-/** Its tasks log in to their vaults as these have it now, whatever was so when the job came in. */
+/** Updates a job's Vault workload identities to match the servers' current Vault configuration. */
 export function withLogins({ vaults }: Pick<AdmissionContext, 'vaults'>, job: Job): Job {
   return withVaultIdentities(job, (name) => vaults.find(name));
 }
 
 interface Verdict extends Validation {
-  /** Nomad answers with the error alone */
+  /** Whether the errors are returned as a plain 400 response, as Nomad does. */
   readonly alone?: boolean;
 }
 
@@ -122,7 +122,7 @@ interface Asked {
   readonly copy?: boolean;
 }
 
-/** Asks each rule about the state of that moment: a long check lets others write. */
+/** Runs each rule against the latest state, since a long check yields to writes. */
 function* askRules(
   { options, vaults, log, clock }: Omit<AdmissionContext, 'store'>,
   job: Job,

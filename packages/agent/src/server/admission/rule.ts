@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What a rule about jobs is.
+// The interface of a job admission rule.
 
 import type { Job } from '@serai/api';
 import type { SlicedWork } from '#base';
@@ -8,37 +8,39 @@ import type { VaultClusters } from '#vault';
 import type { CoreOptions } from '../core/options.ts';
 import type { VaultRights } from './vault-rights.ts';
 
+/** The result of one job admission rule. */
 export interface Findings {
-  /** for any of them the job is refused */
+  /** Any error rejects the job. */
   readonly errors?: readonly string[];
   readonly warnings?: readonly string[];
 }
 
-/** Who brings the job. */
+/** The caller that submits a job. */
 export interface Submitter {
-  /** of their token */
+  /** Accessor ID of the caller's token. */
   readonly accessorId: string;
-  /** They may, and want to, get past policies that allow it. */
+  /** Whether the caller requested, and is allowed, to override soft-mandatory Sentinel policies. */
   readonly overrides: boolean;
 }
 
-/** The cluster that the job comes into, as it is when the rule is asked. */
+/** The cluster state and request details that a job admission rule can inspect. */
 export interface Cluster {
   readonly state: StateReader;
   readonly options: CoreOptions;
   readonly submitter: Submitter;
   readonly nowMs: number;
   readonly vaults: Pick<VaultClusters, 'find' | 'all'>;
-  /** undefined: a server makes the job of a stored one, and nobody shows a Vault token */
+  /** Undefined for a job derived from a stored one without a Vault token. */
   readonly vaultRights: VaultRights | undefined;
 }
 
+/** A check that a job must pass before it is stored. */
 export interface AdmissionRule {
-  /** for the log: which rule refused a job */
+  /** Logged when the rule rejects a job. */
   readonly name: string;
-  /** True: what it says of a specification stays true, so a copy of a stored job is not checked again. */
+  /** If true, the rule is skipped for jobs derived from a stored one. */
   readonly once?: boolean;
-  /** True: Nomad answers with its error alone, as a bad request. */
+  /** If true, the rule's errors end admission and are returned as a plain 400 response, as Nomad does. */
   readonly alone?: boolean;
   /** The job is canonicalized. */
   readonly check: (job: Job, cluster: Cluster) => Findings | SlicedWork<Findings>;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Every rule that a job has to keep, in the order in which users read what is wrong.
+// The list of job admission rules.
 
 import type { AdmissionRule } from './rule.ts';
 import { clients } from './rules/clients.ts';
@@ -16,6 +16,7 @@ import { specification } from './rules/specification.ts';
 import { totalCount } from './rules/total-count.ts';
 import { vault } from './rules/vault.ts';
 
+/** All job admission rules, in the order in which their errors are reported. */
 export const admissionRules: readonly AdmissionRule[] = [
   totalCount,
   specification,

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What the stored policies say of a job.
+// Evaluates the stored Sentinel policies against a job.
 
 import type { Job, SentinelPolicy } from '@serai/api';
 import { AppError, type SlicedWork } from '#base';
@@ -9,10 +9,10 @@ import type { Findings, Submitter } from './rule.ts';
 
 const imports = new Map([['nomad', nomadImport]]);
 
-/** Rows of the state never change: a policy is read once for each of them. */
+/** Parsed policies, cached by their immutable rows. */
 const read = new WeakMap<SentinelPolicy, Policy>();
 
-/** @throws AppError `invalid` with line and column */
+/** Parses a stored Sentinel policy, with caching. @throws AppError `invalid` with line and column */
 export function readPolicy(row: SentinelPolicy): Policy {
   let policy = read.get(row);
   if (!policy) {
@@ -22,6 +22,7 @@ export function readPolicy(row: SentinelPolicy): Policy {
   return policy;
 }
 
+/** The job submission that Sentinel policies evaluate. */
 export interface Submitted {
   readonly job: Job;
   readonly state: StateReader;
@@ -29,7 +30,7 @@ export interface Submitted {
   readonly nowMs: number;
 }
 
-/** Asks every policy; others may have their turn in between. */
+/** Evaluates every applicable Sentinel policy against a job, yielding after each. */
 export function* judge({ job, state, submitter, nowMs }: Submitted): SlicedWork<Findings> {
   const policies = [...state.list('sentinelPolicies')].filter(
     ({ Namespace }) => (Namespace ?? '') === '' || Namespace === job.Namespace,
@@ -58,10 +59,10 @@ export function* judge({ job, state, submitter, nowMs }: Submitted): SlicedWork<
 }
 
 function hintFor({ EnforcementLevel }: SentinelPolicy): string {
-  return EnforcementLevel === 'soft-mandatory' ? ' (who may, gets past it with -policy-override)' : '';
+  return EnforcementLevel === 'soft-mandatory' ? ' (soft-mandatory: use -policy-override to override)' : '';
 }
 
-/** Undefined: the job passes. What can't be asked does not let it through. */
+/** Returns the failure report, or undefined if the job passes. A policy that can't be evaluated fails. */
 function failureOf(row: SentinelPolicy, input: PolicyInput): string | undefined {
   try {
     const policy = readPolicy(row);

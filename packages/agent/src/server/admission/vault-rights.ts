@@ -1,18 +1,20 @@
 // SPDX-License-Identifier: MPL-2.0
-// What whoever submits a job may do in the vaults that it uses, where servers want to know (vault.allow_unauthenticated).
+// Looks up the Vault policies of a job's submitter, when `vault.allow_unauthenticated` is false.
 
 import type { Job } from '@serai/api';
 import { AppError, Secret } from '#base';
 import { defaultVaultCluster, type VaultClusters } from '#vault';
 
+/** The result of looking up a submitter's Vault token: its policies, no token (`silent`), or a failure (`refused`). */
 export type VaultRight =
   | { readonly kind: 'known'; readonly policies: readonly string[] }
   | { readonly kind: 'silent' }
   | { readonly kind: 'refused'; readonly reason: string };
 
-/** By vault; those that let everybody submit are left out. */
+/** Lookups of a submitter's token by Vault cluster name. Clusters that allow unauthenticated submissions are omitted. */
 export type VaultRights = ReadonlyMap<string, VaultRight>;
 
+/** Looks up the submitter's token in each Vault cluster that the job uses and that requires one. */
 export async function vaultRightsOf(vaults: VaultClusters, job: Job, token: string): Promise<VaultRights> {
   const tasks = (job.TaskGroups ?? []).flatMap(({ Tasks }) => Tasks ?? []);
   const used = new Set(tasks.flatMap(({ Vault }) => (Vault ? [Vault.Cluster || defaultVaultCluster] : [])));

@@ -55,6 +55,7 @@ function listAllocs(
   };
 }
 
+/** Returns the Alloc.* RPC endpoints. */
 export function allocEndpoints(context: AllocContext): readonly Endpoint[] {
   const lists = new ReplyCache(['allocs']);
   return [
@@ -92,8 +93,8 @@ export function allocEndpoints(context: AllocContext): readonly Endpoint[] {
 }
 
 /**
- * Waits until one of them is newer than MinQueryIndex. When one of them is not there (collected meanwhile, or not yet
- * here) it answers without any at once: the caller asks for its list again.
+ * Blocks until one of the allocations is newer than MinQueryIndex. If one is missing (garbage collected or not yet
+ * replicated), it returns none, and the client fetches its list again.
  */
 async function getAllocs(
   context: AllocContext,

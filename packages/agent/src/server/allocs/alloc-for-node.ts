@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// An allocation as the client of its node understands it: Nomad's own clients get identities and payloads in another way.
+// Prepares allocations for clients. Nomad clients expect identities and payloads in a different form.
 
 import type { Allocation, Node } from '@serai/api';
 import { snappyEncode } from '#base';
@@ -7,14 +7,14 @@ import { findTaskGroup, isNomadNode } from '#model';
 import { lastingIdentity } from '../keyring/workload-identities.ts';
 import type { AllocContext } from './context.ts';
 
-/** With them anybody who may read the allocation could act as its tasks. Its node asks for them by itself. */
+/** Removes an allocation's signed workload identities, which would let any reader act as its tasks. */
 export function withoutIdentities(alloc: Allocation): Allocation {
   if (!alloc.SignedIdentities) return alloc;
   const { SignedIdentities: _, ...shown } = alloc;
   return shown;
 }
 
-/** @param node that has proven by its secret that it asks; undefined: nobody has */
+/** Returns an allocation in the form that the calling client expects. `node` is undefined unless a node authenticated. */
 export function allocForNode(
   context: Pick<AllocContext, 'keyring' | 'options'>,
   alloc: Allocation,
@@ -22,12 +22,12 @@ export function allocForNode(
 ): Allocation {
   const shown = withoutIdentities(alloc);
   if (alloc.NodeID !== node?.ID) return shown;
-  // Ours need neither the scores, which are half of its bytes, nor the history, which up to 0.2.0 they took in another form.
+  // Serai clients need neither the scores (half of the bytes) nor the history, which had another form up to 0.2.0.
   if (!isNomadNode(node)) return { ...shown, Metrics: null, AllocStates: null };
   return { ...shown, ...signed(context, alloc), Job: withPackedPayload(alloc.Job) };
 }
 
-/** For every task, also where none is asked for: a client of Nomad gives a task without one the secret of its node. */
+/** Signs an identity for every task, because Nomad gives a task without one the node's secret. */
 function signed(
   context: Pick<AllocContext, 'keyring' | 'options'>,
   alloc: Allocation,

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Calls that a client has to answer: find the node, then call it over the connection it made.
+// Forwards calls to the client that must handle them, over the connection that the client opened.
 
 import {
   type Allocation,
@@ -38,6 +38,7 @@ import { type Endpoint, endpoint, type StreamEndpoint, streamEndpoint } from '..
 import { demandExecRights } from '../jobs/job-rights.ts';
 import type { AllocContext } from './context.ts';
 
+/** Returns the RPC endpoints that forward a call to a client node. */
 export function clientForwardEndpoints(context: AllocContext): readonly Endpoint[] {
   return [
     toAlloc(context, ClientAllocations_Restart, Allocations_Restart),
@@ -57,13 +58,14 @@ export function clientForwardEndpoints(context: AllocContext): readonly Endpoint
   ];
 }
 
+/** Returns the streaming endpoints (logs, exec, files) that forward to an allocation's node. */
 export function clientForwardStreams(context: AllocContext): readonly StreamEndpoint[] {
   return [FileSystem_Logs, Allocations_Exec, FileSystem_Stream, FileSystem_Snapshot].map((method) =>
     streamToAlloc(context, method),
   );
 }
 
-/** `to`: what the node calls it. */
+/** Forwards method `from` to the allocation's node as method `to`. */
 function toAlloc(context: AllocContext, from: RpcMethod, to = from): Endpoint {
   return endpoint(from, async (args, rpc) => {
     const alloc = allocOf(context, (args as { AllocID: string }).AllocID, rpc.guard);
@@ -93,7 +95,7 @@ function allocOf(context: AllocContext, allocId: string, guard: Guard): Allocati
   return alloc;
 }
 
-/** A node may have the disk of those allocations whose place its own ones take, and of no others. */
+/** Finds an allocation whose disk a node may migrate: only one that an allocation on that node replaces. */
 function predecessorOf(context: AllocContext, allocId: string, guard: Guard): Allocation {
   const snapshot = context.store.snapshot();
   const heir = snapshot.allocsByNode(guard.caller.id).find((alloc) => alloc.PreviousAllocation === allocId);

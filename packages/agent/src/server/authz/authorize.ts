@@ -1,27 +1,27 @@
 // SPDX-License-Identifier: MPL-2.0
-// For what an agent answers without a server's method: who asks, and whether they may.
+// Authorizes requests that an agent serves itself, without a server RPC method.
 
 import { type Access, type AgentRight, agentRights, reads } from '@serai/api';
 import type { Caller } from './caller.ts';
 import { Guard, type GuardDependencies } from './guard.ts';
 
+/** A request that an agent serves itself and needs authorized. */
 export interface AgentRequest {
   readonly token: string;
-  /** '' to learn who it is */
+  /** The required permission, or '' to only identify the caller. */
   readonly right: AgentRight | '';
-  /** what a refusal is recorded as */
+  /** The name under which a denial is recorded. */
   readonly operation: string;
-  /** of the request */
   readonly namespace: string;
   readonly remoteAddress: string;
 }
 
-/** @throws AppError `denied` */
+/** Authorizes a request that an agent serves itself and returns its caller. @throws AppError `denied` */
 export function authorize(context: GuardDependencies, request: AgentRequest): Caller {
   const { token, right, operation, namespace, remoteAddress } = request;
   if (right === '') {
     const caller = context.authority.resolve(token);
-    // Nodes are no users: that is refused below.
+    // Node secrets are not user credentials and are denied below.
     if (caller.kind !== 'node') return caller;
   }
   const rpc = { remoteAddress, origin: 'local' } as const;

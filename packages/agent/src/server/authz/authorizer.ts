@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// From the token of a request to who calls and what they may do: the one place where this is decided. Answers are kept as
-// long as the tables they were read from are the same, so a change counts from its commit on.
+// Resolves a request's token to a caller and its ACL. Results are cached until the ACL tables change, so a change takes
+// effect at its commit.
 
 import type { WorkloadClaims } from '#acl';
 import { AppError, type Clock } from '#base';
@@ -9,40 +9,43 @@ import type { Caller } from './caller.ts';
 import { nodeAcl } from './node-acl.ts';
 import { TokenHash } from './token-hash.ts';
 
-/** Tokens whose rights are kept ready; the oldest go first. */
+/** Maximum number of cached resolved tokens. The oldest is evicted first. */
 export const maxKnownCallers = 10_000;
 
-/** What the state says about tokens. */
+/** Looks up callers and their ACLs in the state. */
 export interface Identities {
-  /** Tables that decide: while these objects are the same, so are the answers. */
+  /** The tables that lookups depend on. Results stay valid while these objects are identical. */
   tables(state: StateReader): readonly unknown[];
   anonymous(state: StateReader): Caller;
-  /** `hash`: SHA-256 of the secret, in hex. undefined: no such token. */
+  /** Finds a caller by the hex SHA-256 of its token's secret. */
   token(state: StateReader, hash: string): Caller | undefined;
-  /** The same by the public half of the token. */
+  /** Finds a caller by its token's accessor ID. */
   accessor(state: StateReader, id: string): Caller | undefined;
   workload(state: StateReader, identity: WorkloadIdentity): Caller;
 }
 
-/** Tasks prove who they are with a signed text; undefined: it is none, or not valid any more. */
+/** A task's verified workload identity. */
 export interface WorkloadIdentity {
   readonly allocId: string;
   readonly claims: Required<WorkloadClaims>;
-  /** Unix milliseconds; undefined: as long as the allocation runs */
+  /** Expiration in Unix milliseconds. If undefined, it is valid while the allocation runs. */
   readonly expiresMs: number | undefined;
 }
+/** Verifies a workload identity JWT. Returns undefined if it is invalid or expired. */
 export type VerifyWorkload = (token: string) => WorkloadIdentity | undefined;
 
+/** Services that the `Authorizer` needs. */
 export interface AuthorityDependencies {
   readonly store: StateStore;
   readonly clock: Clock;
-  /** undefined: the region has no ACLs */
+  /** Undefined when ACLs are disabled. */
   readonly identities: Identities | undefined;
-  /** who everybody is then */
+  /** The caller of every request when ACLs are disabled. */
   readonly everybody: Caller;
   readonly verifyWorkload?: VerifyWorkload | undefined;
 }
 
+/** Resolves ACL tokens, node secrets and workload identities to callers with their permissions. */
 export class Authority {
   readonly #deps: AuthorityDependencies;
   readonly #hash = new TokenHash();
@@ -60,23 +63,23 @@ export class Authority {
     });
   }
 
-  /** false: the region has no ACLs */
+  /** Whether ACLs are enabled. */
   get enabled(): boolean {
     return this.#deps.identities !== undefined;
   }
 
-  /** Another number: whoever was resolved before must be resolved again. */
+  /** Changes whenever previously resolved callers must be resolved again. */
   get version(): number {
     return this.#version;
   }
 
-  /** Calls back after each change of tokens, policies or roles. Returns the function that ends it. */
+  /** Subscribes to changes of tokens, policies and roles. Returns the unsubscribe function. */
   onChange(listener: () => void): () => void {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);
   }
 
-  /** @throws AppError `denied` for a token that is unknown or has expired */
+  /** Returns the caller for a token. @throws AppError `denied` if the token is unknown or expired */
   resolve(token: string): Caller {
     const { identities, everybody, store, clock } = this.#deps;
     if (!identities) return everybody;
@@ -93,7 +96,7 @@ export class Authority {
     return caller;
   }
 
-  /** Whoever has the token with this accessor; undefined: nobody. */
+  /** Finds the caller for a token's accessor ID. */
   byAccessor(id: string): Caller | undefined {
     const { identities, store } = this.#deps;
     return identities?.accessor(store.snapshot(), id);

@@ -1,38 +1,42 @@
 // SPDX-License-Identifier: MPL-2.0
-// Who calls, and what they may do. There is always an Acl: who has no rights has one that refuses everything.
+// The authenticated caller of a request. A caller without permissions has an ACL that denies everything.
 
 import type { Acl } from '#acl';
 
+/** How the caller of a request authenticated. */
 export type CallerKind =
   /** no token was given, or the region has no ACLs */
   | 'anonymous'
   | 'token'
-  /** a client agent that shows the secret of its node */
+  /** A client agent that presented its node secret. */
   | 'node'
-  /** a task that shows its signed identity */
+  /** A task that presented its workload identity. */
   | 'workload';
 
+/** The authenticated caller of a request, with its permissions. */
 export interface Caller {
   readonly kind: CallerKind;
-  /** accessor of the token, id of the node or of the allocation; `anonymous` for nobody in particular */
+  /** The token's accessor ID, the node ID, the allocation ID, or `anonymous`. */
   readonly id: string;
-  /** for people */
+  /** Display name. */
   readonly name: string;
   readonly acl: Acl;
-  /** of a task */
+  /** Set for workloads only. */
   readonly namespace?: string;
-  /** names of its policies, those of its roles included */
+  /** Policy names, including those granted through roles. */
   readonly policies?: readonly string[];
-  /** names */
+  /** Role names. */
   readonly roles?: readonly string[];
-  /** counts in all regions */
+  /** Whether the token is valid in all regions. */
   readonly global?: boolean;
-  /** Unix milliseconds from which on it is nobody any more; undefined: never */
+  /** Expiration in Unix milliseconds, if any. */
   readonly expiresMs?: number | undefined;
 }
 
+/** The ID of callers without a token, and the name of the policy that applies to them. */
 export const anonymousId = 'anonymous';
 
+/** Creates the caller for requests without a token. */
 export const nobody = (acl: Acl): Caller => ({
   kind: 'anonymous',
   id: anonymousId,

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// One call and its caller: what the table of endpoints asks for is checked before the handler; what depends on the object,
-// the handler asks here. A handler that has to ask and does not is a bug, and its answer is held back.
+// Per-call authorization. A method's declared requirements are checked before its handler runs, and the handler checks
+// those that depend on the object. If it fails to, the response is withheld.
 
 import type { Requirement, RpcMethod } from '@serai/api';
 import { type Action, describeAction, type NamespaceCapability } from '#acl';
@@ -11,30 +11,33 @@ import type { Caller } from './caller.ts';
 import { permissionDenied, type Refusals } from './refusals.ts';
 import { missing, needsHandler, rightsUsed } from './requirement.ts';
 
+/** The call that an `AccessGuard` authorizes. */
 export interface GuardedCall {
   readonly method: Pick<RpcMethod, 'name' | 'access'>;
-  /** of the request; '' for none */
+  /** The request's token, or ''. */
   readonly token: string;
-  /** of the request; `*` for all */
+  /** The request's namespace; `*` means all. */
   readonly namespace: string;
   readonly rpc: Pick<RpcContext, 'remoteAddress' | 'origin' | 'onRight'>;
-  /** the other end has proven to be a server */
+  /** Whether the peer authenticated as a server. */
   readonly fromServer: boolean;
 }
 
+/** Services that an `AccessGuard` needs. */
 export interface GuardDependencies {
   readonly authority: Authority;
   readonly refusals: Refusals;
   readonly log: Logger;
 }
 
-/** Questions that are kept for a call that stays open; its handler asks few. */
+/** Maximum number of permission checks remembered for reauthorizing a long-running call. */
 const maxRemembered = 16;
 
+/** Checks the ACL permissions of one RPC call and records denials. */
 export class Guard {
   readonly #call: GuardedCall;
   readonly #deps: GuardDependencies;
-  /** asks once more what the handler has asked */
+  /** The handler's checks, repeated on reauthorization. */
   readonly #asks: (() => void)[] = [];
   #caller: Caller | undefined;
   #version = -1;
@@ -45,7 +48,7 @@ export class Guard {
     this.#deps = dependencies;
   }
 
-  /** As of now: tokens and policies may have changed since the call began. */
+  /** The caller, resolved again if tokens or policies changed since the call began. */
   get caller(): Caller {
     const { authority } = this.#deps;
     if (!this.#caller || this.#version !== authority.version) {
@@ -68,7 +71,7 @@ export class Guard {
     }
   }
 
-  /** What can be said before the object is known. @throws AppError `denied` */
+  /** Checks the requirements that don't depend on the object. @throws AppError `denied` */
   enter(): void {
     const {
       namespace,
@@ -88,8 +91,8 @@ export class Guard {
     } = this.#call;
     if (!this.#deps.authority.enabled || access.callers.includes('anyone')) return;
     if (!access.callers.includes('user')) {
-      // Clients were asked for the secret of their node before. A server without a certificate is nobody in particular: it
-      // learns who is connected where, and needs a token for more.
+      // Node secrets were checked earlier. A server without a certificate is anonymous: it may query which nodes are
+      // connected where, and needs a token for anything else.
       const isOpen = access.callers.includes('client') || access.audit === 'none';
       if (!isOpen && rpc.origin === 'network' && !fromServer) this.demand({ on: 'management' });
       return;
@@ -99,21 +102,21 @@ export class Guard {
     if (kind === 'node' && access.ownNode) return;
     if (kind === 'node' && !access.callers.includes('client')) throw this.#refuse({ on: 'management' });
     if (access.namespace === 'object' || acl.management) return;
-    // Who does not know that `*` stands for all would let it through unfiltered.
+    // A handler that doesn't support `*` would return unfiltered results.
     if (namespace === '*' && access.namespace === 'request' && !access.wildcard)
       throw this.#refuse({ on: 'management' });
     const refused = missing(acl, access.capability, namespace);
     if (refused) throw this.#refuse(refused);
   }
 
-  /** Asks everything once more, for a call that is still open. @throws AppError `denied` */
+  /** Repeats all checks for a call that is still open. @throws AppError `denied` */
   again(): void {
     this.#caller = undefined;
     this.enter();
     for (const ask of this.#asks.splice(0)) ask();
   }
 
-  /** Called with the answer at hand. @throws AppError when nobody asked whether the caller may have it */
+  /** Runs before the response is sent. @throws AppError if the handler skipped a required permission check */
   leave(): void {
     const {
       namespace,
@@ -125,18 +128,18 @@ export class Guard {
         needsHandler(access.capability) ||
         (access.wildcard === true && namespace === '*'));
     if (!mustAsk || this.#asked || !this.#deps.authority.enabled) return;
-    this.#deps.log.error('a method answered without asking what its caller may do', { method: name });
-    throw new AppError('internal', `${name} did not check the rights of its caller: this is a bug`);
+    this.#deps.log.error('an RPC method responded without checking permissions', { method: name });
+    throw new AppError('internal', `${name} did not check the permissions of its caller: this is a bug`);
   }
 
-  /** For what is no matter of a namespace, or needs more than the table says. @throws AppError `denied` */
+  /** Requires one ACL action. @throws AppError `denied` */
   demand(action: Action): void {
     if (!this.allows(action)) throw this.#refuse(action);
     this.#call.rpc.onRight?.(describeAction(action));
     this.#remember(() => this.demand(action));
   }
 
-  /** The same for rights of a table, in the namespace of the request or in this one. */
+  /** Requires declared permissions in a namespace, by default the request's. @throws AppError `denied` */
   require(requirement: Requirement, namespace = this.#call.namespace): void {
     this.#asked = true;
     const refused = missing(this.caller.acl, requirement, namespace);
@@ -156,14 +159,14 @@ export class Guard {
   }
 
   /**
-   * The object, when the caller may do with it what this method does. Otherwise it is as if it were not there: who has
-   * the right in the namespace of the request learns no more, and everybody else is refused, there or not.
+   * Returns the object if the caller has the method's capability in its namespace. Otherwise a caller with that capability
+   * in the request's namespace gets undefined and any other is denied, so neither learns whether the object exists.
    */
   own<T extends { readonly Namespace: string }>(object: T | undefined): T | undefined {
     this.#asked = true;
     const { capability } = this.#call.method.access;
     const { acl, kind, id } = this.caller;
-    // A node does as it likes with what is its own, and learns nothing of the rest.
+    // A node has full access to its own objects.
     if (kind === 'node')
       return object && (nodeOf(object) === id || this.has(capability, object.Namespace)) ? object : undefined;
     const refused = object && missing(acl, capability, object.Namespace);
@@ -177,7 +180,7 @@ export class Guard {
     return undefined;
   }
 
-  /** Whether an object of a list is of the request's namespace, and the caller may see it: by this right there. */
+  /** Returns a list filter that accepts objects in the request's namespace that the caller may see. */
   listed(
     requirement: Requirement = this.#call.method.access.capability,
   ): (object: { readonly Namespace: string }) => boolean {
@@ -200,14 +203,14 @@ export class Guard {
     };
   }
 
-  /** Which objects such a list is of: the same text, the same objects. */
+  /** A cache key that is equal for calls whose list filters accept the same objects. */
   get view(): string {
     const { namespace } = this.#call;
     const { acl, kind, id } = this.caller;
     return namespace !== '*' || acl.management ? namespace : `*/${kind}/${id}/${this.#version}`;
   }
 
-  /** Those in whose namespace the caller has the capability; the same array when that is all of them. */
+  /** Keeps the objects in whose namespace the caller has the capability. */
   only<T extends { readonly Namespace: string }>(
     objects: readonly T[],
     capability: NamespaceCapability,
@@ -220,7 +223,7 @@ export class Guard {
     );
   }
 
-  /** Tells whoever wants to know which rights counted. */
+  /** Reports the permissions that were used, for the audit log. */
   #note(requirement: Requirement, namespace: string): void {
     const { onRight } = this.#call.rpc;
     if (!onRight) return;
@@ -253,7 +256,7 @@ export class Guard {
       action,
       decision,
     });
-    // The door that it came in by logs that it was refused; this says what was missing.
+    // The listener logs the denial itself. This adds the missing permission.
     this.#deps.log.debug('not allowed', {
       request_id: refusal.id,
       method,

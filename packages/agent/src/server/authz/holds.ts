@@ -1,16 +1,16 @@
 // SPDX-License-Identifier: MPL-2.0
-// Calls that stay open: streams and queries that wait. Each is asked again when a token, a policy or a role changed and
-// when its token expires, and ends at once when it would be refused now.
+// Reauthorizes streams and blocking queries when a token, policy or role changes and when their token expires.
 
 import { AppError, type Clock, type Timer } from '#base';
 import type { Authority } from './authorizer.ts';
 import type { Guard } from './guard.ts';
 
-/** Longest timer in milliseconds; a token that expires later is looked at again then. */
+/** Longest delay before an open call's token expiration is checked again, in milliseconds. */
 const longestWaitMs = 24 * 3_600_000;
-/** Milliseconds between two looks at whether a task that calls still runs. */
+/** Interval for checking that the task behind an open call still runs, in milliseconds. */
 const workloadCheckMs = 1_000;
 
+/** Ends streams and blocking queries as soon as their caller loses permission. */
 export class Holds {
   readonly #deps: { readonly authority: Authority; readonly clock: Clock };
   readonly #open = new Set<() => void>();
@@ -26,7 +26,7 @@ export class Holds {
     return this.#open.size;
   }
 
-  /** Runs the call with a signal that also aborts when its caller may not have it any more; then it rejects with why. */
+  /** Runs a call with a signal that also aborts when the caller loses permission. It then rejects with the denial. */
   async run<T>(guard: Guard, signal: AbortSignal, call: (signal: AbortSignal) => Promise<T>): Promise<T> {
     if (!this.#deps.authority.enabled) return await call(signal);
     const ended = new AbortController();
@@ -54,7 +54,7 @@ export class Holds {
 
   #untilExpiry(guard: Guard, check: () => void): Timer | undefined {
     const { expiresMs, kind } = guard.knownCaller ?? {};
-    // A task is somebody only while it runs.
+    // A workload identity is only valid while its task runs.
     const most = kind === 'workload' ? workloadCheckMs : longestWaitMs;
     if (expiresMs === undefined && kind !== 'workload') return undefined;
     const leftMs = Math.max(0, (expiresMs ?? Number.POSITIVE_INFINITY) - this.#deps.clock.nowMs());

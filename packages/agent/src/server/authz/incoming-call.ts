@@ -2,7 +2,7 @@
 import type { RpcMethod, StreamMethod } from '@serai/api';
 import type { RpcContext } from '#rpc';
 
-/** A call of a method of this server, as it came in. */
+/** An RPC call as this server received it. */
 export interface IncomingCall<M extends RpcMethod | StreamMethod = RpcMethod | StreamMethod> {
   readonly method: M;
   readonly args: unknown;

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: MPL-2.0
-// What a client agent may ask for its own node's sake, besides the methods that are made for clients.
+// The ACL of a client agent that authenticates with its node secret.
 
 import type { Acl, Action } from '#acl';
 import type { StateReader } from '#state';
 
 /**
- * Reads of what its allocations are made of and need; nothing of namespaces in which it has none. Of what operators read,
- * the methods that are open to clients: whom the region trusts.
+ * Returns a node's ACL: `read-job` in namespaces where it has allocations, and read access to nodes, node pools and those
+ * operator methods that are open to clients, such as the trust bundle.
  */
 export function nodeAcl(nodeId: string, state: () => StateReader): Acl {
   const allows = (action: Action): boolean => {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Which certificate may call which method: the caller's side of its declaration. Counts on encrypted connections
-// with verify_server_hostname; before it the RPC port has refused every name that is neither client nor server.
+// Decides which mTLS certificate may call which RPC method. Applies with `verify_server_hostname`, after the RPC listener
+// has rejected certificates that are neither a client's nor a server's.
 
 import { timingSafeEqual } from 'node:crypto';
 import type { Access, NodeOfAlloc } from '@serai/api';
@@ -8,22 +8,23 @@ import { AppError } from '#base';
 import { hasRole, type PeerIdentity } from '#pki';
 import type { IncomingCall } from './incoming-call.ts';
 
-/** An incoming call of somebody who has proven who they are. */
+/** An incoming RPC call from a peer with a verified certificate. */
 export interface PeerCall extends Pick<IncomingCall, 'method' | 'args'> {
   readonly peer: PeerIdentity;
-  /** node that this connection has proven to speak for */
+  /** The node that this connection has authenticated as. */
   readonly boundNode: string | undefined;
 }
 
+/** The region and node lookups needed to authorize an RPC peer. */
 export interface PeerRules {
-  /** of this server */
+  /** This server's region. */
   readonly region: string;
-  /** SecretID of a registered node; undefined: no such node */
+  /** Returns a registered node's SecretID. */
   readonly nodeSecret: (nodeId: string) => string | undefined;
   readonly nodeOf: NodeOfAlloc;
 }
 
-/** For which nodes the caller speaks, each once. */
+/** Returns the distinct nodes that the call acts for. */
 function nodesOf(
   { method, args }: Pick<PeerCall, 'method' | 'args'>,
   { nodeOf }: Pick<PeerRules, 'nodeOf'>,
@@ -32,7 +33,7 @@ function nodesOf(
   return [...new Set(nodes)].filter((id) => id !== '');
 }
 
-/** undefined: the call may go on; what the caller's token allows is decided after it. */
+/** Returns an error if the peer's certificate may not call the method. ACL tokens are checked afterward. */
 export function peerRefusal(call: PeerCall, rules: PeerRules): AppError | undefined {
   const {
     peer,
@@ -40,17 +41,17 @@ export function peerRefusal(call: PeerCall, rules: PeerRules): AppError | undefi
   } = call;
   const server = hasRole(peer, 'server', rules.region);
   if (server || access.callers.includes('anyone')) return undefined;
-  // What a server says of itself the servers of other regions may hear, too.
+  // Servers of other regions may query a server's own status.
   if (access.place === 'self' && peer.roles.some(({ role }) => role === 'server')) return undefined;
   const client = hasRole(peer, 'client', rules.region);
-  // Users are forwarded by the agents they asked: clients of this region, servers of others.
+  // User calls are forwarded by clients of this region and by servers of other regions.
   if (access.callers.includes('user') && !actsForNode(call, rules)) return undefined;
   if (client && access.callers.includes('user')) return undefined;
   if (client && access.callers.includes('client')) return nodeRefusal(call, rules);
   return denied(call, expectedNames(access, rules.region));
 }
 
-/** Without certificates, where ACLs count: a client shows the secret of its node. */
+/** Returns an error if a client call lacks its node's secret. Used when ACLs are enabled without mTLS. */
 export function secretRefusal(
   call: Omit<PeerCall, 'peer'>,
   rules: Omit<PeerRules, 'region'>,
@@ -63,7 +64,7 @@ function actsForNode(call: PeerCall, rules: PeerRules): boolean {
   return nodesOf(call, rules).length > 0;
 }
 
-/** A client speaks for its own node: by its certificate, by the node's secret, or by what its connection has proven. */
+/** Checks that a client acts only for its own node, as proven by its certificate, node secret or connection. */
 function nodeRefusal(
   call: Omit<PeerCall, 'peer'> & { readonly peer?: PeerIdentity },
   rules: Omit<PeerRules, 'region'>,
@@ -79,7 +80,7 @@ function nodeRefusal(
     }
     const secret = rules.nodeSecret(nodeId);
     const shown = shownSecret(call.args);
-    // '': it was imported, and says now what its secret is.
+    // A migrated node has no secret until it registers.
     if (!secret || (shown === '' && call.boundNode === nodeId)) continue;
     if (!sameText(secret, shown)) return new AppError('denied', 'node secret ID does not match');
   }
@@ -108,7 +109,7 @@ function expectedNames(access: Access, region: string): string {
   return roles.map((role) => `${role}.${region}.nomad`).join(', ');
 }
 
-/** With Nomad's text. */
+/** Creates Nomad's error for a certificate with the wrong name. */
 function denied({ peer, method }: PeerCall, expected: string): AppError {
   const names = peer.names.join(', ') || 'no names';
   return new AppError('denied', `invalid certificate: ${names} not in expected ${expected}`, {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Names of policies → compiled rights. Each policy is read once per version, each combination of policies compiled once.
+// Compiles policy names into ACLs. Each policy version is parsed once, and each combination is compiled once.
 
 import type { ACLPolicy, JobACL } from '@serai/api';
 import {
@@ -13,15 +13,16 @@ import {
 } from '#acl';
 import type { StateReader } from '#state';
 
-/** Combinations of policies that are kept ready; the oldest go first. */
+/** Maximum number of cached compiled ACLs. The oldest is evicted first. */
 export const maxCompiledAcls = 1_000;
 
+/** Compiles sets of stored policies into ACLs and caches them until a policy changes. */
 export class PolicyRights {
   readonly #parsed = new WeakMap<ACLPolicy, ParsedPolicy | undefined>();
   readonly #compiled = new Map<string, Acl>();
   #table: unknown;
 
-  /** Names of policies that are not there count for nothing. */
+  /** Returns the ACL for the named policies, ignoring names that don't exist. */
   of(state: StateReader, names: Iterable<string>): Acl {
     const wanted = [...new Set(names)].sort();
     return this.#kept(state, wanted.join('\0'), () => {
@@ -30,7 +31,7 @@ export class PolicyRights {
     });
   }
 
-  /** Of a task: its own variables, and what the policies allow that are attached to its job. */
+  /** Returns a task's ACL: access to its own variables, plus the policies attached to its job. */
   ofWorkload(state: StateReader, claims: Required<WorkloadClaims>): Acl {
     return this.#kept(state, JSON.stringify(claims), () => {
       const attached = [...state.list('aclPolicies')].filter(({ JobACL }) => JobACL && fits(JobACL, claims));
@@ -54,7 +55,7 @@ export class PolicyRights {
     return acl;
   }
 
-  /** undefined: one can't be read, and may have denied something */
+  /** Returns undefined if any policy doesn't parse, since it might have denied something. */
   #read(rows: readonly ACLPolicy[]): ParsedPolicy[] | undefined {
     const policies: ParsedPolicy[] = [];
     for (const row of rows) {
@@ -67,7 +68,7 @@ export class PolicyRights {
   }
 }
 
-/** Each part that the policy names must be the task's, letter by letter. */
+/** Whether every field that the policy sets matches the task exactly. */
 function fits(of: JobACL, claims: Required<WorkloadClaims>): boolean {
   const parts = [
     [of.Namespace, claims.namespace],
@@ -78,7 +79,7 @@ function fits(of: JobACL, claims: Required<WorkloadClaims>): boolean {
   return of.Namespace !== '' && parts.every(([wanted, own]) => wanted === '' || wanted === own);
 }
 
-/** undefined: a text that this version refuses, from the state of another one */
+/** Returns undefined for a policy that another version stored and this one can't parse. */
 function parsed(text: string, name: string): ParsedPolicy | undefined {
   try {
     return parsePolicy(text, { name });

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Calls from other machines in the audit log. What comes from this process was recorded where it came in.
+// Writes RPC calls from other machines to the audit log. Local calls were already audited by their listener.
 
 import { requirementText } from '@serai/api';
 import {
@@ -15,7 +15,7 @@ import type { StateStore } from '#state';
 import { anonymousId, type Caller } from './caller.ts';
 import type { IncomingCall } from './incoming-call.ts';
 
-/** Where a record gets what the request itself does not say. */
+/** Lookups that add job and catalog token details to an audit record. */
 export interface RecordSources {
   readonly store: Pick<StateStore, 'snapshot'>;
   readonly catalogAuthority: {
@@ -23,7 +23,7 @@ export interface RecordSources {
   };
 }
 
-/** Runs a call once it is recorded that it came, and records how it ended. */
+/** Runs an RPC call after auditing its arrival, then audits its outcome. */
 export async function recorded<T, G extends { readonly caller: Caller }>(
   auditor: Auditor,
   call: IncomingCall & { readonly guard: G; readonly sources?: RecordSources },
@@ -50,7 +50,7 @@ export async function recorded<T, G extends { readonly caller: Caller }>(
   }
 }
 
-/** Of somebody whose certificate does not allow the call. */
+/** Audits a call that the peer's certificate does not allow. */
 export function recordRefusal(auditor: Auditor, call: IncomingCall, error: AppError): void {
   auditor.begin(auditedCall(call, undefined)).end(outcomeOf(error));
 }
@@ -60,7 +60,7 @@ function outcomeOf(error: unknown): AuditedOutcome {
   return failedOutcome(error, { status, text });
 }
 
-/** A token that is none is refused where it counts; here it is nobody's. */
+/** Returns undefined for an invalid token, which is rejected elsewhere. */
 function callerOf(who: { readonly caller: Caller }): Caller | undefined {
   try {
     return who.caller;
@@ -123,7 +123,7 @@ function certificateOf({ peer }: IncomingCall['rpc']): Pick<AuditedCaller, 'cert
   };
 }
 
-/** Fields of a request that name what it is about; everything else in it is left alone. */
+/** Request fields that identify the target object. No other field is audited. */
 const names = ['JobID', 'AllocID', 'NodeID', 'EvalID', 'DeploymentID', 'AccessorID', 'Name', 'Path'] as const;
 
 function objectOf(args: unknown): string {

@@ -1,17 +1,18 @@
 // SPDX-License-Identifier: MPL-2.0
-// What was refused lately, and why. Who was refused learns an id only; an operator finds the explanation with it.
+// Recently denied requests. The caller only receives an ID, with which an operator can look up the reason.
 
 import type { Action, Decision } from '#acl';
 import { AppError, type Clock, type Random } from '#base';
 import type { CallerKind } from './caller.ts';
 
-/** Refusals that are kept on a server; the oldest go first. */
+/** Maximum number of denied requests that a server remembers. The oldest is evicted first. */
 export const maxRefusals = 1_000;
 /** Bytes of an id, which is written in hex. */
 const idBytes = 8;
 
+/** A request that the ACL system denied, with the reason. */
 export interface Refusal {
-  /** what the caller was told, as X-Request-Id */
+  /** Returned to the caller as X-Request-Id. */
   readonly id: string;
   /** RFC 3339 */
   readonly at: string;
@@ -23,6 +24,7 @@ export interface Refusal {
   readonly decision: Decision;
 }
 
+/** A bounded in-memory log of denied requests, by request ID. */
 export class Refusals {
   readonly #deps: { readonly clock: Clock; readonly random: Random };
   readonly #kept = new Map<string, Refusal>();
@@ -48,7 +50,7 @@ export class Refusals {
   }
 }
 
-/** Says nothing but that it may not be, and under which id to ask why. */
+/** Creates a "Permission denied" error that reveals only the request ID. */
 export function permissionDenied(requestId: string): AppError {
   return new AppError('denied', 'Permission denied', { context: { requestId } });
 }

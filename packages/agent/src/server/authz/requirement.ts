@@ -1,19 +1,19 @@
 // SPDX-License-Identifier: MPL-2.0
-// Whether somebody has what a method needs: asked for before its handler runs.
+// Checks an ACL against the permissions that an RPC method declares.
 
 import type { Requirement, Right } from '@serai/api';
 import type { Acl, Action, Coarse, NamespaceCapability } from '#acl';
 
-/** Left to the handler: which object it is about is known to it alone. */
+/** Permissions that depend on the object, which only the handler knows. */
 const byHandler = /^(node_pool:|variables:|by_kind$|holder$|quota_user$)/;
 
-/** Whether a handler has to ask for something itself. */
+/** Whether a requirement includes a permission that only the method's handler can check. */
 export function needsHandler(requirement: Requirement): boolean {
   if (typeof requirement === 'string') return byHandler.test(requirement);
   return ('anyOf' in requirement ? requirement.anyOf : requirement.allOf).some(needsHandler);
 }
 
-/** undefined: nothing to ask, or nothing that can be asked before the object is known */
+/** Converts a declared permission to an ACL action. Returns undefined if there is none or it depends on the object. */
 export function actionOf(right: Right, namespace: string): Action | undefined {
   if (right === 'none' || byHandler.test(right)) return undefined;
   if (right === 'management') return { on: 'management' };
@@ -26,7 +26,7 @@ export function actionOf(right: Right, namespace: string): Action | undefined {
   };
 }
 
-/** What is missing: the first action that is refused, undefined when nothing is. */
+/** Returns the first required action that the ACL denies, or undefined if the requirement is met. */
 export function missing(acl: Acl, requirement: Requirement, namespace: string): Action | undefined {
   if (typeof requirement === 'string') {
     const action = actionOf(requirement, namespace);
@@ -48,7 +48,7 @@ export function missing(acl: Acl, requirement: Requirement, namespace: string): 
   return first;
 }
 
-/** By which rights a requirement is met: of alternatives the first that is there. */
+/** Returns the ACL actions that satisfy a requirement, choosing the first allowed alternative. */
 export function rightsUsed(acl: Acl, requirement: Requirement, namespace: string): readonly Action[] {
   if (typeof requirement === 'string') {
     const action = actionOf(requirement, namespace);

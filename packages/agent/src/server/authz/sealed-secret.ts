@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// The secret of a token, kept for whoever comes with the one-time secret: AES-256-GCM under a key that is made of it, and
-// that the servers do not have. Each one-time secret seals once, so the nonce is no worry.
+// Encrypts a token's secret with AES-256-GCM under a key derived from a one-time or session secret, which the servers
+// don't store. Each key encrypts only once, so nonces can't collide.
 
 import { createCipheriv, createDecipheriv, hkdfSync } from 'node:crypto';
 import type { Random } from '#base';
@@ -12,6 +12,7 @@ const purpose = 'serai one-time token';
 const keyOf = (oneTimeSecret: string): Uint8Array =>
   new Uint8Array(hkdfSync('sha256', oneTimeSecret, '', purpose, 32));
 
+/** Encrypts `secret` under a key derived from `oneTimeSecret` and returns base64. */
 export function sealWithSecret(
   secret: string,
   oneTimeSecret: string,
@@ -23,7 +24,7 @@ export function sealWithSecret(
   return Buffer.concat(sealed).toString('base64');
 }
 
-/** @throws Error when the text was changed, or sealed with another secret */
+/** Decrypts the result of `sealWithSecret`. @throws Error if it was modified or the secret is wrong */
 export function openWithSecret(sealed: string, oneTimeSecret: string): string {
   const bytes = Buffer.from(sealed, 'base64');
   const decipher = createDecipheriv('aes-256-gcm', keyOf(oneTimeSecret), bytes.subarray(0, nonceBytes));

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Tokens, roles and policies of the state as identities.
+// Resolves callers from the stored tokens, roles and policies.
 
 import { managementAcl } from '#acl';
 import { type AclTokenRow, rolesOf, type StateReader } from '#state';
@@ -7,9 +7,10 @@ import type { Identities } from './authorizer.ts';
 import { type Caller, nobody } from './caller.ts';
 import { PolicyRights } from './policy-rights.ts';
 
-/** Who shows no token has the rights of this policy, if there is one. */
+/** The policy that applies to requests without a token. */
 const anonymousPolicy = 'anonymous';
 
+/** Creates the caller lookup backed by the ACL tables. */
 export function storedIdentities(): Identities {
   const rights = new PolicyRights();
   return {
@@ -18,7 +19,7 @@ export function storedIdentities(): Identities {
     token: (state, hash) => {
       const [row] = state.byIndex('aclTokens', 'secret', hash);
       if (row) return callerOf(state, row, rights);
-      // A browser that is signed in: whoever its token is, and for as long as both last.
+      // A web UI session acts as its token until either expires.
       const session = state.get('aclSessions', hash);
       const behind = session && state.get('aclTokens', session.AccessorID);
       if (!behind) return undefined;
@@ -47,7 +48,7 @@ function callerOf(state: StateReader, token: AclTokenRow, rights: PolicyRights):
   const ofRoles = roles.flatMap(({ Policies }) => (Policies ?? []).map(({ Name }) => Name));
   const policies = [...new Set([...(token.Policies ?? []), ...ofRoles])];
   const acl = token.Type === 'management' ? managementAcl : rights.of(state, policies);
-  // A date that can't be read is one that has passed.
+  // An unparsable date counts as expired.
   const expiresMs = expires === null ? undefined : Date.parse(expires) || 0;
   const shown = { policies, roles: roles.map(({ Name }) => Name), global: token.Global };
   return { kind: 'token', id, name, acl, expiresMs, ...shown };

@@ -1,19 +1,19 @@
 // SPDX-License-Identifier: MPL-2.0
-// Tokens are looked up by their hash. One request asks several times who shows its token, and the next one is often of the
-// same caller: the last answer is kept.
+// Tokens are looked up by hash, often several times per request, so the last hash is cached.
 
 import { hash, timingSafeEqual } from 'node:crypto';
 
-/** Bytes of a token that is kept; secrets are UUIDs. */
+/** Maximum size of the cached token, in bytes. Secrets are UUIDs. */
 const keptBytes = 64;
 
+/** Hashes token secrets and caches the most recent result. */
 export class TokenHash {
   readonly #last = Buffer.alloc(keptBytes);
   readonly #given = Buffer.alloc(keptBytes);
   #lastLength = 0;
   #lastHash = '';
 
-  /** SHA-256 in hex. How long it takes says nothing about the token that is kept. */
+  /** Returns the hex SHA-256. The cached token is compared in constant time. */
   of(token: string): string {
     if (token.length > keptBytes || Buffer.byteLength(token) > keptBytes) return hash('sha256', token);
     this.#given.fill(0);

@@ -1,16 +1,18 @@
 // SPDX-License-Identifier: MPL-2.0
-// How much one token may ask for through other agents. What came in by this agent's own HTTP port was counted there.
+// Per-token rate limits for calls forwarded by other agents. Local HTTP requests are limited by the HTTP listener.
 
 import type { RpcMethod } from '@serai/api';
 import { type Clock, type Metrics, RateLimiter, rateCosts, tooManyRequestsError } from '#base';
 import type { RpcContext } from '#rpc';
 import type { Caller } from './caller.ts';
 
+/** Settings of the per-token RPC rate limit. A `perToken` of 0 disables it. */
 export interface TokenRateOptions {
   readonly perToken: number;
   readonly exemptManagement: boolean;
 }
 
+/** Rate-limits RPC calls per ACL token. */
 export class TokenRates {
   readonly #exemptManagement: boolean;
   readonly #metrics: Metrics;
@@ -25,12 +27,12 @@ export class TokenRates {
     this.#limiter = new RateLimiter(options.perToken, dependencies);
   }
 
-  /** Agents and tasks are limited by their connections. @throws AppError `limit` */
+  /** Charges a call to its token. Nodes and tasks are limited per connection instead. @throws AppError `limit` */
   check(
     call: { readonly method: Pick<RpcMethod, 'access'>; readonly rpc: Pick<RpcContext, 'origin'> },
     guard: { readonly caller: Caller },
   ): void {
-    // Whoever may be anybody is not asked who they are.
+    // Methods that are not for users have no token to resolve.
     if (call.rpc.origin === 'local' || !call.method.access.callers.includes('user')) return;
     const { caller } = guard;
     if (caller.kind !== 'token') return;

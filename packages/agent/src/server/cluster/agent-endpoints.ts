@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Agent.*: log, profiles, machine and certificates of this server, of another one, or of a node.
+// Agent.*: logs, profiles, host details and certificates of this server, another server or a node.
 
 import {
   Agent_Host,
@@ -26,6 +26,7 @@ import { callNode, streamNode } from './to-node.ts';
 
 type RoutingContext = CoreContext & Pick<ClusterContext, 'calls' | 'servers'>;
 
+/** Returns the RPC endpoints for an agent's profiles, host details and TLS status. */
 export function agentEndpoints(context: ClusterContext): readonly Endpoint[] {
   const insight = context.insight ?? noInsight;
   return [
@@ -47,6 +48,7 @@ export function agentEndpoints(context: ClusterContext): readonly Endpoint[] {
   ];
 }
 
+/** Returns the streaming endpoint for an agent's log (Agent.Monitor). */
 export function agentStreams(context: ClusterContext): readonly StreamEndpoint[] {
   const insight = context.insight ?? noInsight;
   return [
@@ -64,7 +66,7 @@ interface TargetArgs {
   readonly ServerID: string;
 }
 
-/** Asks the node or the server that is meant; undefined: it is this one. */
+/** Forwards a call to the node or server that it targets. Returns undefined if the target is this server. */
 export async function callTarget(
   context: RoutingContext,
   call: { readonly method: RpcMethod; readonly args: TargetArgs; readonly rpc: RpcContext },
@@ -99,7 +101,7 @@ type Target =
   | { readonly kind: 'node'; readonly id: string }
   | { readonly kind: 'server'; readonly peer: ServerPlace };
 
-/** Who is meant; undefined: this server. */
+/** Resolves the target. Returns undefined for this server. */
 function targetOf(context: RoutingContext, args: TargetArgs): Target | undefined {
   const { NodeID: nodeId, ServerID: serverId } = args;
   if (nodeId !== '' && serverId !== '')
@@ -116,7 +118,7 @@ function targetOf(context: RoutingContext, args: TargetArgs): Target | undefined
     return leader && { kind: 'server', peer: { ...leader, region } };
   }
   const peer = context.servers.neighbours.find((each) => isNamed(each, serverId));
-  // Nomad's status: no such server is no such object.
+  // Nomad responds with 500 here.
   if (!peer) throw new AppError('invalid', `unknown Nomad server ${serverId.slice(0, 100)}`, { status: 500 });
   return { kind: 'server', peer };
 }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Servers that failed: their leadership is taken over at once, and their place is given up when another has come.
+// Autopilot's dead server cleanup: removes servers that left, and failed servers that have been replaced.
 
 import type { CoreContext } from '../core/context.ts';
 import type { ClusterContext } from './context.ts';
@@ -9,28 +9,29 @@ import type { StateMembers } from './state-members.ts';
 
 type Context = CoreContext & Pick<ClusterContext, 'servers' | 'stateMembers'>;
 
+/** The server counts that decide whether autopilot may remove a failed server. */
 export interface Census {
-  /** servers that have a place, the failed ones too */
+  /** All members, including failed ones. */
   readonly total: number;
   readonly alive: number;
-  /** of the autopilot's configuration; 0: none */
+  /** Autopilot's `MinQuorum`, or 0. */
   readonly minQuorum: number;
 }
 
-/** For a server that leaves to give up its place itself. Milliseconds. */
+/** Time that a leaving server gets to remove itself from etcd, in milliseconds. */
 const leaveGraceMs = 30_000;
 /** Fewer would not survive the next failure. */
 const smallestGroup = 3;
 
 /**
- * Whether one failed server may go: only where that makes the region safer. With an even number of places one dead place
- * less means that one more may fail; with an odd number nothing would be won, and the server could not simply come back.
+ * Whether removing one failed server improves fault tolerance. That holds only for an even member count: with an odd
+ * count nothing is gained, and the server could no longer simply return.
  */
 export function mayRemove({ total, alive, minQuorum }: Census): boolean {
   return total % 2 === 0 && total - 1 >= Math.max(smallestGroup, minQuorum) && alive > total / 2;
 }
 
-/** For the leader, now and then: at most one at a time. */
+/** Removes servers that left, and at most one failed server. The leader calls it periodically. */
 export async function cleanUpServers(context: Context): Promise<void> {
   if (!context.stateMembers) return;
   await removeThoseThatLeft(context, context.stateMembers);
@@ -41,11 +42,11 @@ export async function cleanUpServers(context: Context): Promise<void> {
   const census = { total: entries.length, alive: entries.length - gone.length, minQuorum: config.MinQuorum };
   const peer = gone.find((each) => each.peer !== undefined)?.peer;
   if (!peer || !mayRemove(census)) return;
-  context.log.info('another server has taken the place of one that failed', { server: peer.name });
+  context.log.info('removing a failed server that has been replaced', { server: peer.name });
   await removeServer(context, peer);
 }
 
-/** Most give up their place themselves. Those that were told to go, or could not, are not waited for either. */
+/** Removes a server that left without removing itself, for example after a force-leave. */
 async function removeThoseThatLeft(
   { servers, log, clock }: Context,
   stateMembers: StateMembers,
@@ -57,6 +58,6 @@ async function removeThoseThatLeft(
   const holders = await stateMembers.list();
   const peer = left.find(({ id }) => holders.some(({ name }) => name === id));
   if (!peer) return;
-  log.info('a server that left gives up its place', { server: peer.name });
+  log.info('removing a server that left', { server: peer.name });
   await stateMembers.remove(peer.id);
 }

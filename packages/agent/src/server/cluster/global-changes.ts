@@ -4,7 +4,7 @@
 import type { ACLToken, RpcMethod } from '@serai/api';
 import type { StateReader } from '#state';
 
-/** Whether the call changes what all regions share. */
+/** Whether a call changes replicated objects and must therefore go to the authoritative region. */
 export function changesGlobalAcl(
   { access }: Pick<RpcMethod, 'access'>,
   args: unknown,

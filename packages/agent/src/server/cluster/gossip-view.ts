@@ -1,18 +1,20 @@
 // SPDX-License-Identifier: MPL-2.0
-// The gossip that runs beside a server, in Nomad's words.
+// The server's interface to the gossip pool.
 
 import type { AgentMember } from '@serai/api';
 import type { Secret } from '#base';
 import type { KeyOperation, KeyReport, Member, Membership } from '#gossip';
 
+/** The gossip pool's membership and encryption keys, as a server uses them. */
 export interface ServerGossip {
   readonly membership: Membership;
-  /** in base64, the one in use first */
+  /** Returns the base64 keys, primary first. */
   readonly keys: () => readonly Secret[];
-  /** On all members, this one too; `list` says who has which. */
+  /** Runs a keyring operation on all members, including this one. */
   readonly changeKeys: (operation: KeyOperation, key?: Secret) => Promise<KeyReport>;
 }
 
+/** Converts a gossip member to Nomad's API form. */
 export function agentMember(member: Member): AgentMember {
   return {
     Name: member.name,

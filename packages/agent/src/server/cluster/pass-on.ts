@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// How a call looks when one server passes it on to another. Most calls say in their arguments who calls. Some depend on
-// the caller's certificate or connection: those go in an envelope that only servers may send.
+// Forwards calls between servers. Calls that depend on the caller's certificate or connection are wrapped in an envelope
+// that only servers may send.
 
 import {
   type RequestOf,
@@ -15,6 +15,7 @@ const envelopes: readonly RpcMethod[] = [ServerJoin_Renew, ServerJoin_Claim, Ser
 
 type PassedCaller = RequestOf<typeof ServerJoin_Renew>['Caller'];
 
+/** Returns the method and arguments with which to forward a call to another server. */
 export function passedOn(
   call: { readonly method: RpcMethod; readonly args: unknown; readonly rpc: RpcContext },
   region: string,
@@ -38,7 +39,7 @@ function callerOf({ peer, remoteAddress, binding }: RpcContext): PassedCaller {
   };
 }
 
-/** The call as the first server had it. `rpc` is that server's own. */
+/** Restores the original caller's address, certificate and TLS binding in the RPC context of a forwarded call. */
 export function asCalled<C extends RpcContext>(rpc: C, caller: PassedCaller): C {
   const { RemoteAddress: remoteAddress, Binding: binding, Role: role } = caller;
   const { peer: server, binding: _own, ...rest } = rpc;

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: MPL-2.0
-// The other servers that are known, of this region and of others. What is told here is where they are; who they are
-// they prove with their certificate when they are called.
+// The other known servers, in all regions. This only provides addresses: servers authenticate by certificate when called.
 
 import type { Member, MemberStatus, Membership } from '#gossip';
 
+/** Another server, in this or another region, as gossip reports it. */
 export interface Peer {
   /** stable over restarts */
   readonly id: string;
@@ -11,28 +11,30 @@ export interface Peer {
   readonly name: string;
   readonly region: string;
   readonly datacenter: string;
-  /** `ip:port` of its RPC */
+  /** RPC address, as `ip:port`. */
   readonly address: string;
   readonly status: MemberStatus;
-  /** version of Nomad that it stands for */
+  /** The Nomad version that it is compatible with. */
   readonly build: string;
 }
 
+/** The set of other known servers, in all regions. */
 export interface Peers {
   /** Without this server. */
   others(): readonly Peer[];
-  /** Calls after each change; returns the function that ends it. */
+  /** Subscribes to changes. Returns the unsubscribe function. */
   onChange(listener: () => void): () => void;
-  /** A server that failed or left is no longer shown. */
+  /** Removes a server that failed or left. */
   forget(name: string): Promise<void>;
 }
 
+/** The empty peer set of a server without gossip. */
 export const noPeers: Peers = { others: () => [], onChange: () => () => {}, forget: async () => {} };
 
 /** The role that Nomad's servers gossip. */
 const serverRole = 'nomad';
 
-/** Servers among the members of a gossip pool. */
+/** Returns the servers among the members of a gossip pool. */
 export function gossipPeers(membership: Membership): Peers {
   /** names in the order in which they were heard of */
   const heard = new Set<string>();
@@ -51,8 +53,8 @@ export function gossipPeers(membership: Membership): Peers {
 }
 
 /**
- * A server that got another name is a member under its old one for a while, with the same id: at first as alive as the new one,
- * then as one that failed. It counts once, by the name that was heard of last.
+ * Deduplicates renamed servers. The old name stays in the pool for a while with the same ID, first alive and then failed,
+ * so the most recently seen name wins.
  */
 function withoutFormerNames(
   peers: readonly Peer[],
@@ -83,5 +85,5 @@ function peerOf({ name, address, tags, status }: Member): Peer | undefined {
   };
 }
 
-/** Whether this peer is known to be gone, so that nobody has to wait for its lease. */
+/** Whether a server has failed or left, so that its lease need not be waited for. */
 export const isGone = ({ status }: Peer): boolean => status === 'failed' || status === 'left';

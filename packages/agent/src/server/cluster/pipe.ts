@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: MPL-2.0
-// Two open streams as one: a server between a caller and who answers it.
+// Proxies an RPC stream between a caller and the agent that serves it.
 
 import type { StreamMethod } from '@serai/api';
 import { AppError } from '#base';
 import type { RpcStream } from '#rpc';
 
-/** Returns when the remote end has said everything, or either side is gone. */
+/** Copies frames between two RPC streams until the remote end finishes or either side disconnects. */
 export async function pipe(
   method: StreamMethod,
   between: { readonly caller: RpcStream; readonly remote: RpcStream; readonly signal: AbortSignal },
@@ -17,7 +17,7 @@ export async function pipe(
   await input;
 }
 
-/** Frames of the caller to the remote end. A caller that is gone ends the call there, too. */
+/** Copies the caller's frames to the remote end. */
 async function copyInput(caller: RpcStream, remote: RpcStream): Promise<void> {
   try {
     for await (const frame of caller.frames()) await remote.send(frame);
@@ -26,7 +26,7 @@ async function copyInput(caller: RpcStream, remote: RpcStream): Promise<void> {
   }
 }
 
-/** Frames of the remote end to the caller, until either side ends. */
+/** Copies frames from the remote stream to the caller until either side ends. */
 export async function copyFrames(
   remote: RpcStream,
   caller: RpcStream,
@@ -36,7 +36,7 @@ export async function copyFrames(
   signal.addEventListener('abort', end, { once: true });
   try {
     for await (const frame of remote.frames()) await caller.send(frame);
-    // A caller that lost its right learns so; one that is gone learns nothing.
+    // Report lost permissions to the caller.
     if (signal.reason instanceof AppError) throw signal.reason;
   } finally {
     signal.removeEventListener('abort', end);

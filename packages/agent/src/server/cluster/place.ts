@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: MPL-2.0
-// Which server answers a call.
+// Decides which server handles a call.
 
 import type { Place, RpcMethod, StreamMethod } from '@serai/api';
 
+/** Returns where a method is served: as declared, or else on the leader for writes and from local tables for reads. */
 export function placeOf(method: RpcMethod | StreamMethod): Place {
   const { place, rate, audit } = method.access;
   if (place) return place;

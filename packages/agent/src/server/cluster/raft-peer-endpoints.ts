@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Operator.*: the servers that hold the state, in Nomad's words for them.
+// Nomad's Raft and autopilot Operator.* methods, mapped to the servers that store the state.
 
 import {
   Operator_AutopilotGetConfiguration,
@@ -20,6 +20,7 @@ import { removeServer, type ServerEntry, serverEntries } from './server-list.ts'
 
 type Peer = NonNullable<Reply<typeof Operator_RaftGetConfiguration>['Servers']>[number];
 
+/** Returns the RPC endpoints for Raft peers, leadership transfer, autopilot and server health. */
 export function raftPeerEndpoints(context: ClusterContext): readonly Endpoint[] {
   return [
     endpoint(Operator_RaftGetConfiguration, () => ({
@@ -66,8 +67,8 @@ async function removePeer(
   const entry = known(context, args);
   const { name, status, peer } = entry;
   const refused = (why: string): AppError => new AppError('conflict', `${name} ${why}`, { status: 500 });
-  if (serverEntries(context).length === 1) throw refused('is the only server: without it there is no state');
-  // Gossip takes some time to notice that a server is gone: it is asked itself.
+  if (serverEntries(context).length === 1) throw refused('is the only server and cannot be removed');
+  // Gossip is slow to detect a failure, so probe the server directly.
   if (!peer || (status === 'alive' && (await answers(context, entry, signal))))
     throw refused('is alive: stop its agent first');
   await removeServer(context, peer);
@@ -84,14 +85,14 @@ async function transfer(
   const reply = { From: shown(from), To: shown(to), Err: null, Index: store.index };
   if (to.leads || !isShared(engine)) return { ...reply, Noop: true };
   if (!(await engine.transferLeadership(to.id))) {
-    throw new AppError('conflict', `${to.name} can not lead now: it does not stand for election`, {
+    throw new AppError('conflict', `${to.name} cannot become leader: it is not a candidate in the election`, {
       status: 500,
     });
   }
   return { ...reply, Noop: false };
 }
 
-/** Largest part of the servers' time that a duration may name, in nanoseconds: a day. */
+/** Maximum value of an autopilot duration, in nanoseconds. */
 const maxAutopilotNs = 86_400_000_000_000;
 
 async function setConfiguration(

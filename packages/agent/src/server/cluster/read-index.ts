@@ -1,20 +1,22 @@
 // SPDX-License-Identifier: MPL-2.0
-// Consistent reads on any server: ask the engine what is committed, wait until the tables have it, then answer locally.
-// Calls that come while a question is under way share the next one: an answer to an earlier question would be too old.
+// Consistent reads on any server: fetch the committed index, wait for the tables to reach it, then read locally. Calls
+// that arrive during a fetch share the next one, since the current result could predate them.
 
 import { AppError, type Clock } from '#base';
 import type { Engine } from '#engine';
 import type { StateStore } from '#state';
 
-/** For the engine's answer, and for the tables to get there. Milliseconds. */
+/** Timeout for a consistent read to fetch and reach the committed index, in milliseconds. */
 export const readIndexTimeoutMs = 5_000;
 
+/** Services that `ReadIndex` needs. */
 export interface ReadIndexDependencies {
   readonly engine: Pick<Engine, 'committedIndex'>;
   readonly store: StateStore;
   readonly clock: Clock;
 }
 
+/** Makes local reads consistent by waiting until the tables reach the engine's committed index. */
 export class ReadIndex {
   readonly #with: ReadIndexDependencies;
   #running: Promise<number> | undefined;
@@ -25,7 +27,7 @@ export class ReadIndex {
     this.#with = dependencies;
   }
 
-  /** The engine has not answered the last question in time. */
+  /** Whether the last request to the engine timed out. */
   get isSilent(): boolean {
     return this.#isSilent;
   }
@@ -43,7 +45,7 @@ export class ReadIndex {
     } catch (error) {
       if (signal.aborted) throw new AppError('canceled', 'the caller gave up waiting');
       if (!late.signal.aborted) throw error;
-      // Who comes next asks anew instead of waiting for the same answer.
+      // The next caller starts a new request instead of waiting for this one.
       this.#running = undefined;
       this.#isSilent = true;
       throw noLeader(error);
@@ -81,7 +83,7 @@ export class ReadIndex {
   }
 }
 
-/** Nomad's text: clients try again when they read it. */
+/** Creates Nomad's "No cluster leader" error, which clients recognize and retry. */
 export function noLeader(cause?: unknown): AppError {
   return new AppError('unavailable', 'No cluster leader', cause === undefined ? {} : { cause });
 }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// The servers together: which of them answers a call, and the way there. A call that is passed on brings no authority
-// with it: who called was checked where it came in, and the token that it carries is checked again where it is answered.
+// Routes each call to the server that must handle it. Forwarding grants no privileges: the first server checks the peer's
+// certificate, and the handling server checks the token again.
 
 import {
   make,
@@ -28,19 +28,20 @@ import { placeOf } from './place.ts';
 import { noLeader, ReadIndex, readIndexTimeoutMs } from './read-index.ts';
 import type { ServerCalls } from './server-calls.ts';
 
-/** How long a call waits for a leader that takes it. Milliseconds. */
+/** How long a call waits for a leader, in milliseconds. */
 export const leaderHoldMs = 5_000;
-/** … when another server sent it, which will look again itself. */
+/** How long a forwarded call waits for a leader, in milliseconds. The sender retries by itself. */
 const forwardedHoldMs = 500;
-/** Between two looks for one. */
+/** Interval for polling for a leader, in milliseconds. */
 const leaderPollMs = 50;
-/** For this server's own state, before the leader is asked to answer instead. Milliseconds. */
+/** How long a read waits for this server's etcd before it is forwarded to the leader, in milliseconds. */
 const stateMs = 2_000;
-/** … when it did not answer the last time. */
+/** How long a read waits for this server's etcd if the previous request timed out, in milliseconds. */
 const silentStateMs = 250;
-/** For the answer whether a server has a node's connection. */
+/** Timeout for querying whether a server holds a node's connection, in milliseconds. */
 const askNodeTimeoutMs = 3_000;
 
+/** Services that `RegionServers` needs. */
 export interface RegionServersDependencies {
   readonly engine: Engine;
   readonly store: StateStore;
@@ -66,6 +67,7 @@ interface CommonFields {
 
 type Self = Pick<CoreOptions, 'region' | 'serverId'> & { readonly acl?: CoreOptions['acl'] };
 
+/** Tracks the region's servers and forwards calls to the leader or to another region. */
 export class RegionServers {
   readonly contact: LeaderContact;
   readonly #self: Self;
@@ -101,18 +103,18 @@ export class RegionServers {
     await this.#with.calls.stop();
   }
 
-  /** Other servers of this region that are there. */
+  /** The other live servers of this region. */
   get neighbours(): readonly Peer[] {
     const { region } = this.#self;
     return this.#with.peers.others().filter((peer) => peer.region === region && peer.status === 'alive');
   }
 
-  /** … and those that failed, until they are removed. */
+  /** The other live and failed servers of this region. */
   get members(): readonly Peer[] {
     return this.#ofRegion((status) => status === 'alive' || status === 'failed');
   }
 
-  /** Those that said goodbye, or were told to go. */
+  /** The servers of this region that left or were forced to leave. */
   get left(): readonly Peer[] {
     return this.#ofRegion((status) => status === 'left');
   }
@@ -121,18 +123,18 @@ export class RegionServers {
     return this.#with.peers.forget(name);
   }
 
-  /** RFC 3339: since when the server is as it is, seen from here. */
+  /** Returns when the server's status last changed, as seen from here, in RFC 3339. */
   stableSince(serverId: string): string {
     return this.#since.get(serverId)?.sinceIso ?? this.#startedIso;
   }
 
-  /** All regions that are known, sorted. */
+  /** All known regions, sorted. */
   get regions(): string[] {
     const others = this.#with.peers.others().filter(({ status }) => status !== 'left');
     return [...new Set([this.#self.region, ...others.map(({ region }) => region)])].sort();
   }
 
-  /** Answers here, or passes the call on to the server that has to. */
+  /** Handles a call locally, or forwards it to the server that must handle it. */
   async answer(call: IncomingCall<RpcMethod>, local: () => Promise<unknown>): Promise<unknown> {
     const { method, args, rpc } = call;
     if (placeOf(method) === 'self') return await local();
@@ -155,7 +157,7 @@ export class RegionServers {
     }
   }
 
-  /** To any server of another region. */
+  /** Calls a method on any server of another region. */
   async callRegion<M extends RpcMethod>(
     region: string,
     method: M,
@@ -193,7 +195,7 @@ export class RegionServers {
     await pipe(method, { caller: call.stream, remote, signal: rpc.signal });
   }
 
-  /** The server of this region that has the node's connection. @throws AppError `not-found` when none has. */
+  /** Finds the server of this region that holds the node's connection. @throws AppError `not-found` */
   async holderOf(nodeId: string, signal: AbortSignal): Promise<Peer> {
     const { calls } = this.#with;
     const args = make(Status_HasNodeConn.request, {
@@ -208,7 +210,7 @@ export class RegionServers {
           const { Connected, Established } = await calls.to(peer).call(Status_HasNodeConn, args, options);
           return Connected ? { peer, established: Date.parse(Established) } : undefined;
         } catch {
-          // A server that does not answer can't be the way either.
+          // An unresponsive server can't forward the call either.
           return undefined;
         }
       }),
@@ -234,13 +236,13 @@ export class RegionServers {
     if (gone) void this.#replace(gone.id);
   }
 
-  /** Nobody has to wait until its lease ends. Harmless if it still lives: its commits are fenced. */
+  /** Replaces a dead leader without waiting for its lease. If it is still alive, its commits are fenced. */
   async #replace(id: string): Promise<void> {
     const { engine, log } = this.#with;
     if (!isShared(engine) || this.#replacing) return;
     this.#replacing = true;
     try {
-      if (await engine.replaceLeader(id)) log.info('the leader is gone: this server takes its place', { id });
+      if (await engine.replaceLeader(id)) log.info('the leader is gone: this server is taking over', { id });
     } catch (error) {
       log.debug('leader not replaced', { id, error });
     } finally {
@@ -248,7 +250,7 @@ export class RegionServers {
     }
   }
 
-  /** undefined: this region decides about it itself. */
+  /** Returns the authoritative region if the call must go there. */
   #authorityFor(method: RpcMethod, args: unknown): string | undefined {
     const { acl, region } = this.#self;
     const authority = acl?.enabled ? (acl.authoritativeRegion ?? '') : '';
@@ -256,7 +258,7 @@ export class RegionServers {
     return changesGlobalAcl(method, args, this.#with.store.snapshot()) ? authority : undefined;
   }
 
-  /** A request for another region, which knows tokens, and no browser that is signed in here. */
+  /** Prepares a request for another region, replacing a web UI session secret with its token. */
   #abroad(args: unknown): Record<string, unknown> {
     const request = args as Record<string, unknown>;
     const { AuthToken: token } = request;
@@ -265,17 +267,17 @@ export class RegionServers {
       : request;
   }
 
-  /** undefined: it is for this region. */
+  /** Returns the request's region, or undefined if it is this one. */
   #otherRegion(args: unknown): string | undefined {
     const { Region: region, PassedOn: passedOn = false } = args as CommonFields;
     if (region === undefined || region === this.#self.region) return undefined;
     if (region === '') throw new AppError('invalid', 'missing region for target RPC', { status: 500 });
-    // Who sent it thinks that this server is of that region: it was, before it was renamed. It must not go round.
-    if (passedOn) throw noPathTo(region, `the server that was asked is of region "${this.#self.region}" now`);
+    // The sender still knows this server under its former region. Forwarding again would loop.
+    if (passedOn) throw noPathTo(region, `the contacted server is now in region "${this.#self.region}"`);
     return region;
   }
 
-  /** A server of the region at random; another one when it can't be reached. */
+  /** Calls a random server of the region, trying the next if it is unreachable. */
   async #eachOf<T>(region: string, call: (peer: Peer) => Promise<T>): Promise<T> {
     const { peers, random, metrics } = this.#with;
     const left = peers.others().filter((peer) => peer.region === region && peer.status === 'alive');
@@ -292,7 +294,7 @@ export class RegionServers {
     }
   }
 
-  /** While its own state is out of reach a server lets the leader answer, unless who calls has no token to show there. */
+  /** Serves a read locally. While this server's etcd is unreachable, user reads are forwarded to the leader. */
   async #fromTables(call: IncomingCall<RpcMethod>, local: () => Promise<unknown>): Promise<unknown> {
     const { AllowStale: stale = false, Forwarded: forwarded = false } = call.args as CommonFields;
     const { signal } = call.rpc;
@@ -317,14 +319,14 @@ export class RegionServers {
     return this.#honest(await local(), stale);
   }
 
-  /** What the tables hold is as new as the call asks for. */
+  /** Waits until the tables are current, unless a stale read is allowed. */
   async #current(stale: boolean, signal: AbortSignal): Promise<void> {
     if (stale) return;
     if (this.#with.engine.shared) await this.#readIndex.caughtUp(signal);
     else if ((await this.#leaderSoon(signal)) === undefined) throw noLeader();
   }
 
-  /** Answers of a follower say how old they may be. */
+  /** Adds KnownLeader and LastContact to a follower's response. */
   #honest(reply: unknown, stale: boolean): unknown {
     const { isLeader, engine } = this.#with;
     if (!engine.shared || isLeader() || !isMeta(reply)) return reply;
@@ -334,7 +336,7 @@ export class RegionServers {
       : { ...reply, KnownLeader: true, LastContact: 0 };
   }
 
-  /** Here, when this server leads; otherwise passed on to the leader, also to one that is elected meanwhile. */
+  /** Handles a call locally on the leader, and otherwise forwards it, retrying across leader changes. */
   async atLeader(call: IncomingCall<RpcMethod>, local: () => Promise<unknown>): Promise<unknown> {
     const { clock, stopping, isLeader, engine } = this.#with;
     const { rpc } = call;
@@ -348,7 +350,7 @@ export class RegionServers {
       } catch (error) {
         if (connectionFailure(error)) this.contact.doubt();
         if (!engine.shared || !mayTryAgain(call.method, error)) throw error;
-        // Only these words tell another server that nothing was written, and that it may go on with the next leader.
+        // Only this error tells another server that nothing was written, so that it may retry on the next leader.
         const isOver = stopping.aborted || clock.monotonicMs() >= untilMs;
         if (isOver) throw wasNotWritten(error) ? noLeader() : error;
       }
@@ -357,11 +359,11 @@ export class RegionServers {
     }
   }
 
-  /** undefined: there is nobody to pass it to yet. */
+  /** Forwards a call to the leader. Returns undefined if there is none yet. */
   async #pass(call: IncomingCall<RpcMethod>): Promise<{ readonly reply: unknown } | undefined> {
     const { Forwarded: forwarded = false, NodeID, Node } = call.args as CommonFields;
     const to = this.contact.answering;
-    // Who sent it thinks that this server leads. It may be about to; passing it on could go in circles.
+    // The sender believes this server is the leader, and it may be about to be. Forwarding again could loop.
     if (forwarded || !to) return undefined;
     const { calls, metrics } = this.#with;
     metrics.incr('nomad.rpc.forwarded');
@@ -377,7 +379,7 @@ export class RegionServers {
     return { reply };
   }
 
-  /** Address of the leader, `self`, or undefined when there is none in time. */
+  /** Waits for a leader. Returns its address, `self`, or undefined on timeout. */
   async #leaderSoon(signal: AbortSignal): Promise<string | undefined> {
     const { clock, isLeader, stopping } = this.#with;
     if (isLeader()) return 'self';
@@ -392,7 +394,7 @@ export class RegionServers {
   }
 }
 
-/** Nothing was done, or doing it again changes nothing. */
+/** Whether a retry is safe: nothing was written, or the method is idempotent. */
 function mayTryAgain(method: RpcMethod, error: unknown): boolean {
   if (wasNotWritten(error) || wasNotRecorded(error) || connectionFailure(error) === 'dial') return true;
   if (hasReason(error, 'no-leader')) return true;
@@ -402,7 +404,7 @@ function mayTryAgain(method: RpcMethod, error: unknown): boolean {
 function leaderReplaced(cause: unknown): AppError {
   return connectionError(
     'lost',
-    'the leader was replaced while it had this call: nobody knows whether it was done, so look before you try again',
+    'the leader changed during this call, so its outcome is unknown: check the result before you retry',
     { cause },
   );
 }

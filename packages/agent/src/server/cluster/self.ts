@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What this server says of itself and of those it knows.
+// Status information about this server.
 
 import {
   type AgentMember,
@@ -15,12 +15,12 @@ import { agentMember } from './gossip-view.ts';
 
 type Context = CoreContext & Pick<ClusterContext, 'fitness' | 'gossip' | 'servers'>;
 
-/** RPC addresses of the region's servers that are there, this one's first. */
+/** Returns the RPC addresses of the region's live servers, starting with this one. */
 export function serverAddresses(context: Context): string[] {
   return [context.rpcAddress(), ...context.servers.neighbours.map(({ address }) => address)];
 }
 
-/** In Nomad's words: how new this server's tables are. The leader's are old when the state does not answer it. */
+/** Returns this server's last leader contact, index and health conditions as a Status.RaftStats response. */
 export async function raftStats(context: Context): Promise<ReplyOf<typeof Status_RaftStats>> {
   const silence = await context.servers.contact.freshSilenceMs();
   return {
@@ -31,7 +31,7 @@ export async function raftStats(context: Context): Promise<ReplyOf<typeof Status
   };
 }
 
-/** How this server shows itself among the members; tags as Nomad's servers gossip them. */
+/** Returns this server's entry in the member list, with the tags that Nomad's servers gossip. */
 export function selfMember(context: Context): AgentMember {
   const { options, gossip } = context;
   if (gossip) return agentMember(gossip.membership.self());

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Connections to other servers, one pool per region: the certificate at the other end must be of a server of that region.
+// Connections to other servers. There is one pool per region, since the peer's certificate must name that region.
 
 import type { Clock, Logger, Metrics } from '#base';
 import type { TlsStore } from '#pki';
@@ -13,9 +13,10 @@ import {
   type YamuxLimits,
 } from '#rpc';
 
-/** For a TCP connection and its handshake. Short: another server may answer. Milliseconds. */
+/** Timeout for connecting to another server, including the handshake, in milliseconds. */
 const dialTimeoutMs = 3_000;
 
+/** Services needed to connect to other servers. */
 export interface ServerCallsDependencies {
   readonly clock: Clock;
   readonly log: Logger;
@@ -23,6 +24,7 @@ export interface ServerCallsDependencies {
   readonly tls: TlsStore | undefined;
 }
 
+/** The RPC client for calling other servers, with one connection pool per region. */
 export class ServerCalls {
   readonly #yamux: Partial<YamuxLimits>;
   readonly #with: ServerCallsDependencies;

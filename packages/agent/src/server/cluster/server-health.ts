@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// How well the servers of the region are: as Nomad's autopilot tells it.
+// Server health in the form of Nomad's autopilot.
 
 import {
   make,
@@ -13,11 +13,12 @@ import type { ClusterContext } from './context.ts';
 import { raftStats } from './self.ts';
 import { type ServerEntry, serverEntries } from './server-list.ts';
 
-/** For the answer of each server. Milliseconds. */
+/** Timeout for querying one server's health, in milliseconds. */
 const askTimeoutMs = 2_000;
 
 type Stats = Awaited<ReturnType<typeof raftStats>>;
 
+/** Queries every server of the region and returns their health and the failure tolerance. */
 export async function serverHealth(
   context: ClusterContext,
   signal: AbortSignal,
@@ -28,7 +29,7 @@ export async function serverHealth(
       const stats = await statsOf(context, entry, signal);
       const lastContact = parseDuration(stats?.LastContact ?? '') ?? 0;
       const behind = context.store.index - (stats?.LastIndex ?? 0);
-      // A follower hears of its leader once a second.
+      // Allow for the interval between a follower's contacts with the leader.
       const contactNs = Math.max(config.LastContactThreshold, minContactNs);
       const troubles = stats?.Troubles ?? [];
       const works = !troubles.some(({ Stops }) => Stops);
@@ -60,10 +61,10 @@ export async function serverHealth(
   };
 }
 
-/** Nanoseconds: two signs of life and their way. */
+/** Lower bound for `LastContactThreshold`, in nanoseconds. */
 const minContactNs = 2_500_000_000;
 
-/** A refusal is an answer, too. */
+/** Whether a server responds to RPC. A permission error counts as a response. */
 export async function answers(
   { calls }: ClusterContext,
   { peer }: ServerEntry,
@@ -89,7 +90,7 @@ async function statsOf(
     const args = make(Status_RaftStats.request, { Region: peer.region });
     return await context.calls.to(peer).call(Status_RaftStats, args, { signal, timeoutMs: askTimeoutMs });
   } catch (error) {
-    context.log.debug('server does not say how it is', { server: peer.name, error: AppError.from(error) });
+    context.log.debug('failed to query server health', { server: peer.name, error: AppError.from(error) });
     return undefined;
   }
 }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The servers of this region as operators see them, and taking one away that is gone for good.
+// Lists and removes the servers of this region.
 
 import type { MemberStatus } from '#gossip';
 import type { CoreContext } from '../core/context.ts';
@@ -8,20 +8,21 @@ import type { Peer } from './peers.ts';
 
 type Context = CoreContext & Pick<ClusterContext, 'servers' | 'stateMembers'>;
 
+/** One server of this region, as operators see it. */
 export interface ServerEntry {
   readonly id: string;
   /** `<name>.<region>` */
   readonly name: string;
-  /** `ip:port` of its RPC */
+  /** RPC address, as `ip:port`. */
   readonly address: string;
   readonly status: MemberStatus;
   readonly build: string;
   readonly leads: boolean;
-  /** undefined: this server */
+  /** Undefined for this server. */
   readonly peer: Peer | undefined;
 }
 
-/** This one first. Those that failed are among them until they are removed. */
+/** Lists the region's live and failed servers, starting with this one. */
 export function serverEntries(context: Context): ServerEntry[] {
   const { options, servers } = context;
   const own: ServerEntry = {
@@ -38,7 +39,7 @@ export function serverEntries(context: Context): ServerEntry[] {
   return [own, ...others];
 }
 
-/** Its place in the state goes first: as long as it has one, it counts for the majority. */
+/** Removes a server from etcd, where it counts toward the quorum, and then from gossip. */
 export async function removeServer(context: Context, peer: Peer): Promise<void> {
   const removed = (await context.stateMembers?.remove(peer.id)) ?? false;
   await context.servers.forget(peer.name);

@@ -1,18 +1,20 @@
 // SPDX-License-Identifier: MPL-2.0
-// Who holds the state together: a managed etcd has one member on each server.
+// Membership of the managed etcd, which has one member on each server.
 
+/** A member of the managed etcd cluster. */
 export interface StateMember {
-  /** id of the server */
+  /** The server's ID. */
   readonly name: string;
-  /** `https://host:port` by which the others reach its part of the state */
+  /** The etcd peer URL, as `https://host:port`. */
   readonly peerUrl: string;
 }
 
+/** Lists, adds and removes the members of the managed etcd cluster. */
 export interface StateMembers {
-  /** One that was let in and has not started yet has no name. */
+  /** A member that was added but has not started yet has an empty name. */
   list(): Promise<readonly StateMember[]>;
-  /** Lets a server in and says with whom it starts. Asked twice for the same server it says the same. */
+  /** Adds a member and returns its initial cluster. Idempotent. */
   add(member: StateMember): Promise<readonly StateMember[]>;
-  /** False: there is none of this name. */
+  /** Returns false if there is no such member. */
   remove(serverId: string): Promise<boolean>;
 }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Status.*, Region.*: who leads and who is there.
+// Status.* and Region.*: leader, peers, members and regions.
 
 import {
   Region_List,
@@ -18,6 +18,7 @@ import type { ClusterContext } from './context.ts';
 import { agentMember } from './gossip-view.ts';
 import { raftStats, selfMember, serverAddresses } from './self.ts';
 
+/** Returns the RPC endpoints that report the leader, peers, members and regions. */
 export function statusEndpoints(context: ClusterContext): readonly Endpoint[] {
   const { options } = context;
   return [

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Calls that a node answers: over its connection to this server, or through the server that has it.
+// Calls a client node over its connection to this server, or through the server that holds it.
 
 import type { RpcMethod, StreamMethod } from '@serai/api';
 import { AppError } from '#base';
@@ -10,16 +10,18 @@ import type { ClusterContext } from './context.ts';
 
 type Context = CoreContext & Pick<ClusterContext, 'calls' | 'servers'>;
 
+/** An RPC call to deliver to a client node. */
 export interface NodeCall<M> {
   readonly nodeId: string;
-  /** as servers are asked */
+  /** The method to call on another server. */
   readonly from: M;
-  /** as the node is asked */
+  /** The method to call on the node. */
   readonly to: M;
   readonly args: object;
   readonly rpc: Pick<RpcContext, 'signal'>;
 }
 
+/** Calls a method on a node, directly or through the server that holds its connection. */
 export async function callNode(context: Context, call: NodeCall<RpcMethod>): Promise<unknown> {
   const { nodeId, from, to, args, rpc } = call;
   const { signal } = rpc;
@@ -29,6 +31,7 @@ export async function callNode(context: Context, call: NodeCall<RpcMethod>): Pro
   return await context.calls.to(peer).call(from, { ...args, Forwarded: true } as never, { signal });
 }
 
+/** Opens a stream to a node, directly or through the server that holds its connection. */
 export async function streamNode(context: Context, call: NodeCall<StreamMethod>): Promise<RpcStream> {
   const { nodeId, from, to, args, rpc } = call;
   const { signal } = rpc;
@@ -39,15 +42,15 @@ export async function streamNode(context: Context, call: NodeCall<StreamMethod>)
 }
 
 /**
- * The caller's rights were looked at here. A node that somebody has taken over must not learn the tokens of those who look
- * at its tasks. Only Nomad's own clients ask for them again.
+ * Removes the caller's token, which was already checked, so that a compromised node can't collect tokens. Nomad clients
+ * keep it because they check it again.
  */
 function withoutToken(context: Context, nodeId: string, args: object): Record<string, unknown> {
   const isNomad = isNomadNode(context.store.snapshot().node(nodeId) ?? { Attributes: null });
   return isNomad || !('AuthToken' in args) ? { ...args } : { ...args, AuthToken: '' };
 }
 
-/** Who was sent here by another server is not sent on. @throws AppError `not-found` */
+/** Whether the node is connected to this server. A call is forwarded at most once. @throws AppError `not-found` */
 function isHere(context: Context, { nodeId, args }: Pick<NodeCall<unknown>, 'nodeId' | 'args'>): boolean {
   if (context.nodes.established(nodeId) !== undefined) return true;
   const { Forwarded: forwarded = false } = args as { readonly Forwarded?: boolean };

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// What is sealed in the state must be open before this server can answer: root keys, and the CA's keys below them. The
-// first leader makes them. Every other server gets the sealing key from one that has it, once, over mutual TLS.
+// A server must decrypt the root keys, and with them the CA keys, before it serves requests. The first leader creates
+// them. Every other server fetches the sealing key once from a peer, over mTLS.
 
 import { existsSync } from 'node:fs';
 import { make, ServerJoin_SealingKeys } from '@serai/api';
@@ -10,21 +10,23 @@ import { rootKeys, type StateStore } from '#state';
 import type { Peer } from './peers.ts';
 import type { ServerCalls } from './server-calls.ts';
 
+/** Services that `Unsealing` needs. */
 export interface UnsealingDependencies {
   readonly store: StateStore;
   readonly calls: ServerCalls;
   readonly neighbours: () => readonly Peer[];
-  /** Keyring and CA: everything that needs the sealing key. May fail, and be called again. */
+  /** Starts the keyring and the CA. It is called again if it fails. */
   readonly start: () => Promise<void>;
   readonly clock: Clock;
   readonly log: Logger;
 }
 
-/** For the answer of one server. Milliseconds. */
+/** Timeout for fetching the sealing key from one server, in milliseconds. */
 const askTimeoutMs = 5_000;
-/** Between two attempts. Milliseconds. */
+/** Delay between attempts to unseal the root keys, in milliseconds. */
 const retryMs = 250;
 
+/** Obtains the sealing key if necessary, and decrypts the root keys and CA keys at startup. */
 export class Unsealing {
   readonly #wrapping: SealingKeyOptions;
   readonly #with: UnsealingDependencies;
@@ -36,19 +38,19 @@ export class Unsealing {
     this.#with = dependencies;
   }
 
-  /** This server writes: what is missing is made. */
+  /** Unseals the keys, creating any that are missing. */
   async asLeader(signal: AbortSignal): Promise<void> {
     await this.#inOrder(() => this.#start(signal));
   }
 
-  /** Resolves once a leader has made the keys and this server can open them. */
+  /** Resolves once a leader has created the keys and this server has decrypted them. */
   async asFollower(signal: AbortSignal): Promise<void> {
     const { store, clock, log } = this.#with;
     while (!this.#open && !signal.aborted) {
       try {
         if (rootKeys(store.snapshot()).length > 0) await this.#inOrder(() => this.#start(signal));
       } catch (error) {
-        log.warn('sealed keys not opened yet', { error });
+        log.warn('root keys are not unsealed yet', { error });
       }
       if (!this.#open) await clock.sleep(retryMs, signal);
     }
@@ -72,7 +74,7 @@ export class Unsealing {
 
   async #obtain(path: string, signal: AbortSignal): Promise<void> {
     const { calls, neighbours, log } = this.#with;
-    let failure = new AppError('unavailable', 'no other server is known that has the sealing key');
+    let failure = new AppError('unavailable', 'no known server has the sealing key');
     for (const peer of neighbours()) {
       try {
         const args = make(ServerJoin_SealingKeys.request, { Region: peer.region });
@@ -85,7 +87,7 @@ export class Unsealing {
         return;
       } catch (error) {
         const { code, message } = AppError.from(error);
-        failure = new AppError(code, `${peer.name} did not give the sealing key: ${message}`, {
+        failure = new AppError(code, `failed to fetch the sealing key from ${peer.name}: ${message}`, {
           cause: error,
         });
       }

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: MPL-2.0
-// Hash of what a user said about an object, so that two regions can tell whether they hold the same.
+// Content hashes, with which regions detect whether replicated objects differ.
 
 import { createHash } from 'node:crypto';
 
-/** SHA-256 in base64 over everything but the hash itself and the indexes. The order of keys does not count. */
+/** Returns an object's base64 SHA-256, ignoring key order and the Hash, CreateIndex and ModifyIndex fields. */
 export function contentHash(object: object): string {
   const own = Object.entries(object).filter(([key]) => !derived.has(key));
   const text = JSON.stringify(sorted(Object.fromEntries(own)));

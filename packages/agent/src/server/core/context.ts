@@ -7,6 +7,7 @@ import type { NodeConnections } from '#rpc';
 import type { StateStore, WriteLoop } from '#state';
 import type { CoreOptions } from './options.ts';
 
+/** The services that every server feature may use: state, clock, log, metrics and settings. */
 export interface CoreContext {
   readonly options: CoreOptions;
   readonly engine: Engine;

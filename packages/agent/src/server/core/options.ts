@@ -4,40 +4,41 @@
 import type { SchedulerConfiguration } from '@serai/api';
 import type { Secret } from '#base';
 
-/** How long terminal objects are kept. Milliseconds. */
+/** Garbage collection settings: how long terminal objects are kept, in milliseconds. */
 export interface GcOptions {
-  /** pause between two collections */
+  /** Interval between collections. */
   readonly intervalMs: number;
   readonly jobThresholdMs: number;
   readonly evalThresholdMs: number;
   readonly batchEvalThresholdMs: number;
   readonly deploymentThresholdMs: number;
   readonly nodeThresholdMs: number;
-  /** between two looks for CSI volumes that nodes should have given back */
+  /** Interval between checks for CSI claims that nodes should have released. */
   readonly csiClaimIntervalMs: number;
-  /** … after their allocation has ended so long ago */
+  /** How long after its allocation stopped a CSI claim is released. */
   readonly csiClaimThresholdMs: number;
 }
 
+/** A server's ACL settings. */
 export interface AclOptions {
-  /** without it everybody who reaches a port may do everything */
+  /** If false, anyone who can reach a port has every permission. */
   readonly enabled: boolean;
-  /** how long a token that expires may live, and must at least. Milliseconds. */
+  /** Bounds for the TTL of expiring tokens, in milliseconds. */
   readonly minTokenTtlMs: number;
   readonly maxTokenTtlMs: number;
-  /** management tokens may read the secrets of tokens again that are made meanwhile */
+  /** Stores new token secrets encrypted, so that management tokens can read them later. */
   readonly readableSecrets?: boolean;
-  /** expired tokens are kept for so long, so that their last calls can be traced. Milliseconds. */
+  /** How long expired tokens are kept so that their last calls can be traced, in milliseconds. */
   readonly tokenGcThresholdMs: number;
-  /** file by which an operator allows another bootstrap; undefined: there is no place for one */
+  /** Path of the file with which an operator allows another ACL bootstrap. */
   readonly resetFile?: string | undefined;
-  /** decides about policies, roles and global tokens; '' or left out: this one */
+  /** The region that owns policies, roles and global tokens. Defaults to this one. */
   readonly authoritativeRegion?: string;
-  /** management token of that region, by which this one reads them; null: it does not */
+  /** A management token of the authoritative region. Without it nothing is replicated. */
   readonly replicationToken?: Secret | null;
 }
 
-/** Off, with the limits of a configuration that names none. */
+/** ACL settings with ACLs disabled and default limits. */
 export const noAcls: AclOptions = {
   enabled: false,
   minTokenTtlMs: 60_000,
@@ -45,35 +46,36 @@ export const noAcls: AclOptions = {
   tokenGcThresholdMs: 3_600_000,
 };
 
+/** The settings that every server feature may read. */
 export interface CoreOptions {
   readonly region: string;
   readonly datacenter: string;
-  /** name of the agent; members are called `<name>.<region>` */
+  /** The agent's name. Its member name is `<name>.<region>`. */
   readonly name: string;
-  /** stable over restarts */
+  /** Stable across restarts. */
   readonly serverId: string;
-  /** `ip:port` that clients and other servers are told; empty port 0: as bound */
+  /** The advertised RPC address. Port 0 means the bound port. */
   readonly rpcAdvertise: { readonly host: string; readonly port: number };
-  /** address and port that members show for gossip */
+  /** The advertised gossip address. */
   readonly serfAdvertise: { readonly host: string; readonly port: number };
-  /** versions that members and nodes show */
+  /** The versions reported in member and node lists. */
   readonly version: { readonly serai: string; readonly nomad: string };
-  /** workers that process evaluations at the same time */
+  /** Number of concurrent scheduler workers. */
   readonly numSchedulers: number;
   readonly enabledSchedulers: readonly string[];
   readonly jobMaxPriority: number;
   readonly jobDefaultPriority: number;
-  /** larger job specifications are refused, in bytes */
+  /** Maximum size of a stored job source, in bytes. Larger sources are discarded. */
   readonly jobMaxSourceBytes: number;
   readonly jobTrackedVersions: number;
-  /** allocations that all groups of a job may ask for together; 0: no limit */
+  /** Maximum total count of a job's groups, or 0 for no limit. */
   readonly jobMaxCount: number;
-  /** of a region that has none yet; undefined: Nomad's default */
+  /** The initial scheduler configuration of a new region. Defaults to Nomad's. */
   readonly defaultSchedulerConfig?: SchedulerConfiguration | undefined;
   readonly gc: GcOptions;
   readonly acl: AclOptions;
-  /** age at which the leader replaces the gossip key; 0 or left out: never */
+  /** Age at which the leader rotates the gossip key. 0 or undefined disables rotation. */
   readonly gossipKeyRotationMs?: number;
-  /** nodes, servers and services of jobs are in the catalog, too; left out: only what is registered there */
+  /** Whether nodes, servers and job services appear in the catalog automatically. */
   readonly catalog?: boolean;
 }

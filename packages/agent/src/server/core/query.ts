@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Reads: blocking queries, paging, and replies that are built once per change and shared by all who ask.
+// Helpers for reads: blocking queries, paging, and a response cache shared by all callers.
 
 import type { QueryMeta, QueryOptions } from '@serai/api';
 import { AppError } from '#base';
@@ -8,26 +8,27 @@ import type { RpcContext } from '#rpc';
 import { type StateSnapshot, type TableName, WatchSet } from '#state';
 import type { CoreContext } from './context.ts';
 
-/** Longest wait of a blocking query, and what one without a wait gets. */
+/** Maximum and default wait time of a blocking query, in milliseconds. */
 export const maxBlockMs = 300_000;
 /** A random part of the wait is added, so that queries that started together don't end together. */
 const jitterFraction = 16;
 const jitterStepMs = 100;
 
+/** A response's query metadata, without the paging token. */
 export type Meta = Omit<QueryMeta, 'NextToken'>;
 
-/** QueryMeta of an answer at this index. The leader never lags. */
+/** Builds the query metadata of a response at this index. */
 export function metaAt(index: number, KnownLeader = true): QueryMeta {
   return { Index: index, LastContact: 0, KnownLeader, NextToken: '' };
 }
 
-/** Answers a read: at once, or when what it found changed after MinQueryIndex. */
+/** Runs a read as a blocking query: it responds immediately, or once the result changes after MinQueryIndex. */
 export async function query<T extends object>(
   context: CoreContext,
   call: {
     readonly args: QueryOptions;
     readonly rpc: RpcContext;
-    /** 0 where Nomad says 0 as long as there never was anything; otherwise every answer can be waited on */
+    /** Pass 0 where Nomad returns index 0 for a table that was always empty. The default of 1 can be blocked on. */
     readonly leastIndex?: 0;
   },
   run: (snapshot: StateSnapshot, watch: WatchSet) => { index: number; value: T },
@@ -35,7 +36,7 @@ export async function query<T extends object>(
   const { args, rpc, leastIndex = 1 } = call;
   const { store } = context;
   context.metrics.incr('nomad.nomad.rpc.query');
-  // The value may be made when it is asked for, so that a query that goes on waiting does not make it.
+  // The value may be a lazy getter, so that a query that keeps waiting doesn't compute it.
   const look = (
     snapshot: StateSnapshot,
     watch: WatchSet,
@@ -50,7 +51,7 @@ export async function query<T extends object>(
           .blockingQuery({
             minIndex: args.MinQueryIndex,
             maxWaitMs: waitMs(context, args),
-            // Most find their answer without waiting, and a signal costs more than that.
+            // Lazy, because most queries don't wait and a combined signal is expensive.
             signal: () => AbortSignal.any([rpc.signal, context.stopping]),
             run: look,
           })
@@ -68,17 +69,17 @@ function waitMs(context: CoreContext, args: QueryOptions): number {
   return waitMs + Math.floor(jitterMs / jitterStepMs) * jitterStepMs;
 }
 
-/** Of a list that was sorted: rows of all pages. */
+/** Returns a list response's `Total` field (the rows on all pages), which only sorted lists have. */
 export function totalOf(page: Page<unknown>): { readonly Total?: number } {
   return page.total === undefined ? {} : { Total: page.total };
 }
 
-/** Namespace of a request that is about one object. */
+/** Returns a request's namespace, or "default" if it is empty. */
 export function namespaceOf(args: { readonly Namespace: string }): string {
   return args.Namespace === '' ? 'default' : args.Namespace;
 }
 
-/** Nomad refuses id prefixes with half a byte. */
+/** Validates and lowercases a UUID prefix. Like Nomad, it rejects an odd number of hex digits. */
 export function checkIdPrefix(prefix: string): string {
   const hex = prefix.replaceAll('-', '');
   if (prefix === '') return prefix;
@@ -92,7 +93,7 @@ export function checkIdPrefix(prefix: string): string {
   return prefix.toLowerCase();
 }
 
-/** All that decides what a list shows: for a `ReplyCache`. */
+/** Builds a `ReplyCache` key from everything that affects a list's contents. */
 export function listKey(view: string, args: QueryOptions): string {
   const {
     AuthToken: _token,
@@ -104,22 +105,22 @@ export function listKey(view: string, args: QueryOptions): string {
   return JSON.stringify([view, asked]);
 }
 
-/** Replies kept per cache; the oldest goes first. */
+/** Maximum number of responses per response cache. The oldest is evicted first. */
 const maxCachedReplies = 256;
-/** Of tables with more rows than this only pages are kept: whole lists would take as much memory as the tables. */
+/** Maximum table size, in rows, for which unpaged lists are cached. */
 const maxCachedRows = 10_000;
-/** … and pages of this many rows at most. */
+/** Maximum size of a cached page of a larger table, in rows. */
 const maxCachedPage = 1_000;
 
-/** One level for each table. What was built of a table goes with it, and does not keep its rows. */
+/** One cache level per table, weakly keyed so that responses don't keep old rows alive. */
 interface Kept {
   byTable?: WeakMap<object, Kept>;
   replies?: Map<string, object>;
 }
 
 /**
- * Keeps what an endpoint answered as long as the tables it read are the same, so that the HTTP layer can recognise the
- * answer and send the bytes it encoded before.
+ * Caches an endpoint's responses until one of its tables changes. Returning the same object lets the HTTP layer reuse the
+ * encoded bytes.
  */
 export class ReplyCache {
   readonly #tables: readonly TableName[];
@@ -129,7 +130,7 @@ export class ReplyCache {
     this.#tables = tables;
   }
 
-  /** The same for a list of which there may be very much. */
+  /** Like `get`, but bypasses the cache for very large lists. */
   getList<T extends object>(
     snapshot: StateSnapshot,
     { key, perPage }: { readonly key: string; readonly perPage: number },
@@ -157,7 +158,7 @@ export class ReplyCache {
       let next = level.byTable?.get(table);
       if (!next) {
         next = {};
-        // What was built of other tables never comes back.
+        // Older versions of a table never come back.
         level.byTable = new WeakMap([[table, next]]);
       }
       level = next;

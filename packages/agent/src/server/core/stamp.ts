@@ -1,16 +1,16 @@
 // SPDX-License-Identifier: MPL-2.0
-// What an operation of the write loop uses instead of clock and randomness: drawn before it runs, and the same each time
-// it runs again.
+// Deterministic time and IDs for state operations, which the write loop may run more than once.
 
 import { createHash } from 'node:crypto';
 import type { Clock, Random } from '#base';
 
 export interface Stamp {
+  /** A fixed time and a repeatable UUID sequence, used by state operations instead of the clock and randomness. */
   readonly nowMs: number;
   readonly nowNs: number;
   /** RFC 3339 */
   readonly nowIso: string;
-  /** UUID v4 text, a new one with each call. */
+  /** Returns the next UUID v4 of the sequence. */
   uuid(): string;
 }
 
@@ -19,7 +19,7 @@ interface Sources {
   readonly random: Random;
 }
 
-/** Draws now; each call of the result starts the same sequence of ids anew. Call it once, inside the operation. */
+/** Captures the time and a seed. Call the result once inside the operation: each call restarts the same UUID sequence. */
 export function stampFor({ clock, random }: Sources): () => Stamp {
   const salt = random.uuid();
   const times = { nowMs: clock.nowMs(), nowNs: clock.nowNs(), nowIso: clock.nowIso() };
@@ -35,7 +35,7 @@ export function stampFor({ clock, random }: Sources): () => Stamp {
   };
 }
 
-/** For code outside of operations, which runs once. */
+/** Returns the current time and a UUID source, for code outside state operations. */
 export function stampNow(sources: Sources): Stamp {
   return stampFor(sources)();
 }

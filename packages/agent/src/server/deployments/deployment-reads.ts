@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Deployment.*: reads of rolling updates, and what a user may do to one.
+// Deployment.*: reads.
 
 import { Deployment, Deployment_Allocations, Deployment_GetDeployment, Deployment_List } from '@serai/api';
 import { createIndexToken, idToken, paginate } from '#model';
@@ -8,6 +8,7 @@ import { type Endpoint, endpoint } from '../core/endpoint.ts';
 import { checkIdPrefix, query } from '../core/query.ts';
 import { allocListStub } from '../lists/alloc-stub.ts';
 
+/** Returns the RPC endpoints that read deployments and their allocations. */
 export function deploymentReadEndpoints(context: CoreContext): readonly Endpoint[] {
   return [
     endpoint(Deployment_List, (args, rpc) =>

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What becomes of an active deployment: its next step, its failure, the way back to the last stable job version.
-// Operations for the write loop, without clock or queue.
+// State operations that advance, promote, fail and roll back an active deployment.
 
 import type { Allocation, Deployment, DeploymentState, Evaluation, Job } from '@serai/api';
 import { jobSpecChanged } from '#model';
@@ -17,19 +16,23 @@ import {
 import type { Stamp } from '../core/stamp.ts';
 import { jobEvaluation } from '../evals/evaluations.ts';
 
+/** Status description of a deployment that missed its progress deadline. */
 export const failedByProgress = 'Failed due to progress deadline';
+/** Status description of a deployment that failed because of unhealthy allocations. */
 export const failedByAllocation = 'Failed due to unhealthy allocations';
+/** Status description of a deployment that a user marked as failed. */
 export const failedByUser = 'Deployment marked as failed';
 
 const deploymentTrigger = 'deployment-watcher';
 
+/** Inputs shared by the operations that advance or fail a deployment. */
 export interface StepOptions {
-  /** job versions kept (job_tracked_versions) */
+  /** Number of job versions to keep (`job_tracked_versions`). */
   readonly trackedVersions: number;
   readonly stamp: Stamp;
 }
 
-/** The job, when this deployment is still the one of its current version. */
+/** Returns the job if this deployment belongs to its current version. */
 function jobOf(state: StateReader, deployment: Deployment): Job | undefined {
   const job = state.job(deployment.Namespace, deployment.JobID);
   if (!job || job.Stop || job.CreateIndex !== deployment.JobCreateIndex) return undefined;
@@ -37,8 +40,8 @@ function jobOf(state: StateReader, deployment: Deployment): Job | undefined {
 }
 
 /**
- * The health of an allocation changed: fail, promote, let failed allocations be replaced, and have the scheduler look at
- * the job. Does nothing for a deployment that ended or whose job has a newer version.
+ * Reacts to a change in allocation health: fails or promotes the deployment, or allows rescheduling, and creates an
+ * evaluation. Does nothing if the deployment has ended or its job has a newer version.
  */
 export function advanceDeployment(tx: Tx, deploymentId: string, options: StepOptions): void {
   const deployment = tx.deployment(deploymentId);
@@ -68,14 +71,14 @@ function deadlineOf(deployment: Deployment, alloc: Allocation): number | undefin
   return deployment.TaskGroups?.[alloc.TaskGroup]?.ProgressDeadline;
 }
 
-/** While a deployment runs, its allocations are only rescheduled when this says so. */
+/** Marks unhealthy allocations for rescheduling, which requires this flag during a deployment. */
 function replaceable(unhealthy: readonly Allocation[]): Map<string, Allocation['DesiredTransition']> {
   const transition = { Migrate: null, Reschedule: true, ForceReschedule: null, NoShutdownDelay: null };
   const open = unhealthy.filter((alloc) => alloc.DesiredTransition.Reschedule !== true);
   return new Map(open.map((alloc) => [alloc.ID, transition]));
 }
 
-/** Does what auto_promote asks for. True when it did. */
+/** Promotes a deployment with `auto_promote` once its canaries are healthy. Returns whether it did. */
 export function promoteIfReady(
   tx: Tx,
   deploymentId: string,
@@ -107,14 +110,15 @@ function isCanarying(group: DeploymentState): boolean {
   return group.DesiredCanaries > 0 && !group.Promoted;
 }
 
+/** A deployment to mark as failed, and the status description to give it. */
 export interface Failure {
   readonly deployment: Deployment;
   readonly description: string;
 }
 
 /**
- * Ends the deployment as failed. A job with auto_revert goes back to its newest stable version, unless that is what it
- * runs already: going back to it would fail the same way, again and again. Returns the version it went back to.
+ * Marks a deployment as failed. With `auto_revert`, it rolls the job back to the newest stable version, unless that has the
+ * same specification and would fail in a loop. Returns the version that it rolled back to.
  */
 export function failDeployment(tx: Tx, failure: Failure, options: StepOptions): number | undefined {
   const { deployment } = failure;
@@ -173,7 +177,7 @@ function wayBack(
   return { to: stable, text: ` - rolling back to job version ${stable.Version}` };
 }
 
-/** Unix milliseconds by which an unfinished group must have progressed; 0: none. A paused one has no deadline. */
+/** Returns a running deployment's earliest progress deadline in Unix milliseconds, or 0 if there is none. */
 export function progressDeadlineMs(deployment: Deployment): number {
   if (deployment.Status !== 'running') return 0;
   let earliest = 0;
@@ -185,13 +189,13 @@ export function progressDeadlineMs(deployment: Deployment): number {
   return earliest;
 }
 
-/** Finished, or waiting for somebody to promote its canaries. */
+/** Whether the group is finished or waiting for promotion. */
 function isAsFarAsItGoes(group: DeploymentState): boolean {
   if (isCanarying(group)) return group.HealthyAllocs >= group.DesiredCanaries;
   return group.HealthyAllocs >= group.DesiredTotal;
 }
 
-/** Groups get their whole time again: while paused they could not progress. */
+/** Restarts a deployment's progress deadlines, for when it resumes after a pause. */
 export function withNewDeadlines(deployment: Deployment, nowMs: number): Deployment {
   const groups: Record<string, DeploymentState> = {};
   for (const [name, group] of Object.entries(deployment.TaskGroups ?? {})) {

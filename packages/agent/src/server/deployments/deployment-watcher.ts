@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Drives active deployments: a change of an allocation's health asks for the next step of the rollout; a deployment
-// that makes no progress in time fails.
+// The leader's deployment watcher.
 
 import type { Allocation, Deployment } from '@serai/api';
 import type { TaskSet, Timer } from '#base';
@@ -20,14 +19,15 @@ interface Watched {
   readonly dueMs: number;
 }
 
-/** Pause after a write that failed (queue full, disk). Milliseconds. */
+/** Delay after a failed deployment write, in milliseconds. */
 const retryMs = 1_000;
 
+/** Advances active deployments when allocation health changes, and fails those that miss their progress deadline. */
 export class DeploymentWatcher {
   readonly #context: CoreContext;
   readonly #tasks: TaskSet;
   readonly #watched = new Map<string, Watched>();
-  /** deployments with news that no step has looked at yet */
+  /** Deployments with health changes that have not been processed yet. */
   readonly #due = new Set<string>();
   #running = false;
 
@@ -40,7 +40,7 @@ export class DeploymentWatcher {
     return this.#watched.size;
   }
 
-  /** Also looks at each once: the leader before may have stopped between a report and the step that follows it. */
+  /** Loads the active deployments and steps each once, since the previous leader may have stopped mid-step. */
   restore(snapshot: StateSnapshot): void {
     this.stop();
     for (const deployment of snapshot.deploymentsByCreation()) {
@@ -72,7 +72,7 @@ export class DeploymentWatcher {
     this.#kick();
   }
 
-  /** All that became due while one round was written is the next round. */
+  /** Starts processing. Deployments that become due during one round form the next. */
   #kick(): void {
     if (this.#running || this.#due.size === 0) return;
     this.#running = true;
@@ -94,7 +94,7 @@ export class DeploymentWatcher {
         await this.#write('deployment step', (tx, options) => advanceDeployment(tx, id, options));
       } catch (error) {
         if (signal.aborted) return;
-        this.#context.log.error('a deployment could not be moved on', { deployment_id: id, error });
+        this.#context.log.error('failed to advance a deployment', { deployment_id: id, error });
         this.#due.add(id);
         failed = true;
       }
@@ -163,7 +163,7 @@ export class DeploymentWatcher {
         return;
       } catch (error) {
         if (signal.aborted) return;
-        this.#context.log.error('a deployment could not be failed', { deployment_id: deploymentId, error });
+        this.#context.log.error('failed to mark a deployment as failed', { deployment_id: deploymentId, error });
         await this.#context.clock.sleep(retryMs, signal);
       }
     }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Deployment.*: what a user may do to a rolling update.
+// Deployment.*: writes.
 
 import {
   type Deployment,
@@ -36,15 +36,16 @@ import {
 
 type Answer = Reply<typeof Deployment_Fail>;
 
-/** What an operation found out for the answer. */
+/** The result of a deployment operation. */
 interface Done {
   readonly evalId: string;
   readonly revertedTo?: number | undefined;
 }
 
-/** Allocations whose health one request may set. */
+/** Maximum number of allocations whose health one request may set. */
 export const maxHealthIds = 4_096;
 
+/** Returns the RPC endpoints that fail, pause, promote and unblock deployments and set allocation health. */
 export function deploymentWriteEndpoints(context: CoreContext): readonly Endpoint[] {
   return [
     endpoint(Deployment_SetAllocHealth, (args, rpc) => setHealth(context, args, rpc.guard)),
@@ -72,7 +73,7 @@ function open(
   return found;
 }
 
-/** Has the scheduler look at the job; none when it was purged. */
+/** Creates an evaluation for the job, unless it was purged. */
 function nextStep(state: StateReader, deployment: Deployment, stamp: Stamp): Evaluation[] {
   const job = state.job(deployment.Namespace, deployment.JobID);
   if (!job) return [];
@@ -160,13 +161,13 @@ function promote(context: CoreContext, args: Args<typeof Deployment_Promote>, gu
     const evals = nextStep(tx, deployment, stamp);
     const named = args.All ? {} : { groups };
     promoteDeployment(tx, { deploymentId: deployment.ID, ...named, evals, nowNs: stamp.nowNs });
-    // The groups that are left may be those that do it by themselves.
+    // The remaining groups may have auto_promote.
     promoteIfReady(tx, deployment.ID, { evals: [], nowNs: stamp.nowNs });
     return { evalId: evals[0]?.ID ?? '' };
   });
 }
 
-/** What waits for other regions has succeeded in this one. */
+/** Completes a deployment that is blocked on other regions. */
 function unblock(context: CoreContext, args: Args<typeof Deployment_Unblock>, guard: Guard): Promise<Answer> {
   return change(context, 'unblock deployment', (tx) => {
     const { ID, Status } = open(tx, guard, { id: args.DeploymentID, doing: 'unblock' });
@@ -179,7 +180,7 @@ function unblock(context: CoreContext, args: Args<typeof Deployment_Unblock>, gu
   });
 }
 
-/** One unhealthy allocation said by a user is enough to fail the deployment. */
+/** Sets allocation health manually. One unhealthy allocation fails the deployment. */
 function setHealth(
   context: CoreContext,
   args: Args<typeof Deployment_SetAllocHealth>,
@@ -198,12 +199,12 @@ function setHealth(
     if (healthy.length + unhealthy.length > maxHealthIds) {
       throw new AppError(
         'limit',
-        `${healthy.length + unhealthy.length} allocations at once, at most ${maxHealthIds} are taken`,
+        `too many allocations in one request: ${healthy.length + unhealthy.length} (the limit is ${maxHealthIds})`,
       );
     }
     const health = { deploymentId, healthy, unhealthy, timestamp: stamp.nowIso, nowNs: stamp.nowNs };
     updateDeploymentAllocHealth(tx, health);
-    // Its counts are other ones now.
+    // Read it again, since its counts have changed.
     const deployment = open(tx, guard, { id: deploymentId, doing: 'set health of allocations for a' });
     if (unhealthy.length > 0) {
       return failNow(context, tx, { deployment, description: failedByAllocation, stamp });

@@ -1,21 +1,22 @@
 // SPDX-License-Identifier: MPL-2.0
-// Evaluations that wait for capacity. Each is remembered with the node classes it already failed on, so that a change on
-// a node wakes only those that could gain from it. A job has at most one (system jobs: one per node); an older one is
-// handed back as duplicate.
+// Evaluations that wait for capacity. Each records the node classes that it failed on, so a node change only unblocks those
+// that could benefit. A job has at most one (a system job: one per node), and older ones are returned as duplicates.
 
 import type { Evaluation } from '@serai/api';
 
+/** Counts of blocked evaluations, and of those whose constraints escape node classes. */
 export interface BlockedStats {
   readonly blocked: number;
   readonly escaped: number;
 }
 
-/** Classes whose last gain of capacity is remembered. More: fewer needless tries on clusters of many classes. */
+/** Maximum number of node classes whose last capacity increase is tracked. Beyond it, evaluations retry more often. */
 export const maxRememberedClasses = 4_096;
 
-/** Made when plans were refused again and again: nothing is missing, so no capacity will wake it. */
+/** The trigger of evaluations blocked by repeated plan rejections, which no capacity change unblocks. */
 const conflictTrigger = 'max-plan-attempts';
 
+/** The leader's set of blocked evaluations, which it requeues when capacity becomes available. */
 export class BlockedEvals {
   #enabled = false;
   readonly #byId = new Map<string, Evaluation>();
@@ -25,9 +26,9 @@ export class BlockedEvals {
   readonly #byNode = new Map<string, Set<string>>();
   /** class → index at which it last gained capacity; closes the gap between snapshot and block. Oldest first. */
   readonly #classIndex = new Map<string, number>();
-  /** newest index of the classes that were forgotten: up to it any class may have gained */
+  /** The newest index among evicted classes. Any class may have gained capacity up to it. */
   #forgottenIndex = 0;
-  /** quota → index at which it last had more room */
+  /** quota → index at which it last gained capacity */
   readonly #quotaIndex = new Map<string, number>();
   #anyIndex = 0;
   readonly #onUnblock: (evaluations: readonly Evaluation[]) => void;
@@ -49,7 +50,7 @@ export class BlockedEvals {
     this.#duplicates = [];
   }
 
-  /** Takes a blocked evaluation. When capacity changed after its snapshot it goes straight back. */
+  /** Tracks a blocked evaluation, or requeues it if capacity changed after its snapshot. */
   block(evaluation: Evaluation): void {
     if (!this.#enabled || this.#byId.has(evaluation.ID)) return;
     this.#replaceOlder(evaluation);
@@ -76,7 +77,7 @@ export class BlockedEvals {
     this.#release((evaluation) => ids.has(evaluation.ID));
   }
 
-  /** The quota has more room than before. */
+  /** Unblocks evaluations that wait for a quota that gained capacity. */
   unblockQuota(quota: string, index: number): void {
     if (!this.#enabled) return;
     this.#quotaIndex.set(quota, index);
@@ -96,20 +97,20 @@ export class BlockedEvals {
     this.#release(() => true);
   }
 
-  /** Those whose plans were refused: only another try can tell. Call it now and then. */
+  /** Retries evaluations that were blocked by plan rejections. Call it periodically. */
   unblockConflicts(): void {
     if (!this.#enabled) return;
     this.#release((evaluation) => evaluation.TriggeredBy === conflictTrigger);
   }
 
-  /** The job was stopped, purged or evaluated again: what waited for it is void. */
+  /** Drops the blocked evaluations of a job that was stopped, purged or evaluated again. */
   untrack(namespace: string, jobId: string): void {
     for (const evaluation of [...this.#byId.values()]) {
       if (evaluation.Namespace === namespace && evaluation.JobID === jobId) this.#forget(evaluation);
     }
   }
 
-  /** The evaluation is over, whatever it waited for. */
+  /** Drops an evaluation that has become terminal. */
   remove(evalId: string): void {
     const evaluation = this.#byId.get(evalId);
     if (evaluation) this.#forget(evaluation);
@@ -182,7 +183,7 @@ export class BlockedEvals {
   }
 }
 
-/** A class the evaluation never saw, or saw as eligible, may have room; one it found ineligible has none. */
+/** Whether the evaluation could fit on this class: it is not known to be ineligible. */
 function mayFit(evaluation: Evaluation, computedClass: string): boolean {
   if (evaluation.EscapedComputedClass) return true;
   return evaluation.ClassEligibility?.[computedClass] ?? true;

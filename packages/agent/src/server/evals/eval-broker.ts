@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// The leader's queue of evaluations. Holds at most one evaluation of a job in work at a time, hands out the one of the
-// highest priority (see `Lanes`), takes back what a worker lost (nack or time-out), and gives up after a number of deliveries.
+// The leader's evaluation queue. It delivers by priority (see `ReadyEvals`), one evaluation per job at a time, redelivers
+// after a nack or timeout, and gives up at the delivery limit.
 //
 //   enqueue ──► waiting (WaitUntil, nack delay) ──► ready ──dequeue──► outstanding ──ack──► gone
 //                                   ▲     job busy: pending ──ack of the other──┘ │
@@ -11,18 +11,19 @@ import { AppError, type Clock, type Metrics, type Random, type Timer } from '#ba
 import { Lanes } from './lanes/lanes.ts';
 import { PriorityQueue } from './lanes/priority-queue.ts';
 
+/** Timeouts and the delivery limit of the evaluation broker. */
 export interface EvalBrokerOptions {
-  /** A worker that keeps an evaluation longer loses it. Milliseconds. */
+  /** Time after which an unacknowledged evaluation is redelivered, in milliseconds. */
   readonly nackTimeoutMs: number;
   /** Deliveries before an evaluation goes to the failed queue. */
   readonly deliveryLimit: number;
-  /** Pause after the first nack. Milliseconds. */
+  /** Delay after the first nack, in milliseconds. */
   readonly initialNackDelayMs: number;
-  /** Pause after later nacks. Milliseconds. */
+  /** Delay after later nacks, in milliseconds. */
   readonly subsequentNackDelayMs: number;
 }
 
-/** Nomad's values. */
+/** The evaluation broker's default settings, which match Nomad's. */
 export const defaultEvalBrokerOptions: EvalBrokerOptions = {
   nackTimeoutMs: 60_000,
   deliveryLimit: 3,
@@ -33,14 +34,16 @@ export const defaultEvalBrokerOptions: EvalBrokerOptions = {
 /** Name of the queue for evaluations that were delivered too often. */
 export const failedQueue = '_failed';
 
+/** An evaluation that the broker has handed to a worker. */
 export interface Delivery {
   readonly evaluation: Evaluation;
-  /** proof that the holder still owns the evaluation */
+  /** Proves that the worker still owns the evaluation. */
   readonly token: string;
   /** name of the queue it came from: the scheduler type, or `failedQueue` */
   readonly queue: string;
 }
 
+/** The number of evaluations in each state of the broker. */
 export interface BrokerStats {
   readonly ready: number;
   readonly unacked: number;
@@ -51,7 +54,7 @@ export interface BrokerStats {
 
 interface Outstanding extends Delivery {
   timer: Timer;
-  /** a newer copy arrived while this one was in work */
+  /** A newer copy that arrived while this one was outstanding. */
   requeue: Evaluation | undefined;
 }
 
@@ -64,6 +67,7 @@ interface Waiter {
 /** The newest of a job's pending evaluations sees all that the older ones were made for. */
 const newer = (a: Evaluation, b: Evaluation): boolean => a.ModifyIndex > b.ModifyIndex;
 
+/** The leader's priority queue of pending evaluations, with at-least-once delivery to scheduler workers. */
 export class EvalBroker {
   readonly #options: EvalBrokerOptions;
   readonly #clock: Clock;
@@ -71,7 +75,7 @@ export class EvalBroker {
   readonly #metrics: Metrics;
   #enabled = false;
   #paused = false;
-  /** inside of `together` */
+  /** True while `batch` suspends deliveries. */
   #holds = false;
   /** evaluation id → deliveries so far */
   readonly #known = new Map<string, number>();
@@ -90,7 +94,7 @@ export class EvalBroker {
       readonly clock: Clock;
       readonly random: Random;
       readonly metrics: Metrics;
-      /** soon done: does not wait for long ones; default: none is */
+      /** Whether an evaluation is small enough to overtake large ones. By default none is. */
       readonly isQuick?: (evaluation: Evaluation) => boolean;
     },
   ) {
@@ -130,13 +134,13 @@ export class EvalBroker {
     return this.#paused;
   }
 
-  /** A paused broker takes evaluations but hands none out (operator setting). */
+  /** A paused broker accepts evaluations but delivers none (`PauseEvalBroker`). */
   setPaused(paused: boolean): void {
     this.#paused = paused;
     if (!paused) this.#serveWaiters();
   }
 
-  /** Hands nothing out until all that is enqueued inside is known, so that the most important one goes first. */
+  /** Suspends deliveries while `enqueue` runs, so that the highest priority is delivered first. */
   together(enqueue: () => void): void {
     if (this.#holds) {
       enqueue();
@@ -151,7 +155,7 @@ export class EvalBroker {
     }
   }
 
-  /** Takes a pending evaluation. One that is known already is ignored, unless it is in work: then it runs again. */
+  /** Adds a pending evaluation. A duplicate is ignored, unless it is outstanding: then it runs again afterward. */
   enqueue(evaluation: Evaluation): void {
     if (!this.#enabled) return;
     const outstanding = this.#outstanding.get(evaluation.ID);
@@ -167,8 +171,8 @@ export class EvalBroker {
   }
 
   /**
-   * The next evaluation of one of these queues; undefined when the broker is turned off or the signal aborts. `quick`: only one
-   * that is soon done.
+   * Waits for the next evaluation in one of these queues. Resolves to undefined if the broker is disabled or the signal
+   * aborts. With `quick`, only small evaluations are delivered.
    */
   dequeue(queues: readonly string[], signal?: AbortSignal, only?: 'quick'): Promise<Delivery | undefined> {
     const now = this.#take(queues, only);
@@ -196,7 +200,7 @@ export class EvalBroker {
     return this.#outstanding.get(evalId)?.token === token;
   }
 
-  /** The work is done. @throws AppError `conflict` when the evaluation was taken away meanwhile. */
+  /** Acknowledges a processed evaluation. @throws AppError `conflict` if the worker no longer owns it */
   ack(evalId: string, token: string): void {
     const held = this.#release(evalId, token);
     this.#known.delete(evalId);
@@ -253,7 +257,7 @@ export class EvalBroker {
 
   #waitMs(evaluation: Evaluation): number {
     const untilMs = Date.parse(evaluation.WaitUntil);
-    // A date says it better than a duration: it has not begun anew after a restart.
+    // Prefer the absolute time, which doesn't restart with the server.
     if (untilMs > 0) return Math.max(untilMs - this.#clock.nowMs(), 0);
     return Math.max(evaluation.Wait / 1e6, 0);
   }
@@ -339,7 +343,7 @@ export class EvalBroker {
   }
 }
 
-/** The newer one looks at all that the older one was made for. A blocked one of a node looks at that node alone. */
+/** Whether the newer evaluation makes the older one redundant. One that is blocked on a node covers only that node. */
 function replaces(newer: Evaluation, older: Evaluation): boolean {
   const forOneNode = newer.Status === 'blocked' && newer.NodeID !== '';
   return !forOneNode || (older.Status === 'blocked' && older.NodeID === newer.NodeID);

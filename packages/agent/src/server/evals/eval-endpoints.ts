@@ -19,12 +19,13 @@ import { checkIdPrefix, listKey, query, ReplyCache, totalOf } from '../core/quer
 import { allocListStub } from '../lists/alloc-stub.ts';
 import { evalOrders, idOf } from '../lists/orders.ts';
 
-/** Evaluations that one request may delete by id. */
+/** Maximum number of evaluation IDs in one delete request. */
 export const maxDeletedEvals = 7281;
 
 /** Evaluations deleted by one write. */
 const deletesPerWrite = 1_000;
 
+/** Returns the RPC endpoints that read, count and delete evaluations. */
 export function evalEndpoints(context: CoreContext): readonly Endpoint[] {
   const lists = new ReplyCache(['evals']);
   return [

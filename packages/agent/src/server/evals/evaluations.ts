@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Makes pending evaluations.
+// Constructors for pending evaluations.
 
 import { Evaluation, type Job, make } from '@serai/api';
 import type { Stamp } from '../core/stamp.ts';
@@ -20,7 +20,7 @@ export function newEvaluation(fields: Given, stamp: Stamp): Evaluation {
 
 type JobFields = Pick<Job, 'Namespace' | 'ID' | 'Priority' | 'Type'> & Partial<Job>;
 
-/** The same of a job; `priority` 0 or missing: the job's. */
+/** Creates a pending evaluation for a job. A `priority` of 0 or undefined means the job's priority. */
 export function jobEvaluation(
   job: JobFields,
   of: { readonly triggeredBy: string; readonly priority?: number; readonly deploymentId?: string },

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What subscribers are told about access control. Secrets, and what recognises them, stay here.
+// Stream events for ACL objects. Secrets and their hashes are never published.
 
 import type { ACLAuthMethod, ACLBindingRule, ACLPolicy, ACLRole } from '@serai/api';
 import type { AclTokenRow, RowChange } from '#state';
@@ -17,7 +17,7 @@ const event = (
   payload,
 });
 
-/** undefined: the table is none of access control */
+/** Builds the stream event for a changed ACL row, without its type. Returns undefined for other tables. */
 export function describeAcl(change: RowChange): Omit<Event, 'type'> | undefined {
   const row = change.after ?? change.before;
   switch (change.table) {
@@ -49,7 +49,7 @@ export function describeAcl(change: RowChange): Omit<Event, 'type'> | undefined 
   }
 }
 
-/** Types of these events, by table. */
+/** The event type prefix of each ACL table, such as `ACLToken` in `ACLTokenUpserted`. */
 export const aclEventNames: Readonly<Partial<Record<RowChange['table'], string>>> = {
   aclTokens: 'ACLToken',
   aclPolicies: 'ACLPolicy',

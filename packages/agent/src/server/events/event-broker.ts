@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// From commits to subscribers. Each subscriber has a place in the chain of batches and reads at its own pace; one that
-// falls too far behind is ended with an error, so that it can't hold the memory of the server.
+// Publishes commits to event subscribers. Each reads at its own pace, and one that falls too far behind is disconnected so
+// that it can't pin the server's memory.
 
 import { AppError, type Metrics } from '#base';
 import type { CommittedOperation, StateReader } from '#state';
@@ -10,18 +10,20 @@ import { EncodedFrames } from './event-frames.ts';
 import { eventsOf } from './events-of.ts';
 import { Subscription } from './subscription.ts';
 
-/** Open subscriptions of one server. More: 429. */
+/** Maximum number of event subscriptions per server. Further ones get a 429. */
 export const maxSubscriptions = 2048;
-/** Commits that a subscriber may be behind; then its stream ends. */
+/** Maximum number of commits that an event subscriber may lag before it is disconnected. */
 export const maxBehindBatches = 8192;
-/** Events that a subscriber may be behind; then its stream ends. */
+/** Maximum number of events that a subscriber may lag before it is disconnected. */
 export const maxBehindEvents = 100_000;
 
+/** Settings of the event stream broker. */
 export interface EventBrokerOptions {
-  /** commits kept for subscribers that ask for an earlier index */
+  /** Number of commits buffered for subscribers that request an earlier index. */
   readonly bufferSize: number;
 }
 
+/** Converts commits to events and delivers them to the subscribers of the event stream. */
 export class EventBroker {
   /** Encoded frames, shared by subscribers with the same filter. */
   readonly frames = new EncodedFrames();
@@ -53,7 +55,7 @@ export class EventBroker {
     }
   }
 
-  /** `index`: the first one wanted; see `EventBuffer.placeOf`. */
+  /** Subscribes starting at `index`; see `EventBuffer.cursorAt`. */
   subscribe(filter: EventFilter, index: number): Subscription {
     if (this.#closed) throw this.#closed;
     if (this.#subscriptions.size >= maxSubscriptions) {
@@ -74,19 +76,19 @@ export class EventBroker {
     return subscription;
   }
 
-  /** After a restore: what was told is no longer what is. */
+  /** Drops buffered events and ends all subscriptions, after a snapshot restore. */
   reset(): void {
     this.#buffer.clear();
     this.frames.clear();
     this.#endAll(
       new AppError(
         'unavailable',
-        'the state was restored from a snapshot: read it again, then subscribe anew',
+        'the state was restored from a snapshot: read it again, then resubscribe',
       ),
     );
   }
 
-  /** Ends every subscription and takes no more. */
+  /** Ends every subscription and rejects new ones. */
   close(): void {
     this.#closed = new AppError('unavailable', 'subscription closed: the server is stopping');
     this.#buffer.clear();

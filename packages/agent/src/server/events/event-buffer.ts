@@ -1,13 +1,12 @@
 // SPDX-License-Identifier: MPL-2.0
-// The latest commits with their events, as a chain: new subscribers start inside of it, those that are at work hold on
-// to their place, and what nobody can reach any more is freed.
+// Recent commits and their events, as a linked list. Subscribers hold cursors into it, and unreachable batches are freed.
 
 import type { Event } from './event.ts';
 
-/** Events that are kept for new subscribers, whatever the number of commits. Bounds the old rows kept in memory. */
+/** Maximum number of events buffered for new subscribers. It bounds the old rows kept in memory. */
 export const maxKeptEvents = 20_000;
 
-/** A place in the chain. */
+/** A position in the event buffer's linked list of batches. */
 export interface Place {
   next: Batch | undefined;
   /** batches and events published up to here */
@@ -15,11 +14,13 @@ export interface Place {
   readonly events: number;
 }
 
+/** The events of one commit in the event buffer. */
 export interface Batch extends Place {
   readonly index: number;
   readonly content: readonly Event[];
 }
 
+/** Buffers the events of recent commits for subscribers that start at an earlier index. */
 export class EventBuffer {
   readonly #size: number;
   #oldest: Batch | undefined;
@@ -53,8 +54,8 @@ export class EventBuffer {
   }
 
   /**
-   * The place before the first batch of this index or a later one; before the newest when there is none; before
-   * everything that is kept for 0.
+   * Returns a cursor before the first batch at or after this index, or before the newest batch if there is none. Index 0
+   * starts at the oldest.
    */
   placeOf(index: number): Place {
     let found = this.#oldest;
@@ -69,7 +70,7 @@ export class EventBuffer {
     return this.#oldest?.index;
   }
 
-  /** Forgets everything. Places of before lead nowhere. */
+  /** Drops all batches. Existing cursors receive nothing further. */
   clear(): void {
     const { batches, events } = this.#end;
     this.#oldest = undefined;

@@ -1,31 +1,32 @@
 // SPDX-License-Identifier: MPL-2.0
-// Which events a subscriber wants.
+// Filters events by topic, key and namespace.
 
 import { AppError } from '#base';
 import type { Event } from './event.ts';
 
-/** Topics in one subscription. More: 400. */
+/** Maximum number of topics in one event subscription. More get a 400. */
 export const maxTopics = 64;
-/** Keys of all topics of one subscription. More: 400. */
+/** Maximum total number of keys in one event subscription. More get a 400. */
 export const maxKeys = 1024;
 
 const any = '*';
 
+/** Selects the events that a subscriber receives. */
 export interface EventFilter {
-  /** The same text for filters that let the same events through. */
+  /** Equal for filters that match the same events. */
   readonly signature: string;
   matches(event: Event): boolean;
 }
 
-/** Whose objects: those of a namespace, or of all that the subscriber may see. */
+/** The namespaces whose events a subscriber may see. */
 export interface EventScope {
-  /** asked for events of a namespace */
+  /** Called for namespaced events only. */
   readonly visible: (event: Pick<Event, 'topic' | 'namespace'>) => boolean;
-  /** the same text while the same objects are visible */
+  /** Returns a key that is equal while the same objects are visible. */
   readonly view: () => string;
 }
 
-/** Keys by topic; `*` stands for every topic, or for every key. No topics: everything. */
+/** Builds an event filter from keys by topic. `*` matches every topic or key, and no topics match everything. */
 export function eventFilter(
   topics: Readonly<Record<string, readonly string[] | null>> | null,
   { visible, view }: EventScope,

@@ -1,28 +1,29 @@
 // SPDX-License-Identifier: MPL-2.0
-// Deliveries → JSON. Those of one commit are encoded once for all subscribers with the same filter.
+// Encodes events as JSON frames, once for all subscribers with the same filter.
 
 import { unpooledBuffer } from '#base';
 import { eventJson } from './events-of.ts';
 import type { Delivery } from './subscription.ts';
 
-/** Bytes of encoded frames that are kept for other subscribers; the oldest go first. */
+/** Maximum size of the cache of encoded event frames, in bytes. The oldest are evicted first. */
 export const maxEncodedBytes = 8 * 1024 * 1024;
-/** Events of one frame: a large commit goes out as several frames of the same index. */
+/** Maximum number of events per frame. A large commit is sent as several frames with the same index. */
 export const maxFrameEvents = 32;
-/** Characters from which on a frame takes no further event. */
+/** Length at which an event frame is sent without adding more events, in characters. */
 export const maxFrameLength = 1024 * 1024;
 
-/** What a kept frame costs beside its text. */
+/** Estimated memory overhead of a cached frame, in bytes. */
 const frameOverheadBytes = 256;
 
-/** A sign of life. */
+/** The `{}` frame that keeps an idle event stream alive. */
 export const emptyFrame: Uint8Array = Buffer.from('{}');
 
+/** Encodes event deliveries as JSON frames and caches them for subscribers with the same filter. */
 export class EncodedFrames {
   readonly #known = new Map<string, readonly Uint8Array[]>();
   #bytes = 0;
 
-  /** One by one, so that others get their turn while a large commit is sent. */
+  /** Yields frames one at a time, so that a large commit doesn't block the event loop. */
   *of(delivery: Delivery, signature: string): Generator<Uint8Array> {
     const key = `${delivery.index}/${signature}`;
     const known = this.#known.get(key);

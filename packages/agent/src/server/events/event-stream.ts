@@ -12,9 +12,10 @@ import { type EventScope, eventFilter } from './event-filter.ts';
 import { emptyFrame } from './event-frames.ts';
 import type { Delivery, Subscription } from './subscription.ts';
 
-/** Milliseconds between two signs of life. */
+/** Interval between heartbeats on an event stream, in milliseconds. */
 export const eventHeartbeatMs = 30_000;
 
+/** Returns the Event.Stream endpoint. */
 export function eventEndpoints(context: EventContext): readonly StreamEndpoint[] {
   return [
     streamEndpoint(Event_Stream, async (args, stream, rpc) => {
@@ -25,7 +26,7 @@ export function eventEndpoints(context: EventContext): readonly StreamEndpoint[]
   ];
 }
 
-/** All topics at once, and those that are not here, need a management token. */
+/** The permission for each topic. `*` and unlisted topics require a management token. */
 const needs: ReadonlyMap<string, Requirement> = new Map<string, Requirement>([
   ['Job', 'read-job'],
   ['Evaluation', 'read-job'],
@@ -46,7 +47,7 @@ function checkTopics(args: RequestOf<typeof Event_Stream>, guard: Guard): void {
   for (const need of asked) guard.require(need);
 }
 
-/** In each namespace the right counts that the event's own topic needs. */
+/** Checks each event against its topic's permission in the event's namespace. */
 function visibleTo(guard: Guard): EventScope['visible'] {
   const byNeed = new Map<Requirement, ReturnType<Guard['listed']>>();
   return ({ topic, namespace }) => {
@@ -84,7 +85,7 @@ class EventStream {
     }
   }
 
-  /** Ends by throwing only: what ended the subscription, or the stream. */
+  /** Delivers events until the subscription or the stream throws. */
   async #deliver(subscription: Subscription): Promise<never> {
     await this.#send(emptyFrame);
     let signOfLifeMs = this.#clock.monotonicMs() + eventHeartbeatMs;

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: MPL-2.0
-// Operation → type of its events. A write that was made by another server has no name: then the row tells.
+// Maps state operations to event types. Another server's writes have no operation name, so the row change decides.
 
 import type { Allocation, Deployment, Job } from '@serai/api';
 import type { RowChange } from '#state';
 import { aclEventNames } from './acl-events.ts';
 
-/** By the name that the operation has in the write loop. */
+/** The event type for each write loop operation name. */
 export const typeOfOperation: Readonly<Record<string, string>> = {
   'register node': 'NodeRegistration',
   'deregister nodes': 'NodeDeregistration',
@@ -42,14 +42,14 @@ export const typeOfOperation: Readonly<Record<string, string>> = {
   'deregister services of node': 'ServiceDeregistration',
 };
 
-/** Writes that say nothing about what runs: what a new region starts with, marks of versions. */
+/** Operations that publish no events. */
 const silentOperations: ReadonlySet<string> = new Set([
   'initialize state',
   'mark job stable',
   'tag job version',
 ]);
 
-/** Deleting old rows is no news, unless other things point at them. */
+/** The tables whose deletions are published, with their event types. */
 const newsWhenDeleted: Readonly<Partial<Record<RowChange['table'], string>>> = {
   nodes: 'NodeDeregistration',
   nodePools: 'NodePoolDeleted',
@@ -57,15 +57,15 @@ const newsWhenDeleted: Readonly<Partial<Record<RowChange['table'], string>>> = {
   services: 'ServiceDeregistration',
 };
 
-/** undefined: not worth an event. */
+/** Returns the event type for a row change, or undefined if it publishes no event. */
 export function eventType(operation: string, change: RowChange): string | undefined {
-  // They go with allocations and nodes as well, and it is told in the same words then.
+  // Services are also removed with allocations and nodes, and keep their own event types then.
   if (change.table === 'services') return typeOfRow(change);
   const acl = aclEventNames[change.table];
   if (acl !== undefined) return `${acl}${change.after === undefined ? 'Deleted' : 'Upserted'}`;
   if (silentOperations.has(operation)) return undefined;
   if (change.after === undefined && newsWhenDeleted[change.table] === undefined) return undefined;
-  // What the garbage collection does besides deleting follows from it.
+  // Updates made by garbage collection are side effects of its deletions.
   if (operation.startsWith('collect ') && change.after !== undefined) return undefined;
   return typeOfOperation[operation] ?? typeOfRow(change);
 }

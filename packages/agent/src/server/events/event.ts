@@ -1,14 +1,15 @@
 // SPDX-License-Identifier: MPL-2.0
-// What subscribers are told about one row: topic, type, keys to filter by, and the object itself.
+// The event type of the event stream.
 
+/** One entry of the event stream: a changed object with its topic, type and filter keys. */
 export interface Event {
   readonly topic: string;
-  /** named for the write, not for the row: one write has events of several topics with the same type */
+  /** Names the write, so events of several topics can share one type. */
   readonly type: string;
   readonly key: string;
-  /** '' for objects of no namespace, which every namespace sees */
+  /** Empty for objects without a namespace, which subscribers of every namespace see. */
   readonly namespace: string;
-  /** further ids that a subscriber may ask for */
+  /** Additional IDs that a subscriber can filter by. */
   readonly filterKeys: readonly string[] | null;
   /** Made when the event is encoded; most events are never read. */
   readonly payload: () => Readonly<Record<string, object>>;

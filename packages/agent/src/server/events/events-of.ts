@@ -18,10 +18,7 @@ import { volumeEvents } from './volume-events.ts';
 
 type Described = Omit<Event, 'type'>;
 
-/**
- * What happened in one commit, in the order of its operations. Tables that have no topic are left out. `state`: as it is
- * after the commit.
- */
+/** Returns the stream events of one commit, in operation order. `state` is the state after the commit. */
 export function eventsOf(operations: Iterable<CommittedOperation>, state: StateReader): Event[] {
   const events: Event[] = [];
   for (const { name, changes } of operations) {
@@ -119,7 +116,7 @@ function ofDeployment(deployment: Deployment): Described {
   };
 }
 
-/** Its secret is the client's password: never told. */
+/** Removes the node's secret ID. */
 function ofNode(node: Node): Described {
   return {
     topic: 'Node',
@@ -150,7 +147,7 @@ function ofService(service: ServiceRegistration): Described {
   };
 }
 
-/** Go's field order. */
+/** Converts a stream event to its JSON form, with Nomad's field order. */
 export function eventJson(event: Event, index: number): object {
   return {
     Topic: event.topic,

@@ -1,17 +1,18 @@
 // SPDX-License-Identifier: MPL-2.0
-// One reader of events.
+// One subscriber of the event stream.
 
 import type { AppError } from '#base';
 import type { Event } from './event.ts';
 import type { Batch, Place } from './event-buffer.ts';
 import type { EventFilter } from './event-filter.ts';
 
-/** Events of one commit that this subscriber asked for; never empty. */
+/** The events of one commit that match a subscriber's filter. Never empty. */
 export interface Delivery {
   readonly index: number;
   readonly events: readonly Event[];
 }
 
+/** One subscriber's filter and read position in the event stream. */
 export class Subscription {
   readonly filter: EventFilter;
   readonly #onEnd: () => void;
@@ -25,12 +26,12 @@ export class Subscription {
     this.#onEnd = onEnd;
   }
 
-  /** Up to where it has read. */
+  /** The subscriber's read position. */
   get place(): Place {
     return this.#place;
   }
 
-  /** What comes next, if it is there. Throws once the subscription has ended. */
+  /** Returns the next matching events, if any. Throws once the subscription has ended. */
   take(): Delivery | undefined {
     if (this.#error) throw this.#error;
     for (let batch = this.#place.next; batch; batch = this.#place.next) {
@@ -53,7 +54,7 @@ export class Subscription {
     wake?.();
   }
 
-  /** Lets go of everything; the reader gets the error at its next step. */
+  /** Ends the subscription and releases its batches. The next `take` throws the error. */
   end(error: AppError): void {
     if (this.#error) return;
     this.#error = error;

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What subscribers are told about volumes and the plugins that make them. Plugins have no rows: they are what nodes and jobs
-// say of them. The state is that after the commit.
+// Stream events for volumes and CSI plugins. Plugins have no rows, so their events derive from node and job changes.
 
 import { isDeepStrictEqual } from 'node:util';
 import { type CSIInfo, CSIPlugin, type HostVolume, type Job, make, type Node } from '@serai/api';
@@ -10,7 +9,7 @@ import { csiPlugins, withHostVolumeState } from '#volumes';
 import { csiVolumeView } from '../volumes/csi/views.ts';
 import type { Event } from './event.ts';
 
-/** `type`: of the write's other events, which those of plugins share */
+/** Returns the volume and CSI plugin events for a row change. Plugin events reuse the write's event `type`. */
 export function volumeEvents(
   change: RowChange,
   state: StateReader,
@@ -39,7 +38,7 @@ export function volumeEvents(
   }
 }
 
-/** It is written before its node has made it, and once more afterwards. */
+/** A host volume is written before and after its node creates it. Only the second write is published. */
 function ofHostVolume(
   before: HostVolume | undefined,
   after: HostVolume | undefined,
@@ -74,7 +73,7 @@ function ofCsiVolume(
     filterKeys: [Name, PluginID, ...(about.keys ?? [])],
     payload: () => {
       const plugin = csiPlugins(state, PluginID).get(PluginID);
-      // Who may read volumes need not be allowed to read jobs.
+      // Omit allocations, since permission to read volumes doesn't imply permission to read jobs.
       return { Volume: csiVolumeView(state, row, { plugin, visible: () => [] }) };
     },
   };

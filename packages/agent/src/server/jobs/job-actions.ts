@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Job.*: what a user does to a job that is there: evaluate it, go back to a version, mark one stable.
+// Job.Evaluate, Job.Revert and Job.Stable.
 
 import { type Job, Job_Evaluate, Job_Revert, Job_Stable } from '@serai/api';
 import { AppError } from '#base';
@@ -24,6 +24,7 @@ import type { JobContext } from './context.ts';
 import { demandJobRights, submitterOf } from './job-rights.ts';
 import { needsEvaluation, registered } from './job-writes.ts';
 
+/** Returns the RPC endpoints that evaluate a job, revert it and mark a version as stable. */
 export function jobActionEndpoints(context: JobContext): readonly Endpoint[] {
   return [
     endpoint(Job_Evaluate, (args) => evaluate(context, args)),
@@ -86,7 +87,7 @@ async function revert(
   const vaultRights = await vaultRightsOf(context.vaults, wanted, args.VaultToken);
   const { index, result } = await context.writes.write('revert job', (tx) => {
     const at = stamp();
-    // An old version must not bring back tokens that servers make without asking for rights.
+    // An old version must not bring back server-issued Vault tokens, which would bypass the permission check.
     const target = withLogins(context, revertTarget(tx, args));
     admitCopy(context, tx, { job: target, submitter, vaultRights });
     const evals = needsEvaluation(target) ? [jobEvaluation(target, { triggeredBy: 'job-register' }, at)] : [];

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Job.Plan: what registering this job would do, found by running the scheduler on a view in which it is registered.
+// Job.Plan: a dry run of the scheduler on a view of the state in which the job is registered.
 
 import { type Job, Job_Plan, type PlanAnnotations, zeroTime } from '@serai/api';
 import { AppError, runCooperatively } from '#base';
@@ -18,6 +18,7 @@ import type { JobContext } from './context.ts';
 import { demandJobRights, submitterOf } from './job-rights.ts';
 import { nextLaunchMs } from './launch/periodic-schedule.ts';
 
+/** Returns the Job.Plan endpoint, which previews what registering a job would do. */
 export function jobPlanEndpoints(context: JobContext): readonly Endpoint[] {
   return [
     endpoint(Job_Plan, (args, { guard }) => {

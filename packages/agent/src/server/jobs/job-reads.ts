@@ -29,6 +29,7 @@ import { lastingJobStub } from '../lists/job-stubs.ts';
 import { jobKeyOf, jobOrders } from '../lists/orders.ts';
 import { checkHistorySize, VersionDiffs } from './version-diffs.ts';
 
+/** Returns the RPC endpoints that read jobs and their versions, allocations, evaluations and deployments. */
 export function jobReadEndpoints(context: CoreContext): readonly Endpoint[] {
   return [...jobLists(context), ...single(context), ...children(context)];
 }
@@ -59,7 +60,7 @@ function jobLists(context: CoreContext): readonly Endpoint[] {
 
 type ListArgs = Parameters<Parameters<typeof endpoint<typeof Job_List>>[1]>[0];
 
-/** `include`: further rows that are left out before pages are cut. */
+/** Returns one page of job stubs. `include` filters jobs before paging. */
 export function listJobs(
   snapshot: StateSnapshot,
   args: Omit<ListArgs, 'Sort'> & Partial<Pick<ListArgs, 'Sort'>>,
@@ -153,7 +154,7 @@ function base(versions: readonly Job[], args: Args<typeof Job_GetJobVersions>): 
   const { DiffVersion: number, DiffTagName: tag } = args;
   if (number === null && tag === '') return undefined;
   if (number !== null && tag !== '') {
-    throw new AppError('invalid', 'can only compare to a version or to a tag: give one of them');
+    throw new AppError('invalid', 'can only compare to a version or to a tag: specify one of them');
   }
   const found = versions.find((job) => (tag === '' ? job.Version === number : job.VersionTag?.Name === tag));
   if (found || versions.length === 0) return found;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What a job needs besides the right to submit it, and a program beside a task besides the right to start one.
+// Additional permissions that some jobs and exec sessions require.
 
 import {
   type Allocation,
@@ -14,17 +14,17 @@ import type { Submitter } from '../admission/rule.ts';
 import type { Guard } from '../authz/guard.ts';
 import { namespaceOf } from '../core/query.ts';
 
-/** Whoever asks for an override has been asked for the right to it. */
+/** Describes a job's submitter for admission. Check `sentinel-override` before passing `overrides`. */
 export function submitterOf({ caller }: Pick<Guard, 'caller'>, overrides = false): Submitter {
   return { accessorId: caller.id, overrides };
 }
 
-/** @throws AppError `denied` */
+/** Requires the `sentinel-override` capability in a namespace. @throws AppError `denied` */
 export function demandOverride(guard: Pick<Guard, 'demand'>, namespace: string): void {
   guard.demand({ on: 'namespace', namespace, capability: 'sentinel-override' });
 }
 
-/** Volumes of the nodes and plugins are not the namespace's own. @throws AppError `denied` */
+/** Requires the permissions for a job's volumes, CSI plugins and policy override. @throws AppError `denied` */
 export function demandJobRights(
   guard: Guard,
   { job, override }: { readonly job: Job | null; readonly override: boolean },
@@ -57,7 +57,7 @@ function* volumeActions(group: TaskGroup, namespace: string): Generator<Action> 
   }
 }
 
-/** What is mounted below it in the task appears on the node. */
+/** Whether a task mounts the volume with bidirectional propagation, which changes the host's mounts. */
 function isSharedBack(group: TaskGroup, volume: string): boolean {
   return (group.Tasks ?? []).some((task) =>
     (task.VolumeMounts ?? []).some(
@@ -67,8 +67,8 @@ function isSharedBack(group: TaskGroup, volume: string): boolean {
 }
 
 /**
- * A program beside a task that is not isolated is one on the node itself. The node says which drivers isolate; one that
- * says nothing does not. @throws AppError `denied`
+ * Requires `alloc-node-exec` to exec into a task whose driver has no isolation, since that runs on the node itself.
+ * A driver that reports nothing counts as not isolated. @throws AppError `denied`
  */
 export function demandExecRights(
   guard: Pick<Guard, 'demand'>,

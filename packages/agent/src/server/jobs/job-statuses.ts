@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Job.Statuses: what a dashboard shows of many jobs, in one answer.
+// Job.Statuses: dashboard summaries of many jobs.
 
 import { type Allocation, type Job, Job_Statuses, Job as JobSchema, type JobStatusesJob } from '@serai/api';
 import { AppError } from '#base';
@@ -10,15 +10,16 @@ import { type Args, type Endpoint, endpoint } from '../core/endpoint.ts';
 import { query, totalOf } from '../core/query.ts';
 import { jobKeyOf, jobOrders } from '../lists/orders.ts';
 
-/** Jobs that one request may name. */
+/** Maximum number of jobs that one Job.Statuses request may name. */
 export const maxNamedJobs = 1_000;
 
+/** Returns the Job.Statuses endpoint, which summarizes many jobs in one response. */
 export function jobStatusesEndpoints(context: CoreContext): readonly Endpoint[] {
   return [
     endpoint(Job_Statuses, (args, rpc) => {
       const named = args.Jobs ?? [];
       if (named.length > maxNamedJobs) {
-        throw new AppError('limit', `${named.length} jobs at once, at most ${maxNamedJobs} are taken`);
+        throw new AppError('limit', `too many jobs in one request: ${named.length} (the limit is ${maxNamedJobs})`);
       }
       return query(context, { args, rpc }, (snapshot, watch) => {
         watch.table('jobs', 'allocs', 'deployments');

@@ -8,11 +8,12 @@ import type { CoreContext } from '../core/context.ts';
 import { type Args, type Endpoint, endpoint, type Reply } from '../core/endpoint.ts';
 import { namespaceOf } from '../core/query.ts';
 
-/** Characters of the name of a version. */
+/** Maximum length of a job version tag's name, in characters. */
 export const maxTagNameLength = 128;
-/** Characters of its description. */
+/** Maximum length of a job version tag's description, in characters. */
 export const maxTagDescriptionLength = 1_000;
 
+/** Returns the Job.TagVersion endpoint, which tags and untags job versions. */
 export function jobTagEndpoints(context: CoreContext): readonly Endpoint[] {
   return [endpoint(Job_TagVersion, (args) => tag(context, args))];
 }

@@ -23,6 +23,7 @@ import { jobEvaluation } from '../evals/evaluations.ts';
 import type { JobContext } from './context.ts';
 import { demandJobRights, submitterOf } from './job-rights.ts';
 
+/** Returns the RPC endpoints that register, validate and deregister jobs. */
 export function jobWriteEndpoints(context: JobContext): readonly Endpoint[] {
   return [
     endpoint(Job_Register, (args, { guard }) => {
@@ -35,7 +36,7 @@ export function jobWriteEndpoints(context: JobContext): readonly Endpoint[] {
   ];
 }
 
-/** A template that is launched later gets no evaluation of its own. */
+/** Whether registering a job creates an evaluation. Periodic and parameterized jobs only launch children. */
 export function needsEvaluation(job: Job): boolean {
   return !isPeriodic(job) && !isParameterized(job);
 }
@@ -71,6 +72,7 @@ async function register(
   return registered({ ...result, index, warnings: [...warnings, ...submission.warnings] });
 }
 
+/** Builds the response to a job registration. */
 export function registered(of: {
   readonly index: number;
   readonly job: Job;
@@ -86,7 +88,7 @@ export function registered(of: {
   };
 }
 
-/** A source that is too large is left out; the job is taken. */
+/** Discards a job source that is too large, with a warning. */
 function keptSubmission(
   context: JobContext,
   submission: JobSubmission | null,
@@ -98,18 +100,19 @@ function keptSubmission(
   return { kept: null, warnings: [warning] };
 }
 
+/** The inputs of the `registerJob` operation. */
 export interface Registration {
-  /** admitted */
+  /** A job that has passed admission. */
   readonly job: Job;
   readonly submission: JobSubmission | null;
-  /** 0: the job's own */
+  /** 0 means the job's priority. */
   readonly evalPriority: number;
   readonly preserveCounts: boolean;
   readonly trackedVersions: number;
   readonly enforceIndex?: number;
 }
 
-/** Stores the job, or finds that it is there already; either way it is evaluated. Operation. */
+/** State operation that stores a job, unless its specification is unchanged, and creates an evaluation. */
 export function registerJob(
   tx: Tx,
   of: Registration,

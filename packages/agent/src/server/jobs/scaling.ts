@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Counts of task groups, changed one by one, and the policies that autoscalers read.
+// Scales task groups and serves the scaling policies that autoscalers read.
 
 import {
   type Allocation,
@@ -35,6 +35,7 @@ import type { JobContext } from './context.ts';
 import { demandOverride, submitterOf } from './job-rights.ts';
 import { needsEvaluation, registered } from './job-writes.ts';
 
+/** Returns the RPC endpoints for job scaling and scaling policies. */
 export function scalingEndpoints(context: JobContext): readonly Endpoint[] {
   return [
     endpoint(Job_Scale, (args, { guard }) => {
@@ -72,7 +73,7 @@ export function scalingEndpoints(context: JobContext): readonly Endpoint[] {
   ];
 }
 
-/** Bytes of a message, and of the JSON of an event's meta; 20 events of each group are kept. */
+/** Maximum combined size of a scaling event's message and meta, in bytes. */
 export const maxScalingNoteBytes = 16 * 1024;
 
 const invalid = (text: string): AppError => new AppError('invalid', text);
@@ -107,11 +108,11 @@ function checkArguments(args: Args<typeof Job_Scale>): void {
     throw invalid('scaling action should not contain count if error is true');
   const noteBytes = Buffer.byteLength(args.Message) + Buffer.byteLength(JSON.stringify(args.Meta ?? {}));
   if (noteBytes > maxScalingNoteBytes)
-    throw invalid(`message and meta of a scaling event may have ${maxScalingNoteBytes} bytes`);
+    throw invalid(`message and meta of a scaling event must not exceed ${maxScalingNoteBytes} bytes`);
 }
 
 interface ScaleOptions {
-  /** throws what the cluster has against the job */
+  /** Throws if the scaled job fails admission. */
   readonly admit: (job: Job) => void;
   readonly trackedVersions: number;
   readonly stamp: Stamp;

@@ -30,6 +30,7 @@ export function checkHistorySize(versions: readonly Job[]): void {
     );
 }
 
+/** Computes the diffs between job versions, running large comparisons one at a time. */
 export class VersionDiffs {
   readonly #large = new Semaphore(1);
 

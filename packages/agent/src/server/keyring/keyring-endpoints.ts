@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Keyring.*: the root keys without their secrets, and what others need to check workload identities.
+// Keyring.*: root key metadata and rotation, and the public keys that verify workload identities.
 
 import {
   Alloc_SignIdentities,
@@ -18,6 +18,7 @@ import { metaAt, query } from '../core/query.ts';
 import type { KeyringContext } from './context.ts';
 import { signIdentities } from './workload-identities.ts';
 
+/** Returns the RPC endpoints for root keys and for signing workload identities. */
 export function keyringEndpoints(context: KeyringContext): readonly Endpoint[] {
   return [
     endpoint(Keyring_List, (args, rpc) =>
@@ -28,7 +29,7 @@ export function keyringEndpoints(context: KeyringContext): readonly Endpoint[] {
     ),
     endpoint(Keyring_Rotate, async ({ Algorithm, Full, PublishTime }) => {
       if (!['', 'aes256-gcm'].includes(Algorithm)) {
-        throw new AppError('invalid', `root keys are of aes256-gcm, not of ${JSON.stringify(Algorithm)}`);
+        throw new AppError('invalid', `unsupported root key algorithm ${JSON.stringify(Algorithm)}: use aes256-gcm`);
       }
       const key = await context.keyring.rotate({ full: Full, publishNs: PublishTime });
       return { Key: metaOf(key), Index: key.ModifyIndex };

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The root keyring of this server: made at the first start, opened at every other, followed while it runs. Keys are in
-// the state, wrapped; only their sealing key is not.
+// The server's root keyring. Root keys are stored in the state, wrapped by a sealing key that is stored outside it.
 
 import { AppError } from '#base';
 import {
@@ -33,23 +32,24 @@ import {
 import type { KeyringDependencies, KeyringOptions } from './options.ts';
 import { applyResealed, holdsOld, holdsSealed, isKeyInUse, resealed } from './sealed-fields.ts';
 
-/** Fields that one write seals anew. */
+/** Maximum number of fields re-encrypted in one write. */
 const fieldsPerWrite = 100;
-/** A new key is shown to relying parties this long before it signs, at most. Milliseconds. */
+/** Maximum time that a new root key is published before it starts signing, in milliseconds. */
 const maxPublishAheadMs = 86_400_000;
-/** … and this part of the time between two rotations. */
+/** A new root key is prepublished for the rotation interval divided by this number. */
 const publishAheadFraction = 10;
 
 const purposeOf = (id: string): string => `root key ${id}`;
 const oldPrefix = 'serai-sealed-1.';
 
+/** Creates, loads and rotates the root keys, and encrypts secrets in the state with them. */
 export class Keyring implements Sealer {
   readonly options: KeyringOptions;
   readonly #dependencies: KeyringDependencies;
   readonly #source: SealingKeySource;
   #wrapping: SealingKeys | undefined;
   #ring: KeyRing | undefined;
-  /** one change of the ring after the other */
+  /** Serializes reloads of the ring. */
   #loading: Promise<void> = Promise.resolve();
   #tidying: Promise<void> = Promise.resolve();
   #unsubscribe = (): void => {};
@@ -60,7 +60,7 @@ export class Keyring implements Sealer {
     this.#source = sealingKeySource(options.wrapping, dependencies);
   }
 
-  /** The state is loaded and can be written. When this resolves, everything sealed can be opened. */
+  /** Loads or creates the root keys. The state must be loaded and writable. */
   async start(): Promise<void> {
     const { store } = this.#dependencies;
     await this.#load();
@@ -92,18 +92,18 @@ export class Keyring implements Sealer {
     return this.#loading;
   }
 
-  /** The sealing keys, for a server that joins; undefined: a vault has them. */
+  /** Returns the sealing keys for a joining server, or undefined if Vault holds them. */
   exportKeys(): string | undefined {
     return this.#wrapping?.exportKeys();
   }
 
-  /** Whether this server could open the keys of another state. @throws AppError `invalid` that says how it could. */
+  /** Checks that this server can decrypt the root keys of another state. @throws AppError `invalid` with the fix */
   async check(rows: readonly RootKeyRow[]): Promise<void> {
     const wrapping = await this.#source.open({ mayMake: false });
     for (const row of rows) await this.#unwrap(row, wrapping);
   }
 
-  /** A new active key, or one that becomes it later. `full`: what the older ones have sealed is sealed anew. */
+  /** Creates a root key that is active now or at `publishNs`. With `full`, existing data is re-encrypted. */
   async rotate(how: { readonly full: boolean; readonly publishNs?: number }): Promise<RootKeyRow> {
     const { writes, clock, log, metrics } = this.#dependencies;
     const made = await this.#newKey(how.publishNs ?? 0);
@@ -112,7 +112,7 @@ export class Keyring implements Sealer {
       rotateRootKey(tx, made, { full: how.full, nowNs }),
     );
     metrics.incr('nomad.nomad.keyring.rotated');
-    log.info('root key made', { key_id: result.KeyID, state: result.State });
+    log.info('root key rotated', { key_id: result.KeyID, state: result.State });
     await this.settled();
     if (how.full) await this.tidy();
     return result;
@@ -127,12 +127,12 @@ export class Keyring implements Sealer {
     return index;
   }
 
-  /** A key of Nomad as a row: what it has signed stays valid, and it signs nothing any more. */
+  /** Converts a Nomad root key to a row. It keeps verifying existing tokens but signs no new ones. */
   async adopt(id: string, seed: Uint8Array): Promise<NewRootKey> {
     return await this.#rowOf(adoptedRootKey(id, seed), 0);
   }
 
-  /** Keys that are due take over, data moves to the active one, and what nothing needs any more goes. */
+  /** Rotates keys that are due, re-encrypts data with the active key, and removes unused keys. */
   tidy(): Promise<void> {
     this.#tidying = this.#tidying.catch(() => {}).then(() => this.#tidy());
     return this.#tidying;
@@ -174,7 +174,7 @@ export class Keyring implements Sealer {
     await writes.write('publish root key', (tx) => rotateRootKey(tx, made, { full: true, nowNs }));
   }
 
-  /** What older keys have sealed, where somebody asked for it. */
+  /** Re-encrypts data while any key is in the `rekeying` state. */
   async #reseal(): Promise<void> {
     const { store, writes, log } = this.#dependencies;
     const old = rootKeys(store.snapshot()).filter(({ State }) => State === 'rekeying');
@@ -182,7 +182,7 @@ export class Keyring implements Sealer {
     const count = await this.#resealAll();
     const ids = old.map(({ KeyID }) => KeyID);
     await writes.write('end rekeying', (tx) => endRekeying(tx, ids));
-    log.info('encrypted anew with the active root key', { fields: count });
+    log.info('re-encrypted data with the active root key', { fields: count });
   }
 
   async #resealAll(): Promise<number> {
@@ -223,7 +223,7 @@ export class Keyring implements Sealer {
     this.#loading = this.#loading
       .then(() => this.#load())
       .catch((error: unknown) => {
-        this.#dependencies.log.error('root keys could not be opened', { error });
+        this.#dependencies.log.error('failed to decrypt the root keys', { error });
       });
   }
 
@@ -252,7 +252,7 @@ export class Keyring implements Sealer {
     await this.#asLeader(() => this.#rewrap(rows, wrapping));
   }
 
-  /** What only puts the state in order: a follower leaves it to the leader. */
+  /** Runs maintenance writes, ignoring the error that a follower gets. */
   async #asLeader(work: () => Promise<void>): Promise<void> {
     try {
       await work();
@@ -278,7 +278,7 @@ export class Keyring implements Sealer {
     );
   }
 
-  /** The sealing key was changed: from now on the new one is enough. */
+  /** Wraps the root keys with the active sealing key, after that key has changed. */
   async #rewrap(rows: readonly RootKeyRow[], wrapping: SealingKeys): Promise<void> {
     const { writes, log } = this.#dependencies;
     const { active } = wrapping;
@@ -293,7 +293,7 @@ export class Keyring implements Sealer {
   }
 }
 
-/** Versions before the root keyring sealed with the sealing key itself. Base64 of the bytes. */
+/** Decrypts a value from before the root keyring, when the sealing key encrypted data directly. */
 function openOld(wrapping: SealingKeys, sealed: string, purpose: string): Uint8Array | undefined {
   if (!sealed.startsWith(oldPrefix)) return undefined;
   for (const wrapper of wrapping.all) {

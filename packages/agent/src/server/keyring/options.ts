@@ -1,25 +1,27 @@
 // SPDX-License-Identifier: MPL-2.0
-// What the root keyring needs beside the state.
+// Settings and dependencies of the root keyring.
 
 import type { Clock, Logger, Metrics, Random } from '#base';
 import type { SealingKeyOptions } from '#secrets';
 import type { StateStore, WriteLoop } from '#state';
 
+/** Settings of the root keyring. Durations are in milliseconds. */
 export interface KeyringOptions {
-  /** what wraps the root keys */
+  /** Where the sealing key that wraps the root keys comes from. */
   readonly wrapping: SealingKeyOptions;
-  /** root keys get an RSA key too, for relying parties that know no EdDSA */
+  /** Whether root keys include an RSA key, for relying parties that don't support EdDSA. */
   readonly rsa: boolean;
-  /** age at which the active key is replaced by itself */
+  /** Age at which the active key is rotated automatically. */
   readonly rotationThresholdMs: number;
-  /** pause between two looks at the keys */
+  /** Interval between checks for keys to rotate or remove. */
   readonly gcIntervalMs: number;
-  /** a key that nothing needs any more is kept this long after it was replaced */
+  /** How long an unused key is kept after it was replaced. */
   readonly gcThresholdMs: number;
-  /** `iss` of workload identities, and where relying parties find the keys; '' : discovery is off */
+  /** The `iss` claim of workload identities. Empty disables OIDC discovery. */
   readonly issuer: string;
 }
 
+/** Services that the root keyring needs. */
 export interface KeyringDependencies {
   readonly store: StateStore;
   readonly writes: WriteLoop;

@@ -1,16 +1,17 @@
 // SPDX-License-Identifier: MPL-2.0
-// Every place of the state that holds something sealed by a root key. Whoever seals a field declares it here: by this list
-// data moves to a new key, and a key that is still needed stays.
+// Lists every stored field that is encrypted with a root key. Declare new ones here, so that key rotation re-encrypts them
+// and doesn't remove a key that they still need.
 
 import type { CsiVolumeRow } from '#model';
 import { rootKeyIdOf, type Sealer } from '#secrets';
 import type { PkiAuthorityRow, Rows, StateReader, TableName, Tx, VariableRow } from '#state';
 
+/** Describes a stored field that is encrypted with a root key. */
 export interface SealedField<N extends TableName = TableName> {
   readonly table: N;
-  /** '' : there is nothing in this row */
+  /** Returns the ciphertext, or '' if the row has none. */
   readonly read: (row: Rows[N]) => string;
-  /** the very text that it was sealed for */
+  /** Returns the associated data that the field was encrypted with. */
   readonly purpose: (row: Rows[N]) => string;
   readonly replace: (row: Rows[N], sealed: string) => Rows[N];
 }
@@ -20,14 +21,20 @@ function field<N extends TableName>(declared: SealedField<N>): SealedField {
   return declared as unknown as SealedField;
 }
 
+/** Returns the associated data for encrypting a variable. */
 export const variablePurpose = (of: Pick<VariableRow, 'Namespace' | 'Path'>): string =>
   `variable ${of.Namespace}/${of.Path}`;
+/** Returns the associated data for encrypting a CSI volume's secrets. */
 export const csiSecretsPurpose = (of: Pick<CsiVolumeRow, 'Namespace' | 'ID'>): string =>
   `CSI volume ${of.Namespace}/${of.ID}`;
+/** Returns the associated data for encrypting a CA's private key. */
 export const authorityPurpose = (id: string): string => `CA ${id}`;
+/** Returns the associated data for encrypting an ACL token's secret. */
 export const tokenSecretPurpose = (accessorId: string): string => `ACL token ${accessorId}`;
+/** Returns the associated data for encrypting an auth method's OIDC client secret. */
 export const clientSecretPurpose = (method: string): string => `OIDC client secret of ${method}`;
 
+/** Every stored field that is encrypted with a root key. */
 export const sealedFields: readonly SealedField[] = [
   field<'variables'>({
     table: 'variables',
@@ -64,7 +71,7 @@ export const sealedFields: readonly SealedField[] = [
   }),
 ];
 
-/** Whether something can be opened with this root key only. */
+/** Whether any stored field is encrypted with this root key. */
 export function isKeyInUse(state: StateReader, id: string): boolean {
   return sealedFields.some(({ table, read }) => {
     for (const row of state.list(table)) if (rootKeyIdOf(read(row)) === id) return true;
@@ -72,7 +79,7 @@ export function isKeyInUse(state: StateReader, id: string): boolean {
   });
 }
 
-/** Whether the state has anything that needs a sealing key to be opened. */
+/** Whether the state contains any encrypted field. */
 export function holdsSealed(state: StateReader): boolean {
   return sealedFields.some(({ table, read }) => {
     for (const row of state.list(table)) if (read(row) !== '') return true;
@@ -80,7 +87,7 @@ export function holdsSealed(state: StateReader): boolean {
   });
 }
 
-/** Whether something is sealed by no root key: a version before them has written it. */
+/** Whether any field was encrypted by a version that predates root keys. */
 export function holdsOld(state: StateReader): boolean {
   return sealedFields.some(({ table, read }) => {
     for (const row of state.list(table)) {
@@ -90,7 +97,7 @@ export function holdsOld(state: StateReader): boolean {
   });
 }
 
-/** A sealed field as it is, and sealed anew. */
+/** A field's old and new ciphertext. */
 interface Move {
   readonly field: SealedField;
   readonly key: string;
@@ -98,7 +105,7 @@ interface Move {
   readonly to: string;
 }
 
-/** Fields that are sealed by another key than the active one, at most `limit` of them, sealed by it. */
+/** Re-encrypts up to `limit` fields that don't use the active root key, and returns the changes to apply. */
 export function resealed(
   state: StateReader,
   by: { readonly sealer: Sealer; readonly activeId: string; readonly limit: number },
@@ -116,7 +123,7 @@ export function resealed(
   return moves;
 }
 
-/** For readers nothing has changed, so a row keeps its index. What was written meanwhile is left alone. */
+/** Stores re-encrypted fields without changing row indexes. Skips fields that were modified in the meantime. */
 export function applyResealed(tx: Tx, moves: readonly Move[]): void {
   for (const { field: each, key, from, to } of moves) {
     const row = tx.get(each.table, key);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Identities of tasks: signed for the client that runs them, and checked when a task shows one. They are stored nowhere.
+// Signs and verifies workload identities. They are never stored.
 
 import {
   type Alloc_SignIdentities,
@@ -27,18 +27,19 @@ import { operatorClaims } from '#vault';
 import type { WorkloadIdentity as ProvenWorkload } from '../authz/authorizer.ts';
 import type { KeyringContext } from './context.ts';
 
-/** Identities that one call may ask for: a client asks for those of one task at a time. */
+/** Maximum number of workload identities in one signing request. */
 export const maxIdentitiesAtOnce = 1_000;
 
 type Wanted = NonNullable<RequestOf<typeof Alloc_SignIdentities>['Identities']>[number];
 type SignReply = ReplyOf<typeof Alloc_SignIdentities>;
 
+/** The result of verifying a workload identity JWT. */
 export type WorkloadCheck =
   | { readonly kind: 'valid'; readonly claims: WorkloadClaims; readonly alloc: Allocation }
   /** `reason` is for the log only */
   | { readonly kind: 'refused'; readonly reason: string };
 
-/** Who shows this token: a task whose allocation is there and not over. */
+/** Verifies a workload identity JWT and checks that its allocation exists and is not terminal. */
 export function verifyWorkload(
   context: Pick<KeyringContext, 'store' | 'clock'>,
   token: string,
@@ -56,7 +57,7 @@ export function verifyWorkload(
   return { ...checked, alloc };
 }
 
-/** The same for the authority. */
+/** Returns the task that a workload identity JWT authenticates, or undefined if the token is not valid. */
 export function workloadIdentity(
   context: Pick<KeyringContext, 'store' | 'clock'>,
   token: string,
@@ -76,6 +77,7 @@ export function workloadIdentity(
   };
 }
 
+/** Finds a root key's public key by key ID. */
 export function publicKey(
   state: StateReader,
   id: string,
@@ -87,7 +89,7 @@ export function publicKey(
   return undefined;
 }
 
-/** For the tasks of one node, which proves by its secret that it asks. */
+/** Signs the requested workload identities for the node that authenticates with its secret. */
 export function signIdentities(
   context: Pick<KeyringContext, 'store' | 'clock' | 'random' | 'keyring' | 'options' | 'vaults'>,
   args: RequestOf<typeof Alloc_SignIdentities>,
@@ -100,14 +102,14 @@ export function signIdentities(
   if (wanted.length > maxIdentitiesAtOnce) {
     throw new AppError(
       'limit',
-      `${wanted.length} identities at once, at most ${maxIdentitiesAtOnce} are signed`,
+      `too many identities in one request: ${wanted.length} (the limit is ${maxIdentitiesAtOnce})`,
     );
   }
   const signed: NonNullable<SignReply['SignedIdentities']>[number][] = [];
   const rejected: NonNullable<SignReply['Rejections']>[number][] = [];
   for (const each of wanted) {
     const alloc = state.alloc(each.AllocID);
-    // Allocations of other nodes are none of its business: as good as not there.
+    // Other nodes' allocations are reported as not found.
     const result = alloc?.NodeID === node.ID ? sign(context, alloc, each) : 'allocation not found';
     if (typeof result === 'string') rejected.push({ ...each, Reason: result });
     else signed.push({ ...each, ...result });
@@ -116,8 +118,8 @@ export function signIdentities(
 }
 
 /**
- * For clients that get the identities of an allocation together with it, as Nomad's up to 1.6. It is the same each time, as
- * long as the root key is: what they started with the one before goes on with it.
+ * Signs a task's default identity for clients that receive it with the allocation, as Nomad up to 1.6 does. The token is
+ * identical on every call until the root key changes.
  */
 export function lastingIdentity(
   { keyring, options }: Pick<KeyringContext, 'keyring' | 'options'>,
@@ -159,7 +161,7 @@ function sign(
     },
     { nowMs: clock.nowMs(), tokenId: random.uuid(), issuer: keyring.options.issuer },
   );
-  // Others may know RSA only; the default identity is read by this cluster, and EdDSA costs a tenth.
+  // Third parties may only support RSA. The default identity is verified by this cluster, and EdDSA costs a tenth.
   const key = keyring.ring.signingKey(
     workloadIdentityName(identity) === defaultIdentityName ? 'EdDSA' : 'RS256',
   );

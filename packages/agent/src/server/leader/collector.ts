@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Garbage collection: deletes what is terminal and old enough, in steps small enough for one batch each. Each step looks
-// again at what it deletes: a job may have been registered again meanwhile, a silent node may have come back.
+// Garbage collection. Each write rechecks what it deletes, since a job may have been registered again or a node may have
+// come back.
 
 import { ClockJumpDetector, runCooperatively } from '#base';
 import { isClientTerminal, isTerminal } from '#model';
@@ -22,16 +22,17 @@ import { TimeTable } from './time-table.ts';
 
 /** Rows deleted by one write. */
 const rowsPerWrite = 500;
-/** Counted for each job beside its evaluations and allocations: its versions and its summary go as well. */
+/** Estimated number of version and summary rows per job. */
 const rowsPerJob = 10;
 
+/** Deletes old terminal jobs, evaluations, allocations, deployments, nodes and expired tokens in small batches. */
 export class Collector {
   readonly #context: CoreContext;
   readonly #times: TimeTable;
   readonly #clockJumps: ClockJumpDetector;
-  /** wall clock minus monotonic clock at the start of the term: a clock that is set makes nothing older */
+  /** Wall clock minus monotonic clock at the start of the term, so that a clock jump doesn't age anything. */
   #offsetMs = 0;
-  /** the round that runs now: a second one would find the same */
+  /** Serializes collections. */
   #running: Promise<void> = Promise.resolve();
 
   constructor(context: CoreContext) {
@@ -60,12 +61,12 @@ export class Collector {
     return this.#context.clock.monotonicMs() + this.#offsetMs;
   }
 
-  /** Call it now and then: ages are known as finely as this is called. */
+  /** Records the current index and time. The call interval determines the precision of ages. */
   tick(): void {
     this.#times.record(this.#context.store.index, this.#nowMs);
   }
 
-  /** `force`: age does not matter. */
+  /** Runs a collection. With `force`, age thresholds are ignored. */
   collect(options: { force?: boolean } = {}): Promise<void> {
     this.#running = this.#running.catch(() => {}).then(() => this.#round(options.force === true));
     return this.#running;
@@ -92,7 +93,7 @@ export class Collector {
     });
   }
 
-  /** Those that count no longer. Returns how many went. */
+  /** Deletes expired ACL tokens and returns their number. */
   async #expireTokens(force: boolean): Promise<number> {
     const { writes, clock, options } = this.#context;
     if (!this.#clockJumps.isStable && !force) return 0;
@@ -108,7 +109,7 @@ export class Collector {
     }
   }
 
-  /** Looks at one snapshot, with pauses in which others go on. */
+  /** Scans one snapshot, yielding to the event loop. */
   #find(cutoffs: Cutoffs): Promise<Garbage> {
     return runCooperatively(gatherGarbage(this.#context.store.snapshot(), cutoffs));
   }
@@ -126,7 +127,7 @@ export class Collector {
     });
   }
 
-  /** Many in one write. One with more than a write may hold goes before what belongs to it: then nothing decides by that. */
+  /** Deletes jobs in one write. A job that is too large for that is deleted before its allocations and evaluations. */
   async #deleteJobs(dead: readonly DeadJob[]): Promise<void> {
     const isLarge = dead.some((job) => rowsOf(job) > rowsPerWrite);
     const { result: deleted } = await this.#context.writes.write('collect jobs', (tx) => {
@@ -185,7 +186,7 @@ function deleteEndedAllocs(tx: Tx, ids: readonly string[]): void {
 
 const rowsOf = ({ allocs, evals }: DeadJob): number => rowsPerJob + allocs.length + evals.length;
 
-/** As many jobs together as one write may hold; a larger one alone. */
+/** Groups jobs into batches that fit one write. A larger job gets its own. */
 function* writesOf(jobs: readonly DeadJob[]): Generator<readonly DeadJob[]> {
   let part: DeadJob[] = [];
   let rows = 0;

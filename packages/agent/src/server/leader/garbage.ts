@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What may be collected: pure, from a snapshot and the indexes up to which things are old enough. Looking takes as long
-// as there are rows, so it goes in slices: a generator that yields when others should have their turn.
+// Finds collectable objects in a snapshot. The scan is a generator that yields regularly, since it visits every row.
 
 import type { Allocation, Deployment, Job } from '@serai/api';
 import { runToCompletion, type SlicedWork } from '#base';
@@ -16,7 +15,7 @@ import { isTerminalDeployment, type StateReader } from '#state';
 import { strayAllocs } from '../nodes/node-status.ts';
 import type { IndexAtTime } from './time-table.ts';
 
-/** Objects last changed at or before these indexes are old enough. */
+/** Garbage collection thresholds: objects last modified at or before these indexes are old enough. */
 export interface Cutoffs {
   readonly evals: number;
   readonly batchEvals: number;
@@ -25,36 +24,39 @@ export interface Cutoffs {
   readonly nodes: number;
 }
 
+/** A collectable job, with the IDs of its evaluations and allocations. */
 export interface DeadJob {
   readonly namespace: string;
   readonly id: string;
-  /** of the row that was looked at: a job that changed since is not dead any more */
+  /** The job is only deleted if this is still its ModifyIndex. */
   readonly modifyIndex: number;
   readonly evals: readonly string[];
   readonly allocs: readonly string[];
 }
 
+/** The objects that one garbage collection round deletes. */
 export interface Garbage {
   readonly jobs: readonly DeadJob[];
   readonly evals: readonly string[];
   readonly allocs: readonly string[];
   readonly deployments: readonly string[];
   readonly nodes: readonly string[];
-  /** stopped allocations on nodes that will not report on them: to be marked lost, so that they become garbage */
+  /** Stopped allocations on down or deleted nodes. They are marked lost so that they can be collected later. */
   readonly stray: readonly Allocation[];
 }
 
-/** Rows collected in one round, about; the rest waits for the next one. */
+/** Approximate maximum number of rows deleted in one garbage collection round. */
 export const maxCollected = 5_000;
 
-/** Rows looked at between two yields: a few milliseconds. */
+/** Rows scanned between two yields, which takes a few milliseconds. */
 const rowsPerSlice = 5_000;
 
-/** All at once. */
+/** Finds the collectable objects without yielding. */
 export function findGarbage(state: StateReader, cutoffs: Cutoffs): Garbage {
   return runToCompletion(gatherGarbage(state, cutoffs));
 }
 
+/** Finds the collectable objects, yielding regularly to the event loop. */
 export function* gatherGarbage(state: StateReader, cutoffs: Cutoffs): SlicedWork<Garbage> {
   const found = new Found();
   const jobs = yield* deadJobs(state, cutoffs.jobs, found);
@@ -98,7 +100,7 @@ function* deadJobs(state: StateReader, cutoff: number, found: Found): SlicedWork
     if (found.isFull) break;
     if (found.look()) yield;
     if (job.Status !== 'dead' || job.ModifyIndex > cutoff || !mayBeCollected(job)) continue;
-    // Somebody wants to come back to it.
+    // Jobs with tagged versions are kept.
     if (state.jobVersionRows(job.Namespace, job.ID).some(({ Tag }) => Tag !== null)) continue;
     const evals = state.evalsByJob(job.Namespace, job.ID);
     const allocs = state.allocsByJob(job.Namespace, job.ID);
@@ -124,7 +126,7 @@ function* deadJobs(state: StateReader, cutoff: number, found: Found): SlicedWork
   return jobs;
 }
 
-/** A service that failed everywhere is dead too, but its user has not stopped it: it stays to be seen. */
+/** Whether a dead job may be collected. A failed service job stays visible until its user stops it. */
 export function mayBeCollected(job: Job): boolean {
   if (job.Periodic !== null || isParameterized(job)) return job.Stop;
   return job.Stop || job.Type === 'batch' || job.Type === 'sysbatch';
@@ -167,7 +169,7 @@ function cutoffFor(type: string, cutoffs: Cutoffs): number {
   return type === 'batch' || type === 'sysbatch' ? cutoffs.batchEvals : cutoffs.evals;
 }
 
-/** Ended, old enough, and nothing will be decided by it any more. */
+/** Whether an allocation is terminal, old enough, and no longer relevant to the scheduler. */
 export function isGarbage(state: StateReader, alloc: Allocation, cutoff: number): boolean {
   if (!isClientTerminal(alloc) || alloc.ModifyIndex > cutoff) return false;
   const job = state.job(alloc.Namespace, alloc.JobID);
@@ -230,7 +232,7 @@ function* strays(state: StateReader, looked: Found): SlicedWork<Allocation[]> {
   return found;
 }
 
-/** When which index was current, as far as rows tell: to fill the time table after a restart. */
+/** Yields the creation index and time of evaluations and allocations, to rebuild the time table after a restart. */
 export function* timesOf(state: StateReader): Generator<IndexAtTime> {
   // Of rows with one index the last one is enough, and there may be a million.
   const times = new Map<number, number>();

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What the leader tidies up each second: evaluations that became needless are canceled in state, gauges are set.
+// The leader's once-per-second housekeeping.
 
 import type { Evaluation } from '@serai/api';
 import { AppError } from '#base';
@@ -9,9 +9,10 @@ import type { LeaderContext } from './context.ts';
 
 /** Evaluations canceled by one write. */
 const maxPerWrite = 1_000;
-/** Tokens that end within a day are counted, so that somebody can renew them in time. */
+/** ACL tokens that expire within this time count in the `expires_soon` metric, in milliseconds. */
 const expiresSoonMs = 24 * 3_600_000;
 
+/** Marks superseded evaluations as canceled in the state and publishes the leader's gauges. */
 export class Housekeeping {
   readonly #context: LeaderContext;
   /** canceled in memory, not yet in state: kept until the write succeeds */

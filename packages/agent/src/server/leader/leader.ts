@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What only the leader does. It follows the commits: each changed row is told to the queues that care, so a write never
-// has to know who waits for it.
+// The leader-only services. Each commit's changed rows are passed to the interested queues, so writes need not know them.
 
 import type { Allocation, Evaluation, Node } from '@serai/api';
 import { TaskSet, type Timer } from '#base';
@@ -40,18 +39,18 @@ import { Workers } from './workers.ts';
 
 /** How often canceled and duplicate evaluations are written back and the gauges are set. Milliseconds. */
 const housekeepingMs = 1_000;
-/** How often the age of the newest index is noted, and evaluations whose plans were refused are tried again. */
+/** Interval for recording the index in the time table and retrying rejected plans, in milliseconds. */
 const minuteMs = 60_000;
 
-/** Between two looks which nodes are overdue. Milliseconds. */
+/** Interval for recording which nodes have overdue heartbeats, in milliseconds. */
 const silenceMs = 15_000;
-/** Between two looks for servers that failed and were replaced. */
+/** Interval for dead server cleanup, in milliseconds. */
 const serversMs = 10_000;
 
-/** Between two looks whether this server can do its work. */
+/** Interval of the leader's self-check, in milliseconds. */
 const fitnessMs = 500;
 
-/** One time of leading: begins and ends as a whole. */
+/** The services and timers of one leadership term. */
 interface Term {
   readonly tasks: TaskSet;
   readonly deployments: DeploymentWatcher;
@@ -64,10 +63,11 @@ interface Term {
   unsubscribe: () => void;
 }
 
+/** Starts and stops the leader-only services: scheduling, heartbeats, deployments, drains and garbage collection. */
 export class Leader {
   readonly #context: LeaderContext;
   readonly #collector: Collector;
-  /** those of this server */
+  /** This server's scheduler workers. */
   readonly workers: Workers;
   #term: Term | undefined;
   #leading = false;
@@ -82,12 +82,12 @@ export class Leader {
     return this.#leading;
   }
 
-  /** Vault tokens of tasks that wait for their end. */
+  /** Number of Vault tokens waiting to be revoked. */
   get revoking(): number {
     return this.#term?.revoker.waiting ?? 0;
   }
 
-  /** Takes over: the tables are current and the write loop runs. */
+  /** Starts the leader's services. The tables must be current and the write loop running. */
   async establish(): Promise<void> {
     if (this.#term) return;
     const { store, broker, blocked, log } = this.#context;
@@ -118,7 +118,7 @@ export class Leader {
     log.info('cluster leadership acquired', { index: store.index });
   }
 
-  /** What the state must have, and who leads: the other servers read it there. */
+  /** Writes the initial state and the leader row that other servers read. */
   async #initialize(): Promise<void> {
     const { writes, options, rpcAddress, engine } = this.#context;
     const self = {
@@ -153,17 +153,17 @@ export class Leader {
     await term.tasks.stop();
   }
 
-  /** Everything terminal goes, whatever its age (`system gc`). */
+  /** Collects everything terminal regardless of age (`system gc`). */
   collectAll(): Promise<void> {
     return this.#collector.collect({ force: true });
   }
 
-  /** A client was silent for too long. */
+  /** Handles a client's missed heartbeat. */
   readonly onNodeSilent = (nodeId: string): void => {
     this.#term?.tasks.run('node silent', () => this.#markSilent(nodeId));
   };
 
-  /** Whoever held a lock on a variable was silent for too long. */
+  /** Handles a variable lock whose TTL expired. */
   readonly onLockLost = (lock: LostLock): void => {
     this.#term?.tasks.run('variable lock lost', () => loseLock(this.#context, lock));
   };
@@ -224,7 +224,7 @@ export class Leader {
     broker.setPaused(snapshot.schedulerConfig().PauseEvalBroker);
     for (const evaluation of snapshot.openEvals('pending')) broker.enqueue(evaluation);
     for (const evaluation of snapshot.openEvals('blocked')) blocked.block(evaluation);
-    // Capacity may have come without anybody there to tell them: each gets one try.
+    // Capacity may have changed while there was no leader, so each gets one retry.
     blocked.unblockAll(snapshot.index);
     heartbeats.enable(liveNodes(snapshot, this.#context.options.heartbeat.failoverTtlMs));
     this.#context.locks.enable(snapshot);
@@ -243,7 +243,7 @@ export class Leader {
     const term = this.#term;
     if (!term) return;
     if (reset) {
-      // The snapshot names the leader of its time, and of its cluster.
+      // The snapshot contains the leader row of its own time and cluster.
       term.tasks.run('state after a restore', () => this.#initialize());
       const { broker, blocked, heartbeats } = this.#context;
       broker.setEnabled(false);
@@ -360,7 +360,7 @@ export class Leader {
     if (status === 'disconnected') heartbeats.reset(nodeId);
   }
 
-  /** For the next leader. Most of the time there is nothing to write. */
+  /** Stores overdue heartbeats for the next leader. Usually there is nothing to write. */
   async #recordSilence(): Promise<void> {
     const { heartbeats, store, writes } = this.#context;
     const state = store.snapshot();
@@ -370,7 +370,7 @@ export class Leader {
     await writes.write('silent nodes', (tx) => recordSilentNodes(tx, Object.fromEntries(silent)));
   }
 
-  /** The status it has now; undefined when it is not silent, or gone. */
+  /** Marks a node down or disconnected and returns its status, or undefined if it has returned or was deleted. */
   async #writeSilent(nodeId: string): Promise<string | undefined> {
     const { writes, heartbeats } = this.#context;
     const stamp = stampFor(this.#context);
@@ -389,7 +389,7 @@ export class Leader {
   }
 }
 
-/** Those that are disconnected were silent for long enough: only what waits for them is looked at again. */
+/** Lists the nodes that are not down. Disconnected ones count as long overdue. */
 function* liveNodes(snapshot: StateSnapshot, longMs: number): Generator<LiveNode> {
   const silent = silentNodes(snapshot);
   for (const { ID: id, Status: status } of snapshot.nodes()) {

@@ -1,29 +1,30 @@
 // SPDX-License-Identifier: MPL-2.0
-// Which index was current at what time, for collecting what is older than a threshold. Kept in memory; after a restart
-// it is filled from objects that carry both an index and a time.
+// Maps times to state indexes, for garbage collection. It lives in memory and is rebuilt from stored objects on restart.
 
+/** A state index and a time at which it was current, in Unix milliseconds. */
 export interface IndexAtTime {
   readonly index: number;
   readonly timeMs: number;
 }
 
-/** Times are recorded no finer than this. Milliseconds. */
+/** Finest resolution of the garbage collector's time table, in milliseconds. */
 const minGranularityMs = 60_000;
 /**
- * A time in which nothing was written counts as so long at most, when the table is filled from rows: it may have been a clock that
- * jumped. Things seem younger then, and are collected later. Milliseconds.
+ * Longest gap between writes that counts toward an object's age when the time table is rebuilt, in milliseconds. A longer
+ * gap may be a clock jump, so objects are treated as younger.
  */
 const maxQuietMs = 30 * 60_000;
-/** Entries kept; a longer past is recorded more coarsely. */
+/** Maximum number of time table entries. Longer thresholds get a coarser resolution. */
 const maxEntries = 4_096;
 
+/** Records which state index was current at what time, to convert an age threshold into an index. */
 export class TimeTable {
   readonly #keptMs: number;
   readonly #granularityMs: number;
   /** ascending by time and index */
   #entries: IndexAtTime[] = [];
 
-  /** `keptMs`: how far back questions go. */
+  /** `keptMs` is how far back lookups can go. */
   constructor(keptMs: number) {
     this.#granularityMs = Math.max(minGranularityMs, Math.ceil(keptMs / maxEntries));
     // The entry before the oldest moment must still be there.
@@ -44,7 +45,7 @@ export class TimeTable {
     if (oldest > 1) this.#entries = this.#entries.slice(oldest - 1);
   }
 
-  /** Starts anew with what objects tell about the past, in any order. */
+  /** Rebuilds the table from index and time pairs in any order. */
   restore(known: Iterable<IndexAtTime>, nowMs: number): void {
     const sorted = [...known]
       .filter(({ timeMs }) => timeMs > 0 && timeMs <= nowMs)

@@ -13,13 +13,15 @@ import type { PlanningOrder } from '../evals/lanes/planning-order.ts';
 import type { LeaderContext } from './context.ts';
 import { submitPlan } from './plan/plan-applier.ts';
 
-/** Pause after an unexpected failure, before the next evaluation is taken. Milliseconds. */
+/** Delay before a scheduler worker continues after an unexpected failure, in milliseconds. */
 const backoffMs = 100;
-/** An evaluation that failed too often is tried again after this long. Milliseconds. */
+/** Delay of the follow-up to an evaluation that reached the delivery limit, in milliseconds. */
 export const failedFollowUpMs = 60_000;
 
+/** One scheduler worker as `/v1/agent/schedulers` reports it. */
 export type WorkerStatus = NonNullable<SchedulerWorkers['schedulers']>[number];
 
+/** A scheduler worker: dequeues evaluations, runs the scheduler and submits its plans. */
 export class Worker {
   readonly #context: LeaderContext;
   readonly #schedulers: readonly string[];
@@ -50,7 +52,7 @@ export class Worker {
     };
   }
 
-  /** Works until the set stops, or it retires. `quick`: takes only what is soon done. */
+  /** Runs until `tasks` stops or the worker retires. With `quick`, it only takes small evaluations. */
   start(tasks: TaskSet, name: string, only?: 'quick'): void {
     tasks.run(`worker ${name}`, async (signal) => {
       const queues = [...this.#schedulers, failedQueue];
@@ -59,7 +61,7 @@ export class Worker {
       while (!until.aborted) {
         this.#workload = 'WaitingToDequeue';
         const delivery = await broker.dequeue(queues, until, only);
-        // What it has begun, it ends.
+        // A retired worker still finishes its current evaluation.
         if (delivery) await this.#process(delivery, signal);
         // Turned off: it is on again in a moment, or this worker stops.
         else if (!until.aborted && !broker.enabled) await clock.sleep(backoffMs, until);
@@ -152,7 +154,7 @@ export class Worker {
     });
   }
 
-  /** The evaluation failed too often: it ends, and a new one is made for later. */
+  /** Fails an evaluation that reached the delivery limit and creates a delayed follow-up. */
   async #giveUp(evaluation: Evaluation): Promise<void> {
     const { random, clock, writes } = this.#context;
     const nowNs = clock.nowNs();

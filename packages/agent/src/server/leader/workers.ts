@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The workers of this server: as many as the configuration says, or as an operator said since. They work while this
-// server leads.
+// The pool of scheduler workers, which runs while this server is the leader.
 
 import type { SchedulerWorkers, SchedulerWorkersConfig } from '@serai/api';
 import { AppError, type TaskSet } from '#base';
@@ -8,20 +7,21 @@ import { PlanningOrder } from '../evals/lanes/planning-order.ts';
 import type { LeaderContext } from './context.ts';
 import { Worker } from './worker.ts';
 
-/** Each holds a snapshot while it works; they share one thread, so that many bring nothing. */
+/** Maximum number of scheduler workers. Each holds a snapshot and all share one thread, so more don't help. */
 export const maxWorkerCount = 128;
 
 const knownSchedulers: readonly string[] = ['service', 'batch', 'system', 'sysbatch', '_core'];
 
+/** This server's pool of scheduler workers, which an operator can resize at run time. */
 export class Workers {
   readonly #context: LeaderContext;
   readonly #order: PlanningOrder;
   #count: number;
   #schedulers: readonly string[];
   #workers: readonly Worker[] = [];
-  /** Beside them, so that something quick never waits until a long one is done. */
+  /** An extra worker for small evaluations, so that they never wait for large ones. */
   #quick: Worker | undefined;
-  /** of the term in which this server leads */
+  /** The tasks of the current leadership term. */
   #tasks: TaskSet | undefined;
 
   constructor(context: LeaderContext) {
@@ -64,7 +64,7 @@ export class Workers {
   }
 
   /**
-   * Until the agent starts again. What the workers of before have begun, they end; new ones begin at once.
+   * Replaces the workers until the agent restarts. The old ones finish their current evaluations.
    * @throws AppError `invalid`
    */
   configure(wanted: SchedulerWorkersConfig): SchedulerWorkersConfig {
@@ -75,7 +75,7 @@ export class Workers {
     if (!Number.isInteger(count) || count < 0) throw this.#refused('num_schedulers is negative');
     const unknown = schedulers.find((name) => !knownSchedulers.includes(name));
     if (unknown !== undefined)
-      throw this.#refused(`no scheduler is called ${JSON.stringify(unknown.slice(0, 100))}`);
+      throw this.#refused(`unknown scheduler ${JSON.stringify(unknown.slice(0, 100))}`);
     if (schedulers.length === 0)
       throw new AppError('invalid', 'Invalid request: enabled_schedulers must name at least one');
     this.#count = count;
@@ -88,7 +88,7 @@ export class Workers {
     });
     return this.config;
   }
-  /** Nomad's whole text, which programs compare; the log says more. */
+  /** Returns Nomad's exact message, which tools compare, and logs the reason. */
   #refused(reason: string): AppError {
     this.#context.log.warn('scheduler workers not changed', {
       reason,

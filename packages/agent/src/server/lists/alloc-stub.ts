@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: MPL-2.0
-// An allocation as lists show it.
+// Allocation list stubs.
 
 import type { Allocation, AllocListStub } from '@serai/api';
 
+/** Which optional fields an allocation list stub includes. */
 export interface AllocStubFields {
   readonly resources: boolean;
   readonly taskStates: boolean;
@@ -11,6 +12,7 @@ export interface AllocStubFields {
 /** What lists show when the caller does not say. */
 const usualFields: AllocStubFields = { resources: false, taskStates: true };
 
+/** Converts an allocation to the summary that list endpoints return. */
 export function allocListStub(alloc: Allocation, fields: AllocStubFields = usualFields): AllocListStub {
   return {
     ID: alloc.ID,

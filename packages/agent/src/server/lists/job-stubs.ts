@@ -1,13 +1,12 @@
 // SPDX-License-Identifier: MPL-2.0
-// Jobs as lists show them. While one of ten thousand changes, the lines of the others stay the same objects, so that their text need
-// not be made again.
+// Cached job list stubs. Unchanged jobs keep the same stub object, so their encoded JSON can be reused.
 
 import type { Job, JobListStub, JobSummary } from '@serai/api';
 import { jobListStub } from '#model';
 
 const known = new WeakMap<Job, { readonly summary: JobSummary | null; readonly stub: JobListStub }>();
 
-/** Frozen, which tells those who encode it that it lasts. */
+/** Returns a job's list stub, cached per job and summary. It is frozen, which lets encoders cache it too. */
 export function lastingJobStub(job: Job, summary: JobSummary | null): JobListStub {
   const kept = known.get(job);
   if (kept?.summary === summary) return kept.stub;

@@ -1,13 +1,16 @@
 // SPDX-License-Identifier: MPL-2.0
-// What the rows of each list can be sorted by.
+// The sort orders of list endpoints.
 
 import type { Allocation, Evaluation, Job, Node } from '@serai/api';
 import { nodeAvailableResources, type Orders } from '#model';
 import { jobKey, type StateReader } from '#state';
 
+/** Returns a job's unique key, which breaks ties in sorted lists. */
 export const jobKeyOf = ({ Namespace, ID }: Pick<Job, 'Namespace' | 'ID'>): string => jobKey(Namespace, ID);
+/** Returns an object's ID, which breaks ties in sorted lists. */
 export const idOf = ({ ID }: { readonly ID: string }): string => ID;
 
+/** The sort keys of the job list, by `sort` parameter. */
 export const jobOrders: Orders<Job> = {
   name: ({ ID }) => ID,
   namespace: ({ Namespace }) => Namespace,
@@ -19,6 +22,7 @@ export const jobOrders: Orders<Job> = {
   changed: ({ ModifyIndex }) => ModifyIndex,
 };
 
+/** Returns the sort keys of the node list, by `sort` parameter. */
 export const nodeOrders = (state: StateReader): Orders<Node> => ({
   name: ({ Name }) => Name,
   datacenter: ({ Datacenter }) => Datacenter,
@@ -28,7 +32,7 @@ export const nodeOrders = (state: StateReader): Orders<Node> => ({
     node.Status !== 'ready' ? node.Status : node.DrainStrategy ? 'draining' : node.SchedulingEligibility,
   version: ({ Attributes }) => Attributes?.['nomad.version'] ?? '',
   changed: ({ ModifyIndex }) => ModifyIndex,
-  /** parts of what the node has to give that are promised */
+  // The allocated fraction of each resource.
   memory: (node) => part(state.nodeAllocs(node.ID).use.memoryMb, nodeAvailableResources(node).memoryMb),
   cpu: (node) => part(state.nodeAllocs(node.ID).use.cpuShares, nodeAvailableResources(node).cpuShares),
   disk: (node) => part(state.nodeAllocs(node.ID).use.diskMb, nodeAvailableResources(node).diskMb),
@@ -36,6 +40,7 @@ export const nodeOrders = (state: StateReader): Orders<Node> => ({
 
 const part = (used: number, all: number): number => (all > 0 ? used / all : 0);
 
+/** The sort keys of the allocation list, by `sort` parameter. */
 export const allocOrders: Orders<Allocation> = {
   name: ({ Name }) => Name,
   job: ({ JobID }) => JobID,
@@ -48,6 +53,7 @@ export const allocOrders: Orders<Allocation> = {
   changed: ({ ModifyTime }) => ModifyTime,
 };
 
+/** The sort keys of the evaluation list, by `sort` parameter. */
 export const evalOrders: Orders<Evaluation> = {
   job: ({ JobID }) => JobID,
   priority: ({ Priority }) => Priority,

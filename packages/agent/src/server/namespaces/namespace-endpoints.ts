@@ -16,9 +16,10 @@ import type { CoreContext } from '../core/context.ts';
 import { type Args, type Endpoint, endpoint, type Reply } from '../core/endpoint.ts';
 import { query } from '../core/query.ts';
 
-/** Namespaces or node pools in one request. */
+/** Maximum number of namespaces, node pools or quotas in one request. */
 export const maxDivisionsAtOnce = 100;
 
+/** Returns the RPC endpoints that read and write namespaces. */
 export function namespaceEndpoints(context: CoreContext): readonly Endpoint[] {
   return [
     endpoint(Namespace_ListNamespaces, (args, rpc) =>
@@ -77,9 +78,9 @@ async function remove(
   return { Index: index };
 }
 
-/** The items, which must be at least one and not too many. */
+/** Returns the namespaces, node pools or quotas of a request. Throws if there are none or too many. */
 export function atMost<T>(items: readonly T[], what: string, verb: string): readonly T[] {
   if (items.length === 0) throw refused(`must specify at least one ${what} to ${verb}`);
   if (items.length <= maxDivisionsAtOnce) return items;
-  throw new AppError('limit', `${items.length} ${what}s at once, at most ${maxDivisionsAtOnce} are taken`);
+  throw new AppError('limit', `too many ${what}s in one request: ${items.length} (the limit is ${maxDivisionsAtOnce})`);
 }

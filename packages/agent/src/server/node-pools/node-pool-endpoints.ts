@@ -25,6 +25,7 @@ import { listNodes } from '../nodes/node-reads.ts';
 
 const toRead = (name: string): Action => ({ on: 'node-pool', name, capability: 'read' });
 
+/** Returns the RPC endpoints that read and write node pools and list their jobs and nodes. */
 export function nodePoolEndpoints(context: CoreContext): readonly Endpoint[] {
   return [
     listEndpoint(context),

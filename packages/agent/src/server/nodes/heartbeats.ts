@@ -3,6 +3,7 @@
 
 import type { Clock, Random, Timer } from '#base';
 
+/** Settings for client heartbeat TTLs. */
 export interface HeartbeatOptions {
   /** Shortest TTL a client gets. Milliseconds. */
   readonly minTtlMs: number;
@@ -10,7 +11,7 @@ export interface HeartbeatOptions {
   readonly maxPerSecond: number;
   /** Added to the TTL before a node counts as lost. Milliseconds. */
   readonly graceMs: number;
-  /** How long a node may be silent when leaders change meanwhile. Milliseconds. */
+  /** How long a node may miss heartbeats across leader changes, in milliseconds. */
   readonly failoverTtlMs: number;
 }
 
@@ -18,17 +19,18 @@ interface Awaited {
   readonly timer: Timer;
   /** on the monotonic clock */
   readonly dueMs: number;
-  /** … since when it is silent; what it was before this leader's time is counted in */
+  /** Time of the last heartbeat, including the silence under earlier leaders. */
   readonly heardMs: number;
 }
 
-/** A node as a new leader finds it. */
+/** A node whose heartbeat a new leader must start tracking. */
 export interface LiveNode {
   readonly id: string;
-  /** while others led */
+  /** How long it was already silent under earlier leaders, in milliseconds. */
   readonly silentMs: number;
 }
 
+/** The leader's heartbeat timers, one per node. Calls `onExpired` when a node misses its TTL. */
 export class Heartbeats {
   #options: HeartbeatOptions;
   readonly #clock: Clock;
@@ -51,14 +53,14 @@ export class Heartbeats {
     return this.#timers.size;
   }
 
-  /** A heartbeat of this node is still in time. */
+  /** Whether the node's heartbeat timer is still running. */
   awaits(nodeId: string): boolean {
     return this.#timers.has(nodeId);
   }
 
   /**
-   * On a new leader every live node gets the long fail-over TTL first. Of that, its silence under earlier leaders is used up; what
-   * remains is enough for one that lives.
+   * Starts the timers on a new leader. Each node gets the failover TTL minus its earlier silence, but at least enough time
+   * for one regular heartbeat.
    */
   enable(live: Iterable<LiveNode>): void {
     this.#enabled = true;
@@ -69,7 +71,7 @@ export class Heartbeats {
       this.#arm(id, Math.max(leastMs, failoverTtlMs - silentMs), silentMs);
   }
 
-  /** Milliseconds by node id, of those that should have been heard by now. */
+  /** Returns the milliseconds since the last heartbeat of each overdue node. */
   overdue(): Record<string, number> {
     const nowMs = this.#clock.monotonicMs();
     const ttlMs = this.#longestTtlMs(this.#timers.size);
@@ -88,7 +90,7 @@ export class Heartbeats {
     return Math.max(minTtlMs, (nodes / maxPerSecond) * 1000);
   }
 
-  /** For later heartbeats; a longer grace counts at once, also for what is awaited already. */
+  /** Changes the settings. A longer grace period also extends running timers. */
   configure(options: HeartbeatOptions): void {
     const moreMs = options.graceMs - this.#options.graceMs;
     this.#options = options;
@@ -104,7 +106,7 @@ export class Heartbeats {
     this.#timers.clear();
   }
 
-  /** The node was heard. Returns the TTL to answer, in milliseconds: base plus up to as much again. */
+  /** Records a heartbeat and returns the next TTL in milliseconds, between one and two times the base. */
   reset(nodeId: string): number {
     const base = this.#baseTtlMs(this.#timers.size);
     const ttlMs = base + this.#random.float() * base;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Which jobs must be looked at when a node changed.
+// Decides which jobs to evaluate when a node changes.
 
 import type { Allocation, Evaluation, Job, Node } from '@serai/api';
 import { equalObjects, isSystemLike, isTerminal } from '#model';
@@ -7,7 +7,7 @@ import type { StateReader } from '#state';
 import type { Stamp } from '../core/stamp.ts';
 import { newEvaluation } from '../evals/evaluations.ts';
 
-/** One evaluation for each job that has allocations on the node, and for each system job that could get one there. */
+/** Creates an evaluation for each job with allocations on the node, and for each active system job. */
 export function nodeEvaluations(state: StateReader, node: Node, stamp: Stamp): Evaluation[] {
   const jobs = new Map<string, Pick<Job, 'Namespace' | 'ID' | 'Priority' | 'Type'>>();
   for (const alloc of state.allocsByNode(node.ID)) {
@@ -37,7 +37,7 @@ export function nodeEvaluations(state: StateReader, node: Node, stamp: Stamp): E
   );
 }
 
-/** Capacity or reachability comes or goes with this transition: jobs must be looked at. */
+/** Whether a node's status transition changes its capacity or reachability, so that jobs must be evaluated. */
 export function needsEvaluation(before: string | undefined, after: string): boolean {
   if (before === after) return false;
   if (after === 'down' || after === 'disconnected' || after === 'ready') return true;
@@ -45,7 +45,7 @@ export function needsEvaluation(before: string | undefined, after: string): bool
   return after === 'initializing' && (before === 'down' || before === 'disconnected');
 }
 
-/** What a scheduler sees of the node is another: it may fit other jobs now. */
+/** Whether a node update changes its class, resources or CSI plugin health, and so which jobs fit on it. */
 export function offersOther(before: Node, after: Node): boolean {
   return (
     before.ComputedClass !== after.ComputedClass ||
@@ -55,19 +55,19 @@ export function offersOther(before: Node, after: Node): boolean {
   );
 }
 
-/** Of volume plugins: which of them answer. */
+/** Lists the healthy CSI plugins. */
 function pluginHealth({ CSINodePlugins, CSIControllerPlugins }: Node): string {
   const healthy = (plugins: Node['CSINodePlugins']): string[] =>
     Object.entries(plugins ?? {}).flatMap(([id, { Healthy }]) => (Healthy ? [id] : []));
   return JSON.stringify([healthy(CSINodePlugins), healthy(CSIControllerPlugins)]);
 }
 
-/** Ready, eligible and not draining. */
+/** Whether a node is ready, eligible and not draining. */
 export function acceptsAllocs(node: Node): boolean {
   return node.Status === 'ready' && node.SchedulingEligibility === 'eligible' && node.DrainStrategy === null;
 }
 
-/** Status of a node that went silent: `disconnected` while one of its allocations may still wait for it. */
+/** Returns the status for a node that missed its heartbeat: `disconnected` if an allocation may still reconnect. */
 export function silentStatus(state: StateReader, node: Node, nowMs: number): 'down' | 'disconnected' {
   const waits = state.allocsByNode(node.ID).some((alloc) => mayReturn(alloc, nowMs));
   return waits ? 'disconnected' : 'down';

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// New nodes are let in when somebody vouches for them: a certificate, or an introduction token that an operator has made.
-// The token is signed by the root keyring and stored nowhere.
+// Admits new nodes by certificate or by an introduction token, which the root keyring signs and nothing stores.
 
 import { ACL_CreateClientIntroductionToken, type Node } from '@serai/api';
 import { AppError } from '#base';
@@ -17,7 +16,7 @@ import { publicKey } from '../keyring/workload-identities.ts';
 import type { NodeContext } from './context.ts';
 import type { IntroductionOptions } from './options.ts';
 
-/** With Nomad's times. */
+/** Default settings for node introduction tokens, with Nomad's TTLs. */
 export const introductionDefaults: IntroductionOptions = {
   enforcement: 'auto',
   defaultTtlMs: 5 * 60_000,
@@ -27,6 +26,7 @@ const minTtlMs = 1_000;
 
 type Signing = Pick<NodeContext, 'keyring' | 'clock' | 'random' | 'options'>;
 
+/** Returns the RPC endpoint that creates node introduction tokens. */
 export function introductionEndpoints(context: NodeContext): readonly Endpoint[] {
   return [
     endpoint(ACL_CreateClientIntroductionToken, (args) => {
@@ -35,7 +35,7 @@ export function introductionEndpoints(context: NodeContext): readonly Endpoint[]
       if (ttlMs < minTtlMs || ttlMs > maxTtlMs) {
         throw new AppError(
           'invalid',
-          `an introduction token lives for 1s to ${maxTtlMs / 1_000}s (server.client_introduction.max_identity_ttl)`,
+          `the TTL of an introduction token must be between 1s and ${maxTtlMs / 1_000}s (server.client_introduction.max_identity_ttl)`,
         );
       }
       const introduction = { name: args.NodeName, pool: args.NodePool || 'default' };
@@ -44,6 +44,7 @@ export function introductionEndpoints(context: NodeContext): readonly Endpoint[]
   ];
 }
 
+/** Signs an introduction token for a new node. */
 export function introduce(context: Signing, introduction: NodeIntroduction, ttlMs: number): string {
   const { keyring, clock, random, options } = context;
   const nowSeconds = Math.floor(clock.nowMs() / 1_000);
@@ -57,7 +58,7 @@ export function introduce(context: Signing, introduction: NodeIntroduction, ttlM
   return signToken(claims, keyring.ring.signingKey('EdDSA'));
 }
 
-/** Of a node that the servers do not know. @throws AppError `denied` */
+/** Enforces `client_introduction` for a node that registers for the first time. @throws AppError `denied` */
 export function checkIntroduction(
   context: NodeContext,
   { node, token }: { readonly node: Node; readonly token: string },
@@ -75,7 +76,7 @@ export function checkIntroduction(
   if (isCertified || enforcement === 'none' || (enforcement === 'auto' && !context.authority.enabled)) return;
   const isLetIn = enforcement !== 'strict';
   context.metrics.incr('nomad.client.introduction_violation_num');
-  context.log.warn(isLetIn ? 'a node came without introduction' : 'a node without introduction was refused', {
+  context.log.warn(isLetIn ? 'a node registered without an introduction token' : 'rejected a node without an introduction token', {
     node_id: node.ID,
     node_name: node.Name,
     node_pool: node.NodePool,
@@ -83,7 +84,7 @@ export function checkIntroduction(
   });
   if (!isLetIn)
     throw refused(
-      'new nodes need an introduction token here: make one with "serai node intro create" and start the agent with -client-intro-token',
+      'new nodes need an introduction token: create one with "serai node intro create" and start the agent with -client-intro-token',
     );
 }
 

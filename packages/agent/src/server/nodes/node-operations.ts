@@ -30,12 +30,13 @@ import { clusterSubsystem } from './node-registration.ts';
 import { evalFields, nodeResponse } from './node-response.ts';
 import { loseStopped, strayAllocs } from './node-status.ts';
 
-/** Subsystem of events about a drain. */
+/** The `Subsystem` of node events about drains. */
 export const drainSubsystem = 'Drain';
 
-/** Nodes that one request may purge. */
+/** Maximum number of nodes that one request may purge. */
 export const maxDeregisteredNodes = 1_000;
 
+/** Returns the RPC endpoints that evaluate, drain and purge nodes and set their eligibility. */
 export function nodeOperationEndpoints(context: NodeContext): readonly Endpoint[] {
   const _operator = writes('node:write', 'none');
   return [
@@ -164,7 +165,7 @@ async function deregister(
   if (nodeIds.length === 0)
     throw new AppError('invalid', 'missing node IDs for client deregistration', { status: 500 });
   if (nodeIds.length > maxDeregisteredNodes) {
-    throw new AppError('limit', `${nodeIds.length} nodes at once, at most ${maxDeregisteredNodes} are taken`);
+    throw new AppError('limit', `too many nodes in one request: ${nodeIds.length} (the limit is ${maxDeregisteredNodes})`);
   }
   const ids = [...new Set(nodeIds)];
   const stamp = stampFor(context);

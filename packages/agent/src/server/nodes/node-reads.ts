@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Node.*: reads for users, and what a client asks about its own node.
+// Node.*: reads for users, and a client's query for its allocations.
 
 import {
   Node,
@@ -22,6 +22,7 @@ import { AssignedIndex } from './clients/assigned-index.ts';
 import { claimNode, refuseStrayIndex } from './clients/foreign-node.ts';
 import { Gathering } from './clients/gathering.ts';
 
+/** Returns the RPC endpoints that read nodes and their allocations. */
 export function nodeReadEndpoints(context: CoreContext): readonly Endpoint[] {
   return [
     listEndpoint(context),
@@ -70,12 +71,12 @@ function listEndpoint(context: CoreContext): Endpoint {
   );
 }
 
-/** What is promised on a node changes with its allocations. */
+/** The sort orders that depend on allocations. */
 const useOrders: ReadonlySet<string> = new Set(['memory', 'cpu', 'disk']);
 
 type ListArgs = Args<typeof Node_List>;
 
-/** One page of nodes, as lists show them. */
+/** Returns one page of node list stubs. */
 export function listNodes(
   state: StateSnapshot,
   nodes: Iterable<Node>,
@@ -134,8 +135,8 @@ function nodeListStub(node: Node, fields: { resources: boolean; os: boolean }): 
 }
 
 /**
- * For disks that come from another node: clients of Nomad fetch them from each other, ours over the servers where both are
- * ours.
+ * Returns the tokens for migrating ephemeral disks directly between nodes, which is needed if either runs Nomad. Two Serai
+ * clients migrate through the servers.
  */
 function migrateTokens(state: StateReader, node: Node, heirs: Iterable<string>): Record<string, string> {
   const tokens: Record<string, string> = {};
@@ -148,7 +149,7 @@ function migrateTokens(state: StateReader, node: Node, heirs: Iterable<string>):
   return tokens;
 }
 
-/** The wire takes a Map as it is. As names of properties, a million ids would all be in V8's table of texts. */
+/** Passes a Map to the encoder as is. As property names, a million IDs would all be interned by V8. */
 function recordFor<T>({ origin }: RpcContext, entries: ReadonlyMap<string, T>): Readonly<Record<string, T>> {
   return origin === 'local' ? Object.fromEntries(entries) : (entries as unknown as Record<string, T>);
 }
@@ -165,7 +166,7 @@ function clientAllocsEndpoint(context: CoreContext): Endpoint {
     return query(context, { args, rpc }, (snapshot, watch) => {
       watch.assigned(args.NodeID).row('nodes', args.NodeID);
       const node = snapshot.node(args.NodeID);
-      // An empty list would make a client end what it runs: it has to register first.
+      // An empty list would make the client stop its tasks, so it must register first.
       if (!node) throw new AppError('not-found', 'node not found', { status: 500 });
       if (node.SecretID !== args.SecretID) {
         throw new AppError('denied', 'node secret ID does not match', { status: 500 });

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Node.Register, Node.UpdateStatus: a client says who it is and that it is alive.
+// Node.Register and Node.UpdateStatus: client registration and heartbeats.
 
 import { type Evaluation, heldByOther, type Node, Node_Register, Node_UpdateStatus } from '@serai/api';
 import { AppError } from '#base';
@@ -16,9 +16,10 @@ import { checkIntroduction } from './node-introduction.ts';
 import { nodeResponse } from './node-response.ts';
 import { changeNodeStatus } from './node-status.ts';
 
-/** Nomad's client subsystem name in node events. */
+/** The `Subsystem` of node events about registration, heartbeats and eligibility. */
 export const clusterSubsystem = 'Cluster';
 
+/** Returns the RPC endpoints for client registration and heartbeats. */
 export function nodeRegistrationEndpoints(context: NodeContext): readonly Endpoint[] {
   return [
     endpoint(Node_Register, (args, rpc) => register(context, args, rpc)),
@@ -30,7 +31,7 @@ const nodeStatuses = ['initializing', 'ready', 'down', 'disconnected'];
 
 const refused = (text: string): AppError => new AppError('invalid', text, { status: 500 });
 
-/** In the order in which clients know the refusals. */
+/** Validates the node in a registration request, with Nomad's errors in Nomad's order. */
 export function checkRegistration(node: Node | null): Node {
   if (!node) throw refused('missing node for client registration');
   if (node.ID === '') throw refused('missing node ID for client registration');
@@ -83,7 +84,7 @@ function withDefaults(given: Node): Node {
   return { ...completed, ComputedClass: computeNodeClass(completed) };
 }
 
-/** Returns the evaluations it made. Operation. */
+/** State operation that stores a registering node and returns the evaluations that it created. */
 export function registerNode(tx: Tx, given: Node, stamp: Stamp): Evaluation[] {
   const existing = tx.node(given.ID);
   const node: Node = {
@@ -144,7 +145,7 @@ async function changeStatus(
   return { index, evals };
 }
 
-/** A node that was silent is ready only after it has reported what became of its allocations. */
+/** Returns a node's status after a heartbeat. A returning node is ready only once it has reported its allocations. */
 export function nextStatus(state: StateReader, node: Node, wanted: string): string {
   if (wanted !== 'ready' || node.Status === 'ready') return wanted;
   if (node.LastAllocUpdateIndex >= node.LastMissedHeartbeatIndex) return 'ready';

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Node.UpdateAlloc, Node.EmitEvents: what a client tells about its node and what runs there.
+// Node.UpdateAlloc and Node.EmitEvents.
 
 import { Node_EmitEvents, Node_UpdateAlloc } from '@serai/api';
 import { AppError } from '#base';
@@ -8,6 +8,7 @@ import type { CoreContext } from '../core/context.ts';
 import { type Args, type Endpoint, endpoint, type Reply } from '../core/endpoint.ts';
 import { ReportQueue } from './clients/report-queue.ts';
 
+/** Returns the RPC endpoints with which clients report allocation status and node events. */
 export function nodeReportEndpoints(context: CoreContext): readonly Endpoint[] {
   const reports = new ReportQueue(context);
   return [

@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: MPL-2.0
-// What a node is told about the cluster with each answer.
+// The response to node registrations, heartbeats and updates.
 
 import { type Evaluation, make, type NodeServerInfo, NodeUpdateResponse } from '@serai/api';
 import type { NodeContext } from './context.ts';
 
+/** The outcome of a node update, from which its response is built. */
 export interface NodeAnswer {
   /** 0: nothing changed */
   readonly index: number;
@@ -12,6 +13,7 @@ export interface NodeAnswer {
   readonly evals: readonly Evaluation[];
 }
 
+/** Builds the response to a node update, with the heartbeat TTL and the current server list. */
 export function nodeResponse(context: NodeContext, of: NodeAnswer): NodeUpdateResponse {
   const { options, store } = context;
   return make(NodeUpdateResponse, {
@@ -36,6 +38,7 @@ const server = (address: string, datacenter: string): NodeServerInfo => ({
   Datacenter: datacenter,
 });
 
+/** Returns the `EvalIDs` and `EvalCreateIndex` fields of a node update response. */
 export function evalFields(of: Pick<NodeAnswer, 'index' | 'evals'>): {
   EvalIDs: string[] | null;
   EvalCreateIndex: number;

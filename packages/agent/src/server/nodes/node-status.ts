@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What goes with a node's change of status, in one commit: evaluations, and allocations that nobody will report on.
+// Changes a node's status together with its evaluations and lost allocations, in one commit.
 
 import { type Allocation, allocStateField, type Evaluation } from '@serai/api';
 import { isClientTerminal, isServerTerminal } from '#model';
@@ -7,7 +7,7 @@ import { type NodeEventInput, type StateReader, type Tx, updateNodeStatus, upser
 import type { Stamp } from '../core/stamp.ts';
 import { needsEvaluation, nodeEvaluations } from './node-evaluations.ts';
 
-/** Returns the evaluations it made. Operation. */
+/** State operation that changes a node's status and returns the evaluations that it created. */
 export function changeNodeStatus(
   tx: Tx,
   change: { readonly nodeId: string; readonly status: string; readonly event?: NodeEventInput },
@@ -30,12 +30,12 @@ export function changeNodeStatus(
   return evals;
 }
 
-/** Allocations that were told to stop, on a node that will not tell what became of them. */
+/** Returns a node's allocations that the server has stopped but the client has not confirmed. */
 export function strayAllocs(state: StateReader, nodeId: string): Allocation[] {
   return state.allocsByNode(nodeId).filter((alloc) => isServerTerminal(alloc) && !isClientTerminal(alloc));
 }
 
-/** No scheduler looks at a stopped allocation again, so it is marked lost here. Operation. */
+/** State operation that marks stopped allocations as lost, which no scheduler would do. */
 export function loseStopped(tx: Tx, allocs: readonly Allocation[], stamp: Stamp): void {
   if (allocs.length === 0) return;
   const lost = allocs.map((alloc) => ({

@@ -23,6 +23,7 @@ import { metaAt } from '../core/query.ts';
 import type { OperatorContext } from './context.ts';
 import { restoreSnapshot, saveSnapshot } from './snapshot-stream.ts';
 
+/** Returns the RPC endpoints for scheduler configuration, garbage collection and job summary reconciliation. */
 export function operatorEndpoints(context: OperatorContext): readonly Endpoint[] {
   return [
     endpoint(Operator_SchedulerGetConfiguration, () => {
@@ -60,6 +61,7 @@ async function setConfiguration(
   return { Updated: result, Index: index };
 }
 
+/** Returns the streaming endpoints that save and restore snapshots. */
 export function snapshotEndpoints(context: OperatorContext): readonly StreamEndpoint[] {
   return [
     streamEndpoint(Operator_SnapshotSave, (_, stream) => saveSnapshot(context, stream)),

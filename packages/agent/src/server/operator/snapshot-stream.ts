@@ -14,12 +14,13 @@ import type { RpcStream } from '#rpc';
 import { type RootKeyRow, readArchive, type TableSet, writeArchive } from '#state';
 import type { OperatorContext } from './context.ts';
 
-/** Largest archive a restore takes, in bytes. */
+/** Maximum size of a snapshot archive to restore, in bytes. */
 export const maxArchiveBytes = 8 * 2 ** 30;
 
 /** The caller marks the end of the archive with an Error frame of this text. */
 const endOfArchive = 'EOF';
 
+/** Sends a snapshot archive of the whole state over an RPC stream. */
 export async function saveSnapshot(context: OperatorContext, stream: RpcStream): Promise<void> {
   const archive = await writeArchive(context);
   const head = make(SnapshotSaveResponse, {
@@ -31,6 +32,7 @@ export async function saveSnapshot(context: OperatorContext, stream: RpcStream):
   for await (const piece of archive.body) await stream.send(piece);
 }
 
+/** Receives a snapshot archive over an RPC stream, checks it and replaces the state with it. */
 export async function restoreSnapshot(
   context: OperatorContext,
   stream: RpcStream,
@@ -49,7 +51,7 @@ export async function restoreSnapshot(
   await stream.send(reply);
 }
 
-/** What a caller sends in pieces, to its end. @throws AppError when it breaks off */
+/** Yields the chunks that a caller uploads over a stream. @throws AppError if it is truncated or too large */
 export async function* sentBytes(
   stream: RpcStream,
   { name, maxBytes }: { readonly name: string; readonly maxBytes: number },
@@ -61,12 +63,12 @@ export async function* sentBytes(
     const { Error: end, Payload: payload } = frame as StreamErrWrapper;
     if (end) {
       if (end.Message === endOfArchive) return;
-      throw new AppError('invalid', `the ${name} broke off: ${end.Message}`);
+      throw new AppError('invalid', `the ${name} upload was interrupted: ${end.Message}`);
     }
     if (!payload) continue;
     total += payload.length;
     if (total > maxBytes) throw new AppError('limit', `the ${name} is larger than ${maxBytes} bytes`);
     yield payload;
   }
-  throw new AppError('invalid', `the ${name} broke off before its end`);
+  throw new AppError('invalid', `the ${name} upload is incomplete`);
 }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Answers to questions that people ask of a region, each with one call.
+// Aggregated views of the region for the CLI and the web UI.
 
 import type { Endpoint } from '../core/endpoint.ts';
 import { attentionEndpoint } from './attention/endpoint.ts';
@@ -10,6 +10,7 @@ import { jobOverviewEndpoints } from './jobs/endpoint.ts';
 import { nodeMapEndpoint } from './nodes/node-map.ts';
 import { placementEndpoint } from './placement/endpoint.ts';
 
+/** Returns the RPC endpoints for aggregated views: attention, placement, jobs, node map, impact and changes. */
 export function overviewEndpoints(context: OverviewContext): readonly Endpoint[] {
   return [
     attentionEndpoint(context),

@@ -1,12 +1,11 @@
 // SPDX-License-Identifier: MPL-2.0
-// What is known of each job, kept while its rows stand: a commit marks the jobs that it touched, and only these are looked at
-// again. So the answer costs what has changed, with ten thousand jobs and a crash loop as well.
+// An incremental per-job cache, so that an overview costs only what changed, even with ten thousand jobs.
 
 import type { Job } from '@serai/api';
 import type { Clock } from '#base';
 import { jobKey, type RowChange, type StateSnapshot, type StateStore, type TableName } from '#state';
 
-/** When nobody has asked for so long, commits are no longer followed. Milliseconds. */
+/** Idle time after which a per-job overview cache stops following commits, in milliseconds. */
 const idleMs = 10 * 60_000;
 
 const watched: ReadonlySet<TableName> = new Set([
@@ -14,7 +13,7 @@ const watched: ReadonlySet<TableName> = new Set([
   'allocs',
   'evals',
   'deployments',
-  // A launch changes that of its parent.
+  // A child launch changes its parent's summary.
   'jobSummaries',
 ]);
 
@@ -24,9 +23,10 @@ interface OfJob {
   readonly ID: string;
 }
 
-/** `undefined`: there is nothing to keep of a job. */
+/** Computes the value to cache for a job, or undefined if there is nothing to cache. */
 export type LookAtJob<T> = (state: StateSnapshot, job: Job) => T | undefined;
 
+/** Caches one computed value per job and recomputes it only after a commit touches that job. */
 export class JobBoard<T> {
   readonly #store: StateStore;
   readonly #clock: Clock;
@@ -42,7 +42,7 @@ export class JobBoard<T> {
     this.#clock = of.clock;
   }
 
-  /** As of the newest snapshot. */
+  /** Returns the values of all jobs as of the newest snapshot. */
   all(): Iterable<T> {
     const state = this.#store.snapshot();
     this.#askedMs = this.#clock.monotonicMs();

@@ -1,45 +1,47 @@
 // SPDX-License-Identifier: MPL-2.0
-// A CA that an operator brings: checked before it is trusted with the cluster.
+// Validates a CA certificate chain that an operator imports.
 
 import type { X509Certificate } from 'node:crypto';
 import { AppError } from '#base';
 import { oneLine, permittedDnsNames, readCertificates, roleName } from '#pki';
 
+/** A validated CA certificate chain supplied by an operator. */
 export interface BroughtCa {
-  /** the certificate that signs, and those between it and the root */
+  /** The signing certificate and the intermediates between it and the root. */
   readonly signing: readonly X509Certificate[];
-  /** the last one of the chain; the signing one itself when it stands alone */
+  /** The last certificate of the chain, which is the signing one if there is no other. */
   readonly root: X509Certificate;
-  /** the signing certificate is the root, and may sign a CA below it */
+  /** Whether the signing certificate is itself a root. */
   readonly isRoot: boolean;
 }
 
 const what = 'the CA certificate';
 
-/** @throws AppError `invalid` that says what is wrong with it. */
+/** Parses and validates an operator-supplied CA chain. @throws AppError `invalid` with the reason */
 export function readBroughtCa(
   pem: string,
   options: { readonly region: string; readonly nowMs: number },
 ): BroughtCa {
   const certificates = readCertificates(pem, what);
   const [first] = certificates;
-  if (!first) throw bad('holds no certificate');
+  if (!first) throw bad('contains no certificate');
   for (const each of certificates) checkOne(each, options);
   for (const [i, each] of certificates.entries()) {
     const issuer = certificates[i + 1];
     if (issuer && !(each.checkIssued(issuer) && each.verify(issuer.publicKey))) {
       throw bad(
-        `is no chain: "${oneLine(each.subject)}" was not signed by "${oneLine(issuer.subject)}", which follows it`,
+        `is not a valid chain: "${oneLine(each.subject)}" was not signed by "${oneLine(issuer.subject)}", which follows it`,
       );
     }
   }
   const isRoot = selfSigned(first);
-  if (isRoot && certificates.length > 1) throw bad('holds more than a root');
+  if (isRoot && certificates.length > 1) throw bad('starts with a root but contains further certificates');
   const root = certificates.at(-1) ?? first;
   const signing = certificates.length > 1 && selfSigned(root) ? certificates.slice(0, -1) : certificates;
   return { signing, root, isRoot };
 }
 
+/** Concatenates certificates in PEM form. */
 export const pemOf = (certificates: readonly X509Certificate[]): string =>
   certificates.map((each) => each.toString()).join('');
 
@@ -47,7 +49,7 @@ const selfSigned = (each: X509Certificate): boolean => each.checkIssued(each) &&
 
 function checkOne(each: X509Certificate, options: { readonly region: string; readonly nowMs: number }): void {
   const name = `"${oneLine(each.subject)}"`;
-  if (!each.ca) throw bad(`${name} is no CA`);
+  if (!each.ca) throw bad(`${name} is not a CA`);
   if (each.validToDate.getTime() <= options.nowMs) {
     throw bad(`${name} expired at ${each.validToDate.toISOString()}`);
   }

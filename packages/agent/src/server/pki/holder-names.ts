@@ -1,57 +1,60 @@
 // SPDX-License-Identifier: MPL-2.0
-// Names and addresses that a holder asks for beside its role name: never a role name, and never what is another's.
+// The subject alternative names that an agent requests. It never gets a role name or another agent's name.
 
 import { isIP } from 'node:net';
 import { AppError } from '#base';
 import { liveHolders, type StateReader } from '#state';
 
-/** Of each kind, in one certificate. */
+/** Maximum number of DNS names, and of IP addresses, in one certificate. */
 export const maxHolderNames = 32;
 /** A DNS name without wildcards, at most 253 characters. */
 const dnsName =
   /^(?=.{1,253}$)[A-Za-z0-9_]([A-Za-z0-9_-]{0,61}[A-Za-z0-9_])?(\.[A-Za-z0-9_]([A-Za-z0-9_-]{0,61}[A-Za-z0-9_])?)*$/;
 
+/** The subject alternative names of a certificate, in addition to its role name. */
 export interface HolderNames {
   readonly dnsNames: readonly string[];
   readonly ipAddresses: readonly string[];
 }
 
+/** An empty set of subject alternative names. */
 export const noNames: HolderNames = { dnsNames: [], ipAddresses: [] };
 
-/** @throws AppError `invalid` for what can't be in a certificate of this CA. */
+/** Validates requested subject alternative names. @throws AppError if the CA must not sign them */
 export function checkNames(wanted: HolderNames): void {
   const { dnsNames, ipAddresses } = wanted;
   if (dnsNames.length > maxHolderNames || ipAddresses.length > maxHolderNames) {
-    throw new AppError('invalid', `a certificate holds at most ${maxHolderNames} names and addresses`);
+    throw new AppError('invalid', `a certificate can have at most ${maxHolderNames} names and addresses`);
   }
   for (const name of dnsNames) {
-    if (!dnsName.test(name)) throw new AppError('invalid', `${JSON.stringify(name)} is no DNS name`);
-    // Roles are what the CA gives, not what a holder asks for.
+    if (!dnsName.test(name)) throw new AppError('invalid', `${JSON.stringify(name)} is not a valid DNS name`);
+    // Role names are assigned by the CA and can't be requested.
     if (/\.nomad$/i.test(name)) {
       throw new AppError(
         'denied',
-        `${JSON.stringify(name)} may not be asked for: names under .nomad say who may do what`,
+        `${JSON.stringify(name)} cannot be requested: names under .nomad are reserved for roles`,
       );
     }
   }
   for (const address of ipAddresses) {
-    if (isIP(address) === 0) throw new AppError('invalid', `${JSON.stringify(address)} is no IP address`);
+    if (isIP(address) === 0) throw new AppError('invalid', `${JSON.stringify(address)} is not a valid IP address`);
   }
 }
 
+/** An agent's request for subject alternative names. */
 export interface NamesRequest {
   /** `<role>/<holder>` */
   readonly holderId: string;
   readonly nowMs: number;
   readonly wanted: HolderNames;
-  /** where the request comes from: that address is the asker's own */
+  /** The request's source address, which the requester may always use. */
   readonly remoteAddress: string;
 }
 
 /**
- * Without what another holder has: a client must not be able to answer for a server's address. What it is connected
- * from it may have, so that several agents of one machine can have its address. A server has all that it asks for: it holds the
- * CA's keys, and may stand in the place of one that is gone, whose names are still in a restored state.
+ * Returns the requested names minus those in other agents' certificates, so that a client can't impersonate a server. The
+ * source address is always allowed, since agents can share a machine. A server gets every name: it holds the CA keys anyway,
+ * and may replace a lost server whose names are still in a restored state.
  */
 export function ownNames(state: StateReader, request: NamesRequest): HolderNames {
   const { holderId, wanted, remoteAddress, nowMs } = request;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Signs leaves with the active signing CA and writes down what it signed.
+// Issues leaf certificates.
 
 import type { KeyObject } from 'node:crypto';
 import type { IssuedCertificate, Static } from '@serai/api';
@@ -20,21 +20,24 @@ import type { KeyVault } from './key-vault.ts';
 import type { PkiDependencies, PkiOptions, PkiPlace } from './options.ts';
 import { crossSigned, trustBundle } from './trust-bundle.ts';
 
+/** A newly issued certificate with its serial number and the trust bundle. */
 export type Issued = Static<typeof IssuedCertificate>;
 
+/** A request to issue a leaf certificate to an agent or the CLI. */
 export interface LeafOrder {
   readonly role: Role;
   readonly holder: string;
   readonly publicKey: KeyObject;
   readonly names: HolderNames;
   readonly remoteAddress: string;
-  /** undefined: as configured */
+  /** Defaults to the configured lifetime. */
   readonly lifetimeMs?: number;
   readonly node?: { readonly name: string; readonly pool: string };
-  /** In the operation that writes the certificate down, before it; what it throws stops everything. */
+  /** Runs first in the operation that records the certificate. If it throws, nothing is issued. */
   readonly before?: (tx: Tx) => void;
 }
 
+/** A request for a certificate that this server issues to itself without recording it. */
 export interface OwnOrder {
   readonly publicKey: KeyObject;
   readonly names: HolderNames;
@@ -42,6 +45,7 @@ export interface OwnOrder {
   readonly forStateOnly?: boolean;
 }
 
+/** Signs leaf certificates with the active signing CA and records them in the state. */
 export class Issuing {
   readonly #options: PkiOptions;
   readonly #place: PkiPlace;
@@ -59,7 +63,7 @@ export class Issuing {
     this.#vault = parts.vault;
   }
 
-  /** @throws AppError `denied` for a revoked holder. */
+  /** Issues and records a certificate. @throws AppError `denied` if its subject is revoked */
   async issue(order: LeafOrder): Promise<{ readonly issued: Issued; readonly index: number }> {
     const { store, writes, clock, random, metrics } = this.#dependencies;
     const startMs = clock.monotonicMs();
@@ -97,7 +101,7 @@ export class Issuing {
     };
     const { index, result } = await writes.write('issue certificate', (tx) => {
       order.before?.(tx);
-      // The holder is told the active root, and would take this certificate for one of it.
+      // The root changed meanwhile, so the certificate would not match the returned bundle.
       if (activeAuthority(tx, 'root')?.ID !== signing.RootID) throw unavailable();
       recordCertificate(tx, { certificate, node: order.node, ...names });
       const { leafLifetimeMs } = this.#options;
@@ -119,8 +123,8 @@ export class Issuing {
   }
 
   /**
-   * For this server itself, in no list: before it can write, or reach who can. Every server can open the keys of the CA.
-   * @throws AppError `denied` when it was revoked.
+   * Issues an unrecorded certificate to this server, for use before it can write or reach the leader.
+   * @throws AppError `denied` if this server is revoked
    */
   async issueOwn(order: OwnOrder): Promise<string> {
     const { store, clock, random } = this.#dependencies;
@@ -151,10 +155,10 @@ function signingOf(snapshot: StateSnapshot): PkiAuthorityRow {
 }
 
 const unavailable = (): AppError =>
-  new AppError('unavailable', 'the CA of this cluster is changing: try again');
+  new AppError('unavailable', 'the CA of this cluster is being rotated: try again');
 
 function keyIdOfLeaf(pem: string): string {
   const [leaf] = readCertificates(pem, 'the new certificate');
-  if (!leaf) throw new AppError('internal', 'no certificate was made');
+  if (!leaf) throw new AppError('internal', 'no certificate was issued');
   return keyIdOf(leaf);
 }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The CA's keys, sealed for the state and opened for use.
+// Encrypts and decrypts the CA's private keys.
 
 import { createPrivateKey, createPublicKey, type KeyObject } from 'node:crypto';
 import { zeroTime } from '@serai/api';
@@ -9,23 +9,26 @@ import type { Sealer } from '#secrets';
 import type { NewAuthority, PkiAuthorityRow } from '#state';
 import { authorityPurpose } from '../keyring/sealed-fields.ts';
 
-/** Hex digits of an authority's id: a piece of the SHA-256 of its key. */
+/** Length of a CA's ID in hex digits. */
 const idDigits = 32;
 
+/** Returns a CA's ID: the first digits of its public key's SHA-256. */
 export function authorityId(certificatePem: string): string {
   const [certificate] = readCertificates(certificatePem, 'the CA certificate');
   if (!certificate) throw new AppError('invalid', 'there is no certificate');
   return keyIdOf(certificate).slice(0, idDigits);
 }
 
+/** The metadata needed to build a stored CA row. */
 export interface AuthorityParts {
   readonly kind: 'root' | 'signing';
-  /** undefined: it is a root itself */
+  /** The ID of its root. Undefined for a root. */
   readonly rootId?: string;
   readonly nowIso: string;
   readonly crossSignedPem?: string;
 }
 
+/** Encrypts CA private keys into state rows, and decrypts and caches them for signing. */
 export class KeyVault {
   readonly #sealer: Sealer;
   readonly #opened = new Map<string, { readonly sealed: string; readonly key: KeyObject }>();
@@ -39,7 +42,7 @@ export class KeyVault {
     return this.#sealer.seal(der.toString('base64'), authorityPurpose(id));
   }
 
-  /** The active row of a CA. `key` undefined: it is elsewhere. */
+  /** Builds the row of an active CA. `key` is undefined if the cluster doesn't have it. */
   row(
     authority: { readonly certificatePem: string; readonly key: KeyObject | undefined },
     parts: AuthorityParts,
@@ -62,7 +65,7 @@ export class KeyVault {
     };
   }
 
-  /** A key that waits for its certificate. */
+  /** Builds the row of a key that waits for an externally signed certificate. */
   pending(key: KeyObject, nowIso: string): NewAuthority {
     const ID = spkiId(createPublicKey(key)).slice(0, idDigits);
     return {
@@ -78,14 +81,14 @@ export class KeyVault {
     };
   }
 
-  /** @throws AppError `invalid` when its key is not here or can not be opened. */
+  /** Decrypts a CA's key. @throws AppError `invalid` if it is not stored or can't be decrypted */
   open(row: PkiAuthorityRow): Issuer {
     const known = this.#opened.get(row.ID);
     if (known && known.sealed === row.SealedKey) {
       return { certificatePem: row.CertificatePEM, key: known.key };
     }
     if (row.SealedKey === '') {
-      throw new AppError('invalid', `the key of the ${row.Kind} CA ${row.ID} is not kept by this cluster`);
+      throw new AppError('invalid', `the key of the ${row.Kind} CA ${row.ID} is not stored in this cluster`);
     }
     const der = Buffer.from(this.#sealer.open(row.SealedKey, authorityPurpose(row.ID)), 'base64');
     const key = createPrivateKey({ key: der, format: 'der', type: 'pkcs8' });
@@ -95,5 +98,5 @@ export class KeyVault {
   }
 }
 
-/** Keys that are held open at once; a rotation needs four. */
+/** Maximum number of cached decrypted CA keys. A rotation needs four. */
 const maxOpenKeys = 16;

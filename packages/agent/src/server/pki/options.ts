@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What the built-in CA needs beside the state.
+// Settings and dependencies of the built-in CA.
 
 import type { IssuedCertificate, Static } from '@serai/api';
 import type { Clock, Logger, Metrics, Random } from '#base';
@@ -8,52 +8,55 @@ import type { Sealer } from '#secrets';
 import type { StateStore, WriteLoop } from '#state';
 import type { CaSigner } from '#vault';
 
+/** Settings of the built-in CA. */
 export interface PkiOptions {
-  /** `<data_dir>/server/pki`: this server's own certificate */
+  /** `<data_dir>/server/pki`, which holds this server's own certificate. */
   readonly directory: string;
-  /** of new leaves */
+  /** Lifetime of new leaf certificates, in milliseconds. */
   readonly leafLifetimeMs: number;
-  /** how this server uses its own certificate; undefined: it has one from files, and the CA serves others only */
+  /** The TLS settings for this server's own certificate. Undefined if it uses certificate files instead. */
   readonly rules: TlsRules | undefined;
-  /** in this server's certificate, beside its role name and localhost */
+  /** Names in this server's certificate, in addition to its role name and localhost. */
   readonly dnsNames: readonly string[];
   readonly ipAddresses: readonly string[];
-  /** path of Vault's PKI engine that signs the region's CA; left out: its own root does */
+  /** Path of the Vault PKI engine that signs the region's CA. By default its own root does. */
   readonly vaultPath?: string;
 }
 
-/** Of the server around it. */
+/** Identifies the server on which the built-in CA runs. */
 export interface PkiPlace {
   readonly region: string;
   readonly serverId: string;
-  /** of the agent */
+  /** The agent's name. */
   readonly name: string;
 }
 
+/** A server's request to the leader to renew its own certificate. */
 export interface OwnRequest {
   readonly RequestPEM: string;
   readonly DNSNames: string[];
   readonly IPAddresses: string[];
 }
 
+/** Services that the built-in CA needs. */
 export interface PkiDependencies {
   readonly store: StateStore;
   readonly writes: WriteLoop;
-  /** for the keys of the CA */
+  /** Encrypts the CA's keys. */
   readonly sealer: Sealer;
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Logger;
   readonly metrics: Metrics;
   readonly tls: TlsStore | undefined;
-  /** signs the region's CA; left out: its own root does */
+  /** An external signer for the region's CA. By default its own root signs. */
   readonly signer?: CaSigner;
-  /** Where others write too: whether this server signs and writes down what it signed, and who does it otherwise. */
+  /** Access to the leader, which issues all recorded certificates. Undefined for a single server. */
   readonly leader?: {
     readonly isSelf: () => boolean;
-    /** Servers share an etcd of their own: each needs a certificate for the others. */
+    /** Whether the servers run a managed etcd, for which each needs a peer certificate. */
     readonly statePeers: boolean;
-    /** over this server's certificate in use */
+    /** Renews this server's certificate on the leader, authenticating with the current one. */
     readonly renew: (request: OwnRequest) => Promise<Static<typeof IssuedCertificate>>;
   };
 }

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// This server's own certificate: signed by the CA in its own process, kept in files so that a restart needs no new one,
-// renewed before it ends and when the root changes.
+// This server's own TLS certificate. It is stored in files, so that a restart needs no new one.
 
 import { createPrivateKey, createPublicKey, type KeyObject } from 'node:crypto';
 import { join } from 'node:path';
@@ -27,14 +26,15 @@ import type { Issuing } from './issuing.ts';
 import type { PkiDependencies, PkiOptions, PkiPlace } from './options.ts';
 import { crossSigned } from './trust-bundle.ts';
 
-/** As agents of the client side name them. */
+/** File names of a server's own certificate, key and CA bundle. Clients use the same names. */
 export const ownFiles = { ca: 'ca.pem', certificate: 'certificate.pem', key: 'key.pem' } as const;
 
-/** How long others have to hear of a root that nobody they know has signed. Milliseconds. */
+/** Time that agents get to learn of a new root that is not cross-signed, in milliseconds. */
 const unknownRootMs = 5_000;
-/** Of a certificate that lasts until the leader gives a proper one. Milliseconds. */
+/** Lifetime of the interim certificate with which a server contacts the leader, in milliseconds. */
 const interimMs = 300_000;
 
+/** Obtains this server's certificate from the built-in CA, and renews it before expiry and when the root changes. */
 export class OwnCertificate {
   readonly #options: PkiOptions & { readonly rules: TlsRules };
   readonly #place: PkiPlace;
@@ -44,7 +44,7 @@ export class OwnCertificate {
   #key: KeyObject | undefined;
   #timer: Timer | undefined;
   #failures = 0;
-  /** what is in use: root and CAs that it was made with */
+  /** The root ID and CA bundle currently in use. */
   #inUse = { rootId: '', caPem: '' };
   #running: Promise<void> = Promise.resolve();
 
@@ -64,7 +64,7 @@ export class OwnCertificate {
     this.#dependencies = parts.dependencies;
   }
 
-  /** In use when this resolves. */
+  /** Resolves once a valid certificate is in use. */
   async start(): Promise<void> {
     this.#key = await this.#loadKey();
     const stored = await this.#stored();
@@ -76,7 +76,7 @@ export class OwnCertificate {
     this.#timer?.cancel();
   }
 
-  /** Call it now and then: a clock that was set may have made the certificate worthless. */
+  /** Renews the certificate if a clock change made it invalid. Call it periodically. */
   look(): void {
     if (this.#dependencies.tls?.current && !this.#isValid()) this.#inOrder(() => this.#tryRenew());
   }
@@ -88,7 +88,7 @@ export class OwnCertificate {
     return notBeforeMs <= nowMs && nowMs < notAfterMs;
   }
 
-  /** Whether those who know the state's CAs would take the certificate in use. */
+  /** Whether the current certificate chains to a CA in the state. */
   #isTrusted(): boolean {
     const material = this.#dependencies.tls?.current?.material;
     try {
@@ -98,16 +98,16 @@ export class OwnCertificate {
     }
   }
 
-  /** Trust has changed: another root, or other CAs beside it. */
+  /** Reacts to a change of the active root or the trusted CAs. */
   trustChanged(): void {
     const { rootId, caPem } = this.#inUse;
     const now = this.#trust();
     if (now.rootId === rootId && now.caPem === caPem) return;
-    // Nobody may be left behind: without a way from the old root to the new one, others hear of the new one first.
+    // Without cross-signing, agents must learn of the new root before this server uses it.
     const waitMs = now.rootId === rootId || now.crossed ? 0 : unknownRootMs;
     this.#inOrder(async () => {
       const material = this.#dependencies.tls?.current?.material;
-      // After a restore of another cluster's state nobody believes the certificate any more.
+      // After restoring another cluster's state, nobody trusts the certificate.
       if (material && !this.#isTrusted()) return this.#later(0);
       if (material) await this.#use(material.certificatePem);
       if (now.rootId !== rootId) this.#later(waitMs);
@@ -149,7 +149,7 @@ export class OwnCertificate {
     } catch (error) {
       if (this.#tasks.signal.aborted) return;
       metrics.incr('nomad.pki.renew_failed');
-      log.error('own certificate not renewed', { error });
+      log.error('failed to renew the server certificate', { error });
       const nowMs = clock.nowMs();
       const life = { issuedMs: nowMs, notAfterMs: nowMs + this.#options.leafLifetimeMs };
       this.#later(retryAfterMs(this.#failures, life, random));
@@ -182,7 +182,7 @@ export class OwnCertificate {
     await this.#begin(issued.CertificatePEM);
   }
 
-  /** All servers were off for longer than their certificates live: the leader is asked over one of our own making. */
+  /** Issues an interim certificate for contacting the leader, for when all servers were off until theirs expired. */
   async #bridge(key: KeyObject, tls: TlsStore): Promise<void> {
     const { log } = this.#dependencies;
     const { dnsNames, ipAddresses, rules } = this.#options;
@@ -193,10 +193,10 @@ export class OwnCertificate {
       lifetimeMs: interimMs,
     });
     tls.replace({ material: this.#material(certificatePem, this.#trust().caPem), rules });
-    log.info('own certificate is not valid now: asking the leader for another one');
+    log.info('the server certificate is not valid: requesting a new one from the leader');
   }
 
-  /** A certificate that was not in use yet: the one for the other servers' etcd is made anew with it. */
+  /** Starts using a new certificate, and reissues the etcd peer certificate with it. */
   async #begin(certificatePem: string): Promise<void> {
     const [leaf] = readCertificates(certificatePem, 'own certificate');
     if (this.#key && leaf && this.#dependencies.leader?.statePeers) {
@@ -252,7 +252,7 @@ export class OwnCertificate {
       try {
         return createPrivateKey(stored);
       } catch (error) {
-        this.#dependencies.log.warn('own key can not be read: a new one is made', { file: path, error });
+        this.#dependencies.log.warn('failed to read the server key: generating a new one', { file: path, error });
       }
     }
     const key = newKey();
@@ -260,7 +260,7 @@ export class OwnCertificate {
     return key;
   }
 
-  /** The certificate of an earlier start, while it is good for some time yet and what would be issued now. */
+  /** Returns the stored certificate if it has half its lifetime left and matches the current settings. */
   async #stored(): Promise<{ readonly certificatePem: string } | undefined> {
     const { store, clock } = this.#dependencies;
     const certificatePem = await readPrivateFile(join(this.#options.directory, ownFiles.certificate));

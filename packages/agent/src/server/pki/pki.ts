@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The region's own CA on this server: made at the first start, opened at every other, kept in order while it runs.
+// The region's built-in CA.
 
 import { zeroTime } from '@serai/api';
 import { ClockJumpDetector, TaskSet, type Timer } from '#base';
@@ -23,7 +23,7 @@ import { OwnCertificate } from './own-certificate.ts';
 import { Rotation } from './rotation.ts';
 import { trustBundle } from './trust-bundle.ts';
 
-/** Between two looks at what has expired. Milliseconds. */
+/** Interval for removing expired certificates and join tokens, in milliseconds. */
 const tidyMs = 60_000;
 
 const pkiTables: ReadonlySet<string> = new Set(['pkiAuthorities', 'pkiCertificates', 'pkiHolders']);
@@ -34,6 +34,7 @@ interface Running {
   readonly own: OwnCertificate | undefined;
 }
 
+/** The built-in CA on this server: creates or loads it, issues and rotates certificates, and enforces revocations. */
 export class Pki {
   readonly options: PkiOptions;
   readonly place: PkiPlace;
@@ -52,7 +53,7 @@ export class Pki {
     this.#tasks = new TaskSet(dependencies.log);
   }
 
-  /** The state is loaded and can be written. When this resolves, this server has its certificate. */
+  /** Starts the CA and resolves once this server has its certificate. The state must be loaded. */
   async start(): Promise<void> {
     const { store, clock, sealer } = this.#dependencies;
     await makePrivateDirectory(this.options.directory);
@@ -90,8 +91,8 @@ export class Pki {
   }
 
   /**
-   * The root to which this server's certificate leads, as it is served now: what a joiner can be shown. During a
-   * rotation that is the old one until this server has its new certificate.
+   * The root of the certificate that this server currently serves, which join tokens pin. During a rotation it is the old
+   * root until this server has renewed.
    */
   get servedRoot(): PkiAuthorityRow | undefined {
     const state = this.#dependencies.store.snapshot();
@@ -101,7 +102,7 @@ export class Pki {
     return served ?? activeAuthority(state, 'root');
   }
 
-  /** Rows that have expired go; a signing CA past half of its life is replaced. */
+  /** Removes expired rows and renews a signing CA that is past half of its lifetime. */
   async tidy(): Promise<void> {
     const { leader } = this.#dependencies;
     // The leader does it for all.
@@ -124,7 +125,7 @@ export class Pki {
     this.#gauges();
   }
 
-  /** What it has goes on while the other CA is away. */
+  /** Renews the CA through the external signer. If that fails, the current CA stays in use. */
   async #signElsewhere(): Promise<void> {
     const { signer, log } = this.#dependencies;
     try {
@@ -150,7 +151,7 @@ export class Pki {
     });
   }
 
-  /** The first start makes cluster id, root and signing CA; every other one proves that the keys can be opened. */
+  /** Creates the cluster ID, root and signing CA on first start. Otherwise checks that the key can be decrypted. */
   async #openAuthorities(vault: KeyVault): Promise<void> {
     const { store, writes, clock, random, log } = this.#dependencies;
     const known = activeAuthority(store.snapshot(), 'signing');
@@ -178,7 +179,7 @@ export class Pki {
     if (reset || changes.some(({ table }) => table === 'pkiAuthorities')) this.#running?.own?.trustChanged();
   }
 
-  /** New handshakes of revoked ones are refused from now on, and their open connections end. */
+  /** Rejects handshakes with revoked certificates and closes their open connections. */
   #refuseRevoked(): void {
     const { tls, store, clock, log } = this.#dependencies;
     if (!tls) return;

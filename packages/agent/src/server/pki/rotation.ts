@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// From one root to the next: the new one is cross-signed by the old one, both are believed, holders move because the
-// active root is another, and the old one goes when nobody needs it.
+// Root CA rotation. The old root cross-signs the new one, and both are trusted. Agents renew when they see the new active
+// root, and the old one is retired when no certificate needs it.
 
 import { createPrivateKey, type KeyObject } from 'node:crypto';
 import { AppError, type Secret } from '#base';
@@ -32,25 +32,27 @@ import { type BroughtCa, pemOf, readBroughtCa } from './brought-ca.ts';
 import type { KeyVault } from './key-vault.ts';
 import type { PkiDependencies, PkiPlace } from './options.ts';
 
-/** Names of holders that a status shows. */
+/** Maximum number of agents listed in the CA status as still using an old root. */
 export const maxWaitingShown = 100;
 
-/** Holders whose certificates chain to a root that is believed, and is not the active one. */
+/** Returns the IDs of the certificate subjects that still chain to an old root during a rotation. */
 export function waitingHolders(state: StateReader, nowMs: number): string[] {
   const old = trustedRoots(state).flatMap(({ ID, State }) => (State === 'trusted' ? [ID] : []));
   return [...liveHolders(state, nowMs)].filter(({ RootID }) => old.includes(RootID)).map(({ ID }) => ID);
 }
 
+/** The result of a CA rotation step: the active root's ID and the commit index. */
 export interface Rotated {
   readonly rootId: string;
   readonly index: number;
 }
 
+/** Rotates the root and signing CAs, with generated, imported or externally signed certificates. */
 export class Rotation {
   readonly #place: PkiPlace;
   readonly #dependencies: PkiDependencies;
   readonly #vault: KeyVault;
-  /** one at a time: each looks at what is active first */
+  /** Serializes steps, since each first reads the active CA. */
   #running: Promise<unknown> = Promise.resolve();
 
   constructor(place: PkiPlace, parts: { vault: KeyVault; dependencies: PkiDependencies }) {
@@ -59,7 +61,7 @@ export class Rotation {
     this.#vault = parts.vault;
   }
 
-  /** A root of our own. */
+  /** Starts a rotation to a newly generated root. */
   begin(): Promise<Rotated> {
     return this.#inOrder(async () => {
       const root = await createRoot(this.#names(), this.#sources());
@@ -67,7 +69,7 @@ export class Rotation {
     });
   }
 
-  /** A root or an intermediate that somebody else made, with its key. */
+  /** Starts a rotation to an imported root or intermediate with its key. */
   bring(certificatePem: string, keyPem: Secret): Promise<Rotated> {
     return this.#inOrder(async () => {
       const brought = this.#read(certificatePem);
@@ -75,7 +77,7 @@ export class Rotation {
     });
   }
 
-  /** A request for a CA certificate that somebody else signs; the same one as long as it waits. */
+  /** Returns a CSR for an externally signed CA. Repeated calls reuse the pending key. */
   request(): Promise<string> {
     return this.#inOrder(async () => {
       const { store, writes, clock } = this.#dependencies;
@@ -92,7 +94,7 @@ export class Rotation {
     });
   }
 
-  /** The certificate for a request. */
+  /** Activates the externally signed certificate for the pending CSR. */
   complete(certificatePem: string): Promise<Rotated> {
     return this.#inOrder(async () => {
       const brought = this.#read(certificatePem);
@@ -106,13 +108,13 @@ export class Rotation {
       throw new AppError(
         'invalid',
         pending.length === 0
-          ? 'no request for a CA certificate waits: give the key as well, or make a request with "serai ca rotate -csr"'
-          : 'the certificate was not made for the request that waits: its key is another one',
+          ? 'no CA certificate request is pending: provide the key as well, or create a request with "serai ca rotate -csr"'
+          : 'the certificate does not match the key of the pending request',
       );
     });
   }
 
-  /** The signing CA has its certificate from somebody else, and a new one when half of its time is over. */
+  /** Gets a signing CA from the external signer, and renews it at half of its lifetime. */
   signedBy(signer: CaSigner): Promise<void> {
     return this.#inOrder(async () => {
       const { store, clock } = this.#dependencies;
@@ -126,7 +128,7 @@ export class Rotation {
     });
   }
 
-  /** The old roots go. @throws AppError `conflict` while holders need them, unless forced. */
+  /** Retires the old roots. @throws AppError `conflict` while certificates need them, unless forced */
   finish(force: boolean): Promise<Rotated> {
     return this.#inOrder(async () => {
       const { store, writes, clock, log } = this.#dependencies;
@@ -136,7 +138,7 @@ export class Rotation {
         if (waiting.length > 0 && !force) throw stillWaiting(waiting.map((id) => nameOf(tx, id)));
         const ids = retireTrusted(tx);
         if (ids.length === 0)
-          throw new AppError('conflict', 'no rotation runs: there is one trusted root CA');
+          throw new AppError('conflict', 'no rotation is in progress: there is one trusted root CA');
         return ids;
       });
       log.warn('old root CA dropped', { root_ids: retired.join(','), forced: force });
@@ -145,8 +147,8 @@ export class Rotation {
   }
 
   /**
-   * The signing CA is replaced when half of its life is over, where the root's key is here; at once when it was made by a clock that
-   * was ahead, since nobody believes it yet.
+   * Replaces the signing CA at half of its lifetime, if the root's key is stored. Replaces it immediately if it is not valid
+   * yet, because a clock that was ahead created it.
    */
   renewSigning(): Promise<void> {
     return this.#inOrder(async () => {
@@ -159,7 +161,7 @@ export class Rotation {
       const nowMs = clock.nowMs();
       const isEarly = nowMs < from - backdateMs;
       const isOld = nowMs >= (from + to) / 2 && to < Date.parse(root.NotAfter);
-      // Before its root there is no time in which it could be valid: this clock is wrong.
+      // A time before the root's creation means that this clock is wrong.
       if (!(isEarly || isOld) || nowMs < Date.parse(root.Created) - backdateMs) return;
       const issuer = this.#vault.open(root);
       if (!(await mayIssueCas(issuer.certificatePem))) return;
@@ -207,7 +209,7 @@ export class Rotation {
     return (await this.#renewBelow(made)) ?? (await this.#activate([root, made]));
   }
 
-  /** Below the root that is active already nobody has to learn anything. undefined: it is another root. */
+  /** Replaces only the signing CA if its root is already active. Returns undefined for a different root. */
   async #renewBelow(row: NewAuthority): Promise<Rotated | undefined> {
     const { writes, store, log } = this.#dependencies;
     const signing = activeAuthority(store.snapshot(), 'signing');
@@ -226,7 +228,7 @@ export class Rotation {
     return [row, this.#vault.row(signing, { kind: 'signing', rootId: row.ID, nowIso })];
   }
 
-  /** '' where the old root's key is elsewhere. */
+  /** Cross-signs the new root with the old one. Returns '' if the old key is not stored. */
   async #crossSigned(rootPem: string): Promise<string> {
     const old = this.#activeRoot();
     if (!old || old.SealedKey === '') return '';
@@ -276,10 +278,10 @@ function readKey(pem: Secret): KeyObject {
   }
 }
 
-/** Holders named in a refusal. */
+/** Maximum number of agents named in the error of `finish`. */
 const namedWaiting = 5;
 
-/** A client is known by its name. */
+/** Adds a client's node name to its ID. */
 function nameOf(state: StateReader, holder: string): string {
   const name = state.node(holder.replace(/^client\//, ''))?.Name;
   return name === undefined ? holder : `${name} (${holder})`;
@@ -290,6 +292,6 @@ function stillWaiting(waiting: readonly string[]): AppError {
   const more = waiting.length > namedWaiting ? ` and ${waiting.length - namedWaiting} more` : '';
   return new AppError(
     'conflict',
-    `${waiting.length} still have certificates of an old root: ${named}${more}; wait until they have renewed, revoke them, or end it all the same with -force (they must join again then)`,
+    `${waiting.length} still have certificates of an old root: ${named}${more}; wait until they have renewed, revoke them, or finish anyway with -force (they must then join again)`,
   );
 }

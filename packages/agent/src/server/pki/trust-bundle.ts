@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What every agent is told about trust, made of the state.
+// Builds the trust bundle that every agent receives.
 
 import type { TrustBundle } from '@serai/api';
 import {
@@ -11,11 +11,12 @@ import {
   type WatchSet,
 } from '#state';
 
-/** Certificates beside the chain of a leaf: the ways from roots that others may still hold to the active one. */
+/** Concatenates the roots' cross-signed certificates, which link older roots to the active one. */
 export function crossSigned(roots: readonly PkiAuthorityRow[]): string {
   return roots.map(({ CrossSignedPEM }) => CrossSignedPEM).join('');
 }
 
+/** Builds the trust bundle: the trusted CAs, the active root and the current revocations. */
 export function trustBundle(
   state: StateReader,
   options: { readonly leafLifetimeMs: number; readonly nowMs: number },
@@ -32,7 +33,7 @@ export function trustBundle(
   };
 }
 
-/** Index at which trust changed last: certificates that are issued are no news. */
+/** Returns the index of the last change to CAs or revocations. Issuing a certificate doesn't change it. */
 export function trustIndex(state: StateReader, watch?: WatchSet): number {
   watch
     ?.table('pkiAuthorities')

@@ -13,6 +13,7 @@ import {
 import { anonymousId } from '../consul/acl/built-in.ts';
 import type { CatalogAuthority } from '../consul/acl/token-resolver.ts';
 
+/** Collects the catalog's ACL state for the security audit: anonymous privileges, bootstrap and privileged tokens. */
 export function catalogFacts(state: StateReader, authority: CatalogAuthority, nowMs: number): CatalogFacts {
   const { allowByDefault, initialManagement } = authority.options;
   const tokens = [...state.list('catalogTokens')].filter((token) => !isCatalogTokenExpired(token, nowMs));

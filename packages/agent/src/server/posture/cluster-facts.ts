@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What the state of the region says about its weak places.
+// Collects the region's state for the security audit.
 
 import { parsePolicy } from '#acl';
 import type { ClusterFacts } from '#posture';
@@ -7,6 +7,7 @@ import { clusterOf, type StateReader } from '#state';
 
 type OfState = Omit<ClusterFacts, 'agents' | 'silent' | 'region' | 'nowMs'>;
 
+/** Collects the tokens, policies, jobs, nodes and key ages that the security audit inspects. */
 export function factsOfState(state: StateReader): OfState {
   const createdMs = (clusterOf(state)?.CreateTime ?? 0) / 1e6;
   const [rotation] = [...state.list('gossipRotations')];
@@ -39,7 +40,7 @@ export function factsOfState(state: StateReader): OfState {
   };
 }
 
-/** One that can't be read grants nothing. */
+/** A policy that doesn't parse grants nothing. */
 function rulesOf(name: string, text: string): ClusterFacts['policies'][number]['parsed'] {
   try {
     return parsePolicy(text, { name }).rules;

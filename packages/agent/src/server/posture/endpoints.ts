@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Posture.*: asks all agents of the region how they are set up, and says what is weak.
+// Posture.*: the security audit. It collects every agent's configuration and reports findings.
 
 import { type AgentFacts, Posture_Agent, Posture_Report } from '@serai/api';
 import { AppError } from '#base';
@@ -13,11 +13,12 @@ import { catalogFacts } from './catalog-facts.ts';
 import { factsOfState } from './cluster-facts.ts';
 import type { PostureContext } from './context.ts';
 
-/** Agents that are asked at the same time. */
+/** Maximum number of agents that the security audit queries concurrently. */
 const maxAsked = 32;
-/** How long an agent may take to answer, in milliseconds; it shakes hands with its own ports. */
+/** Timeout for one agent's part of the security audit, which includes probing its own ports, in milliseconds. */
 const answerTimeoutMs = 4_000;
 
+/** Returns the RPC endpoints of the security audit. */
 export function postureEndpoints(context: PostureContext): readonly Endpoint[] {
   return [
     endpoint(Posture_Agent, async (args, rpc) => {
@@ -58,13 +59,13 @@ function tenantFacts(
 
 type Asked = Pick<ClusterFacts, 'agents' | 'silent'>;
 
-/** The report's own call: others are asked with its token. */
+/** The report request, whose token is used to query the agents. */
 interface Call {
   readonly args: Args<typeof Posture_Report>;
   readonly rpc: RpcContext;
 }
 
-/** Servers first: a node may be one of them. */
+/** Queries servers first, since a node may also be a server. */
 async function askAgents(context: PostureContext, call: Call): Promise<Asked> {
   const { region, name, serverId } = context.options;
   const others = context.servers.neighbours.filter((peer) => peer.region === region);
@@ -95,7 +96,7 @@ async function askAll(context: PostureContext, call: Call, targets: readonly Tar
     for (let target = waiting.shift(); target; target = waiting.shift()) {
       const { name } = target;
       await ask(context, call, target).then(
-        (facts) => (facts ? agents.push(facts) : silent.push({ name, error: 'it tells nothing of itself' })),
+        (facts) => (facts ? agents.push(facts) : silent.push({ name, error: 'it did not report its configuration' })),
         (error: unknown) => silent.push({ name, error: AppError.from(error).message }),
       );
     }
@@ -109,7 +110,7 @@ async function ask(context: PostureContext, { args, rpc }: Call, target: Target)
   if (ServerID === context.options.serverId) return (await context.agentFacts?.(rpc.signal)) ?? null;
   const timeout = new AbortController();
   const timer = context.clock.after(answerTimeoutMs, () =>
-    timeout.abort(new AppError('timeout', `it did not answer within ${answerTimeoutMs / 1000} s`)),
+    timeout.abort(new AppError('timeout', `it did not respond within ${answerTimeoutMs / 1000} s`)),
   );
   try {
     const signal = AbortSignal.any([rpc.signal, timeout.signal]);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Quota.*: limits of namespaces. Who may do anything in a namespace may see the quota that it is under.
+// Quota.*: resource limits for namespaces. Any capability in a namespace allows reading its quota.
 
 import {
   make,
@@ -24,6 +24,7 @@ import { query } from '../core/query.ts';
 import { atMost } from '../namespaces/namespace-endpoints.ts';
 import type { QuotaContext } from './context.ts';
 
+/** Returns the RPC endpoints that read and write quotas and report their usage. */
 export function quotaEndpoints(context: QuotaContext): readonly Endpoint[] {
   const { region } = context.options;
   return [
@@ -78,7 +79,7 @@ function visible(state: StateReader, guard: Guard, prefix: string): QuotaSpec[] 
 
 function one(state: StateReader, guard: Guard, name: string): QuotaSpec | null {
   const found = visible(state, guard, name).find(({ Name }) => Name === name);
-  // Whether there is one is nobody's business who may not see it.
+  // Don't reveal whether the quota exists.
   if (!found) guard.demand({ on: 'quota', access: 'read' });
   return found ?? null;
 }
@@ -116,7 +117,7 @@ async function upsert(
   return { Index: index };
 }
 
-/** A limit for a region that is not there limits nothing. One that was set before may stay: its servers may be gone for a while. */
+/** Rejects new limits for unknown regions. Existing ones may stay, since a region may be temporarily down. */
 function checkRegions({ Name, Limits }: QuotaSpec, context: QuotaContext): void {
   const { regions } = context.servers;
   const before = context.store.snapshot().get('quotaSpecs', Name)?.Limits ?? [];

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Objects with a text somewhere in their name, and parts of jobs: groups, tasks, services, images, commands, classes.
+// Fuzzy search: substring matches on object names and on a job's groups, tasks, services, images, commands and classes.
 
 import type { FuzzyMatch, Job, Task } from '@serai/api';
 import type { StateReader } from '#state';
@@ -7,21 +7,24 @@ import { prefixMatches } from './prefix-search.ts';
 import type { SearchContext } from './search-contexts.ts';
 import type { Visible } from './visibility.ts';
 
-/** Rows of one context that are looked at in one search; beyond it the answer is marked as truncated. */
+/** Maximum number of rows per context that a fuzzy search scans. Beyond it the result is marked as truncated. */
 export const maxFuzzyRows = 20_000;
 
+/** The configured size limits of a fuzzy search. */
 export interface FuzzyLimits {
-  /** objects of one kind that match and are taken */
+  /** Maximum number of matching objects per context. */
   readonly limitQuery: number;
-  /** results of one kind */
+  /** Maximum number of results per context. */
   readonly limitResults: number;
 }
 
+/** Fuzzy search matches and truncation flags, by context. */
 export interface FuzzyResults {
   readonly matches: Readonly<Record<string, readonly FuzzyMatch[]>>;
   readonly truncations: Readonly<Record<string, boolean>>;
 }
 
+/** The text, contexts and scope of a fuzzy search. */
 export interface FuzzyQuery {
   readonly contexts: readonly SearchContext[];
   readonly text: string;
@@ -30,6 +33,7 @@ export interface FuzzyQuery {
   readonly visible: Visible;
 }
 
+/** Finds the objects whose names contain the query text, ordered by relevance. */
 export function fuzzySearch(state: StateReader, query: FuzzyQuery, limits: FuzzyLimits): FuzzyResults {
   const found = new Findings(limits);
   for (const context of query.contexts) {
@@ -40,7 +44,7 @@ export function fuzzySearch(state: StateReader, query: FuzzyQuery, limits: Fuzzy
   return found.results();
 }
 
-/** These have names that people give; the others are found by the beginning of their id. */
+/** The contexts that are searched by name. The others are searched by ID prefix. */
 const named: ReadonlySet<SearchContext> = new Set(['allocs', 'nodes', 'node_pools', 'namespaces', 'quotas']);
 
 interface Scored {

@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: MPL-2.0
 
+/** Settings of fuzzy search (the `search` block). */
 export interface SearchOptions {
   readonly fuzzyEnabled: boolean;
-  /** matching objects of one kind that a fuzzy search takes */
+  /** Maximum number of matching objects per context. */
   readonly limitQuery: number;
-  /** results of one kind in its answer */
+  /** Maximum number of results per context. */
   readonly limitResults: number;
-  /** shorter texts are refused, in characters */
+  /** Minimum length of a search term, in characters. */
   readonly minTermLength: number;
 }

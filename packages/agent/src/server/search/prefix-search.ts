@@ -1,20 +1,22 @@
 // SPDX-License-Identifier: MPL-2.0
-// Objects whose id starts with a text.
+// Prefix search by ID.
 
 import type { StateReader } from '#state';
 import type { SearchContext } from './search-contexts.ts';
 import type { SearchObject, Visible } from './visibility.ts';
 
-/** Ids of one context in an answer; further ones only set its truncation. */
+/** Maximum number of IDs per context in a prefix search. Beyond it the result is marked as truncated. */
 export const maxPrefixMatches = 20;
-/** Rows of one context that are looked at, where those of other namespaces have to be skipped. */
+/** Maximum number of rows per context that a prefix search scans, including those that the caller may not see. */
 export const maxPrefixRows = 50_000;
 
+/** The IDs that a prefix search found in one context. */
 export interface PrefixMatches {
   readonly ids: readonly string[];
   readonly truncated: boolean;
 }
 
+/** The prefix and scope of a prefix search. */
 export interface PrefixQuery {
   readonly prefix: string;
   /** `*` for all */
@@ -22,6 +24,7 @@ export interface PrefixQuery {
   readonly visible: Visible;
 }
 
+/** Finds the visible objects of one context whose IDs start with the prefix. */
 export function prefixMatches(
   state: StateReader,
   context: SearchContext,

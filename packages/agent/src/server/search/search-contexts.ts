@@ -3,9 +3,10 @@
 
 import { AppError } from '#base';
 
+/** The search context name that selects every kind of object. */
 export const allContexts = 'all';
 
-/** Those that have objects here; in the order in which they are searched. */
+/** The kinds of objects that can be searched, in search order. */
 export const searchContexts = [
   'allocs',
   'jobs',
@@ -19,12 +20,13 @@ export const searchContexts = [
   'vars',
 ] as const;
 
+/** A kind of object that can be searched. */
 export type SearchContext = (typeof searchContexts)[number];
 
-/** Known to Nomad; nothing of the kind exists in this version, so nothing is found. */
+/** Contexts that Nomad accepts and that return no results here. */
 const emptyContexts: readonly string[] = ['plugins', 'volumes', 'recommendations'];
 
-/** '' and `all`: every one. */
+/** Parses a request's search context. '' and `all` select every context. */
 export function wantedContexts(named: string): readonly SearchContext[] {
   if (named === '' || named === allContexts) return searchContexts;
   const known = searchContexts.find((context) => context === named);

@@ -13,9 +13,10 @@ import { prefixMatches } from './prefix-search.ts';
 import { type SearchContext, wantedContexts } from './search-contexts.ts';
 import { searchable, visibleTo } from './visibility.ts';
 
-/** Characters of a text that is searched for. More: 400. */
+/** Maximum length of a search term, in characters. Longer ones get a 400. */
 export const maxSearchText = 512;
 
+/** Returns the RPC endpoints for prefix and fuzzy search. */
 export function searchEndpoints(context: SearchEndpointContext): readonly Endpoint[] {
   return [
     endpoint(Search_PrefixSearch, (args, { guard }) => byPrefix(context, args, guard)),
@@ -86,5 +87,5 @@ function byText(
 
 function checkLength(text: string): void {
   if (text.length > maxSearchText)
-    throw new AppError('invalid', `a search takes ${maxSearchText} characters, not ${text.length}`);
+    throw new AppError('invalid', `the search term is too long: ${text.length} characters (the limit is ${maxSearchText})`);
 }

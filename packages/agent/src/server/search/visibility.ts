@@ -1,17 +1,19 @@
 // SPDX-License-Identifier: MPL-2.0
-// A search finds what the caller could list: each kind of object with the rights of its own list, each object by itself.
+// Search permissions: a search only finds objects that the caller could list.
 
 import { allOf, anyOf, type Requirement } from '@serai/api';
 import type { StateReader } from '#state';
 import type { Guard } from '../authz/guard.ts';
 import type { SearchContext } from './search-contexts.ts';
 
+/** A search candidate, with the fields that decide whether the caller may see it. */
 export interface SearchObject {
   readonly id: string;
-  /** undefined: of none */
+  /** Undefined for objects without a namespace. */
   readonly namespace?: string;
 }
 
+/** Returns whether a search may include an object. */
 export type Visible = (context: SearchContext, object: SearchObject) => boolean;
 
 const readJobs = allOf('list-jobs', 'read-job');
@@ -20,7 +22,7 @@ const needs: Readonly<Record<SearchContext, Requirement>> = {
   allocs: 'read-job',
   jobs: readJobs,
   nodes: 'node:read',
-  // these are asked for one by one
+  // These are checked per object.
   node_pools: 'none',
   namespaces: 'none',
   vars: 'none',
@@ -30,7 +32,7 @@ const needs: Readonly<Record<SearchContext, Requirement>> = {
   scaling_policy: anyOf('list-scaling-policies', readJobs),
 };
 
-/** Those that the caller may search. @throws AppError `denied` when there are none */
+/** Returns the contexts that the caller may search. @throws AppError `denied` if there are none */
 export function searchable(
   guard: Guard,
   contexts: readonly SearchContext[],
@@ -41,7 +43,7 @@ export function searchable(
     if (context === 'node_pools') return some(state.nodePools(), ({ Name: id }) => sees(context, { id }));
     if (context === 'namespaces') return some(state.namespaces(), ({ Name: id }) => sees(context, { id }));
     if (context === 'vars') {
-      // There may be none at all, and who may do everything is told so.
+      // A management token may search even if there are no variables.
       if (guard.allows({ on: 'management' })) return true;
       return some(state.list('variables'), ({ Namespace: namespace, Path: id }) =>
         sees(context, { id, namespace }),
@@ -59,13 +61,13 @@ function some<T>(items: Iterable<T>, is: (item: T) => boolean): boolean {
   return false;
 }
 
-/** Whatever the caller may: objects of this namespace, and those of none. `*`: all. */
+/** Creates a search filter by namespace only, ignoring permissions. `*` matches all. */
 export const inNamespace =
   (wanted: string): Visible =>
   (_context, { namespace }) =>
     namespace === undefined || wanted === '*' || namespace === wanted;
 
-/** `wanted`: `*` for all that the caller may see. */
+/** Creates a search filter for what the caller may see in a namespace, or in all of them with `*`. */
 export function visibleTo(guard: Guard, wanted: string): Visible {
   const ofNamespace = inNamespace(wanted);
   const known = new Map<string, boolean>();

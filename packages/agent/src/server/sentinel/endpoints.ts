@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Sentinel.*: policies are stored once they can be read.
+// Sentinel.*: policies are parsed before they are stored.
 
 import {
   make,
@@ -18,6 +18,7 @@ import { type Endpoint, endpoint } from '../core/endpoint.ts';
 import { query } from '../core/query.ts';
 import { atMost } from '../namespaces/namespace-endpoints.ts';
 
+/** Returns the RPC endpoints that read and write Sentinel policies. */
 export function sentinelEndpoints(context: CoreContext): readonly Endpoint[] {
   return [
     endpoint(Sentinel_ListPolicies, (args, rpc) =>
@@ -74,7 +75,7 @@ function admitted(given: SentinelPolicy): SentinelPolicy {
   if (!scopes.includes(policy.Scope))
     throw new AppError(
       'invalid',
-      `there is no scope ${JSON.stringify(policy.Scope)}: policies are asked at ${scopes.join(', ')}`,
+      `unknown scope ${JSON.stringify(policy.Scope)}: use ${scopes.join(', ')}`,
     );
   if (!levels.includes(policy.EnforcementLevel))
     throw new AppError(

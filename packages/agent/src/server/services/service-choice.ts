@@ -1,20 +1,21 @@
 // SPDX-License-Identifier: MPL-2.0
-// `choose=<n>|<key>`: some instances of a service, the same ones for the same key. Rendezvous hashing: when an instance
-// comes or goes, only those who had it, or get it, see a change. Pure.
+// The `choose=<n>|<key>` parameter selects a stable subset of a service's instances. With rendezvous hashing, adding or
+// removing an instance only affects the keys that select it.
 
 import { createHash } from 'node:crypto';
 import type { ServiceRegistration } from '@serai/api';
 import { AppError } from '#base';
 
+/** A parsed `choose` parameter: how many service instances to select, and the hash key. */
 export interface Choice {
   readonly count: number;
   readonly key: string;
 }
 
-/** Characters of the whole parameter. */
+/** Maximum length of the `choose` parameter, in characters. */
 const maxChoiceLength = 1_024;
 
-/** undefined: all instances. @throws AppError when it is not `<number>|<key>`. */
+/** Parses a `choose` parameter. Returns undefined if it is empty. @throws AppError unless it is `<number>|<key>` */
 export function parseChoice(text: string): Choice | undefined {
   if (text === '') return undefined;
   const match = text.length > maxChoiceLength ? null : /^(\d{1,9})\|(.+)$/s.exec(text);
@@ -24,6 +25,7 @@ export function parseChoice(text: string): Choice | undefined {
   return { count, key: match[2] ?? '' };
 }
 
+/** Selects `count` service instances by rendezvous hashing with `key`. */
 export function chooseInstances(
   services: readonly ServiceRegistration[],
   { count, key }: Choice,

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// ServiceRegistration.*: clients say what their allocations offer, users and templates ask where it is.
+// ServiceRegistration.*: native service discovery.
 
 import {
   Alloc_GetServiceRegistrations,
@@ -28,6 +28,7 @@ import { namespaceOf, query, ReplyCache } from '../core/query.ts';
 import { chooseInstances, parseChoice } from './service-choice.ts';
 import { checkRegistrations } from './service-input.ts';
 
+/** Returns the RPC endpoints that register, deregister and look up services. */
 export function serviceEndpoints(context: CoreContext): readonly Endpoint[] {
   return [...serviceWrites(context), ...serviceReads(context), ...servicesOfObjects(context)];
 }
@@ -62,7 +63,7 @@ async function upsert(
   const services = context.options.catalog ? given : given.filter(inNomad).map(withoutChecks);
   const snapshot = context.store.snapshot();
   for (const service of services) checkOwner(snapshot, service);
-  // A client that was away repeats everything it has; most of that is known and must cost no write.
+  // A reconnecting client resends everything, and what is unchanged must not cost a write.
   if (services.every((service) => isKnown(snapshot, service))) return { Index: snapshot.index };
   const { index } = await context.writes.write('register services', (tx) =>
     upsertServiceRegistrations(tx, services),
@@ -76,14 +77,14 @@ function withoutChecks({ Checks: _, ...registration }: ServiceRegistration): Ser
   return registration;
 }
 
-/** An allocation speaks for itself only: its node, job and namespace are those of the stored row. */
+/** Checks that the registration's node, job and namespace match its allocation. */
 function checkOwner(state: StateReader, service: ServiceRegistration): void {
   const alloc = state.alloc(service.AllocID);
   if (!alloc) return;
   const own =
     alloc.NodeID === service.NodeID && alloc.Namespace === service.Namespace && alloc.JobID === service.JobID;
   if (!own)
-    throw new AppError('denied', `service ${JSON.stringify(service.ID)} is not of allocation "${alloc.ID}"`, {
+    throw new AppError('denied', `service ${JSON.stringify(service.ID)} does not belong to allocation "${alloc.ID}"`, {
       status: 500,
     });
 }

@@ -1,25 +1,25 @@
 // SPDX-License-Identifier: MPL-2.0
-// What a client may register. Pure.
+// Validates the service registrations that clients send.
 
 import type { ServiceRegistration } from '@serai/api';
 import { AppError } from '#base';
 
-/** Registrations in one call. An allocation has a few; a client that was away repeats all in several calls. */
+/** Maximum number of service registrations in one call. */
 export const maxRegistrationsPerCall = 1_000;
-/** Characters of an id, a name or an address. Names in job files have at most 63; an id holds that of the group as well. */
+/** Maximum length of a service registration's ID, name or address, in characters. */
 export const maxServiceTextLength = 1_024;
-/** Characters of a tag: some hold the rules of a proxy. */
+/** Maximum length of a service tag, in characters. Tags can hold reverse proxy rules. */
 export const maxServiceTagLength = 8 * 1_024;
-/** Tags of one registration: as many as any list in a job may have. */
+/** Maximum number of tags of one service registration. */
 export const maxServiceTags = 1_000;
 
-/** @throws AppError that says which registration is refused and why. */
+/** Validates a client's service registrations and returns them. @throws AppError naming the invalid one */
 export function checkRegistrations(services: readonly ServiceRegistration[]): readonly ServiceRegistration[] {
   if (services.length === 0) throw new AppError('invalid', 'missing service registrations');
   if (services.length > maxRegistrationsPerCall)
     throw new AppError(
       'limit',
-      `${services.length} service registrations at once, at most ${maxRegistrationsPerCall} are taken`,
+      `too many service registrations in one request: ${services.length} (the limit is ${maxRegistrationsPerCall})`,
     );
   for (const service of services) checkRegistration(service);
   return services;
@@ -36,10 +36,10 @@ function checkRegistration(service: ServiceRegistration): void {
     if (service[field] === '') refuse(`missing ${field}`);
   const texts = [service.ID, service.ServiceName, service.Address];
   if (texts.some((text) => text.length > maxServiceTextLength || text.includes('\0')))
-    refuse(`id, name and address may have ${maxServiceTextLength} characters and no NUL`);
+    refuse(`id, name and address must have at most ${maxServiceTextLength} characters and no NUL`);
   const tags = service.Tags ?? [];
   if (tags.length > maxServiceTags) refuse(`more than ${maxServiceTags} tags`);
   if (tags.some((tag) => tag.length > maxServiceTagLength))
-    refuse(`a tag may have ${maxServiceTagLength} characters`);
+    refuse(`a tag must have at most ${maxServiceTagLength} characters`);
   if (service.Port < 0 || service.Port > 65_535) refuse(`port ${service.Port} is out of range 0 to 65535`);
 }

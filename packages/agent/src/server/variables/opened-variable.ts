@@ -1,18 +1,19 @@
 // SPDX-License-Identifier: MPL-2.0
-// A row of the state as a reader gets it.
+// Converts stored variables to their API form.
 
 import { make, Variable, VariableMetadata } from '@serai/api';
 import type { VariableRow } from '#state';
 import { variablePurpose } from '../keyring/sealed-fields.ts';
 import type { VariableContext } from './context.ts';
 
-/** The ID of a lock is for its holder alone. */
+/** Returns a variable's metadata without the lock ID, which only the lock's owner may know. */
 export function metadataOf(row: VariableRow): VariableMetadata {
   const { Namespace, Path, CreateIndex, CreateTime, ModifyIndex, ModifyTime, Lock } = row;
   const metadata = { Namespace, Path, CreateIndex, CreateTime, ModifyIndex, ModifyTime };
   return make(VariableMetadata, Lock ? { ...metadata, Lock: { ...Lock, ID: '' } } : metadata);
 }
 
+/** Decrypts a stored variable into its API form. */
 export function openedVariable(context: VariableContext, row: VariableRow): Variable {
   const items = context.keyring.open(row.Sealed, variablePurpose(row));
   return make(Variable, { ...metadataOf(row), Items: JSON.parse(items) as Record<string, string> });

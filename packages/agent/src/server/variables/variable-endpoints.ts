@@ -18,6 +18,7 @@ import type { VariableContext } from './context.ts';
 import { metadataOf, openedVariable } from './opened-variable.ts';
 import { applyVariable } from './variable-writes.ts';
 
+/** Returns the RPC endpoints that list, read and write variables and renew their locks. */
 export function variableEndpoints(context: VariableContext): readonly Endpoint[] {
   return [
     endpoint(Variables_List, (args, rpc) =>
@@ -56,7 +57,7 @@ function listVariables(
 ): { readonly Data: VariableMetadata[]; readonly NextToken: string } {
   const all = args.Namespace === '*';
   const prefix = all ? '' : variableKey(namespaceOf(args), args.Prefix);
-  // Nobody is refused a list: it holds what the caller may see, which may be nothing.
+  // Listing is never denied. The result only contains what the caller may see.
   guard.has('none');
   const visible = ({ Namespace: namespace, Path: path }: VariableRow): boolean =>
     guard.allows({ on: 'variable', namespace, path, capability: 'list' });
@@ -91,7 +92,7 @@ function renewLock(
   return { VarMeta: { ...metadataOf(row), Lock: row.Lock }, Index: row.ModifyIndex };
 }
 
-/** Its holder was silent for too long. */
+/** Releases a variable's lock after its TTL expired. */
 export async function loseLock(
   context: Pick<VariableContext, 'writes' | 'clock' | 'log'>,
   lost: { readonly namespace: string; readonly path: string; readonly lockId: string },

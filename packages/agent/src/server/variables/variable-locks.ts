@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: MPL-2.0
-// Who holds a lock on a variable must be heard again and again. Only the leader counts; a new one gives everybody the
-// whole time once more.
+// TTL timers for variable locks. They run on the leader only, and a new leader restarts each with its full TTL.
 
 import type { Clock, Timer } from '#base';
 import type { RowChange, StateReader, VariablePlace, VariableRow } from '#state';
 
+/** A variable lock whose TTL has expired. */
 export interface LostLock extends VariablePlace {
   readonly lockId: string;
 }
@@ -14,6 +14,7 @@ interface Held {
   readonly timer: Timer;
 }
 
+/** The leader's TTL timers for variable locks. Calls `onLost` when a lock is not renewed in time. */
 export class VariableLocks {
   readonly #clock: Clock;
   readonly #onLost: (lock: LostLock) => void;
@@ -54,7 +55,7 @@ export class VariableLocks {
     }
   }
 
-  /** Its holder was heard: the time starts anew. */
+  /** Restarts the lock's TTL. */
   renew(row: VariableRow): void {
     const { Namespace: namespace, Path: path, Lock: lock } = row;
     if (!lock || !this.#enabled) return;

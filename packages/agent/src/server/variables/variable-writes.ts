@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Variables.Apply: one change of one variable. What is secret is sealed before the write begins.
+// Variables.Apply. Items are encrypted before the write begins.
 
 import { make, Variable, type Variables_Apply } from '@serai/api';
 import { AppError } from '#base';
@@ -22,6 +22,7 @@ import { openedVariable } from './opened-variable.ts';
 
 type ApplyArgs = Args<typeof Variables_Apply>;
 
+/** Handles Variables.Apply: authorizes and performs one set, delete, check-and-set or lock operation. */
 export async function applyVariable(
   context: VariableContext,
   args: ApplyArgs,
@@ -43,13 +44,13 @@ export async function applyVariable(
     return { ...reply, Result: mayRead ? 'conflict' : 'conflict-redacted', Conflict, Output: null };
   }
   if (!found) return { ...reply, Result: 'ok', Conflict: null, Output: null };
-  // Who may only write sees what it wrote, and whoever locked it needs the ID to go on.
+  // A write-only caller sees only what it wrote. A caller that acquires the lock needs its ID.
   const Items = mayRead ? found.Items : variable.Items;
   const Lock = args.Op === 'lock-acquire' ? (result.row?.Lock ?? null) : (found.Lock ?? null);
   return { ...reply, Result: 'ok', Conflict: null, Output: { ...found, Items, ...(Lock ? { Lock } : {}) } };
 }
 
-/** @throws AppError `invalid` when the variable can't be as it is asked for. */
+/** Builds the state operation. @throws AppError `invalid` if the variable is invalid */
 function operationOf(context: VariableContext, op: string, variable: Variable): (tx: Tx) => VariableOutcome {
   const place: VariablePlace = { namespace: variable.Namespace, path: variable.Path };
   const nowNs = context.clock.nowNs();

@@ -20,7 +20,7 @@ import { Slots } from './slots.ts';
 
 type Definition = IndexDefinition<Allocation>;
 
-/** What all versions of a table share. */
+/** Shared by all versions of a table. */
 interface Family {
   readonly definitions: readonly Definition[];
   lastSlot: number;
@@ -28,14 +28,15 @@ interface Family {
 
 /** Summary of a node's allocations, available without iterating over them. */
 export interface OnNode {
-  /** what they take together */
+  /** Their total resource use. */
   readonly use: NodeUse;
-  /** the same object as long as none of them changes; it keeps no rows */
+  /** Identical as long as none of them changes. It holds no rows. */
   readonly version: object;
 }
 
 const emptyNode: OnNode = { use: noUse, version: {} };
 
+/** The persistent allocations table. Rows live in numbered slots, and the indexes hold slot numbers. */
 export class AllocTable implements Table<Allocation>, RowsByKey<Allocation> {
   #size: number;
   #slots: Slots<Allocation>;
@@ -43,13 +44,13 @@ export class AllocTable implements Table<Allocation>, RowsByKey<Allocation> {
   /** in the order of the definitions */
   readonly #indexes: Tree<Bucket>[];
   readonly #family: Family;
-  /** owner of this object: within its edit it is changed in place */
+  /** The edit that may change this object in place. */
   readonly #edit: Edit | undefined;
-  /** a write asks for its row three times in a row */
+  /** Caches the last lookup, since a write reads its row three times in a row. */
   #lastId: string | undefined;
   #slotOfLast = 0;
 
-  /** An empty one, or the next version of another. One of the indexes is `node`. */
+  /** Creates an empty table or the next version of another. One index must be `node`. */
   constructor(definitions: readonly Definition[], next?: { of: AllocTable; edit: Edit | undefined }) {
     this.#size = next ? next.of.#size : 0;
     this.#slots = next ? next.of.#slots : new Slots();
@@ -80,7 +81,7 @@ export class AllocTable implements Table<Allocation>, RowsByKey<Allocation> {
     for (const row of inIdOrder(this.#ids, this.#slots, from)) yield [row.ID, row];
   }
 
-  /** All, in no particular order: the quickest way through them. */
+  /** Iterates over all rows in no particular order, which is fastest. */
   each(): Iterable<Allocation> {
     return this.#slots.values();
   }
@@ -149,7 +150,7 @@ export class AllocTable implements Table<Allocation>, RowsByKey<Allocation> {
     }
   }
 
-  /** A node gets a new version with every change, and keeps the sum. */
+  /** Updates the node index, giving the node a new version and resource total. */
   #moveOnNodes(
     place: number,
     slot: number,

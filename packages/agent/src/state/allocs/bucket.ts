@@ -9,17 +9,18 @@ import { byId } from './id-index.ts';
 /** Returns the row in a slot if it still has the bucket's index value. */
 export type RowAt<R> = (slot: number) => R | undefined;
 
-/** Slots of those that have left may be as many as the others, and so many more; then the list is made anew. */
+/** A bucket is compacted when its stale entries outnumber the live ones by more than this. */
 const spareEntries = 8;
 
+/** The slots of the allocations that share one index value. */
 export class Bucket {
   size = 0;
-  /** of a node: what they take together */
+  /** For the node index: the allocations' total resource use. */
   use: NodeUse = noUse;
   /** May be longer than `#length`: the rest belongs to later versions. Nothing in it is ever replaced. */
   #slots: number[];
   #length = 0;
-  /** it is by id, and without those that have left */
+  /** Whether the list is sorted by ID and has no stale entries. */
   #isTidy = true;
   readonly #edit: Edit | undefined;
 
@@ -40,9 +41,9 @@ export class Bucket {
   }
 
   join(slot: number): void {
-    // Another version has gone on from here: a write that was taken back, or one on an older table.
+    // Another version has appended here: a rolled-back write, or one on an older table.
     if (this.#slots.length > this.#length) this.#slots = this.#slots.slice(0, this.#length);
-    // As long as it is: a list that has grown keeps room for 16 more, and most hold one.
+    // Allocate the exact size, since a push reserves 16 more entries and most buckets hold one.
     if (this.#length === 0) this.#slots = [slot];
     else this.#slots.push(slot);
     this.#length += 1;
@@ -50,7 +51,7 @@ export class Bucket {
     this.#isTidy = this.#length === 1;
   }
 
-  /** After one has gone, or got another value. */
+  /** Records that a row was deleted or got another index value. */
   leave(rowAt: RowAt<{ readonly ID: string }>): void {
     this.size -= 1;
     this.#isTidy = false;
@@ -63,7 +64,7 @@ export class Bucket {
     return this.#slots.slice(0, this.#length);
   }
 
-  /** Mostly the newest first, which are those that still run. */
+  /** Iterates roughly newest first, so that running allocations come early. */
   *each<R extends { readonly ID: string }>(rowAt: RowAt<R>): Generator<R> {
     // One that left and came back is listed twice.
     const seen = this.#length > this.size ? new Set<number>() : undefined;
@@ -76,7 +77,7 @@ export class Bucket {
     }
   }
 
-  /** Nobody can tell, so this is done to shared ones as well. */
+  /** Sorts and compacts the list. This is not observable, so shared buckets may be changed too. */
   #tidy(rowAt: RowAt<{ readonly ID: string }>): void {
     const found: { readonly ID: string; readonly slot: number }[] = [];
     for (const slot of this.#slots.slice(0, this.#length)) {

@@ -13,7 +13,7 @@ import { keyRank, ranksOfTwoChars } from '../tree/key-rank.ts';
  * saves memory but slows lookups.
  */
 const maxLoad = 0.75;
-/** Places of the smallest hash table. */
+/** Capacity of the smallest hash table. */
 const minPlaces = 4;
 
 /** The rows of one table version, looked up by slot. */
@@ -24,7 +24,7 @@ export interface SlotsWithIds {
 /** Pairs of hash and slot. Slots begin at 1. */
 class Shard {
   readonly pairs: Float64Array;
-  /** places less one */
+  /** Capacity minus one. */
   readonly mask: number;
   taken = 0;
   /** a row of one of its entries was deleted, in some version */
@@ -49,7 +49,7 @@ class Shard {
     this.taken += 1;
   }
 
-  /** Where the pairs begin that count for these rows; without rows, all. */
+  /** Returns the offsets of the pairs that exist in `rows`, or of all pairs. */
   placesIn(rows: SlotsWithIds | undefined): number[] {
     const places: number[] = [];
     for (let at = 0; at < this.pairs.length; at += 2) {
@@ -60,7 +60,7 @@ class Shard {
   }
 
   renewed(rows: SlotsWithIds): Shard {
-    // Looking for each row waits for cold memory, and an entry too many does no harm.
+    // Checking each row causes cache misses, and a stale entry is harmless.
     const places = this.placesIn(this.hasGaps ? rows : undefined);
     const next = new Shard(places.length);
     for (const at of places) next.add(this.pairs[at] as number, this.pairs[at + 1] as number);
@@ -71,6 +71,7 @@ class Shard {
 /** Hash index from IDs to slots, sharded in order by the first two characters of the ID. UUIDs use 256 shards. */
 export type IdIndex = readonly (Shard | undefined)[];
 
+/** The empty allocation ID index. */
 export const noIds: IdIndex = [];
 
 function placeOf(id: string): number {
@@ -119,6 +120,7 @@ export function* inIdOrder<R extends { readonly ID: string }>(
   }
 }
 
+/** Compares two objects by ID, for sorting. */
 export function byId(a: { readonly ID: string }, b: { readonly ID: string }): number {
   return a.ID < b.ID ? -1 : a.ID > b.ID ? 1 : 0;
 }

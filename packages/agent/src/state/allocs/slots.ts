@@ -12,11 +12,12 @@ type Node = unknown[];
 
 const emptyNode: Node = Array.from({ length: width + 1 }, () => undefined);
 
+/** A persistent sparse array, stored as a trie of width 16. */
 export class Slots<T> {
   #root: Node | undefined;
   /** slots below one entry of the root */
   #span = 1;
-  /** owner of this object: within its edit it is changed in place as well */
+  /** The edit that may change this object in place. */
   #edit: Edit | undefined;
 
   get(slot: number): T | undefined {
@@ -27,7 +28,7 @@ export class Slots<T> {
     return node as T | undefined;
   }
 
-  /** With undefined the slot is emptied. The same object when it was made in this edit. */
+  /** Sets a slot, or clears it with undefined. Changes this object in place if it belongs to `edit`. */
   set(slot: number, value: T | undefined, edit: Edit | undefined): Slots<T> {
     const next = edit && this.#edit === edit ? this : this.#copy(edit);
     for (; slot >= next.#span * width; next.#span *= width) next.#root &&= emptyNode.with(0, next.#root);
@@ -50,7 +51,7 @@ export class Slots<T> {
   }
 }
 
-/** Divided, not shifted: a server that runs for years counts beyond 32 bits. */
+/** Divides instead of shifting, because slot numbers can exceed 32 bits. */
 function entryOf(slot: number, span: number): number {
   return (slot / span) & (width - 1);
 }

@@ -46,6 +46,7 @@ export function setAutopilotConfig(
   return true;
 }
 
+/** Creates or updates node pools. Throws for a built-in pool. */
 export function upsertNodePools(tx: Tx, pools: readonly NodePool[]): void {
   for (const pool of pools) {
     if (builtInNodePools.some(({ Name }) => Name === pool.Name)) {
@@ -75,6 +76,7 @@ export function deleteNodePools(tx: Tx, names: readonly string[], region: string
   }
 }
 
+/** Creates or updates namespaces, and recomputes quota usage when a namespace's quota changes. */
 export function upsertNamespaces(tx: Tx, namespaces: readonly Namespace[]): void {
   for (const namespace of namespaces) {
     const existing = tx.namespace(namespace.Name);

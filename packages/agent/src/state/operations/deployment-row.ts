@@ -4,6 +4,7 @@
 import type { Deployment } from '@serai/api';
 import type { Tx } from '../tx.ts';
 
+/** Creates or updates a deployment. */
 export function upsertDeployment(tx: Tx, deployment: Deployment): void {
   const existing = tx.deployment(deployment.ID);
   tx.put('deployments', {

@@ -46,12 +46,14 @@ export function writeDeploymentStatus(tx: Tx, update: DeploymentStatusUpdate): v
   setStable(tx, { namespace, jobId, version }, true);
 }
 
+/** A job and evaluations to write in the same commit as a deployment update. */
 export interface DeploymentFollowUp {
-  /** to register in the same commit: the version an automatic revert goes back to */
+  /** The job version that an auto-revert rolls back to. */
   readonly job?: Job;
   readonly evals?: readonly Evaluation[];
 }
 
+/** Updates a deployment's status and writes the accompanying job and evaluations. */
 export function updateDeploymentStatus(
   tx: Tx,
   update: DeploymentFollowUp & { readonly update: DeploymentStatusUpdate },
@@ -65,6 +67,7 @@ function followUp(tx: Tx, { job, evals }: DeploymentFollowUp): void {
   if (evals) upsertEvals(tx, evals);
 }
 
+/** The allocations of a deployment to mark as healthy or unhealthy. */
 export interface AllocHealth extends DeploymentFollowUp {
   readonly deploymentId: string;
   readonly healthy: readonly string[];
@@ -109,6 +112,7 @@ function setHealth(
   writer.put(alloc, { ...alloc, DeploymentStatus: status }, { byServer: true });
 }
 
+/** A request to promote a deployment's canaries. */
 export interface Promotion {
   readonly deploymentId: string;
   /** undefined: all groups that have canaries */

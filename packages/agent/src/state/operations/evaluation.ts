@@ -28,7 +28,7 @@ function placedEverything(evaluation: Evaluation): boolean {
   return evaluation.Status === 'complete' && Object.keys(evaluation.FailedTGAllocs ?? {}).length === 0;
 }
 
-/** One that waited for a node (system jobs) looked at that node alone: those of other nodes go on waiting. */
+/** Cancels the job's blocked evaluations. One that was blocked on a node only cancels those of the same node. */
 function cancelBlocked(tx: Tx, by: Evaluation, existing: Evaluation | undefined): void {
   const onlyNode = existing?.Status === 'blocked' ? by.NodeID : '';
   for (const blocked of [...tx.evalsByJob(by.Namespace, by.JobID)]) {

@@ -6,6 +6,7 @@ import { gossipRotationKey } from '../tables/keys.ts';
 import type { GossipRotationRow } from '../tables/rows.ts';
 import type { Tx } from '../tx.ts';
 
+/** Returns the most recent automatic gossip key rotation, if any. */
 export const gossipRotation = (state: StateReader): GossipRotationRow | undefined =>
   state.get('gossipRotations', gossipRotationKey);
 

@@ -11,9 +11,10 @@ import { aclEndpoint } from '../acl-endpoint.ts';
 import type { AclContext } from '../context.ts';
 import { type Need, operationNeeds } from './operation-needs.ts';
 
-/** Characters of an action; names and paths are shorter. */
+/** Maximum length of an action to explain, in characters. */
 const maxActionLength = 1_000;
 
+/** Returns the ACL.Explain endpoint, which reports whether a token may perform an action and which rule decides. */
 export function explainEndpoint(context: AclContext): Endpoint {
   return aclEndpoint(context, ACL_Explain, (args, call) => {
     const caller = subjectOf(context, args, call);
@@ -34,6 +35,7 @@ export function explainEndpoint(context: AclContext): Endpoint {
   });
 }
 
+/** Parses an action or API operation name and returns the ACL's decision on it. */
 export function decide(acl: Acl, text: string, namespace: string): Decision {
   if (text.length > maxActionLength)
     throw new AppError('invalid', `the action is longer than ${maxActionLength} characters`);
@@ -41,7 +43,7 @@ export function decide(acl: Acl, text: string, namespace: string): Decision {
   return known ? decideNeed(acl, known.need) : acl.explain(parseAction(text, namespace));
 }
 
-/** Of several actions the one that decides: the first that is missing, or that is there. */
+/** Returns the deciding result: the first denial of an `allOf`, or the first grant of an `anyOf`. */
 function decideNeed(acl: Acl, need: Need): Decision {
   if (need === undefined) return anyToken;
   if ('on' in need) return acl.explain(need);
@@ -52,7 +54,7 @@ function decideNeed(acl: Acl, need: Need): Decision {
 
 const anyToken: Decision = { allowed: true, needed: 'any token', rule: undefined, remedy: '' };
 
-/** Who holds a token may know what it is good for. What nobody in particular may do is for those who manage it. */
+/** Returns the caller to explain. Other tokens and the anonymous caller require a management token. */
 function subjectOf(
   { authority, clock }: AclContext,
   { AccessorID: id }: Args<typeof ACL_Explain>,
@@ -64,6 +66,6 @@ function subjectOf(
   if (isOwn) return caller;
   const other = authority.byAccessor(id);
   if (other?.expiresMs !== undefined && other.expiresMs <= clock.nowMs())
-    throw new AppError('invalid', `the token ${id} has expired: it may do nothing`);
+    throw new AppError('invalid', `token ${id} has expired and has no permissions`);
   return other;
 }

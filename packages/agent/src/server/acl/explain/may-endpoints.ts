@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// ACL.May, ACL.Who, ACL.CheckPolicy: one decision made for many actions, for all who hold a token, and for a policy that is not there
-// yet.
+// ACL.May, ACL.Who and ACL.CheckPolicy: permission checks for many actions, for all tokens, and for an unsaved policy.
 
 import {
   ACL_CheckPolicy,
@@ -19,19 +18,20 @@ import { aclEndpoint } from '../acl-endpoint.ts';
 import type { AclContext } from '../context.ts';
 import { decide } from './explain-endpoint.ts';
 
-/** Actions in one question. */
+/** Maximum number of actions in one permission check. */
 export const maxActions = 200;
-/** Names of people who can grant something. */
+/** Maximum number of management tokens suggested as able to grant a missing permission. */
 const maxGrantors = 5;
-/** Tokens that are listed for one action. */
+/** Maximum number of tokens listed as allowed to perform an action. */
 const maxHolders = 200;
 
+/** Returns the permission check endpoints: ACL.May, ACL.CheckPolicy and ACL.Who. */
 export function mayEndpoints(context: AclContext): readonly Endpoint[] {
   return [
     endpoint(ACL_May, (args, { guard }) => {
       const actions = args.Actions ?? [];
       if (actions.length > maxActions)
-        throw new AppError('limit', `${actions.length} actions at once, at most ${maxActions} are taken`);
+        throw new AppError('limit', `too many actions in one request: ${actions.length} (the limit is ${maxActions})`);
       const { caller } = guard;
       const isKnown = caller.kind === 'token';
       const namespace = namespaceOf(args);
@@ -42,7 +42,7 @@ export function mayEndpoints(context: AclContext): readonly Endpoint[] {
           AccessorID: isKnown ? caller.id : '',
           TokenName: isKnown ? caller.name : '',
           Needed: needed,
-          // What nobody in particular may do is for those who manage it.
+          // Anonymous callers don't get to see the anonymous policy.
           Rule: rule && isKnown ? ruleOf(rule) : null,
           Remedy: isKnown ? remedy : '',
         };
@@ -59,7 +59,7 @@ export function mayEndpoints(context: AclContext): readonly Endpoint[] {
       if (guard.caller.kind === 'anonymous') guard.demand({ on: 'management' });
       const actions = args.Actions ?? [];
       if (actions.length > maxActions)
-        throw new AppError('limit', `${actions.length} actions at once, at most ${maxActions} are taken`);
+        throw new AppError('limit', `too many actions in one request: ${actions.length} (the limit is ${maxActions})`);
       const Check = checkPolicy(args.Rules, { actions, namespace: namespaceOf(args) });
       return { Check, ...metaAt(context.store.index) };
     }),
@@ -119,7 +119,7 @@ interface Wanted {
 }
 
 function whoMay(context: AclContext, state: StateSnapshot, { action, namespace }: Wanted): ACLWho {
-  // Many tokens have the same rights.
+  // Many tokens share one compiled ACL.
   const decisions = new Map<Acl, Decision>();
   const decisionOf = (acl: Acl): Decision => {
     const known = decisions.get(acl) ?? decide(acl, action, namespace);
@@ -150,7 +150,7 @@ function whoMay(context: AclContext, state: StateSnapshot, { action, namespace }
   return { Needed: decide(compileAcl([]), action, namespace).needed, Tokens, More, Roles, Policies };
 }
 
-/** undefined: its text can't be read, so it allows nothing */
+/** Evaluates one policy in isolation. Returns undefined if it doesn't parse. */
 function decideAlone(
   { name, rules }: { readonly name: string; readonly rules: string },
   { action, namespace }: Wanted,

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Operations as the audit log names them, `job.register on namespace prod`: the actions that they need.
+// Maps an operation as the audit log names it, such as `job.register on namespace prod`, to the ACL actions it requires.
 
 import { allRoutes, needsOf, type Requirement, type Right } from '@serai/api';
 import type { Action } from '#acl';
@@ -7,7 +7,7 @@ import { operationName } from '#audit';
 import { AppError } from '#base';
 import { actionOf } from '../../authz/requirement.ts';
 
-/** undefined: anybody with a token may. */
+/** The ACL actions that an operation requires. Undefined means that any token is enough. */
 export type Need =
   | Action
   | { readonly anyOf: readonly Need[] }
@@ -18,14 +18,14 @@ const requirements = new Map(allRoutes.map((route) => [operationName(route.name)
 const pattern = /^([a-z-]+\.[a-z-]+)(?:\s+(.*))?$/s;
 const named = /\b(node[ _]pool|namespace|variable)\s+(?:"([^"]*)"|(\S+))/g;
 
-/** What the text says that the operation is about. */
+/** The objects named after the operation. */
 interface Objects {
   readonly namespace: string;
   readonly pool: string | undefined;
   readonly path: string | undefined;
 }
 
-/** `operation` missing: the text is no operation's name. @throws AppError `invalid` */
+/** Returns the ACL actions that a named API operation requires, or undefined if `text` is not an operation. @throws AppError `invalid` */
 export function operationNeeds(
   text: string,
   defaultNamespace: string,

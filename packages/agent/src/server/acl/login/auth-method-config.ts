@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: MPL-2.0
-// Rules of an auth method's configuration: without them a token that was made for somebody else would log in here.
+// Validates an auth method's configuration, so that a token issued for another service can't log in.
 
 import { createPublicKey } from 'node:crypto';
 import type { ACLAuthMethod, ACLAuthMethodConfig } from '@serai/api';
 import { isSafeProviderUrl } from './provider-fetch.ts';
 
-/** Signatures that only the provider can make: nothing symmetric, and never none. */
+/** JWT algorithms that an auth method may accept. All are asymmetric, and `none` is excluded. */
 export const signingAlgorithms: readonly string[] = [
   'RS256',
   'RS384',
@@ -18,10 +18,10 @@ export const signingAlgorithms: readonly string[] = [
   'ES512',
   'EdDSA',
 ];
-/** Entries of each list of an auth method. */
+/** Maximum number of entries in each list of an auth method. */
 export const maxAuthMethodEntries = 100;
 
-/** A method may come without a configuration, as from Terraform and Go programs that add it later: nobody logs in by it. */
+/** Returns the errors in an auth method's `Config`. A missing one is valid, since Terraform and Go clients add it later. */
 export function wrongConfig({ Type, Config }: ACLAuthMethod): string[] {
   if (!Config) return [];
   const errors = [...commonFaults(Config), ...(Type === 'OIDC' ? oidcFaults(Config) : jwtFaults(Config))];
@@ -65,7 +65,7 @@ function oidcFaults(config: ACLAuthMethodConfig): string[] {
   if (config.OIDCClientID === '') errors.push('missing OIDCClientID');
   if (!given(config.AllowedRedirectURIs)) errors.push('missing AllowedRedirectURIs');
   for (const uri of config.AllowedRedirectURIs ?? []) {
-    if (!URL.canParse(uri)) errors.push(`AllowedRedirectURIs: ${JSON.stringify(uri)} is no address`);
+    if (!URL.canParse(uri)) errors.push(`AllowedRedirectURIs: ${JSON.stringify(uri)} is not a valid URL`);
   }
   return errors;
 }
@@ -73,10 +73,10 @@ function oidcFaults(config: ACLAuthMethodConfig): string[] {
 function jwtFaults(config: ACLAuthMethodConfig): string[] {
   const errors: string[] = [];
   if (!given(config.JWTValidationPubKeys) && config.JWKSURL === '' && config.OIDCDiscoveryURL === '') {
-    errors.push('missing JWTValidationPubKeys, JWKSURL or OIDCDiscoveryURL: whose signature counts');
+    errors.push('missing JWTValidationPubKeys, JWKSURL or OIDCDiscoveryURL: one is required to verify signatures');
   }
   for (const [i, pem] of (config.JWTValidationPubKeys ?? []).entries()) {
-    if (!isPublicKey(pem)) errors.push(`JWTValidationPubKeys: number ${i + 1} is no public key in PEM form`);
+    if (!isPublicKey(pem)) errors.push(`JWTValidationPubKeys: entry ${i + 1} is not a PEM-encoded public key`);
   }
   if (!given(config.BoundAudiences)) {
     errors.push('missing BoundAudiences: a token that was made for another service would log in here');

@@ -19,6 +19,7 @@ import type { AclContext } from '../context.ts';
 import { ttlRange } from '../token.ts';
 import { wrongConfig } from './auth-method-config.ts';
 
+/** Returns the RPC endpoints that read and write ACL auth methods. */
 export function authMethodEndpoints(context: AclContext): readonly Endpoint[] {
   return [
     ...readEndpoints(context),
@@ -43,7 +44,7 @@ export function authMethodEndpoints(context: AclContext): readonly Endpoint[] {
 
 function readEndpoints(context: AclContext): readonly Endpoint[] {
   return [
-    // Whoever wants to log in has to see how.
+    // The list is public, because users need it to log in.
     aclEndpoint(context, ACL_ListAuthMethods, (args, rpc) =>
       query(context, { args, rpc }, (snapshot, watch) => {
         watch.table('aclAuthMethods');
@@ -73,7 +74,7 @@ function readEndpoints(context: AclContext): readonly Endpoint[] {
   ];
 }
 
-/** Its secret is for the provider alone. */
+/** Removes the OIDC client secret. */
 function shown(method: ACLAuthMethod): ACLAuthMethod {
   return { ...method, Config: method.Config && { ...method.Config, OIDCClientSecret: '' } };
 }
@@ -85,7 +86,7 @@ function admitted(context: AclContext, method: ACLAuthMethod, at: number): ACLAu
     ...wrongConfig(method),
   ]);
   const existing = authMethod(store.snapshot(), method.Name);
-  // Nobody is shown the secret, so nobody can give it back: an empty one means "as it was".
+  // The secret is never returned, so an empty one means "unchanged".
   const secret = method.Config?.OIDCClientSecret ?? '';
   const sealed =
     secret === ''

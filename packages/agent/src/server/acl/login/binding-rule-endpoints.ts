@@ -18,6 +18,7 @@ import { query } from '../../core/query.ts';
 import { aclEndpoint, refuseIfWrong, someOf } from '../acl-endpoint.ts';
 import { templateProblem } from './bindings.ts';
 
+/** Returns the RPC endpoints that read and write ACL binding rules. */
 export function bindingRuleEndpoints(context: CoreContext): readonly Endpoint[] {
   return [
     aclEndpoint(context, ACL_ListBindingRules, (args, rpc) =>

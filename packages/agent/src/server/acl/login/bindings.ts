@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// From claims to rights: pure. What a claim says is data: it is compared and looked up, never read as an expression.
+// Applies binding rules to login claims. Claim values are only compared and looked up, never evaluated as expressions.
 
 import type { ACLBindingRule, ACLTokenRoleLink } from '@serai/api';
 import { parseNameTemplate } from '#acl';
@@ -10,7 +10,7 @@ import { type Mapped, ownText } from './claims.ts';
 
 const placeholder = /\$\{([^}]*)\}/g;
 
-/** `${value.<name>}` filled in, and what else is known. undefined: something in it has no value. */
+/** Substitutes `${value.<name>}` and the `known` variables in a template. Returns undefined if a placeholder has no value. */
 export function fillTemplate(
   template: string,
   values: Mapped['value'],
@@ -30,7 +30,7 @@ export function fillTemplate(
   return complete ? text : undefined;
 }
 
-/** What is wrong with the template of a name, before anybody logs in. */
+/** Returns the syntax error in a binding rule's bind name template, if there is one. */
 export function templateProblem(template: string): string | undefined {
   try {
     parseNameTemplate(template);
@@ -40,13 +40,14 @@ export function templateProblem(template: string): string | undefined {
   }
 }
 
+/** The policies and roles that binding rules grant to a login. */
 export interface Bound {
   readonly management: boolean;
   readonly policies: readonly string[];
   readonly roles: readonly ACLTokenRoleLink[];
 }
 
-/** undefined: nothing that exists was bound */
+/** Applies binding rules to a login's claims. Returns undefined if they grant no existing policy or role. */
 export function bindRules(
   state: StateReader,
   rules: readonly ACLBindingRule[],

@@ -1,17 +1,18 @@
 // SPDX-License-Identifier: MPL-2.0
-// What somebody else has said of the one who logs in, and the names under which it is known here.
+// Maps an identity provider's claims to the names that binding rules use.
 
 import type { ACLAuthMethod } from '@serai/api';
 
+/** The verified claims of a JWT or OIDC login. */
 export type Claims = Readonly<Record<string, unknown>>;
 
-/** What selectors and templates see. */
+/** Login claims after the auth method's claim mappings, as binding rule selectors and templates see them. */
 export interface Mapped {
   readonly value: Readonly<Record<string, string>>;
   readonly list: Readonly<Record<string, readonly string[]>>;
 }
 
-/** Of a claim by its name, or by a JSON pointer such as `/realm_access/roles`. Own properties only. */
+/** Looks up a claim by name or by a JSON pointer such as `/realm_access/roles`. Reads own properties only. */
 function claimAt(claims: Claims, path: string): unknown {
   if (!path.startsWith('/')) return own(claims, path);
   const parts = path.slice(1).split('/');
@@ -31,6 +32,7 @@ const textOf = (value: unknown): string | undefined =>
     ? String(value)
     : undefined;
 
+/** Applies an auth method's `ClaimMappings` and `ListClaimMappings` to verified claims. */
 export function mapClaims(claims: Claims, { Config }: Pick<ACLAuthMethod, 'Config'>): Mapped {
   const value: [string, string][] = [];
   for (const [claim, name] of Object.entries(Config?.ClaimMappings ?? {})) {
@@ -47,5 +49,5 @@ export function mapClaims(claims: Claims, { Config }: Pick<ACLAuthMethod, 'Confi
   return { value: Object.fromEntries(value), list: Object.fromEntries(list) };
 }
 
-/** Of an object's own property, when it is a single value. */
+/** Returns an object's own property as a string, or undefined unless it is a string, number or boolean. */
 export const ownText = (values: object, name: string): string | undefined => textOf(own(values, name));

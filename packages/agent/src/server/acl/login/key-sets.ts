@@ -1,17 +1,18 @@
 // SPDX-License-Identifier: MPL-2.0
-// Keys with which tokens of others are checked, kept for a while.
+// Caches the JSON Web Key Sets (JWKS) of identity providers.
 
 import type { JSONWebKeySet } from 'jose';
 import { AppError, type Clock } from '#base';
 import { providerFetch } from './provider-fetch.ts';
 
-/** Key sets that are kept; the oldest goes first. */
+/** Maximum number of cached JWKS documents. The oldest is evicted first. */
 const maxKeySets = 100;
-/** How long a key set counts without being fetched again. Milliseconds. */
+/** How long a JWKS document is cached, in milliseconds. */
 const keySetTtlMs = 600_000;
-/** A key that is not in the set is looked for again after this time at the earliest. Milliseconds. */
+/** Minimum time before an unknown key ID causes a JWKS document to be fetched again, in milliseconds. */
 const keySetRefreshMs = 30_000;
 
+/** The URL of a JWKS document and the PEM CAs to trust when fetching it. */
 export interface KeySetSource {
   readonly url: string;
   readonly ca: readonly string[];
@@ -22,6 +23,7 @@ interface Kept {
   readonly atMs: number;
 }
 
+/** Fetches and caches the JSON Web Key Sets of identity providers. */
 export class KeySets {
   readonly #clock: Clock;
   readonly #kept = new Map<string, Kept>();
@@ -30,7 +32,7 @@ export class KeySets {
     this.#clock = dependencies.clock;
   }
 
-  /** `again`: a key was missing in what is known. */
+  /** Returns a key set. Pass `again` when a key was missing, to refresh it early. */
   get(source: KeySetSource, options: { readonly again?: boolean } = {}): Promise<JSONWebKeySet> {
     const name = JSON.stringify(source);
     const known = this.#kept.get(name);
@@ -53,7 +55,7 @@ export class KeySets {
     if (!Array.isArray(keys)) {
       throw new AppError(
         'unavailable',
-        `${JSON.stringify(url)} answered ${answer.status} and no set of keys`,
+        `${JSON.stringify(url)} returned status ${answer.status} without a JSON Web Key Set`,
       );
     }
     return { keys };

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// ACL.Login, ACL.OIDCAuthURL, ACL.OIDCCompleteAuth: who can prove who he is elsewhere gets a token here.
+// ACL.Login, ACL.OIDCAuthURL and ACL.OIDCCompleteAuth exchange an external identity for an ACL token.
 
 import {
   ACL_Login,
@@ -23,6 +23,7 @@ import { KeySets } from './key-sets.ts';
 import { configOf, oidcAuthUrl, oidcClaims } from './oidc.ts';
 import { verifyJwt } from './verify-jwt.ts';
 
+/** Returns the RPC endpoints for JWT and OIDC login. */
 export function loginEndpoints(context: AclContext): readonly Endpoint[] {
   const { clock, random, keyring: sealer } = context;
   const keySets = new KeySets({ clock });
@@ -63,7 +64,7 @@ function methodOf({ store }: AclContext, name: string, type: 'JWT' | 'OIDC'): AC
   return method;
 }
 
-/** A provider that can't be reached is its own error; everything else says that the proof is none. */
+/** Awaits verification. Any failure other than an unreachable provider becomes `unauthenticated`. */
 async function proven(context: AclContext, method: ACLAuthMethod, work: Promise<Claims>): Promise<Claims> {
   try {
     return await work;
@@ -96,7 +97,7 @@ async function logIn(
     Global: method.TokenLocality === 'global',
     ExpirationTTL: method.MaxTokenTTL,
   });
-  // Told once, to who logs in: nobody else ever needs its secret.
+  // The secret is returned once and never stored in readable form.
   const { row: admitted, secret } = admitToken(token, { at: 0, state }, context);
   const { SealedSecret: _, ...row } = admitted;
   const { index, result } = await writes.write('log in', (tx) => upsertAclTokens(tx, [row]));
@@ -105,7 +106,7 @@ async function logIn(
   return { ACLToken: made ? shownToken(made, secret) : null, Index: index };
 }
 
-/** Characters of a token's name. */
+/** Maximum length of a login token's name, in characters. */
 const maxNameLength = 256;
 
 function tokenName(method: ACLAuthMethod, values: Readonly<Record<string, string>>): string {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// OpenID Connect, authorization code with PKCE. Between its two steps nothing is kept here: what the second one needs
-// travels in the state parameter, encrypted with the root key, so any server can finish what another began.
+// The OpenID Connect authorization code flow with PKCE. Servers store nothing between its two steps: the `state`
+// parameter carries the login, encrypted with the root key, so any server can complete it.
 
 import type { ACLAuthMethod, ACLAuthMethodConfig } from '@serai/api';
 import type { AuthorizationServer, allowInsecureRequests, Client, customFetch } from 'oauth4webapi';
@@ -10,33 +10,34 @@ import { secretHash } from '#state';
 import type { Claims } from './claims.ts';
 import { type FetchInit, providerFetch } from './provider-fetch.ts';
 
-/** How long somebody may take to log in at the provider. Milliseconds. */
+/** Time allowed to complete an OIDC login at the provider, in milliseconds. */
 export const oidcLoginTimeoutMs = 600_000;
-/** Bytes of the nonce, and of the secret of the code exchange. */
+/** Length of the nonce and the PKCE verifier, in bytes. */
 const nonceBytes = 32;
-/** Characters that a client's own nonce must have. */
+/** Minimum length of a client nonce, in characters. */
 const minClientNonceLength = 16;
 
 const purpose = 'OIDC login';
 
+/** Services that the OIDC login flow needs. */
 export interface OidcDependencies {
   readonly clock: Clock;
   readonly random: Random;
   readonly sealer: Sealer;
 }
 
-/** What the first step leaves for the second. */
+/** A login in progress, as encrypted into the `state` parameter. */
 interface Begun {
   readonly method: string;
   readonly redirectUri: string;
-  /** hash of what only the client that began knows */
+  /** Hash of the client nonce. */
   readonly client: string;
   readonly nonce: string;
   readonly verifier: string;
   readonly expiresMs: number;
 }
 
-/** Which addresses may be plain is decided by providerFetch. */
+/** Request options for oauth4webapi. `providerFetch` decides which URLs may use plain HTTP. */
 interface Requests {
   readonly [customFetch]: (url: string, init: FetchInit) => Promise<Response>;
   readonly [allowInsecureRequests]: true;
@@ -48,6 +49,7 @@ async function requestOptions(config: ACLAuthMethodConfig, clock: Clock): Promis
   return { [oauth.customFetch]: send, [oauth.allowInsecureRequests]: true };
 }
 
+/** Fetches an OIDC provider's discovery document. */
 export async function discover(
   config: ACLAuthMethodConfig,
   { clock }: { readonly clock: Clock },
@@ -58,21 +60,22 @@ export async function discover(
   return processDiscoveryResponse(issuer, answer);
 }
 
+/** The client's parameters for starting an OIDC login. */
 export interface LoginStart {
   readonly redirectUri: string;
   readonly clientNonce: string;
 }
 
-/** @throws AppError `invalid`: a method may be stored before it is configured */
+/** Returns an auth method's configuration. @throws AppError `invalid` if it was stored without one */
 export function configOf({ Name, Config }: ACLAuthMethod): ACLAuthMethodConfig {
   if (Config) return Config;
   throw new AppError(
     'invalid',
-    `auth method ${JSON.stringify(Name)} has no Config: nobody can log in by it yet`,
+    `auth method ${JSON.stringify(Name)} has no Config: add one before logging in`,
   );
 }
 
-/** Where the browser has to go. */
+/** Starts an OIDC login and returns the provider's authorization URL for the browser. */
 export async function oidcAuthUrl(
   method: ACLAuthMethod,
   { redirectUri, clientNonce }: LoginStart,
@@ -116,14 +119,15 @@ export async function oidcAuthUrl(
   return url.href;
 }
 
+/** The parameters of the provider's redirect that completes an OIDC login. */
 export interface LoginReturn extends LoginStart {
   readonly state: string;
   readonly code: string;
-  /** '' : a client that does not pass it on */
+  /** Empty if the client doesn't forward `iss`. */
   readonly issuer: string;
 }
 
-/** Claims about who logged in. `clientSecret`: opened. */
+/** Exchanges an OIDC authorization code and returns the user's verified claims. `clientSecret` is plaintext. */
 export async function oidcClaims(
   method: ACLAuthMethod,
   back: LoginReturn & { readonly clientSecret: string },
@@ -162,7 +166,7 @@ export async function oidcClaims(
   if (config.OIDCDisableUserInfo || provider.userinfo_endpoint === undefined) return identity;
   const asked = await oauth.userInfoRequest(provider, client, tokens.access_token, options);
   const more = await oauth.processUserInfoResponse(provider, client, identity.sub, asked);
-  // What was signed counts for who it is.
+  // The signed ID token decides the issuer and subject.
   return { ...identity, ...more, iss: identity.iss, sub: identity.sub };
 }
 
@@ -171,18 +175,18 @@ function openState(method: ACLAuthMethod, back: LoginReturn, { sealer, clock }: 
   try {
     begun = JSON.parse(sealer.open(back.state, purpose)) as Begun;
   } catch {
-    throw new Error('the state is not one of this cluster');
+    throw new Error('the state parameter was not issued by this cluster');
   }
-  if (begun.expiresMs <= clock.nowMs()) throw new Error('it took too long: log in again');
+  if (begun.expiresMs <= clock.nowMs()) throw new Error('the login timed out: log in again');
   const same =
     begun.method === method.Name &&
     begun.redirectUri === back.redirectUri &&
     begun.client === secretHash(back.clientNonce);
-  if (!same) throw new Error('the login was begun by somebody else');
+  if (!same) throw new Error('the login was started by a different client');
   return begun;
 }
 
-/** Older clients keep `iss` to themselves. The state says already which provider this is about. */
+/** Makes `iss` optional, since older clients don't forward it. The state already identifies the provider. */
 function withoutIssuerParameter(provider: AuthorizationServer): AuthorizationServer {
   return { ...provider, authorization_response_iss_parameter_supported: false };
 }

@@ -1,21 +1,23 @@
 // SPDX-License-Identifier: MPL-2.0
-// HTTP to whoever vouches for people: with a CA of its own, an end, and a limit. No redirect is followed.
+// HTTP requests to identity providers, with custom CAs, a timeout and a size limit. Redirects are not followed.
 
 import { AppError, type Clock, fetchHttp } from '#base';
 
-/** Longest wait for an answer of an identity provider, in milliseconds. */
+/** Timeout for a request to an identity provider, in milliseconds. */
 const providerTimeoutMs = 10_000;
-/** Largest answer of an identity provider, in bytes. */
+/** Maximum size of an identity provider's response, in bytes. */
 const maxProviderAnswerBytes = 1024 * 1024;
 
+/** The subset of `fetch` options that requests to identity providers use. */
 export interface FetchInit {
   readonly method?: string;
   readonly headers?: Readonly<Record<string, string>>;
   readonly body?: unknown;
 }
+/** A `fetch` function for requests to an identity provider. */
 export type ProviderFetch = (url: string, init?: FetchInit) => Promise<Response>;
 
-/** Plain HTTP is for a provider on the same machine. */
+/** Whether an identity provider URL uses HTTPS, or HTTP on loopback. */
 export function isSafeProviderUrl(text: string): boolean {
   if (!URL.canParse(text)) return false;
   const { protocol, hostname } = new URL(text);
@@ -25,7 +27,7 @@ export function isSafeProviderUrl(text: string): boolean {
 const isLoopback = (host: string): boolean =>
   host === 'localhost' || host === '[::1]' || /^127(\.\d+){3}$/.test(host);
 
-/** `ca`: PEM; none: what Node trusts. */
+/** Creates a `fetch` function for an identity provider. `ca` lists PEM CAs; if empty, Node's defaults apply. */
 export function providerFetch(ca: readonly string[], clock: Pick<Clock, 'after'>): ProviderFetch {
   return async (url, init = {}) => {
     if (!isSafeProviderUrl(url))
@@ -38,11 +40,11 @@ export function providerFetch(ca: readonly string[], clock: Pick<Clock, 'after'>
         headers: { ...init.headers },
         body: init.body === undefined || init.body === null ? undefined : String(init.body),
         tls: ca.length > 0 ? { ca: [...ca] } : undefined,
-        timeout: { clock, ms: providerTimeoutMs, error: () => new Error('no answer in time') },
+        timeout: { clock, ms: providerTimeoutMs, error: () => new Error('the request timed out') },
         mapError: ({ message }) =>
-          new AppError('unavailable', `${JSON.stringify(url)} can not be asked: ${message}`),
+          new AppError('unavailable', `request to ${JSON.stringify(url)} failed: ${message}`),
       },
-      { maxBytes: maxProviderAnswerBytes, error: () => new Error('the answer is too long') },
+      { maxBytes: maxProviderAnswerBytes, error: () => new Error('the response is too large') },
     );
     return answerOf(status, headers['content-type'], body);
   };

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// A token that somebody else signed → its claims. Signature, algorithm, issuer, audience and times must all fit.
+// Verifies a login JWT: signature, algorithm, issuer, audience and validity period.
 
 import { createPublicKey, type KeyObject } from 'node:crypto';
 import type { ACLAuthMethodConfig } from '@serai/api';
@@ -10,17 +10,18 @@ import type { Claims } from './claims.ts';
 import type { KeySets } from './key-sets.ts';
 import { discover } from './oidc.ts';
 
-/** Longer ones are not looked at, in characters. */
+/** Maximum length of a login JWT, in characters. */
 export const maxLoginTokenLength = 32_768;
-/** Clocks may differ by this much where the method says nothing. Nanoseconds. */
+/** Allowed clock skew when the auth method sets none, in nanoseconds. */
 const defaultClockSkew = 60e9;
 
+/** Services needed to verify a login JWT. */
 export interface JwtDependencies {
   readonly clock: Clock;
   readonly keySets: KeySets;
 }
 
-/** @throws Error that says what is wrong, for the one who logs in */
+/** Verifies a login JWT against an auth method and returns its claims. @throws Error with a message for the user */
 export async function verifyJwt(
   token: string,
   config: ACLAuthMethodConfig,
@@ -61,7 +62,7 @@ async function keysOf(
   return { keys: fitting((await keySets.get(source, { again: true })).keys, wanted), issuer };
 }
 
-/** Keys for encryption, for other algorithms and with other names are none. */
+/** Selects the asymmetric signing keys that match the token's algorithm and key ID. */
 function fitting(keys: readonly JWK[], { alg, kid }: Wanted): readonly JWK[] {
   return keys.filter(
     (key) =>
@@ -83,7 +84,7 @@ async function claimsOf(token: string, keys: readonly (JWK | KeyObject)[], alg: 
       // Perhaps another key made it.
     }
   }
-  throw new Error('its signature is of no key that this auth method knows');
+  throw new Error('its signature does not match any key of this auth method');
 }
 
 function checkClaims(

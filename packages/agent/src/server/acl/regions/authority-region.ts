@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// One region decides about policies, roles, global tokens, ways to log in, namespaces, node pools and quotas
-// (`authoritative_region`). Changes of them go there, whichever region is asked; the others take over what it has.
+// Replicates policies, roles, global tokens, auth methods, namespaces, node pools and quotas from the
+// `authoritative_region`. Writes to these objects are forwarded there.
 
 import { ACL_Replicate, make } from '@serai/api';
 import { AppError } from '#base';
@@ -12,13 +12,13 @@ import { withSealedSecrets } from './replicated-secrets.ts';
 
 type Context = CoreContext & Pick<AclContext, 'keyring' | 'servers'>;
 
-/** Pause after a question that failed. Milliseconds. */
+/** Delay after a failed ACL replication request, in milliseconds. */
 const retryMs = 5_000;
 
-/** Pause between two questions to an authoritative region of Nomad servers. Milliseconds. */
+/** Polling interval for an authoritative region that runs Nomad, in milliseconds. */
 const nomadPollMs = 10_000;
 
-/** For the leader of every other region, as long as it leads. */
+/** Replicates global ACL objects from the authoritative region until `signal` aborts. Runs on the leader of every other region. */
 export async function followGlobalAcl(context: Context, signal: AbortSignal): Promise<void> {
   const { options, servers, store, writes, keyring, clock, log } = context;
   const { authoritativeRegion: region = '', replicationToken: token } = options.acl;
@@ -34,19 +34,19 @@ export async function followGlobalAcl(context: Context, signal: AbortSignal): Pr
       const acl = withSealedSecrets(reply.acl, { state: store.snapshot(), sealer: keyring });
       const { result: changed } = await writes.write('replicate ACLs', (tx) => replaceGlobalAcl(tx, acl));
       index = reply.index;
-      if (changed > 0) log.info('ACLs taken over from the authoritative region', { region, changed });
+      if (changed > 0) log.info('replicated ACLs from the authoritative region', { region, changed });
       if (index === 0) await clock.sleep(nomadPollMs, signal);
     } catch (error) {
       if (signal.aborted) return;
       const reason = AppError.from(error).message;
-      log.warn('no ACLs from the authoritative region', { region, reason });
+      log.warn('failed to replicate ACLs from the authoritative region', { region, reason });
       index = 0;
       await clock.sleep(retryMs, signal);
     }
   }
 }
 
-/** Blocks until it is newer than the index. Index 0: of Nomad's servers, which are asked again after a while. */
+/** Runs a blocking query for changes after `index`. Returns index 0 for Nomad servers, which must be polled. */
 async function globalAclOf(
   ask: AskRegion,
   index: number,

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The same from an authoritative region of Nomad servers: they know no ACL.Replicate, and are asked table by table.
+// Replication from an authoritative region that runs Nomad. Nomad has no ACL.Replicate, so each table is read separately.
 
 import {
   ACL_GetAuthMethods,
@@ -21,12 +21,13 @@ import {
 } from '@serai/api';
 import { type AclTokenRow, builtInNodePools, type GlobalAcl, secretHash } from '#state';
 
-/** Calls a server of that region with the replication token. */
+/** Calls an RPC method in the authoritative region with the replication token. */
 export type AskRegion = <M extends RpcMethod>(method: M, args: Partial<RequestOf<M>>) => Promise<ReplyOf<M>>;
 
 const all = <T>(found: Readonly<Record<string, T | null>> | null): T[] =>
   Object.values(found ?? {}).filter((each) => each !== null);
 
+/** Reads all replicated objects from an authoritative region that runs Nomad. */
 export async function aclOfNomad(ask: AskRegion): Promise<Partial<GlobalAcl>> {
   const [policies, tokens, roles, methods, rules, namespaces, pools] = await Promise.all([
     ask(ACL_ListPolicies, {}),
@@ -61,7 +62,7 @@ export async function aclOfNomad(ask: AskRegion): Promise<Partial<GlobalAcl>> {
   };
 }
 
-/** Of the secret only what recognises it is kept. */
+/** Converts a Nomad ACL token to a stored row, replacing its secret with a hash. */
 export function tokenRow({ SecretID, ...token }: ACLToken): AclTokenRow {
   return { ...token, SecretHash: secretHash(SecretID) };
 }

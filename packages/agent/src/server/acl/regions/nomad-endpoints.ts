@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What agents of Nomad ask about rights, which ours never do: clients decide by themselves what a token allows, and servers
-// of other regions keep copies with secrets.
+// ACL methods that only Nomad agents call: its clients resolve tokens locally, and its servers replicate them with secrets.
 
 import {
   ACL_GetAuthMethods,
@@ -25,6 +24,7 @@ import type { AclContext } from '../context.ts';
 import { currentRoles, readableSecret, shownToken } from '../token.ts';
 import { withOpenSecrets } from './replicated-secrets.ts';
 
+/** Returns the ACL endpoints that exist only for Nomad clients and federated Nomad servers. */
 export function nomadAclEndpoints(context: AclContext): readonly Endpoint[] {
   return [
     endpoint(ACL_WhoAmI, (args, { guard }) => ({
@@ -111,13 +111,13 @@ function replicationEndpoints(context: AclContext): readonly Endpoint[] {
   ];
 }
 
-/** Nomad's servers know a token by its secret, ours by a hash of it: only where secrets are kept readable there is one. */
+/** Returns the token with its secret, which Nomad requires. Empty unless `acl.token_secrets_readable` stored the secret. */
 function readableToken(context: AclContext, state: StateReader, id: string): ACLToken[] {
   const row = aclToken(state, id);
   const secret = row ? readableSecret(row, context) : '';
   if (!row || secret !== '') return row ? [shownToken(row, secret)] : [];
   context.log.warn(
-    'a Nomad region asks for a token whose secret is not kept: set acl.token_secrets_readable',
+    'a Nomad region requested a token whose secret is not stored: set acl.token_secrets_readable',
     {
       accessor_id: id,
     },

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// ACL.Replicate: for leaders of other regions, with a management token of this one.
+// ACL.Replicate serves the leaders of other regions. It requires a management token of this region.
 
 import { ACL_Replicate } from '@serai/api';
 import { globalAcl, globalTables } from '#state';
@@ -9,6 +9,7 @@ import { aclEndpoint } from '../acl-endpoint.ts';
 import type { AclContext } from '../context.ts';
 import { withOpenSecrets } from './replicated-secrets.ts';
 
+/** Returns the endpoint from which other regions replicate global ACL objects. */
 export function aclReplicateEndpoints(context: AclContext): readonly Endpoint[] {
   return [
     aclEndpoint(context, ACL_Replicate, (args, rpc) =>

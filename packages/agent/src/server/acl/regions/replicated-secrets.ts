@@ -1,17 +1,17 @@
 // SPDX-License-Identifier: MPL-2.0
-// Client secrets of auth methods on their way to another region: each region has them sealed with its own root key.
+// Re-encrypts OIDC client secrets during replication, since each region has its own root key.
 
 import type { ACLAuthMethod } from '@serai/api';
 import type { Sealer } from '#secrets';
 import type { GlobalAcl, StateReader } from '#state';
 import { clientSecretPurpose } from '../../keyring/sealed-fields.ts';
 
-/** As it is sent to whoever shows a management token of this region; on its way it is as safe as that token. */
+/** Decrypts the OIDC client secrets of auth methods for replication. Only management tokens may receive the result. */
 export function withOpenSecrets(methods: readonly ACLAuthMethod[], sealer: Sealer): ACLAuthMethod[] {
   return methods.map((method) => withSecret(method, opened(method, sealer)));
 }
 
-/** As it is kept here. A secret that is known stays as it is: sealed again it would look like a change. */
+/** Encrypts replicated OIDC client secrets. An unchanged secret keeps its ciphertext, so that it doesn't look like a change. */
 export function withSealedSecrets(
   acl: Partial<GlobalAcl>,
   { state, sealer }: { readonly state: StateReader; readonly sealer: Sealer },

@@ -7,12 +7,12 @@ import type { StateReader } from '#state';
 import type { AdmissionRule, Findings } from '../rule.ts';
 
 /**
- * The clients of the job's pool and datacenters have its drivers, and let tasks do what they ask for. Those that are down
- * count: they may come back. A driver may be installed later, so without it the job waits; what all forbid is an error.
+ * Admission rule: some client in the job's pool and datacenters must allow the privileges that its tasks request. A missing
+ * driver or device is only a warning, since it can be added later. Nodes that are down count, since they may return.
  */
 export const clients: AdmissionRule = {
   name: 'clients',
-  // copies are placed where they may run, or wait there with the reason
+  // Derived jobs are left to the scheduler, which reports why they can't be placed.
   once: true,
   check: (job, { state }) => {
     const errors: string[] = [];
@@ -31,7 +31,7 @@ export const clients: AdmissionRule = {
   },
 };
 
-/** Ends at the first client that will do: with many clients it is nearly always an early one. */
+/** Checks one task, stopping at the first suitable client. */
 function lookFor(task: Task, { job, state }: { readonly job: Job; readonly state: StateReader }): Findings {
   const wishes = driverWishes(task);
   const others: Node[] = [];
@@ -81,7 +81,7 @@ function missingDevices(
   return [`group ${JSON.stringify(group.Name)} waits for a client with ${wanted}: ${offered}`];
 }
 
-/** Clients without the driver that are asked why. */
+/** Maximum number of clients inspected to explain a missing driver. */
 const maxOthers = 20;
 
 function mayUse({ NodePool, Datacenters }: Job, node: Node): boolean {

@@ -9,10 +9,10 @@ function* check(job: Job): SlicedWork<Findings> {
   return error === undefined ? {} : { errors: [error] };
 }
 
-/** Each group reserves memory in proportion to what a client holds for it. Scaling does not change the proportion. */
+/** Admission rule: each group must reserve memory in proportion to the size of its specification on a client. */
 export const footprint: AdmissionRule = { name: 'footprint', once: true, check };
 
-/** A dispatch adds meta and a payload to the stored job, so its child is checked again. */
+/** Admission rule: repeats the footprint check for a dispatched job, which adds meta and a payload. */
 export const dispatchFootprint: AdmissionRule = {
   name: 'dispatch footprint',
   alone: true,

@@ -7,7 +7,7 @@ import type { AdmissionRule, Cluster } from '../rule.ts';
 /** A job ID that acts as a pattern once Vault has put it into the path of a templated policy. */
 const vaultPattern = /\*|(^|\/)\+(\/|$)/;
 
-/** Checks what a job can put into the claims of its workload identities. */
+/** Admission rule: restricts what a job can put into the claims of its workload identities. */
 export const identity: AdmissionRule = {
   name: 'identity',
   once: true,

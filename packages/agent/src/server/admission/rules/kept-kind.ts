@@ -2,7 +2,7 @@
 import { validateJobUpdate } from '#model';
 import type { AdmissionRule } from '../rule.ts';
 
-/** A new version is of the same type as the job before, and launched in the same way. */
+/** Admission rule: an update can't change a job's type, or whether it is periodic or parameterized. */
 export const keptKind: AdmissionRule = {
   name: 'kept kind',
   once: true,

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 import type { AdmissionRule } from '../rule.ts';
 
+/** Admission rule: rejects multiregion jobs, which are not supported. */
 export const multiregion: AdmissionRule = {
   name: 'multiregion',
   once: true,

@@ -2,7 +2,7 @@
 import { checkJobInNamespace } from '#model';
 import type { AdmissionRule } from '../rule.ts';
 
-/** The namespace is there, and allows the job its drivers, networks and pool. */
+/** Admission rule: the job's namespace must exist and allow its drivers, network modes and node pool. */
 export const namespace: AdmissionRule = {
   name: 'namespace',
   check: (job, { state }) => {

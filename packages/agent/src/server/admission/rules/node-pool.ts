@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 import type { AdmissionRule } from '../rule.ts';
 
+/** Admission rule: the job's node pool must exist. */
 export const nodePool: AdmissionRule = {
   name: 'node pool',
   check: (job, { state }) => {

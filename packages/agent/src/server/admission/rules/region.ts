@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 import type { AdmissionRule } from '../rule.ts';
 
+/** Admission rule: the job's region must be this region or "global". */
 export const region: AdmissionRule = {
   name: 'region',
   once: true,

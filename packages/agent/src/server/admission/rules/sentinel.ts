@@ -3,7 +3,7 @@
 import type { AdmissionRule } from '../rule.ts';
 import { judge } from '../sentinel-judge.ts';
 
-/** The operator's policies in the Sentinel language. */
+/** Admission rule: the job must pass the stored Sentinel policies. */
 export const sentinel: AdmissionRule = {
   name: 'sentinel',
   check: (job, cluster) => judge({ job, ...cluster }),

@@ -4,7 +4,7 @@ import { validateInSlices } from '#model';
 import type { StateReader } from '#state';
 import type { AdmissionRule } from '../rule.ts';
 
-/** What can be said of a job without its cluster, apart from a few settings. */
+/** Admission rule: validates the job specification itself. */
 export const specification: AdmissionRule = {
   name: 'specification',
   once: true,
@@ -16,7 +16,7 @@ export const specification: AdmissionRule = {
     }),
 };
 
-/** Some clients have a Consul beside them, and the job has services for it. */
+/** Whether the job has Consul services and some client runs a Consul agent. */
 function hasConsul(state: StateReader, { TaskGroups: groups }: Job): boolean {
   const owners = (groups ?? []).flatMap((group) => [group, ...(group.Tasks ?? [])]);
   const isWanted = owners.some(({ Services }) => Services?.some(({ Provider }) => Provider !== 'nomad'));
@@ -25,7 +25,7 @@ function hasConsul(state: StateReader, { TaskGroups: groups }: Job): boolean {
   );
 }
 
-/** memory_max counts for jobs of this pool. */
+/** Whether `memory_max` takes effect in this node pool. */
 function allowsOversubscription(state: StateReader, pool: string): boolean {
   const ofPool = state.nodePool(pool)?.SchedulerConfiguration?.MemoryOversubscriptionEnabled;
   return ofPool ?? state.schedulerConfig().MemoryOversubscriptionEnabled;

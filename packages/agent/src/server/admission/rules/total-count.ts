@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 import type { AdmissionRule } from '../rule.ts';
 
-/** The operator limits how many allocations one job may ask for, and as many canaries; 0: no limit. */
+/** Admission rule: a job's total count and total canaries must not exceed `job_max_count` (0 disables the limit). */
 export const totalCount: AdmissionRule = {
   name: 'total count',
   alone: true,

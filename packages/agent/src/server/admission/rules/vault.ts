@@ -4,7 +4,7 @@ import { defaultVaultCluster, readsVault } from '#vault';
 import type { AdmissionRule, Cluster, Findings } from '../rule.ts';
 import type { VaultRight } from '../vault-rights.ts';
 
-/** Tasks get secrets from a vault that the servers know, and no rights in it that the submitter has not. */
+/** Admission rule: tasks must use a configured Vault cluster, and only policies that the submitter holds. */
 export const vault: AdmissionRule = {
   name: 'vault',
   alone: true,
@@ -26,7 +26,7 @@ function checkTask(task: Task, { vaults, vaultRights }: Cluster): Findings {
     return (task.Templates ?? []).some(readsVault)
       ? {
           warnings: [
-            `Task ${name} reads Vault in a template and has no vault block, so it gets no token: write vault { policies = ["…"] } into the task`,
+            `Task ${name} reads Vault in a template and has no vault block, so it gets no token: add vault { policies = ["…"] } to the task`,
           ],
         }
       : {};
@@ -37,7 +37,7 @@ function checkTask(task: Task, { vaults, vaultRights }: Cluster): Findings {
     return {
       errors: [
         asked === defaultVaultCluster
-          ? 'Vault not enabled but used in the job: write vault { enabled = true } into the configuration of the servers'
+          ? 'Vault not enabled but used in the job: add vault { enabled = true } to the server configuration'
           : `Task ${name} uses Vault ${JSON.stringify(asked)}, which the servers do not know: name the block in their configuration`,
       ],
     };

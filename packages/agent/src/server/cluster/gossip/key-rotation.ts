@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Replaces the gossip key by itself when it is old enough. A duty of the leader.
+// Automatic rotation of the gossip encryption key.
 
 import { AppError, Secret } from '#base';
 import { GossipKey } from '#gossip';
@@ -11,9 +11,10 @@ import { keyId, nextStep } from './rotation.ts';
 
 type Context = CoreContext & Pick<ClusterContext, 'gossip'>;
 
-/** Steps at once: keys of a ring, and what is done with a new one. More are left for the next time. */
+/** Maximum number of gossip key rotation steps per run. The next run continues. */
 const maxSteps = 24;
 
+/** Rotates the gossip encryption key once it reaches the configured age. Runs on the leader. */
 export class KeyRotation {
   readonly #context: Context;
   #running = false;
@@ -22,7 +23,7 @@ export class KeyRotation {
     this.#context = context;
   }
 
-  /** Takes the steps that can be taken now. Does nothing where it is not asked for. */
+  /** Takes the steps that are possible now. Does nothing if rotation is disabled. */
   async run(signal: AbortSignal): Promise<void> {
     const { options, gossip } = this.#context;
     const afterMs = options.gossipKeyRotationMs ?? 0;
@@ -37,7 +38,7 @@ export class KeyRotation {
   }
 }
 
-/** False: there is nothing more to do now. */
+/** Returns false when there is nothing more to do for now. */
 async function takeStep(context: Context, gossip: ServerGossip, afterMs: number): Promise<boolean> {
   const { store, clock, log, random } = context;
   const row = gossipRotation(store.snapshot());
@@ -57,9 +58,9 @@ async function takeStep(context: Context, gossip: ServerGossip, afterMs: number)
   if (next.kind === 'begin') {
     const key = GossipKey.generate(random).text;
     const OldKeyIDs = [...rings.keys.keys()].map(keyId);
-    // Written down before anybody has it: whoever leads next knows what is meant to happen.
+    // Record the key before distributing it, so that the next leader can continue.
     await record(context, { KeyID: keyId(key.reveal()), OldKeyIDs, StartTime: nowNs, DoneTime: 0 });
-    log.info('the gossip key is old: a new one takes its place', { members: rings.members });
+    log.info('rotating the gossip key', { members: rings.members });
     await change(gossip, 'install', key);
   }
   if (next.kind === 'done') {
@@ -75,7 +76,7 @@ async function record({ writes }: Context, rotation: NewRotation): Promise<void>
   await writes.write('gossip key rotation', (tx) => recordRotation(tx, rotation));
 }
 
-/** @throws AppError when not all members did it: the next time goes on from there */
+/** @throws AppError unless all members succeeded. The next run retries. */
 async function change(
   gossip: ServerGossip,
   operation: 'install' | 'use' | 'remove',
@@ -86,6 +87,6 @@ async function change(
   const reasons = [...report.problems].map(([name, reason]) => `${name}: ${reason}`);
   throw new AppError(
     'unavailable',
-    `${report.answered - reasons.length} of ${report.members} members did "${operation}"${reasons.length > 0 ? ` (${reasons.join('; ')})` : ''}: tried again later`,
+    `"${operation}" succeeded on ${report.answered - reasons.length} of ${report.members} members${reasons.length > 0 ? ` (${reasons.join('; ')})` : ''}: will retry`,
   );
 }

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: MPL-2.0
-// What comes next in replacing the gossip key, told from the keys that the members have: so it can stop anywhere, and whoever
-// leads then goes on.
+// Derives the next gossip key rotation step from the members' keyrings, so any leader can resume an interrupted rotation.
 
 import { createHash } from 'node:crypto';
 import type { KeyReport } from '#gossip';
 import type { GossipRotationRow } from '#state';
 
+/** The next action in a gossip key rotation. */
 export type RotationStep =
   /** nothing to do, or nothing that can be done now */
   | { readonly kind: 'wait' }
@@ -18,24 +18,26 @@ export type RotationStep =
     }
   | { readonly kind: 'done' };
 
+/** Which gossip keys the members have installed and use as primary. */
 export type Rings = Pick<KeyReport, 'members' | 'answered' | 'problems' | 'keys' | 'primary'>;
 
+/** The timing and membership inputs of a gossip key rotation step. */
 export interface RotationTime {
   readonly nowNs: number;
   /** age at which a key is replaced */
   readonly afterNs: number;
-  /** a member that is known does not answer: it may come back with nothing but an old key */
+  /** Whether a member has failed. It may return with only an old key. */
   readonly someAway: boolean;
 }
 
 const wait: RotationStep = { kind: 'wait' };
 
-/** `row`: the rotation that began last. */
+/** Decides the next step of a gossip key rotation. `row` is the most recent rotation. */
 export function nextStep(row: GossipRotationRow, rings: Rings, time: RotationTime): RotationStep {
   if (rings.answered < rings.members || rings.problems.size > 0) return wait;
   const keys = [...rings.keys.keys()];
   if (row.DoneTime !== 0) {
-    // With several keys somebody else is changing them.
+    // Several keys mean that an operator is changing them.
     const isDue = time.nowNs - row.DoneTime >= time.afterNs;
     return isDue && keys.length === 1 ? { kind: 'begin' } : wait;
   }
@@ -50,7 +52,7 @@ export function nextStep(row: GossipRotationRow, rings: Rings, time: RotationTim
   return time.someAway ? wait : { kind: 'change', operation: 'remove', key: unused };
 }
 
-/** By which a key is known where the key itself must not lie. */
+/** Returns a fingerprint that identifies a gossip key without revealing it. */
 export function keyId(key: string): string {
   return createHash('sha256').update('gossip key ').update(key).digest('hex').slice(0, 16);
 }

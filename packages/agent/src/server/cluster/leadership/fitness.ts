@@ -1,26 +1,28 @@
 // SPDX-License-Identifier: MPL-2.0
-// What keeps this server from its work, as far as it knows itself, and who is better off.
+// A server's self-check, and the choice of a healthier leader.
 
 import type { Trouble } from '@serai/api';
 import { type Clock, type Logger, TaskSet } from '#base';
 import type { Engine } from '#engine';
 import { deadline } from '#rpc';
 
-/** Between two questions to the state. Milliseconds. */
+/** Interval between a server's etcd health probes, in milliseconds. */
 const askEveryMs = 2_000;
-/** For its answer. Milliseconds. */
+/** Timeout of an etcd health probe, in milliseconds. */
 const askTimeoutMs = 1_000;
-/** Silent for longer, the state is a trouble: etcd elects in less. Milliseconds. */
+/** How long etcd may be unresponsive before the server is unhealthy, in milliseconds. An etcd election takes less. */
 export const silentStateMs = 6_000;
 
+/** Services that a server's self-check needs. */
 export interface FitnessDependencies {
   readonly engine: Pick<Engine, 'committedIndex' | 'shared'>;
   readonly clock: Clock;
   readonly log: Logger;
-  /** what the agent knows of its machine */
+  /** Returns the health conditions of the host. */
   readonly machine: () => readonly Trouble[];
 }
 
+/** Tracks this server's health conditions: those of its host, and whether its etcd responds. */
 export class Fitness {
   readonly #with: FitnessDependencies;
   readonly #tasks: TaskSet;
@@ -43,13 +45,13 @@ export class Fitness {
   get troubles(): readonly Trouble[] {
     const { engine, clock, machine } = this.#with;
     const isSilent = engine.shared === true && clock.monotonicMs() - this.#answeredMs > silentStateMs;
-    return isSilent ? [{ Stops: true, Text: 'its etcd does not answer' }, ...machine()] : machine();
+    return isSilent ? [{ Stops: true, Text: 'its etcd is not responding' }, ...machine()] : machine();
   }
 
   async #watchState(signal: AbortSignal): Promise<void> {
     const { engine, clock } = this.#with;
     while (!signal.aborted) {
-      const limit = deadline(clock, { signal, timeoutMs: askTimeoutMs }, 'question to the state');
+      const limit = deadline(clock, { signal, timeoutMs: askTimeoutMs }, 'etcd health probe');
       await limit
         .race(engine.committedIndex())
         .then(() => {
@@ -62,16 +64,17 @@ export class Fitness {
   }
 }
 
+/** A server that could become leader, with its health conditions. */
 export interface Contender {
   readonly id: string;
   readonly troubles: readonly Trouble[];
 }
 
-/** 0: none. 1: it will be kept from its work. 2: it is. */
+/** Returns 0 if healthy, 1 for warnings, and 2 if the server can't work. */
 const burden = (troubles: readonly Trouble[]): number =>
   troubles.some(({ Stops }) => Stops) ? 2 : Math.min(1, troubles.length);
 
-/** Who should lead instead of a server with these troubles. undefined: nobody is better off, and it stays. */
+/** Returns the ID of the healthiest other server, or undefined if none is healthier than this one. */
 export function betterLeader(own: readonly Trouble[], others: readonly Contender[]): string | undefined {
   const [best] = others.toSorted((a, b) => burden(a.troubles) - burden(b.troubles));
   return best && burden(best.troubles) < burden(own) ? best.id : undefined;

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// A leader that can't do its work gives its place to a server that can. Where all are in the same state it stays, and says what
-// is wrong.
+// An unhealthy leader transfers leadership to a healthier server. If there is none, it stays leader and logs the problem.
 
 import { make, Status_RaftStats, type Trouble } from '@serai/api';
 import { AppError } from '#base';
@@ -9,12 +8,12 @@ import type { ClusterContext } from '../context.ts';
 import { betterLeader, type Contender } from './fitness.ts';
 import { leaderTimeoutMs } from './take-over.ts';
 
-/** For the next one to lead, before it is tried again. Milliseconds. */
+/** Delay before a leadership transfer is retried, in milliseconds. */
 const takeOverMs = 2_000;
-/** For the answer of each other server. Milliseconds. */
+/** Timeout for querying another server's health, in milliseconds. */
 const askTimeoutMs = 1_000;
 
-/** Parts of the server's context. */
+/** Services that an automatic leadership transfer needs. */
 export interface HandOverContext extends Pick<ClusterContext, 'engine' | 'clock' | 'log'> {
   readonly fitness: Pick<ClusterContext['fitness'], 'troubles'>;
   readonly calls: Pick<ClusterContext['calls'], 'to'>;
@@ -23,7 +22,7 @@ export interface HandOverContext extends Pick<ClusterContext, 'engine' | 'clock'
   };
 }
 
-/** One for each time of leading. */
+/** Transfers leadership away from this server when it is unhealthy. Create one per leadership term. */
 export class HandOver {
   readonly #context: HandOverContext;
   readonly #sinceMs: number;
@@ -39,12 +38,12 @@ export class HandOver {
     const { fitness, engine, servers, clock, log } = this.#context;
     const own = fitness.troubles;
     if (own.length === 0) {
-      if (this.#said !== '') log.info('this leader is well again');
+      if (this.#said !== '') log.info('this leader is healthy again');
       this.#said = '';
       return;
     }
     if (clock.monotonicMs() < this.#nextMs) return;
-    // Troubles that come and go on all servers must not make each of them lead for a moment.
+    // Conditions that flap on all servers must not make leadership flap too.
     const changes = servers.contact.recentChanges;
     if (changes > 1 && clock.monotonicMs() - this.#sinceMs < leaderTimeoutMs(changes)) return;
     const others = await Promise.all(servers.neighbours.map((peer) => this.#ask(peer, signal)));
@@ -53,7 +52,7 @@ export class HandOver {
       others.filter((other) => other !== undefined),
     );
     if (next === undefined || !isShared(engine)) return this.#stay(own);
-    log.warn('this server gives up leading, since another one is better off', {
+    log.warn('transferring leadership to a healthier server', {
       to: next,
       troubles: texts(own),
     });
@@ -61,17 +60,17 @@ export class HandOver {
     await engine.transferLeadership(next);
   }
 
-  /** Once for each state of things. */
+  /** Logs each distinct set of conditions once. */
   #stay(own: readonly Trouble[]): void {
     const said = texts(own);
     if (said !== this.#said)
-      this.#context.log.error('this leader is not well, and no other server is better off', {
+      this.#context.log.error('this leader is unhealthy, and no other server is healthier', {
         troubles: said,
       });
     this.#said = said;
   }
 
-  /** undefined: it does not answer, or is not in touch with its leader. */
+  /** Returns undefined if the server doesn't respond. */
   async #ask(
     { id, region, address }: { readonly id: string; readonly region: string; readonly address: string },
     signal: AbortSignal,
@@ -84,7 +83,7 @@ export class HandOver {
         .call(Status_RaftStats, args, options);
       return { id, troubles: Troubles ?? [] };
     } catch (error) {
-      this.#context.log.debug('server does not say how it is', { id, error: AppError.from(error) });
+      this.#context.log.debug('failed to query server health', { id, error: AppError.from(error) });
       return undefined;
     }
   }

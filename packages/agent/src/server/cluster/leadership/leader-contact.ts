@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Who leads, as far as this server knows, and when the leader was last known to be at work. The row of the last leader says
-// who it was; whether it still leads, it is asked four times a second, and every commit tells. When it is silent and others
-// hear nothing either, this server takes its place.
+// Tracks the leader and when it was last known to be active. The stored leader row identifies it; commits and four probes
+// per second confirm it. If neither this server nor the others can reach it, this server takes over.
 
 import { make, parseDuration, Status_Leader, Status_RaftStats } from '@serai/api';
 import { AppError, type Clock, type Logger, TaskSet } from '#base';
@@ -12,29 +11,31 @@ import type { Peer } from '../peers.ts';
 import type { ServerCalls } from '../server-calls.ts';
 import { leaderTimeoutMs, mayTakeOver, recentMs } from './take-over.ts';
 
-/** Between two questions to the leader. Milliseconds. */
+/** Interval between leader probes, in milliseconds. */
 const askEveryMs = 250;
-/** For the answer, of the leader and of others who may know more. */
+/** Timeout for probing the leader or another server, in milliseconds. */
 const askTimeoutMs = 500;
-/** An answer that takes longer is not waited for any more. Milliseconds. */
+/** How long a late probe response is still accepted, in milliseconds. */
 const lateMs = 3_000;
-/** For answers that are there and were not read yet. Milliseconds. */
+/** Time allowed for reading probe responses that have already arrived, in milliseconds. */
 const readMs = 20;
-/** For the state to answer the leader when it is asked how it is. Milliseconds. */
+/** Timeout of the etcd request with which a leader confirms its health, in milliseconds. */
 const touchTimeoutMs = 250;
-/** A leader whose state has answered this lately is not asked again how it is. Milliseconds. */
+/** How long a leader reuses its last successful etcd check, in milliseconds. */
 const freshMs = 150;
-/** Silent for longer, a leader is not known any more. Milliseconds. */
+/** Time without contact after which a server reports that there is no leader, in milliseconds. */
 export const leaderSilenceMs = 5_000;
-/** What a leader that was replaced has not answered by then it won't answer. Milliseconds. */
+/** How long calls to a replaced leader may continue before they are aborted, in milliseconds. */
 const lateAnswerMs = 2_500;
 
+/** The server ID, name and RPC address of the leader. */
 export interface KnownLeader {
   readonly id: string;
   readonly name: string;
   readonly address: string;
 }
 
+/** Services that `LeaderContact` needs. */
 export interface LeaderContactDependencies {
   readonly engine: Pick<Engine, 'committedIndex'>;
   readonly store: StateStore;
@@ -42,12 +43,13 @@ export interface LeaderContactDependencies {
   readonly clock: Clock;
   readonly log: Logger;
   readonly isLeader: () => boolean;
-  /** Other servers of the region that are there. */
+  /** Returns the other live servers of the region. */
   readonly neighbours: () => readonly Peer[];
-  /** It is dead, or silent for all who were asked. */
+  /** Called when the leader is dead, or unreachable for every server that responded. */
   readonly onGone: (leader: KnownLeader) => Promise<void>;
 }
 
+/** Probes the leader, tracks the time since the last contact, and detects its failure. */
 export class LeaderContact {
   readonly #self: { readonly serverId: string; readonly region: string };
   readonly #with: LeaderContactDependencies;
@@ -57,7 +59,7 @@ export class LeaderContact {
   #unanswered = 0;
   #steadySinceMs: number | undefined;
   #leaderId: string | undefined;
-  /** by others, while the state is out of reach and the tables are old */
+  /** The leader as other servers report it, while etcd is unreachable and the tables are stale. */
   #told: KnownLeader | undefined;
   /** fires some time after the leader was replaced */
   #term = new AbortController();
@@ -86,12 +88,12 @@ export class LeaderContact {
     await this.#tasks.stop();
   }
 
-  /** A call to the leader has failed: it is asked at once how it is. */
+  /** Probes the leader immediately. Call it after a call to the leader has failed. */
   doubt(): void {
     this.#wake();
   }
 
-  /** The server that wrote last, when it is another one: it may be gone. */
+  /** The last known leader, unless it is this server. It may be gone. */
   get last(): KnownLeader | undefined {
     if (this.#told) return this.#told;
     const row = lastLeader(this.#with.store.snapshot());
@@ -99,24 +101,24 @@ export class LeaderContact {
     return { id: row.ServerID, name: row.Name, address: row.Address };
   }
 
-  /** … when it was heard of lately. What users are told. */
+  /** The leader if there was recent contact. This is what the API reports. */
   get known(): KnownLeader | undefined {
     const silence = this.silenceMs;
     return silence !== undefined && silence <= leaderSilenceMs ? this.last : undefined;
   }
 
-  /** … when it answered the last question: where writes are sent to. `replaced` fires when it won't answer any more. */
+  /** The leader to forward writes to, if it responded to the last probe. `replaced` aborts after a leader change. */
   get answering(): { readonly leader: KnownLeader; readonly replaced: AbortSignal } | undefined {
     const leader = this.#unanswered === 0 ? this.last : undefined;
     return leader && { leader, replaced: this.#term.signal };
   }
 
-  /** Milliseconds since the leader was last known to be at work; undefined: never. */
+  /** Milliseconds since the last contact with the leader, or undefined if there was none. */
   get silenceMs(): number | undefined {
     return this.#heardMs === undefined ? undefined : this.#with.clock.monotonicMs() - this.#heardMs;
   }
 
-  /** The same for other servers that ask. The leader is at work while the state answers it. */
+  /** The time since the last contact, for other servers. On the leader it is the time since etcd last responded. */
   async freshSilenceMs(): Promise<number | undefined> {
     const sentMs = this.#with.clock.monotonicMs();
     const isOther = !this.#with.isLeader() && this.last !== undefined;
@@ -183,7 +185,7 @@ export class LeaderContact {
     try {
       await this.#soon(signal, answer);
     } catch (error) {
-      // What came while this server itself was paused is read first.
+      // First read responses that arrived while this process was paused.
       await clock.sleep(readMs, signal).catch(() => {});
       if (signal.aborted || isAnswered) return;
       log.debug('leader does not answer', { leader: leader.name, error });
@@ -204,7 +206,7 @@ export class LeaderContact {
     if (mayTakeOver(signs) && leader.id === this.last?.id) await this.#with.onGone(leader);
   }
 
-  /** The tables name a server that does not lead: it is dead, or this one, and the row of the next one does not come. */
+  /** Queries other servers for the leader when etcd is unreachable and the stored leader row is stale. */
   async #askWhoLeads(signal: AbortSignal): Promise<void> {
     if (await this.#stateAnswers()) return;
     const others = this.#with.neighbours();
@@ -223,7 +225,7 @@ export class LeaderContact {
     this.#unanswered = 0;
   }
 
-  /** How long the servers that answer have not heard of the leader. */
+  /** Returns each responding server's time since its last contact with the leader. */
   async #othersSilence(leader: KnownLeader, signal: AbortSignal): Promise<number[]> {
     const others = this.#with.neighbours().filter(({ id }) => id !== leader.id);
     const asked = others.map(({ address }) =>
@@ -232,7 +234,7 @@ export class LeaderContact {
     return (await Promise.all(asked)).filter((ms) => ms !== undefined);
   }
 
-  /** How long the server at this address has not known the leader to be at work; of the leader itself: the state. */
+  /** Returns a server's time since its last contact with the leader or, for the leader itself, with etcd. */
   async #silenceAt(address: string, signal: AbortSignal): Promise<number> {
     const { region } = this.#self;
     const args = make(Status_RaftStats.request, { Region: region });
@@ -242,7 +244,7 @@ export class LeaderContact {
       const { LastContact } = await to.call(Status_RaftStats, args, options);
       return (parseDuration(LastContact) ?? Infinity) / 1e6;
     } catch (error) {
-      // Servers without certificates may not ask: a refusal says that it is there, and no more.
+      // Servers without certificates are denied, which still proves that the server is alive.
       if (AppError.from(error).code === 'denied') return 0;
       throw error;
     }
@@ -250,7 +252,7 @@ export class LeaderContact {
 
   async #soon<T>(signal: AbortSignal, answer: Promise<T>): Promise<T> {
     const options = { signal, timeoutMs: askTimeoutMs };
-    const limit = deadline(this.#with.clock, options, 'question to a server');
+    const limit = deadline(this.#with.clock, options, 'server probe');
     try {
       return await limit.race(answer);
     } finally {
@@ -258,7 +260,7 @@ export class LeaderContact {
     }
   }
 
-  /** Since when the state has answered this server whenever it was asked. */
+  /** Returns how long etcd has responded to every probe. */
   async #steadyMs(): Promise<number> {
     const nowMs = this.#with.clock.monotonicMs();
     this.#steadySinceMs = (await this.#stateAnswers()) ? (this.#steadySinceMs ?? nowMs) : undefined;
@@ -267,7 +269,7 @@ export class LeaderContact {
 
   async #stateAnswers(): Promise<boolean> {
     const { engine, clock } = this.#with;
-    const limit = deadline(clock, { timeoutMs: touchTimeoutMs }, 'question to the state');
+    const limit = deadline(clock, { timeoutMs: touchTimeoutMs }, 'etcd health probe');
     try {
       await limit.race(engine.committedIndex());
       return true;

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Follows the engine's word on who leads. The tables have one writer at a time: the stream of the others' commits while
-// this server follows, its own write loop while it leads.
+// Switches between leader and follower as the engine's election decides. The tables have one writer at a time: the commit
+// stream while this server follows, and its own write loop while it leads.
 //
 //   follow ──(elected)──▶ catch up ──▶ write the leader's row ──▶ lead
 //     ▲                      ▲  (fenced: another one was faster)    │
@@ -12,23 +12,25 @@ import type { Engine } from '#engine';
 import { StateFollower, type StateStore, type WriteLoop } from '#state';
 import type { Unsealing } from '../unsealing.ts';
 
+/** Services that `Leadership` needs. */
 export interface LeadershipDependencies {
   readonly engine: Engine;
   readonly store: StateStore;
   readonly writes: WriteLoop;
-  /** What only the leader does. `establish` fails when this server may not write after all. */
+  /** The leader-only services. `establish` fails if this server turns out to be fenced. */
   readonly duties: { establish(): Promise<void>; stop(): Promise<void> };
-  /** Where others write too: what has to be open before this server answers. */
+  /** Unseals the keys that a server in a shared state needs before it serves requests. */
   readonly unsealing: Pick<Unsealing, 'asLeader' | 'asFollower'>;
   readonly clock: Clock;
   readonly log: Logger;
 }
 
-/** Pause after an attempt to lead that failed. Milliseconds. */
+/** Delay after a failed attempt to become leader, in milliseconds. */
 const retryMs = 250;
-/** For what was accepted to be committed once leadership is lost. Milliseconds. */
+/** Time allowed for accepted writes to commit after leadership is lost, in milliseconds. */
 const drainMs = 1_000;
 
+/** Moves this server between the follower and leader roles, starting and stopping the leader's services. */
 export class Leadership {
   readonly #serverId: string;
   readonly #with: LeadershipDependencies;
@@ -105,7 +107,7 @@ export class Leadership {
     this.#first.resolve();
   }
 
-  /** Leads until it is over; begins anew when another server wrote in between. */
+  /** Leads until the term ends, starting over if another server wrote in between. */
   async #term(over: AbortSignal): Promise<void> {
     const { engine, clock, log } = this.#with;
     if (!engine.shared) return await this.#lead(over);
@@ -148,7 +150,7 @@ export class Leadership {
     }
   }
 
-  /** What can't be committed in time is refused; its callers turn to the new leader. */
+  /** Drains the write loop. Writes that can't commit in time fail, and their callers retry on the new leader. */
   async #drain(): Promise<void> {
     const { writes, clock } = this.#with;
     const late = clock.after(drainMs, () => writes.abandon(), { unref: true });

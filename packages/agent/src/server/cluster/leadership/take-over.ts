@@ -1,31 +1,32 @@
 // SPDX-License-Identifier: MPL-2.0
-// When a server takes the place of a leader that is silent, before the leader's lease ends. To be wrong costs a moment's
-// pause and no data: commits are fenced.
+// Decides when a server replaces an unresponsive leader before its lease expires. Commits are fenced, so a wrong decision
+// costs a short pause and no data.
 
 import { backoffMs } from '#base';
 
-/** Silent for this long, a leader may be replaced. Milliseconds. Less: faster, but busy machines change leaders. */
+/** Time without contact after which a leader may be replaced, in milliseconds. Lower values make busy clusters flap. */
 export const minLeaderTimeoutMs = 1_000;
-/** Longest time that one waits for a leader after many changes: then its lease has ended. Milliseconds. */
+/** Maximum leader timeout after repeated leader changes, in milliseconds. By then the lease has expired. */
 const maxLeaderTimeoutMs = 8_000;
-/** Changes of the leader within this time count. Milliseconds. */
+/** Window in which leader changes count as recent, in milliseconds. */
 export const recentMs = 10_000;
-/** With a leader that answers but says that the state does not answer it: it gets this long once the state answers us. */
+/** Time that a responsive leader gets to reach etcd once this server can, in milliseconds. */
 const graceMs = 500;
 
+/** The observations that decide whether to replace an unresponsive leader. */
 export interface LeaderSigns {
-  /** since the leader was last known to be at work, in milliseconds */
+  /** Milliseconds since this server's last contact with the leader. */
   readonly silentMs: number;
-  /** … as each other server that answers has it */
+  /** `silentMs` of each other server that responded. */
   readonly others: readonly number[];
   /**
-   * Questions in a row that it did not answer. Two, since this server itself may have been paused while it waited for the
-   * first. None: its agent answers, and what is silent is the state behind it, as it is for all while etcd elects.
+   * Consecutive failed probes. A takeover needs two, since this process may have been paused during the first. Zero means
+   * that the leader responds but its etcd doesn't, as during an etcd election.
    */
   readonly unanswered: number;
-  /** for how long the state has answered this server without a break, in milliseconds */
+  /** How long etcd has responded to this server without interruption, in milliseconds. */
   readonly steadyMs: number;
-  /** of the leader, lately */
+  /** Number of recent leader changes. */
   readonly changes: number;
 }
 
@@ -35,13 +36,13 @@ export function leaderTimeoutMs(changes: number): number {
 }
 
 /**
- * It takes two: who alone hears nothing has a broken link, not a dead leader. That a majority is there need not be asked
- * here; without one nobody becomes leader.
+ * Whether this server may replace the leader. Another server must agree, since one server alone may just have a broken
+ * link. There is no quorum check here, because no election succeeds without one.
  */
 export function mayTakeOver({ silentMs, others, unanswered, steadyMs, changes }: LeaderSigns): boolean {
   const least = leaderTimeoutMs(changes);
   if (silentMs < least || others.length === 0) return false;
-  // The others ask at other moments.
+  // The others probe at different moments.
   if (others.some((ms) => ms < least / 2)) return false;
   return unanswered === 0 ? steadyMs >= graceMs : unanswered > 1;
 }

@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: MPL-2.0
-// Whether the work of an evaluation is soon done.
+// Classifies evaluations as quick or long.
 
 import type { Evaluation } from '@serai/api';
 import type { StateReader } from '#state';
 
-/** Allocations that a job may want, or have, so that its evaluations are quick. */
+/** Maximum number of desired or live allocations of a job whose evaluations count as quick. */
 export const maxQuickAllocs = 20;
 
+/** Whether an evaluation is for a small service or batch job, and may therefore overtake large ones. */
 export function isQuickEval(
   state: Pick<StateReader, 'job' | 'jobSummary'>,
   { Namespace, JobID, Type }: Pick<Evaluation, 'Namespace' | 'JobID' | 'Type'>,

@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: MPL-2.0
-// Evaluations that are ready, of all schedulers. Who wants a single task doesn't wait until thousands of somebody else's are
-// placed: what is soon done has a lane of its own, and overtakes what has the same priority.
+// Ready evaluations. Quick ones have their own queue, so a small job doesn't wait behind thousands of placements.
 
 import type { Evaluation } from '@serai/api';
 import { PriorityQueue } from './priority-queue.ts';
 
-/** So many quick ones in a row, then a long one has its turn, if it has the same priority. */
+/** Maximum number of consecutive quick evaluations before a long one of the same priority is delivered. */
 export const maxQuickInRow = 8;
 
 interface Lane {
@@ -24,6 +23,7 @@ interface Head {
 const outranks = (a: Evaluation, b: Evaluation): boolean =>
   a.Priority === b.Priority ? a.CreateIndex < b.CreateIndex : a.Priority > b.Priority;
 
+/** The broker's ready evaluations by scheduler type, ordered by priority. At equal priority, quick ones go first. */
 export class Lanes {
   readonly #byName = new Map<string, Lane>();
   readonly #isQuick: (evaluation: Evaluation) => boolean;
@@ -42,7 +42,7 @@ export class Lanes {
     lane[this.#isQuick(evaluation) ? 'quick' : 'long'].push(evaluation);
   }
 
-  /** The next one of these queues; `quick`: only of those that are soon done. */
+  /** Removes the next evaluation from these queues. With `quick`, long ones are skipped. */
   take(
     names: readonly string[],
     only?: 'quick',
@@ -55,7 +55,7 @@ export class Lanes {
     return head;
   }
 
-  /** How many wait, by queue. */
+  /** Returns the length of each queue. */
   sizes(): ReadonlyMap<string, number> {
     return new Map([...this.#byName].map(([name, { quick, long }]) => [name, quick.size + long.size]));
   }

@@ -1,17 +1,18 @@
 // SPDX-License-Identifier: MPL-2.0
-// Workers that plan at the same time all want the fullest nodes, and all plans but the first are then refused there and made
-// again. They share one thread, so they plan one by one for a while after a refusal: that costs only the waits for commits.
+// Concurrent workers all choose the fullest nodes, so all plans but the first conflict. Since workers share one thread,
+// serializing them after a conflict only costs the waits for commits.
 
 import type { Clock } from '#base';
 
-/** Workers plan one by one for so long after a plan was refused in part, in milliseconds. */
+/** How long scheduler workers run one at a time after a plan is partially rejected, in milliseconds. */
 export const oneByOneMs = 30_000;
-/** Longest wait for the others, in milliseconds: then a worker plans beside the one that takes so long. */
+/** Maximum time that a worker waits for others before it plans concurrently anyway, in milliseconds. */
 export const maxPlanningWaitMs = 1_000;
 
+/** Runs scheduler workers one at a time for a while after a plan conflict. */
 export class PlanningOrder {
   readonly #clock: Clock;
-  /** those that wait, the first one first */
+  /** Waiting workers, in arrival order. */
   readonly #waiting = new Set<() => void>();
   #planning = 0;
   #refusedMs = Number.NEGATIVE_INFINITY;
@@ -24,7 +25,7 @@ export class PlanningOrder {
     this.#refusedMs = this.#clock.monotonicMs();
   }
 
-  /** Runs the work: at once, or after those before it. */
+  /** Runs the work immediately or, after a recent conflict, once earlier work is done. */
   async take<T>(work: () => Promise<T>): Promise<T> {
     const mustWait = this.#planning > 0 && this.#clock.monotonicMs() - this.#refusedMs < oneByOneMs;
     if (mustWait) await this.#wait();

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
-// Binary heap. `before(a, b)` tells whether a leaves first.
+// A generic priority queue.
 
+/** A binary heap. `before(a, b)` returns whether `a` is popped first. */
 export class PriorityQueue<T> {
   readonly #before: (a: T, b: T) => boolean;
   #items: T[] = [];

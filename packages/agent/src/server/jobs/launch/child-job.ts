@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The jobs that a periodic or parameterized job gives birth to: pure.
+// Builds the child jobs of periodic and parameterized jobs.
 
 import type { Job } from '@serai/api';
 import type { Stamp } from '../../core/stamp.ts';
@@ -20,23 +20,24 @@ function childOf(parent: Job, id: string, stamp: Stamp): Job {
   };
 }
 
-/** The child that is launched at this moment; asking twice for one moment gives one job. */
+/** Builds a periodic job's child for a launch time. The same second always gives the same job ID. */
 export function periodicChild(parent: Job, atMs: number, stamp: Stamp): Job {
   const id = `${parent.ID}/periodic-${Math.floor(atMs / 1000)}`;
   return { ...childOf(parent, id, stamp), Periodic: null };
 }
 
+/** The parameters of a request to dispatch a parameterized job. */
 export interface Dispatch {
   /** base64; null or "" for none */
   readonly payload: string | null;
   readonly meta: Readonly<Record<string, string>> | null;
   readonly idPrefix: string;
   readonly idempotencyToken: string;
-  /** 0 or missing: the parent's */
+  /** 0 or undefined means the parent's priority. */
   readonly priority?: number;
 }
 
-/** A child with this payload and metadata. It stays periodic when its parent is: then it is launched by the clock. */
+/** Builds the child job for a dispatch request. The child of a periodic parent stays periodic. */
 export function dispatchedChild(parent: Job, dispatch: Dispatch, stamp: Stamp): Job {
   const prefix = dispatch.idPrefix === '' ? '' : `${dispatch.idPrefix}-`;
   const seconds = Math.floor(stamp.nowMs / 1000);

@@ -1,16 +1,16 @@
 // SPDX-License-Identifier: MPL-2.0
-// What a parameterized job asks of a request to dispatch it: pure. The texts are Nomad's.
+// Validates dispatch requests against a parameterized job, with Nomad's error messages.
 
 import type { Job } from '@serai/api';
 import { AppError } from '#base';
 import { isParameterized } from '#model';
 import type { Dispatch } from './child-job.ts';
 
-/** Largest payload of a dispatched job, in bytes after base64; larger ones are refused. */
+/** Maximum decoded size of a dispatch payload, in bytes. */
 export const maxPayloadBytes = 16_384;
-/** Longest prefix for the id of a dispatched job, in characters; longer ones are refused. */
+/** Maximum length of a dispatched job's ID prefix, in characters. */
 export const maxIdPrefixLength = 128;
-/** Longest idempotency token, in characters; longer ones are refused. */
+/** Maximum length of an idempotency token, in characters. */
 export const maxIdempotencyTokenLength = 256;
 
 /** Nomad answers all of these with status 500. */
@@ -18,7 +18,7 @@ function refused(message: string, code: 'invalid' | 'not-found' = 'invalid'): Ap
   return new AppError(code, message, { status: 500 });
 }
 
-/** The job, when it is one that can be dispatched. */
+/** Returns the job if it exists, is parameterized and is not stopped. Throws otherwise. */
 export function dispatchable(job: Job | undefined, jobId: string): Job {
   if (!job) throw refused('parameterized job not found', 'not-found');
   if (!isParameterized(job)) {
@@ -28,6 +28,7 @@ export function dispatchable(job: Job | undefined, jobId: string): Job {
   return job;
 }
 
+/** Throws if a dispatch request's payload, metadata, ID prefix or idempotency token is invalid for the job. */
 export function checkDispatch(job: Job, dispatch: Dispatch): void {
   checkPayload(job, dispatch.payload ?? '');
   checkMeta(job, Object.keys(dispatch.meta ?? {}));

@@ -19,6 +19,7 @@ import { checkDispatch, dispatchable } from './dispatch-check.ts';
 import { launchChild, launchErrors } from './periodic-launch.ts';
 import { wholeSecond } from './periodic-schedule.ts';
 
+/** Returns the RPC endpoints that launch child jobs: Job.Dispatch and Periodic.Force. */
 export function launchEndpoints(context: JobContext): readonly Endpoint[] {
   return [
     endpoint(Job_Dispatch, (args, { guard }) => dispatch(context, args, submitterOf(guard))),
@@ -51,7 +52,7 @@ async function dispatch(
     checkRegistrationAllowed(tx);
     const parent = dispatchable(tx.job(namespaceOf(args), args.JobID), args.JobID);
     checkDispatch(parent, wanted);
-    // The same request again, because its caller missed the answer: it gets the job of the first one.
+    // A retry with the same idempotency token returns the first request's job.
     const earlier = tx.dispatchedJob(parent.Namespace, parent.ID, args.IdempotencyToken);
     if (earlier) return { job: earlier, evalId: '', known: true };
     const now = stamp();
@@ -77,7 +78,7 @@ function checkPriority(priority: number, most: number): void {
 
 interface Dispatched {
   readonly job: Job;
-  /** '' when it is launched by the clock later */
+  /** Empty for a periodic child, which is launched on schedule. */
   readonly evalId: string;
   readonly known: boolean;
 }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Operations that launch a child of a periodic job: the child, its evaluation and the memory of the launch are one write.
+// State operations that launch a periodic job. The child, its evaluation and the launch record are one write.
 
 import type { Evaluation, Job } from '@serai/api';
 import { checkJobInNamespace, isPeriodicActive } from '#model';
@@ -9,12 +9,13 @@ import { jobEvaluation } from '../../evals/evaluations.ts';
 import { periodicChild } from './child-job.ts';
 import { decideLaunch, handledUntilMs, type LaunchDecision } from './periodic-schedule.ts';
 
+/** Settings for launching the child of a periodic job. */
 export interface LaunchOptions {
-  /** versions kept of the child, which may be updated like any job */
+  /** Number of versions to keep of the child job. */
   readonly trackedVersions: number;
 }
 
-/** Launches a child of the job in the name of this moment, without asking whether it is due. */
+/** Launches a periodic job's child for the given time, whether or not it is due. Returns its evaluation. */
 export function launchChild(
   tx: Tx,
   parent: Job,
@@ -35,7 +36,7 @@ export function launchErrors(tx: Tx, job: Job): readonly string[] {
   return namespace ? checkJobInNamespace(job, namespace) : [];
 }
 
-/** Launches or skips what is due now of this job. */
+/** Launches or skips a periodic job if it is due, and returns the decision. */
 export function launchDue(
   tx: Tx,
   of: { readonly namespace: string; readonly id: string; readonly stamp: Stamp } & LaunchOptions,

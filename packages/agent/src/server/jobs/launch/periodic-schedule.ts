@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// When a periodic job launches: pure, from the job, the moment up to which its launches are dealt with, and now.
+// Computes when a periodic job launches, from its schedule, its last launch and the current time.
 
 import type { Job } from '@serai/api';
 import { cronSpecs, isPeriodicActive, nextCronTime } from '#model';
@@ -7,29 +7,29 @@ import type { StateReader } from '#state';
 
 type Scheduled = Pick<Job, 'Periodic' | 'Stop' | 'ParameterizedJob' | 'Dispatched'>;
 
-/** First launch after this moment, in Unix milliseconds; undefined: never again. */
+/** Returns a periodic job's first launch time after `afterMs`, in Unix milliseconds, or undefined if there is none. */
 export function nextLaunchMs(job: Scheduled, afterMs: number): number | undefined {
   if (!job.Periodic || !isPeriodicActive(job)) return undefined;
   const timeZone = job.Periodic.TimeZone === '' ? 'UTC' : job.Periodic.TimeZone;
   return nextCronTime(cronSpecs(job.Periodic), { timeZone, afterMs });
 }
 
-/** Up to when the launches of this job are dealt with, in Unix milliseconds. */
+/** Returns a periodic job's last launched or skipped time, or else its submit time, in Unix milliseconds. */
 export function handledUntilMs(state: StateReader, job: Job): number {
   const launch = state.periodicLaunch(job.Namespace, job.ID);
   return launch ? Date.parse(launch.Launch) : job.SubmitTime / 1e6;
 }
 
+/** What to do with a periodic job now: nothing, wait, launch it or skip the launch. */
 export type LaunchDecision =
   | { readonly kind: 'never' }
   | { readonly kind: 'wait'; readonly untilMs: number }
-  /** `atMs` names the child and is what is remembered, whether it launches or is skipped */
+  /** `atMs` is the launch time that is recorded and that names the child. */
   | { readonly kind: 'launch' | 'skip'; readonly atMs: number };
 
 /**
- * What to do with the job now. A launch that is late keeps the time it was due at. Of several that were missed (the
- * servers were down) one is caught up, and it counts as launched now. While the job prohibits overlap and a child still
- * lives, the launch is skipped, not put off.
+ * Decides whether a periodic job launches now. A late launch keeps its scheduled time. If several were missed, one is caught
+ * up with the current time. With `prohibit_overlap` and a live child, the launch is skipped rather than postponed.
  */
 export function decideLaunch(
   job: Scheduled,
@@ -45,7 +45,7 @@ export function decideLaunch(
   return { kind: overlaps ? 'skip' : 'launch', atMs };
 }
 
-/** Launches are named by whole seconds. */
+/** Rounds a time in milliseconds down to a whole second. */
 export function wholeSecond(timeMs: number): number {
   return Math.floor(timeMs / 1000) * 1000;
 }

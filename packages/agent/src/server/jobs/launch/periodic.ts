@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Launches periodic jobs when they are due. Follows the commits: what it knows of a job is its next launch, and every
-// change of the job or of its last launch gives a new one.
+// The leader's periodic job dispatcher. It recomputes a job's next launch whenever the job or its last launch changes.
 
 import type { Job } from '@serai/api';
 import { AppError, type TaskSet, type Timer } from '#base';
@@ -11,16 +10,16 @@ import { PriorityQueue } from '../../evals/lanes/priority-queue.ts';
 import { launchDue } from './periodic-launch.ts';
 import { handledUntilMs, nextLaunchMs } from './periodic-schedule.ts';
 
-/** Longest sleep between two looks at the wall clock, so that a clock that was set is noticed. Milliseconds. */
+/** Longest sleep of the periodic dispatcher, so that it notices clock changes, in milliseconds. */
 const maxSleepMs = 60_000;
-/** Pause after a launch that could not be written. Milliseconds. */
+/** Delay before a failed periodic launch is retried, in milliseconds. */
 const retryMs = 1_000;
-/** Launches written at the same time; the others that are due wait, so that they never fill the queue of writes. */
+/** Maximum number of concurrent periodic launches, so that they never fill the write queue. */
 const maxLaunching = 256;
-/** Outdated entries the queue may hold besides one for each job before it is swept. */
+/** Maximum number of outdated entries in the periodic launch queue before it is compacted. */
 const maxOutdated = 1_024;
 
-/** What it needs of the server. */
+/** Services that the periodic dispatcher needs. */
 export type PeriodicContext = Pick<CoreContext, 'store' | 'writes' | 'clock' | 'random' | 'log'> & {
   readonly options: Pick<CoreContext['options'], 'jobTrackedVersions'>;
 };
@@ -32,6 +31,7 @@ interface Tracked {
   readonly dueMs: number;
 }
 
+/** Launches periodic jobs when they are due. Runs on the leader. */
 export class PeriodicDispatcher {
   readonly #context: PeriodicContext;
   readonly #tasks: TaskSet;
@@ -143,7 +143,7 @@ export class PeriodicDispatcher {
     } finally {
       this.#launching -= 1;
     }
-    // A launch that was written has told onCommit; whatever else became of it, the job must not be forgotten.
+    // A successful launch was rescheduled by onCommit. Reschedule the job in every other case.
     if (this.#isCurrent(due)) this.#refresh(due.key, this.#context.store.snapshot());
     this.#arm();
   }
@@ -163,7 +163,7 @@ export class PeriodicDispatcher {
         log.warn('periodic launch skipped: the namespace does not allow the job', fields);
       }
       if (result.kind === 'skip') {
-        log.info('periodic launch skipped: an earlier one still runs', { namespace, job_id: id });
+        log.info('periodic launch skipped: a previous launch is still running', { namespace, job_id: id });
       }
     } catch (error) {
       if (!this.#isCurrent(due)) return;

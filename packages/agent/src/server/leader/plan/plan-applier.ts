@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Plans are made on a snapshot, so each is checked again where nothing can come in between: inside the write loop, on
-// the newest rows. What still fits is committed; for the rest the scheduler gets an index to look at.
+// The plan applier. Plans are made on a snapshot, so each is checked again inside the write loop, on the newest rows.
+// What still fits is committed, and the scheduler gets a refresh index for the rest.
 
 import type { Allocation, Deployment, Evaluation } from '@serai/api';
 import { isNoOpPlan, isTerminal, isTerminalEval, type Plan, type PlanResult } from '#model';
@@ -15,13 +15,13 @@ import { volumesAreFree } from './volume-check.ts';
 
 type ByNode = ReadonlyMap<string, readonly Allocation[]>;
 
-/** What was accepted, before its index is known. */
+/** The accepted part of a plan, before its commit index is known. */
 export interface Applied extends Omit<PlanResult, 'refreshIndex' | 'allocIndex'> {
-  /** the scheduler must look at the newest state: something was refused */
+  /** Whether something was rejected, so that the scheduler must refresh its state. */
   readonly refresh: boolean;
 }
 
-/** Resolves once the accepted part is durable. */
+/** Applies a scheduler's plan and resolves once the accepted part is durable. */
 export async function submitPlan(context: CoreContext, plan: Plan): Promise<PlanResult> {
   const { clock, metrics, log, writes } = context;
   const startMs = clock.monotonicMs();
@@ -40,27 +40,27 @@ export async function submitPlan(context: CoreContext, plan: Plan): Promise<Plan
   const index = Math.max(...written.map((slice) => slice.index));
   metrics.sample('nomad.nomad.plan.submit', clock.monotonicMs() - startMs);
   if (result.refresh) {
-    log.debug('plan refused in part', { eval_id: plan.evalId, nodes: result.rejectedNodes.length });
+    log.debug('plan partially rejected', { eval_id: plan.evalId, nodes: result.rejectedNodes.length });
     for (const node of result.rejectedNodes)
       metrics.incr('nomad.nomad.plan.node_rejected', 1, { node_id: node });
   }
   return { ...result, allocIndex: index, refreshIndex: result.refresh ? index : 0 };
 }
 
-/** Which part of a plan it is; see `slicesOf`. */
+/** The position of a slice within its plan (see `slicesOf`), and the operation's stamp. */
 export interface SlicePlace {
   readonly stamp: Stamp;
   readonly at: number;
   readonly count: number;
 }
 
-/** Checks the plan on the transaction's rows and writes what passed. Operation. */
+/** State operation that checks a plan against the newest rows and writes the accepted part. */
 export function applyPlan(tx: Tx, plan: Plan, place: SlicePlace): Applied {
   const { stamp, at, count } = place;
   const isVoid = at === 0 ? isStale(tx, plan) : !wasBegun(tx, plan);
   const accepted = isVoid ? nothing([]) : checkPlan(tx, plan);
   const followups = followupsOf(plan, accepted).filter(({ ID }) => at === 0 || !tx.evaluation(ID));
-  // The first of several is always written: by the index of the evaluation the others see that it was.
+  // The first of several slices is always written, since the others detect it by the evaluation's index.
   const isFirstOfMany = at === 0 && count > 1 && !isVoid;
   if (isFirstOfMany || !isNoOpPlan({ ...plan, ...accepted, followups })) {
     const evals = [...followups, ...preemptionEvals(tx, accepted, { plan, stamp })];
@@ -70,7 +70,7 @@ export function applyPlan(tx: Tx, plan: Plan, place: SlicePlace): Applied {
   return accepted;
 }
 
-/** Jobs that lost allocations to this plan look for other places. One evaluation for each. */
+/** Creates one evaluation for each job that lost allocations to preemption. */
 function preemptionEvals(
   state: StateReader,
   accepted: Applied,
@@ -90,8 +90,8 @@ function preemptionEvals(
 }
 
 /**
- * Someone else placed or stopped allocations of this job after the scheduler looked: it counted wrong. The broker gives
- * a job to one worker at a time, but a worker that is too slow loses it, and its plan may still come in.
+ * Whether the job's allocations changed after the scheduler's snapshot. The broker gives a job to one worker at a time, but
+ * a worker that timed out may still submit its plan.
  */
 function isStale(state: StateReader, plan: Plan): boolean {
   const evaluation = state.evaluation(plan.evalId);
@@ -134,7 +134,7 @@ function together(slices: readonly Applied[]): Applied {
 }
 
 function checkPlan(state: StateReader, plan: Plan): Applied {
-  // Another job of the namespace took the room meanwhile: the scheduler sees that on the newest state.
+  // Another job used the quota in the meantime.
   if (!fitsQuota(state, plan)) return nothing([...plan.nodeAllocation.keys()]);
   const part = acceptedPart(
     plan,

@@ -1,14 +1,13 @@
 // SPDX-License-Identifier: MPL-2.0
-// A large plan is written in slices, so that a plan of thousands of allocations does not hold the event loop. What happens
-// on a node is in one slice; the deployment is in the first one. The slices keep their order, and each is a write of its own,
-// checked on the rows of its moment: small writes come between them, a reader may see the first half of a plan, and after a crash
-// the evaluation, which is still open, is processed again and finds what is missing. Of an allocation and its replacement
-// in different slices the stop always holds: with the replacement refused, the evaluation goes on and places another.
+// Splits a large plan into slices, so that it doesn't block the event loop. A node's changes stay in one slice, and the
+// deployment is in the first. Each slice is checked and written separately, in order, so small writes can come between them
+// and readers may see a partial plan. After a crash the open evaluation runs again and places the rest. If an allocation and
+// its replacement are in different slices, the stop holds even if the replacement is rejected; the evaluation places another.
 
 import type { Allocation } from '@serai/api';
 import type { Plan } from '#model';
 
-/** Rows of one slice; the changes on one node are never divided. Larger: longer turns of the event loop (about 20 us a row). */
+/** Target number of allocations per plan slice. Each takes about 20 us of event loop time. */
 export const sliceRows = 200;
 
 interface Slice {
@@ -19,7 +18,7 @@ interface Slice {
 
 const kinds = ['nodeUpdate', 'nodeAllocation', 'nodePreemptions'] as const;
 
-/** The plan itself when it is small, or all or nothing. `maxAllocs`: of one write on the engine. */
+/** Splits a plan into slices of about `maxAllocs` allocations. Small and all-at-once plans stay whole. */
 export function slicesOf(plan: Plan, maxAllocs = sliceRows): readonly Plan[] {
   const most = Math.min(sliceRows, maxAllocs);
   if (plan.allAtOnce || rowsIn(plan) <= most) return [plan];

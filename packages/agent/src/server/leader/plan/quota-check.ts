@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: MPL-2.0
-// Whether what a plan adds is within the quota of its namespace, on the newest rows.
+// The plan applier's quota check.
 
 import type { Allocation } from '@serai/api';
 import { addQuotaUse, allocQuotaUse, noQuotaUse, type Plan, quotaExhausted, quotaLimitOf } from '#model';
 import type { StateReader } from '#state';
 
+/** Whether a plan's new allocations fit in its namespace's quota. */
 export function fitsQuota(state: StateReader, plan: Plan): boolean {
   const namespace = plan.job?.Namespace;
   const quota = namespace === undefined ? undefined : state.quotaOf(namespace);
@@ -13,7 +14,7 @@ export function fitsQuota(state: StateReader, plan: Plan): boolean {
   let change = noQuotaUse;
   for (const alloc of each(plan.nodeAllocation))
     if (!state.alloc(alloc.ID)) change = addQuotaUse(change, allocQuotaUse(alloc));
-  // Those of other namespaces that give way may free another quota; that only makes this one stricter.
+  // Ignoring evictions in other namespaces only makes this check stricter.
   for (const { ID } of [...each(plan.nodeUpdate), ...each(plan.nodePreemptions)]) {
     const existing = state.alloc(ID);
     if (existing && existing.Namespace === namespace)

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Two plans may give one volume to two writers: the one that comes later is refused.
+// The plan applier's volume check. If two plans give one volume to two writers, the later one is rejected.
 
 import type { Allocation, Job } from '@serai/api';
 import { findTaskGroup, type Plan } from '#model';
@@ -8,6 +8,7 @@ import type { StateReader } from '#state';
 
 type Changes = Pick<Plan, 'nodeUpdate' | 'nodeAllocation' | 'nodePreemptions'>;
 
+/** Whether the host and CSI volumes of a plan's new allocations on a node are still available. */
 export function volumesAreFree(
   state: StateReader,
   changes: Changes,

@@ -1,26 +1,24 @@
 // SPDX-License-Identifier: MPL-2.0
-// What a client should run, and when a server last changed that: the list that it gets and the index that its blocking
-// query waits on. Kept up to date from commit to commit, so that a client that runs hundreds of allocations costs no more
-// than one that runs none.
+// The allocation list that each client polls, and the index that its blocking query waits on. Both are updated
+// incrementally, so a client with hundreds of allocations costs no more than one with none.
 
 import type { Allocation } from '@serai/api';
 import { clientStatus, findTaskGroup, isServerTerminal } from '#model';
 import type { StateStore } from '#state';
 
 /**
- * The client's own reports must not wake it: only what a server changed counts, or that an allocation is gone. Nobody but
- * the node's client asks, so nothing is stored: what was deleted before the first question to this server counts as
- * deleted then, and costs each client one answer more. A node that was collected and registered again has lost all that
- * it had.
+ * Tracks each node's allocations and the index at which a server last changed or deleted one. A client's own reports
+ * don't count, so they don't wake its blocking query. Nothing is stored: deletions before the first query to this server
+ * count as happening then, which costs each client one extra response.
  */
 export class AssignedIndex {
   readonly #store: StateStore;
-  /** of the nodes that were asked for: the newest change of an allocation by a server */
+  /** By queried node: the newest index at which a server changed one of its allocations. */
   readonly #changed = new Map<string, number>();
   readonly #removed = new Map<string, number>();
-  /** of the nodes that were asked for: AllocModifyIndex by allocation id */
+  /** By queried node: AllocModifyIndex by allocation ID. */
   readonly #lists = new Map<string, Map<string, number>>();
-  /** … and which of them take over the disk of a predecessor */
+  /** By queried node: the allocations that migrate a predecessor's disk. */
   readonly #heirs = new Map<string, Set<string>>();
   #since: number | undefined;
   /** Index at which this server last loaded a snapshot; 0: not since it started. */
@@ -45,7 +43,7 @@ export class AssignedIndex {
     });
   }
 
-  /** At the newest index of the store. */
+  /** Returns the index at which a server last changed the node's allocations. */
   indexOf(nodeId: string): number {
     this.#since ??= this.#store.index;
     let changed = this.#changed.get(nodeId);
@@ -59,8 +57,8 @@ export class AssignedIndex {
   }
 
   /**
-   * The allocations of a node at the newest index of the store: the list itself, to be read or encoded at once. Making one
-   * for each answer was a fifth of the work of a server whose clients run hundreds of allocations each.
+   * Returns the node's AllocModifyIndex by allocation ID. The map is live, so read or encode it immediately. Copying it for
+   * each response cost a fifth of a busy server's time.
    */
   listOf(nodeId: string): ReadonlyMap<string, number> {
     let list = this.#lists.get(nodeId);
@@ -77,7 +75,7 @@ export class AssignedIndex {
     return list;
   }
 
-  /** Allocations of the list that wait for the disk of the one before them. */
+  /** Returns the node's allocations that wait for their predecessor's ephemeral disk. */
   heirsOf(nodeId: string): Iterable<string> {
     this.listOf(nodeId);
     return this.#heirs.get(nodeId) ?? [];

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Nodes that have belonged to another cluster. One that was imported says its secret once. One that nobody has imported
-// may run tasks that nobody here knows of: told that it has nothing to run, it would end them.
+// Nodes from another cluster. A migrated node presents its secret once. A node that was not migrated is rejected, because an
+// empty allocation list would make it stop its tasks.
 
 import type { Node } from '@serai/api';
 import { AppError } from '#base';
@@ -10,7 +10,7 @@ import type { CoreContext } from '../../core/context.ts';
 
 const uuid = /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/;
 
-/** The secret of an imported node is that of whoever speaks for it first. */
+/** Sets a migrated node's secret to the first one that is presented for it. */
 export async function claimNode(
   { store, writes, log }: Pick<CoreContext, 'store' | 'writes' | 'log'>,
   nodeId: string,
@@ -19,10 +19,10 @@ export async function claimNode(
   if (store.snapshot().node(nodeId)?.SecretID !== '') return;
   if (!uuid.test(secret)) throw new AppError('denied', 'node secret ID does not match', { status: 500 });
   const { result } = await writes.write('claim imported node', (tx) => claim(tx, nodeId, secret));
-  if (result) log.info('an imported node is here', { node_id: nodeId });
+  if (result) log.info('a migrated node has connected', { node_id: nodeId });
 }
 
-/** False: somebody else was faster. Operation. */
+/** Returns false if the node was already claimed. */
 function claim(tx: Tx, nodeId: string, SecretID: string): boolean {
   const node = tx.node(nodeId);
   if (node?.SecretID !== '') return false;
@@ -33,12 +33,12 @@ function claim(tx: Tx, nodeId: string, SecretID: string): boolean {
 const keepsThem = (why: string): AppError =>
   new AppError(
     'conflict',
-    `${why}: it keeps its tasks and gets none from here. "serai import nomad" takes its cluster over; to let it begin anew, end its agent and remove the state directory of its client`,
+    `${why}: it keeps its tasks and gets none from here. Migrate its cluster with "serai import nomad", or reset the node: stop its agent and remove its client state directory`,
     { status: 500 },
   );
 
 /**
- * A node of Nomad's that nobody knows here says that it was registered before, and here is nothing that it could have run.
+ * Rejects an unknown Nomad node that was registered before, if this region is empty and so can't be its cluster.
  * @throws AppError `conflict`
  */
 export function refuseStrayNode(state: StateReader, node: Node, token: string): void {
@@ -47,7 +47,7 @@ export function refuseStrayNode(state: StateReader, node: Node, token: string): 
   throw keepsThem(`node "${node.Name}" has run tasks for another cluster, and this region is empty`);
 }
 
-/** The same of one that comes with an index of the future. */
+/** Rejects a node that has no allocations here and queries an index beyond this region's. @throws AppError `conflict` */
 export function refuseStrayIndex(
   state: StateReader & { readonly index: number },
   nodeId: string,

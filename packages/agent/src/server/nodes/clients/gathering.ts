@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
-// While large jobs queue up, each of them gives the same nodes one allocation more. Told of every one, a client makes three calls
-// for it and gets its whole list each time: more work than placing it. So such news is gathered for a moment. All other
-// news, a small job or a stop, goes out at once and takes the rest along.
+// While large jobs are queued, each adds one allocation to the same nodes. Every notification costs a client three calls and
+// its whole list, which is more work than the placement. So these updates are batched briefly. Any other update, such as a
+// small job or a stop, is sent immediately and flushes the batch.
 
 import type { Allocation } from '@serai/api';
 import type { Random } from '#base';
@@ -9,17 +9,17 @@ import { findTaskGroup } from '#model';
 import type { RowChange, StateStore } from '#state';
 import { Pacing, type PacingDependencies } from './pacing.ts';
 
-/** Longest time for which new allocations of large jobs are gathered for a client, in milliseconds. */
+/** Longest delay before a client learns of new allocations of large jobs, in milliseconds. */
 export const maxGatherMs = 10_000;
-/** Below that, milliseconds for each evaluation that waits: less than one of 1,000 tasks takes, so the queue outlasts the wait. */
+/** Batching delay per pending evaluation, in milliseconds. It is shorter than scheduling 1,000 tasks takes. */
 export const gatherMsPerEval = 50;
-/** Evaluations that wait for a worker from which on news is gathered. */
+/** Number of pending evaluations at which allocation updates to clients start being batched. */
 export const minGatherBacklog = 4;
-/** Large jobs are being placed for so long after the last one, in milliseconds. */
+/** How long after the last placement of a large group batching stays active, in milliseconds. */
 const placingMs = 3_000;
-/** A group with more allocations is large. */
+/** A group with a higher count is large. */
 const smallCount = 100;
-/** Waits are whole multiples of it, in milliseconds: timers of one length are cheaper. */
+/** Batching delays are multiples of this, in milliseconds, since timers of equal length are cheaper. */
 const stepMs = 100;
 
 interface GatheringDependencies extends PacingDependencies {
@@ -27,10 +27,11 @@ interface GatheringDependencies extends PacingDependencies {
   readonly random: Random;
 }
 
+/** Delays and batches notifications to clients about new allocations while large jobs are being placed. */
 export class Gathering {
   readonly #with: GatheringDependencies;
   readonly #pacing: Pacing;
-  /** by node: index of the last news that must not wait */
+  /** By node: the index of the last update that must not wait. */
   readonly #urgent = new Map<string, number>();
   readonly #waiting = new Map<string, { allocs: number; readonly tell: () => void }>();
   /** of the newest placement of a large group, on the monotonic clock */
@@ -60,12 +61,12 @@ export class Gathering {
     });
   }
 
-  /** Resolves when the client that knows everything up to this index may be told more; undefined: now. */
+  /** Returns a promise to await before responding to a client at `knownIndex`, or undefined to respond now. */
   pause(nodeId: string, knownIndex: number): Promise<void> | undefined {
     const { store, clock, random } = this.#with;
     if (knownIndex === 0 || (this.#urgent.get(nodeId) ?? 0) > knownIndex) return undefined;
     if (clock.monotonicMs() - this.#placedMs > placingMs) return undefined;
-    // From the state, not from the leader's queues: followers answer clients, too.
+    // Read the state rather than the broker, since followers also serve clients.
     const backlog = store.snapshot().countByIndex('evals', 'open', 'pending');
     if (backlog < minGatherBacklog) return undefined;
     this.#waiting.get(nodeId)?.tell();

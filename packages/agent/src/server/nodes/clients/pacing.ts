@@ -1,30 +1,33 @@
 // SPDX-License-Identifier: MPL-2.0
-// Clients report at once on the allocations that they are told of. Told faster than their reports are written, they fill the
-// queue of the write loop for seconds, and every small write waits behind them. So what may wait is told as room comes.
+// Clients report on new allocations immediately. If they are notified faster than their reports can be written, the write
+// queue fills up and small writes wait for seconds. So notifications are released only as the write loop keeps up.
 
 import type { Clock, Timer } from '#base';
 
-/** Longest time for which a client waits for room, in milliseconds. */
+/** Longest time that backpressure delays a client's allocation update, in milliseconds. */
 export const maxPacedMs = 10_000;
-/** Between two looks at the write loop, in milliseconds. */
+/** Interval for checking whether the write loop has capacity for more client reports, in milliseconds. */
 export const paceMs = 10;
-/** Allocations that are told after one look: the reports of a turn or two. */
+/** Number of allocations released to clients per backpressure check. */
 export const allocsPerPace = 400;
 
+/** A client whose allocation update is delayed by backpressure. */
 export interface Paced {
-  /** how many it would be told of now */
+  /** Number of allocations in the pending update. */
   readonly allocs: number;
   readonly tell: () => void;
 }
 
+/** Services that allocation update backpressure needs. */
 export interface PacingDependencies {
   readonly clock: Clock;
   readonly writes: { readonly isBehind: boolean };
 }
 
+/** Releases pending allocation updates to clients no faster than the write loop can store their reports. */
 export class Pacing {
   readonly #with: PacingDependencies;
-  /** since when, on the monotonic clock; the first one first */
+  /** Waiting clients in arrival order, with their monotonic arrival times. */
   readonly #waiting = new Map<Paced, number>();
   #timer: Timer | undefined;
 
@@ -37,7 +40,7 @@ export class Pacing {
     if (!this.#timer) this.#look();
   }
 
-  /** It was told for another reason. */
+  /** Removes a client that was notified for another reason. */
   remove(client: Paced): void {
     this.#waiting.delete(client);
   }

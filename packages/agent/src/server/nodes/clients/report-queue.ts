@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Reports of clients about their allocations. Thousands of clients report a little each, so what comes in while a write
-// waits for its turn goes into that write: the counts of a job are then written once for many reports.
+// Batches clients' allocation status reports. Reports that arrive while a write is queued join it, so job summaries are
+// written once for many reports.
 
 import type { Allocation, Evaluation, Job } from '@serai/api';
 import { AppError } from '#base';
@@ -10,23 +10,25 @@ import type { CoreContext } from '../../core/context.ts';
 import { type Stamp, stampFor } from '../../core/stamp.ts';
 import { jobEvaluation } from '../../evals/evaluations.ts';
 
+/** One node's status report about its allocations. */
 export interface AllocReport {
   readonly nodeId: string;
   readonly allocs: readonly Allocation[];
 }
 
-/** Allocations of one write. Larger: fewer writes, longer turns of the event loop (about 20 us each). */
+/** Maximum number of reported allocations per write. Each takes about 20 us of event loop time. */
 export const reportRowsMax = 256;
 
-/** A write that still takes reports. */
+/** A queued write that still accepts reports. */
 interface Gathered {
   readonly reports: AllocReport[];
   readonly nodes: Set<string>;
   rows: number;
-  /** the refusals, by place in `reports` */
+  /** The write's index and the rejected reports. */
   readonly written: Promise<{ readonly index: number; readonly refused: ReadonlyMap<AllocReport, AppError> }>;
 }
 
+/** Combines the allocation status reports of many clients into few writes. */
 export class ReportQueue {
   readonly #context: Pick<CoreContext, 'writes' | 'clock' | 'random'>;
   #open: Gathered | undefined;
@@ -82,7 +84,7 @@ export class ReportQueue {
   }
 }
 
-/** Writes what the reports say and returns the refused ones. Operation. */
+/** State operation that applies clients' allocation reports and returns the rejected ones with their errors. */
 export function takeReports(
   tx: Tx,
   reports: readonly AllocReport[],

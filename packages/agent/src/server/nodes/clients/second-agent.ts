@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Two agents with one node's identity: a data directory was copied, or a machine was made from another one's disk. The
-// one that answers keeps the node; the other one gets it as soon as the first is gone, so a disk may move.
+// Detects two agents with the same node identity, as after copying a data directory or cloning a disk. The agent that still
+// responds keeps the node. The other gets it once the first is gone, so a disk can be moved.
 
 import { heldByOther, instanceAttribute, type Node, NodeMeta_Read } from '@serai/api';
 import { AppError } from '#base';
@@ -9,19 +9,19 @@ import { type StateReader, upsertNodeEvents } from '#state';
 import { callNode } from '../../cluster/to-node.ts';
 import type { NodeContext } from '../context.ts';
 
-/** An agent that does not answer within this time has lost its node to the one that asks for it. */
+/** Time that a node's current agent has to respond before another agent may take over its identity, in milliseconds. */
 const answerTimeoutMs = 3_000;
-/** The same refusal is one event of the node, however often the second agent tries. */
+/** Recorded once per duplicate agent, however often it retries. */
 const eventMessage = 'Another agent with the identity of this node was refused';
 
 const instanceOf = (node: Node): string => node.Attributes?.[instanceAttribute] ?? '';
 
-/** Agents that name no instance (Nomad's, older ones) are never others. */
+/** Whether `instance` is a different agent than the node's. Nomad and older agents report no instance and never are. */
 export function isOther(node: Node, instance: string): boolean {
   return instance !== '' && instanceOf(node) !== '' && instanceOf(node) !== instance;
 }
 
-/** @throws AppError `conflict` while another agent runs as this node. */
+/** Rejects a registration while another agent with the same node identity responds. @throws AppError `conflict` */
 export async function refuseSecond(context: NodeContext, given: Node, rpc: RpcContext): Promise<void> {
   const known = context.store.snapshot().node(given.ID);
   if (!known || known.SecretID !== given.SecretID || !isOther(known, instanceOf(given))) return;
@@ -78,7 +78,7 @@ function isNoted(state: StateReader, nodeId: string, second: string): boolean {
   return events.some((event) => event.Message === eventMessage && event.Details?.['second'] === second);
 }
 
-/** `name (address)`, for who looks for the machine. */
+/** Formats a node as `name (address)`. */
 function placeOf(node: Node): string {
   const address = node.Attributes?.['unique.network.ip-address'] ?? '';
   return address === '' ? node.Name : `${node.Name} (${address})`;

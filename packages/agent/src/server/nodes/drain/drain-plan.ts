@@ -10,28 +10,30 @@ import type { Allocation, DrainStrategy, Job, TaskGroup } from '@serai/api';
 import { findTaskGroup, isClientTerminal, isServerTerminal, isSystemLike, isTerminal } from '#model';
 import type { StateReader } from '#state';
 
+/** A node whose drain has finished. */
 export interface DrainedNode {
   readonly nodeId: string;
   readonly deadlineReached: boolean;
 }
 
+/** The next step of all node drains: allocations to migrate, finished nodes and the next deadline. */
 export interface DrainPlan {
-  /** to be marked for migration now */
+  /** Allocations to mark for migration now. */
   readonly migrate: readonly Allocation[];
-  /** nodes on which nothing is left that the drain is about */
+  /** Nodes with nothing left to drain. */
   readonly complete: readonly DrainedNode[];
   /** Unix milliseconds of the next deadline; undefined: only a commit can change anything */
   readonly wakeAtMs: number | undefined;
 }
 
-/** `nodeIds`: nodes that may be draining. */
+/** Decides which allocations to migrate off the given nodes now, and which drains are complete. */
 export function planDrains(state: StateReader, nodeIds: Iterable<string>, nowMs: number): DrainPlan {
   const plan = new Planner(state, nowMs);
   for (const nodeId of nodeIds) plan.addNode(nodeId);
   return plan.finish();
 }
 
-/** Unix milliseconds; Infinity: none. In the past for a forced drain. */
+/** Returns a drain's deadline in Unix milliseconds: Infinity if there is none, and -Infinity if it is forced. */
 export function drainDeadlineMs(drain: DrainStrategy): number {
   if (drain.Deadline < 0) return Number.NEGATIVE_INFINITY;
   const deadlineMs = Date.parse(drain.ForceDeadline);
@@ -102,7 +104,7 @@ class Planner {
     // A job or group that is gone is stopped anyway.
     if (!job || job.Stop || !group) return;
     const movable = onNodes.filter(isMovable);
-    // What is not healthy serves nobody: moving it takes nothing away.
+    // Moving an unhealthy allocation doesn't reduce availability.
     const broken = movable.filter((alloc) => alloc.DeploymentStatus?.Healthy === false);
     this.#move(broken);
     const working = movable.filter((alloc) => alloc.DeploymentStatus?.Healthy !== false);
@@ -136,7 +138,7 @@ function isMovable(alloc: Allocation): boolean {
   return !isServerTerminal(alloc) && alloc.DesiredTransition.Migrate !== true;
 }
 
-/** Clients tell the health of groups with a migrate block; for others running has to do. */
+/** Clients report health for groups with a migrate block. For other groups, running counts as healthy. */
 function isHealthy(alloc: Allocation, group: TaskGroup): boolean {
   const healthy = alloc.DeploymentStatus?.Healthy ?? null;
   if (healthy !== null) return healthy;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Moves allocations off draining nodes: follows the commits, wakes at deadlines, and writes what the drain plan says.
+// The leader's node drainer.
 
 import type { Node } from '@serai/api';
 import type { TaskSet, Timer } from '#base';
@@ -15,11 +15,12 @@ import { type Stamp, stampFor } from '../../core/stamp.ts';
 import { jobEvaluation } from '../../evals/evaluations.ts';
 import { type DrainedNode, type DrainPlan, planDrains } from './drain-plan.ts';
 
-/** Pause after a write that failed (queue full, disk). Milliseconds. */
+/** Delay after a failed drain write, in milliseconds. */
 const retryMs = 1_000;
 
 const migrate = { Migrate: true, Reschedule: null, ForceReschedule: null, NoShutdownDelay: null };
 
+/** Migrates allocations off draining nodes, reacting to commits and to drain deadlines. */
 export class Drainer {
   readonly #context: CoreContext;
   readonly #tasks: TaskSet;
@@ -106,7 +107,7 @@ export class Drainer {
   }
 }
 
-/** Plans on the newest rows and does it. Operation. */
+/** State operation that plans the next drain step on the newest rows and applies it. */
 export function drainNow(tx: Tx, nodeIds: readonly string[], stamp: Stamp): DrainPlan {
   const plan = planDrains(tx, nodeIds, stamp.nowMs);
   const jobs = new Map(

@@ -1,15 +1,16 @@
 // SPDX-License-Identifier: MPL-2.0
-// From concerns to what one caller is shown.
+// Builds a caller's list of issues that need attention.
 
 import type { Attention, AttentionItem } from '@serai/api';
 import { zeroTime } from '@serai/api';
 import { byWeight, type Concern, type DetailSource, isDue, itemOf, severities } from './concern.ts';
 
-/** Concerns that are shown; the totals count all. */
+/** Maximum number of issues in the attention list. The totals count all of them. */
 export const maxItems = 100;
-/** Of these the reason is worked out where that costs something. */
+/** Maximum number of listed issues whose placement failure is analyzed. */
 const maxDetails = 25;
 
+/** The inputs for building one caller's attention list. */
 export interface Shown {
   readonly concerns: Iterable<Concern>;
   readonly hidden: Attention['Hidden'];
@@ -17,6 +18,7 @@ export interface Shown {
   readonly details: DetailSource;
 }
 
+/** Merges and sorts the current issues and returns them as the Overview.Attention response. */
 export function attentionOf({ concerns, hidden, nowMs, details }: Shown): Attention {
   const due = folded(concerns, nowMs).sort(byWeight);
   const Totals = Object.fromEntries(
@@ -31,7 +33,7 @@ export function attentionOf({ concerns, hidden, nowMs, details }: Shown): Attent
   return { Items, Totals, QuietSince: quietSince(concerns, nowMs), Hidden: hidden };
 }
 
-/** Thousands of launches of one job are one concern. */
+/** Merges equal issues, such as those of a periodic job's many launches. */
 function folded(concerns: Iterable<Concern>, nowMs: number): Concern[] {
   const byObject = new Map<string, Concern>();
   for (const concern of concerns) {
@@ -48,7 +50,7 @@ function joined(a: Concern, b: Concern): Concern {
   return { ...newest, sinceMs: Math.min(a.sinceMs, b.sinceMs), count: (a.count ?? 1) + (b.count ?? 1) };
 }
 
-/** The end of the last concern that is over. */
+/** Returns when the most recent resolved issue began. */
 function quietSince(concerns: Iterable<Concern>, nowMs: number): string {
   let last = 0;
   for (const { goneMs = 0, sinceMs } of concerns)

@@ -1,11 +1,14 @@
 // SPDX-License-Identifier: MPL-2.0
-// One thing that wants somebody's attention, before it is shown.
+// The internal form of an issue that needs an operator's attention.
 
 import { type AttentionItem, make, AttentionItem as Schema, zeroTime } from '@serai/api';
 
+/** The severities of attention issues, highest first. */
 export const severities = ['high', 'medium', 'low'] as const;
+/** How urgently an issue needs attention. */
 export type Severity = (typeof severities)[number];
 
+/** A problem that needs an operator's attention: what is wrong, why, and the next step. */
 export interface Concern {
   readonly kind: string;
   readonly severity: Severity;
@@ -18,26 +21,27 @@ export interface Concern {
   readonly next: string;
   readonly command?: string;
   readonly sinceMs: number;
-  /** when something ends, or has to be done */
+  /** The expiration or deadline, if there is one. */
   readonly untilMs?: number;
   readonly count?: number;
-  /** worth telling only from then on, or until then: so that a concern can be kept while time goes by */
+  /** The period in which the issue is reported, so that it can be cached as time passes. */
   readonly fromMs?: number;
   readonly goneMs?: number;
-  /** what costs too much to know for those that nobody sees */
+  /** Computes expensive details, only for issues that are displayed. */
   readonly detail?: (state: DetailSource) => Partial<Pick<Concern, 'why' | 'next'>>;
 }
 
-/** Says why a group of a job finds no room. */
+/** Explains why a task group can't be placed. */
 export interface DetailSource {
   placement(namespace: string, jobId: string, group: string): { readonly why: string; readonly next: string };
 }
 
+/** Whether an attention issue should be reported at this time. */
 export function isDue({ fromMs = 0, goneMs = Infinity }: Concern, nowMs: number): boolean {
   return fromMs <= nowMs && nowMs < goneMs;
 }
 
-/** Worst first; of the same weight what ends first, then what began last. */
+/** Sorts issues by severity, then by nearest deadline, then newest first. */
 export function byWeight(a: Concern, b: Concern): number {
   return (
     severities.indexOf(a.severity) - severities.indexOf(b.severity) ||
@@ -50,6 +54,7 @@ export function byWeight(a: Concern, b: Concern): number {
 const iso = (ms: number | undefined): string =>
   ms === undefined || !(ms > 0) ? zeroTime : new Date(ms).toISOString();
 
+/** Converts an attention issue to its API form. */
 export function itemOf(concern: Concern): AttentionItem {
   return make(Schema, {
     Kind: concern.kind,

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Deployments that failed, or wait for somebody.
+// Attention issues for deployments.
 
 import type { Deployment, DeploymentState } from '@serai/api';
 import { shellQuote } from '#base';
@@ -7,6 +7,7 @@ import type { Concern } from './concern.ts';
 import { lastFailure } from './failures.ts';
 import { type JobView, jobCommand, ofJob } from './job-view.ts';
 
+/** Reports a job's current deployment if it failed, is unhealthy, is paused or awaits promotion. */
 export function deploymentConcerns(view: JobView): readonly Concern[] {
   const { state, job } = view;
   const latest = state.latestDeployment(job.Namespace, job.ID);
@@ -28,7 +29,7 @@ export function deploymentConcerns(view: JobView): readonly Concern[] {
   }
 }
 
-/** All canaries are there and well, and nothing goes on by itself. */
+/** Whether all canaries are healthy and promotion is manual. */
 function waitsForPromotion(group: DeploymentState): boolean {
   const { DesiredCanaries, Promoted, AutoPromote, HealthyAllocs } = group;
   return DesiredCanaries > 0 && !Promoted && !AutoPromote && HealthyAllocs >= DesiredCanaries;
@@ -47,15 +48,15 @@ function failed(view: JobView, latest: Deployment, groups: readonly DeploymentSt
     ...ofJob(job),
     kind: 'deployment-failed',
     severity: runs ? 'medium' : 'high',
-    what: `Version ${job.Version} of ${job.ID} did not come through`,
+    what: `Deployment of ${job.ID} version ${job.Version} failed`,
     why: `${sum(groups, 'HealthyAllocs')} of ${sum(groups, 'DesiredTotal')} allocations are healthy; ${reason(view, latest)}`,
-    next: good ? `go back to version ${good.Version}, the last that ran well` : 'mend it and deploy it again',
+    next: good ? `roll back to version ${good.Version}, the last stable version` : 'fix the error, then deploy again',
     command: good ? `${jobCommand('job revert', job)} ${good.Version}` : jobCommand('job status', job),
     sinceMs: job.SubmitTime / 1e6,
   };
 }
 
-/** Of the allocation that failed last, else of the deployment. */
+/** Returns the latest allocation failure, or else the deployment's status description. */
 function reason({ allocs }: JobView, { ID, StatusDescription }: Deployment): string {
   const failures = allocs
     .filter((alloc) => alloc.DeploymentID === ID && alloc.DeploymentStatus?.Healthy === false)
@@ -75,9 +76,9 @@ function waiting(
     ...ofJob(job),
     kind,
     severity: isPromotion ? 'medium' : 'low',
-    what: `Version ${job.Version} of ${job.ID} waits for ${isPromotion ? 'your promotion' : 'somebody to go on'}`,
-    why: isPromotion ? 'its canaries are healthy' : 'somebody paused its deployment',
-    next: isPromotion ? 'promote it, or fail it' : 'resume it, or fail it',
+    what: `Deployment of ${job.ID} version ${job.Version} ${isPromotion ? 'needs promotion' : 'is paused'}`,
+    why: isPromotion ? 'its canaries are healthy' : 'a user paused it',
+    next: isPromotion ? 'promote or fail the deployment' : 'resume or fail the deployment',
     command: `serai deployment ${verb} ${shellQuote(ID.slice(0, 8))}`,
     sinceMs: job.SubmitTime / 1e6,
   };
@@ -90,9 +91,9 @@ function unhealthy(view: JobView, latest: Deployment, groups: readonly Deploymen
     ...ofJob(job),
     kind: 'deployment-unhealthy',
     severity: 'medium',
-    what: `Version ${job.Version} of ${job.ID} does not get healthy`,
+    what: `Deployment of ${job.ID} version ${job.Version} is unhealthy`,
     why: `${sum(groups, 'HealthyAllocs')} of ${sum(groups, 'DesiredTotal')} allocations are healthy; ${reason(view, latest)}`,
-    next: 'read what it logs, or fail the deployment',
+    next: 'check the task logs, or fail the deployment',
     command: `serai deployment status ${shellQuote(latest.ID.slice(0, 8))}`,
     sinceMs: job.SubmitTime / 1e6,
     ...(due.length > 0 ? { untilMs: Math.min(...due) } : {}),

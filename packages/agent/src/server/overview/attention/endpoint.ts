@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Overview.Attention: what fails, waits or ends, as far as the caller may know of it. A part that he may not see is named, and
-// the others are shown.
+// Overview.Attention: what is failing, waiting or expiring. Categories that the caller may not read are named as hidden.
 
 import { Overview_Attention, type Requirement, requirementText } from '@serai/api';
 import type { StateSnapshot } from '#state';
@@ -19,7 +18,7 @@ import { serverConcerns } from './servers.ts';
 
 interface Part {
   readonly name: string;
-  /** as for the list of what it is about */
+  /** The permission needed to list these objects. */
   readonly needs: Requirement;
   readonly concerns: (state: StateSnapshot) => readonly Concern[];
 }
@@ -37,6 +36,7 @@ const tables = [
   'pkiHolders',
 ] as const;
 
+/** Returns the Overview.Attention endpoint, which lists the issues that need an operator's attention. */
 export function attentionEndpoint(context: OverviewContext): Endpoint {
   const board = new JobBoard(concernsOf, context);
   const reasons = new Reasons(context);
@@ -51,7 +51,7 @@ export function attentionEndpoint(context: OverviewContext): Endpoint {
           const seen = parts.filter(({ needs }) => guard.has(needs));
           const hidden = parts.filter((part) => !seen.includes(part));
           if (!guard.has(jobs.needs)) hidden.unshift({ ...jobs, concerns: () => [] });
-          // Who may see nothing at all is refused, as everywhere.
+          // Deny a caller that may see no category at all.
           if (hidden.length > parts.length) guard.demand({ on: 'management' });
           const Attention = attentionOf({
             concerns: [
@@ -69,7 +69,7 @@ export function attentionEndpoint(context: OverviewContext): Endpoint {
   );
 }
 
-/** Nothing is kept of a job that is well. */
+/** Returns undefined for a healthy job, so that nothing is cached for it. */
 function concernsOf(...of: Parameters<typeof jobConcerns>): readonly Concern[] | undefined {
   const found = jobConcerns(...of);
   return found.length > 0 ? found : undefined;
@@ -90,7 +90,7 @@ function visibleJobs(
   return [...concerns].flat().filter(isVisible);
 }
 
-/** Those whose tables change seldom are worked out once for each state of them. */
+/** The categories other than jobs. Most are cached until their tables change. */
 function otherParts(context: OverviewContext): readonly Part[] {
   return [
     { name: 'nodes', needs: 'node:read', concerns: kept((state) => nodeConcerns(state.nodes()), 'nodes') },

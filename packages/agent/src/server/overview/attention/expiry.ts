@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What ends soon: tokens, certificates that were not renewed, authorities.
+// Attention issues for expiring tokens, certificates and CAs.
 
 import type { PkiCertificate } from '@serai/api';
 import { shellQuote } from '#base';
@@ -7,16 +7,17 @@ import type { StateReader } from '#state';
 import type { Concern } from './concern.ts';
 
 const dayMs = 86_400_000;
-/** A token that lives for days at most is meant to end. */
+/** Tokens with a shorter lifetime are meant to expire and are not reported. */
 const longLivedMs = 14 * dayMs;
 const tokenWarningMs = 7 * dayMs;
 const authorityWarningMs = 30 * dayMs;
 const authorityAlarmMs = 7 * dayMs;
-/** Agents renew long before: a certificate in this last part of its life was not renewed. */
+/** Agents renew much earlier, so a certificate in this last fraction of its lifetime has failed to renew. */
 const lastPart = 0.25;
-/** A machine that was switched off is no news for ever. */
+/** How long an expired certificate is still reported, in milliseconds. */
 const forgottenMs = 7 * dayMs;
 
+/** Reports long-lived ACL tokens that expire within a week. */
 export function tokenConcerns(state: StateReader): readonly Concern[] {
   return state.byIndex('aclTokens', 'expires', 'yes').flatMap((token) => {
     const untilMs = Date.parse(token.ExpirationTime ?? '');
@@ -29,9 +30,9 @@ export function tokenConcerns(state: StateReader): readonly Concern[] {
       severity: 'low',
       id: token.AccessorID,
       name,
-      what: `Token ${name} ends soon`,
-      why: 'whoever works with it is refused from then on',
-      next: 'make a new one and hand it over',
+      what: `Token ${name} expires soon`,
+      why: 'requests that use it will be denied',
+      next: 'create a new token and distribute it',
       command: `serai acl token info ${token.AccessorID}`,
       sinceMs: createdMs,
       untilMs,
@@ -42,6 +43,7 @@ export function tokenConcerns(state: StateReader): readonly Concern[] {
   });
 }
 
+/** Reports CAs that expire soon and agent certificates that were not renewed. */
 export function certificateConcerns(state: StateReader): readonly Concern[] {
   return [...authorities(state), ...leaves(state)];
 }
@@ -56,9 +58,9 @@ function authorities(state: StateReader): Concern[] {
         object: 'authority',
         id: ID,
         name: `${Kind} ${ID.slice(0, 8)}`,
-        what: `The ${Kind} certificate of the cluster ends`,
-        why: 'no agent is trusted without it',
-        next: 'replace it: agents get new certificates by themselves',
+        what: `The cluster's ${Kind} certificate expires soon`,
+        why: 'agents cannot authenticate without it',
+        next: 'rotate the CA: agents get new certificates automatically',
         command: 'serai ca rotate',
         sinceMs: Date.parse(Created),
         untilMs,
@@ -75,7 +77,7 @@ function authorities(state: StateReader): Concern[] {
     });
 }
 
-/** The newest certificate of each machine; those of people end when they end. */
+/** Checks each agent's newest certificate. CLI certificates are not reported. */
 function leaves(state: StateReader): Concern[] {
   return [...state.list('pkiHolders')].flatMap((holder) => {
     const certificate = state.get('pkiCertificates', holder.Serial);
@@ -93,8 +95,8 @@ function notRenewed({ Serial, Role, Holder, Issued, NotAfter }: PkiCertificate, 
     id: Serial,
     name,
     what: `The certificate of ${Role} ${name} was not renewed`,
-    why: 'its agent does that by itself as long as it reaches a server',
-    next: 'look at its agent; if the machine is gone for good, revoke its certificate',
+    why: 'its agent renews it automatically while it can reach a server',
+    next: 'check the agent; if the machine was decommissioned, revoke its certificate',
     command: `serai cert revoke ${shellQuote(`${Role}/${Holder}`)}`,
     sinceMs: issuedMs,
     untilMs,

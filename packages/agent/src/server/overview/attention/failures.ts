@@ -1,13 +1,14 @@
 // SPDX-License-Identifier: MPL-2.0
-// What the events of a task say about why it does not run, in words.
+// Derives a readable failure reason from a task's events.
 
 import type { Allocation, TaskEvent, TaskState } from '@serai/api';
 import { findTaskGroup } from '#model';
 import { mebibytes } from '../placement/words.ts';
 
-/** Characters of a message that are shown; drivers may say a page. */
+/** Maximum displayed length of a task failure message, in characters. */
 const maxMessage = 240;
 
+/** Why and when a task last failed. */
 export interface TaskFailure {
   readonly task: string;
   readonly text: string;
@@ -24,7 +25,7 @@ const problems: ReadonlySet<string> = new Set([
   'Not Restarting',
 ]);
 
-/** The newest thing that went wrong in one of the tasks; undefined: nothing is known. */
+/** Returns the most recent failure among an allocation's tasks, if any. */
 export function lastFailure(alloc: Allocation): TaskFailure | undefined {
   let last: TaskFailure | undefined;
   for (const [task, state] of Object.entries(alloc.TaskStates ?? {})) {
@@ -36,7 +37,7 @@ export function lastFailure(alloc: Allocation): TaskFailure | undefined {
   return last;
 }
 
-/** How it ended says more than that it will not be started again. */
+/** Prefers the exit over a later "Not Restarting" or "Killing", which say less. */
 function failureIn({ Events: events }: TaskState): TaskEvent | undefined {
   const ended = events?.findLast(
     ({ Type, ExitCode, Signal }) => Type === 'Terminated' && (ExitCode !== 0 || Signal !== 0),
@@ -60,10 +61,11 @@ function failureText(
     return `killed: out of memory${limit > 0 ? ` at ${mebibytes(limit)}` : ''}`;
   }
   const said = event.Details?.['exit_message'] ?? '';
-  const how = event.Signal !== 0 ? `ended by signal ${event.Signal}` : `exit code ${event.ExitCode}`;
+  const how = event.Signal !== 0 ? `killed by signal ${event.Signal}` : `exit code ${event.ExitCode}`;
   return shortened(said === '' ? how : `${how}: ${said}`);
 }
 
+/** Collapses a message to one line and truncates it for display. */
 export function shortened(text: string): string {
   const line = text.replace(/\s+/g, ' ').trim();
   const letters = [...line];

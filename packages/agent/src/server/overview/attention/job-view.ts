@@ -1,27 +1,29 @@
 // SPDX-License-Identifier: MPL-2.0
-// What the concerns of one job have in common.
+// Helpers shared by the attention checks of a job.
 
 import type { Allocation, Job } from '@serai/api';
 import { shellQuote } from '#base';
 import type { StateReader } from '#state';
 import type { Concern } from './concern.ts';
 
+/** A job and its allocations, as the attention checks inspect them. */
 export interface JobView {
   readonly state: StateReader;
   readonly job: Job;
-  /** of this job, not of an earlier one with its name */
+  /** Excludes allocations of an earlier job with the same ID. */
   readonly allocs: readonly Allocation[];
   readonly live: readonly Allocation[];
 }
 
-/** `serai job status -namespace=prod web` */
+/** Builds a CLI command for a job, such as `serai job status -namespace=prod web`. */
 export function jobCommand(words: string, { Namespace, ID }: Pick<Job, 'Namespace' | 'ID'>): string {
   const namespace = Namespace === 'default' ? '' : ` -namespace=${shellQuote(Namespace)}`;
   return `serai ${words}${namespace} ${shellQuote(ID)}`;
 }
 
+/** Returns the fields that identify a job as the subject of an attention issue. */
 export function ofJob(job: Job): Pick<Concern, 'object' | 'namespace' | 'id' | 'name'> {
-  // Launches are told under what launches them: there may be thousands.
+  // Child jobs are reported under their parent, since there may be thousands.
   const id = job.ParentID === '' ? job.ID : job.ParentID;
   return { object: 'job', namespace: job.Namespace, id, name: id };
 }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What is wrong with one job, as the tables have it. Kept until one of its rows changes, so nothing here asks for the time.
+// Attention issues for one job. They are cached until its rows change, so nothing here reads the clock.
 
 import type { Allocation, Job } from '@serai/api';
 import { shellQuote } from '#base';
@@ -12,15 +12,16 @@ import { type JobView, jobCommand, ofJob } from './job-view.ts';
 
 const minuteMs = 60_000;
 const hourMs = 60 * minuteMs;
-/** After a restart that holds, a task counts as mended. */
+/** A task that stays up this long after a restart is no longer reported, in milliseconds. */
 const calmMs = 15 * minuteMs;
-/** An image or an artifact may take its time. */
+/** Time allowed for downloading images and artifacts before a start counts as slow, in milliseconds. */
 const slowStartMs = 2 * minuteMs;
-/** A run that failed yesterday is history. */
+/** How long a failed batch job is reported, in milliseconds. */
 const batchMs = 24 * hourMs;
-/** One restart can happen to anybody. */
+/** Number of restarts from which a task counts as crashing. */
 const manyRestarts = 2;
 
+/** Reports a job's unplaced, crashing, failed and slow allocations, and failed evaluations and deployments. */
 export function jobConcerns(state: StateReader, job: Job): readonly Concern[] {
   if (job.Stop) return [];
   const allocs = state
@@ -39,7 +40,7 @@ export function jobConcerns(state: StateReader, job: Job): readonly Concern[] {
   return found.filter(({ kind }) => !isSaidBy(kind, found));
 }
 
-/** One trouble is one line: the one with the way out. */
+/** Whether another issue already covers this one and offers the fix. */
 function isSaidBy(kind: string, all: readonly Concern[]): boolean {
   const has = (...kinds: readonly string[]): boolean => all.some((other) => kinds.includes(other.kind));
   if (kind === 'deployment-unhealthy') return has('job-unplaced', 'task-crashing', 'job-incomplete');
@@ -105,9 +106,9 @@ function crashConcern({ job, allocs, live }: JobView): Concern | undefined {
     ...ofJob(job),
     kind: 'task-crashing',
     severity: waits || runs === 0 ? 'high' : 'medium',
-    what: `Task ${last.task} of ${job.ID} crashes again and again`,
+    what: `Task ${last.task} of ${job.ID} keeps crashing`,
     why: `${last.text}; ${times.join(', ')}`,
-    next: 'read what it logged before it ended; if the last version ran well, go back to it',
+    next: 'check its logs; if the previous version was stable, roll back',
     command: jobCommand(`alloc logs -stderr -task=${shellQuote(last.task)} -job`, job),
     sinceMs: first,
     count: crashes.length,
@@ -115,7 +116,7 @@ function crashConcern({ job, allocs, live }: JobView): Concern | undefined {
   };
 }
 
-/** Failed, and nobody replaces it any more. */
+/** Reports failed allocations that won't be rescheduled. */
 function lostConcern({ job, allocs, live }: JobView): Concern | undefined {
   const given = allocs.filter(
     ({ ClientStatus, DesiredStatus, NextAllocation, FollowupEvalID }) =>
@@ -135,8 +136,8 @@ function lostConcern({ job, allocs, live }: JobView): Concern | undefined {
     what: isBatch
       ? `${job.ParentID === '' ? job.ID : `A launch of ${job.ParentID}`} failed`
       : `${allocations(missing.length)} of ${job.ID} failed and won't be replaced`,
-    why: isBatch ? why : `${why}; its reschedule block allows no further attempt`,
-    next: isBatch ? 'mend the cause and run it again' : 'mend the cause, then have it placed once more',
+    why: isBatch ? why : `${why}; no reschedule attempts are left`,
+    next: isBatch ? 'fix the error, then run the job again' : 'fix the error, then reschedule',
     command: isBatch ? jobCommand('job status', job) : jobCommand('job eval -force-reschedule', job),
     sinceMs,
     count: missing.length,
@@ -144,7 +145,7 @@ function lostConcern({ job, allocs, live }: JobView): Concern | undefined {
   };
 }
 
-/** Fewer than the group asks for: nobody stands in for it. */
+/** Whether the allocation's group is below its count. */
 function isMissing(
   { TaskGroup: name }: Allocation,
   { job, live }: { readonly job: Job; readonly live: readonly Allocation[] },
@@ -168,12 +169,12 @@ function slowConcern({ job, live }: JobView): Concern | undefined {
     ...ofJob(job),
     kind: 'alloc-starting',
     severity: 'medium',
-    what: `${allocations(slow.length)} of ${job.ID} ${slow.length === 1 ? 'takes' : 'take'} long to start`,
+    what: `${allocations(slow.length)} of ${job.ID} ${slow.length === 1 ? 'is' : 'are'} slow to start`,
     why:
       task === undefined || !said
-        ? `node ${first.NodeName} has not begun with it`
+        ? `node ${first.NodeName} has not started it yet`
         : `task ${task}: ${shortened(said.DisplayMessage || said.Type)}`,
-    next: 'look at what its tasks wait for',
+    next: 'check the task events',
     command: `serai alloc status ${first.ID.slice(0, 8)}`,
     sinceMs,
     fromMs: sinceMs + slowStartMs,
@@ -190,9 +191,9 @@ function evaluationConcern({ state, job }: JobView): Concern | undefined {
     ...ofJob(job),
     kind: 'evaluation-failed',
     severity: 'medium',
-    what: `The scheduler gave up on ${job.ID}`,
-    why: newest.StatusDescription || 'it says nothing more',
-    next: 'have it look at the job once more',
+    what: `An evaluation of ${job.ID} failed`,
+    why: newest.StatusDescription || 'no reason was reported',
+    next: 'evaluate the job again',
     command: jobCommand('job eval', job),
     sinceMs: newest.ModifyTime / 1e6,
   };

@@ -1,15 +1,16 @@
 // SPDX-License-Identifier: MPL-2.0
-// Nodes that are gone, or take no work. Many at once are one concern for each datacenter: it is the network, or the power.
+// Attention issues for nodes. Many nodes in the same state become one issue per datacenter, since they usually share a cause.
 
 import type { Node } from '@serai/api';
 import { type Concern, severities } from './concern.ts';
 import { shortened } from './failures.ts';
 
-/** More nodes of a datacenter in the same state are told together. */
+/** Maximum number of a datacenter's nodes in the same state that are reported individually. */
 const maxSingle = 3;
-/** Names that are told of many. */
+/** Maximum number of node names in a combined issue. */
 const maxNames = 5;
 
+/** Reports nodes that are down, disconnected, draining, ineligible or have an unhealthy driver. */
 export function nodeConcerns(nodes: Iterable<Node>): readonly Concern[] {
   const groups = new Map<string, { readonly concern: Concern; readonly node: Node }[]>();
   for (const node of nodes)
@@ -44,8 +45,8 @@ function standing(node: Node): Concern | undefined {
       kind: 'node-down',
       severity: 'high',
       what: `Node ${node.Name} is down`,
-      why: node.StatusDescription || 'it sent no heartbeat any more',
-      next: 'start its machine or agent again; if it is gone for good, nothing has to be done: it is forgotten after a day',
+      why: node.StatusDescription || 'it stopped sending heartbeats',
+      next: 'restart the machine or its agent; a decommissioned node is removed automatically after a day',
       sinceMs,
     };
   if (node.Status === 'disconnected')
@@ -53,9 +54,9 @@ function standing(node: Node): Concern | undefined {
       ...ofNode(node),
       kind: 'node-disconnected',
       severity: 'high',
-      what: `Node ${node.Name} can't be reached`,
-      why: 'its allocations may go on there, and nobody knows how they are',
-      next: 'look at the network between it and the servers',
+      what: `Node ${node.Name} is unreachable`,
+      why: 'its allocations may still be running, but their status is unknown',
+      next: 'check the network between the node and the servers',
       sinceMs,
     };
   return undefined;
@@ -71,8 +72,8 @@ function eligibility(node: Node): Concern | undefined {
       kind: 'node-draining',
       severity: 'low',
       what: `Node ${node.Name} is being drained`,
-      why: 'its allocations move to other nodes',
-      next: 'look at what is still there',
+      why: 'its allocations are migrating to other nodes',
+      next: 'check the remaining allocations',
       sinceMs: Date.parse(drain.StartedAt),
       ...(untilMs > 0 ? { untilMs } : {}),
     };
@@ -83,18 +84,18 @@ function eligibility(node: Node): Concern | undefined {
     ...ofNode(node),
     kind: 'node-ineligible',
     severity: 'low',
-    what: `Node ${node.Name} takes no new allocations`,
+    what: `Node ${node.Name} is ineligible for scheduling`,
     why:
       last?.Status === 'complete'
-        ? 'it was drained, and nobody let it work again'
-        : 'somebody made it ineligible',
-    next: 'make it eligible when its work is done',
+        ? 'it was drained and not marked eligible again'
+        : 'a user marked it ineligible',
+    next: 'mark it eligible when maintenance is done',
     command: `serai node eligibility -enable ${node.ID.slice(0, 8)}`,
     sinceMs: Date.parse(changed?.Timestamp ?? last?.UpdatedAt ?? ''),
   };
 }
 
-/** A driver that is there and does not work. One that was never there is nobody's concern. */
+/** Reports drivers that are detected but unhealthy. */
 function drivers(node: Node): Concern[] {
   if (node.Status !== 'ready') return [];
   return Object.entries(node.Drivers ?? {})
@@ -103,19 +104,19 @@ function drivers(node: Node): Concern[] {
       ...ofNode(node),
       kind: 'node-driver',
       severity: 'medium',
-      what: `Driver ${name} of node ${node.Name} does not work`,
-      why: shortened(HealthDescription || 'it says nothing more'),
-      next: `look at ${name} on that machine`,
+      what: `Driver ${name} on node ${node.Name} is unhealthy`,
+      why: shortened(HealthDescription || 'no reason was reported'),
+      next: `check ${name} on that machine`,
       sinceMs: Date.parse(UpdateTime),
     }));
 }
 
 const manyAre: Readonly<Record<string, string>> = {
   'node-down': 'are down',
-  'node-disconnected': "can't be reached",
+  'node-disconnected': 'are unreachable',
   'node-draining': 'are being drained',
-  'node-ineligible': 'take no new allocations',
-  'node-driver': 'have a driver that does not work',
+  'node-ineligible': 'are ineligible for scheduling',
+  'node-driver': 'have an unhealthy driver',
 };
 
 function together(group: readonly { readonly concern: Concern; readonly node: Node }[]): Concern[] {
@@ -133,7 +134,7 @@ function together(group: readonly { readonly concern: Concern; readonly node: No
       id: Datacenter,
       name: Datacenter,
       severity: severities.find((severity) => severity === concern.severity) ?? 'medium',
-      what: `${group.length} nodes of datacenter ${Datacenter} ${manyAre[concern.kind] ?? 'need somebody'}`,
+      what: `${group.length} nodes of datacenter ${Datacenter} ${manyAre[concern.kind] ?? 'need attention'}`,
       why: `${names.join(', ')}${more > 0 ? ` and ${more} more` : ''}; the first: ${concern.why}`,
       command: 'serai node status',
       sinceMs: since.length > 0 ? Math.min(...since) : 0,

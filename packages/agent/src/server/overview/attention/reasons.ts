@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Why a group of a job finds no room, for concerns that are shown. Each answer looks at every node, so it is kept for a moment.
+// Explains placement failures for the attention list.
 
 import type { Job } from '@serai/api';
 import { runToCompletion } from '#base';
@@ -9,9 +9,9 @@ import type { CoreContext } from '../../core/context.ts';
 import { changeText, whyText } from '../placement/words.ts';
 import type { DetailSource } from './concern.ts';
 
-/** A reason is good for so long, whatever changes on the nodes meanwhile. Milliseconds. */
+/** How long the explanation of a placement failure is cached, in milliseconds. */
 const keptMs = 5_000;
-/** Reasons that are kept; the oldest go first. */
+/** Maximum number of cached placement explanations. The oldest is evicted first. */
 const maxKept = 200;
 
 interface Reason {
@@ -19,6 +19,7 @@ interface Reason {
   readonly next: string;
 }
 
+/** Explains why task groups can't be placed. Results are cached briefly, since each one scans every node. */
 export class Reasons {
   readonly #context: Pick<CoreContext, 'clock' | 'random' | 'store'>;
   readonly #kept = new Map<string, { readonly job: Job; readonly atMs: number; readonly reason: Reason }>();
@@ -31,7 +32,7 @@ export class Reasons {
     });
   }
 
-  /** `showsNodes`: the reader may know their names. */
+  /** `showsNodes` is whether the caller may see node names. */
   of(state: StateSnapshot, showsNodes: boolean): DetailSource {
     return {
       placement: (namespace, jobId, group) => {
@@ -56,15 +57,15 @@ export class Reasons {
     { job, group: name, showsNodes }: { job: Job; group: string; showsNodes: boolean },
   ): Reason {
     const group = job.TaskGroups?.find(({ Name }) => Name === name);
-    if (!group) return { why: `it has no group ${name} any more`, next: '' };
+    if (!group) return { why: `group ${name} no longer exists`, next: '' };
     const { clock, random } = this.#context;
     const deps = { random, nowNs: () => clock.nowNs(), fleet: this.#fleet };
     const room = runToCompletion(findRoom({ state, deps, job, group, most: 0 }));
     this.#fleet.rest();
     const [way] = room.ways;
     return {
-      why: whyText(room) || 'there is room by now: it is placed in a moment',
-      next: way ? changeText(way, showsNodes) : 'add a node that it may run on',
+      why: whyText(room) || 'capacity is available now: it will be placed shortly',
+      next: way ? changeText(way, showsNodes) : 'add a node that meets its requirements',
     };
   }
 }

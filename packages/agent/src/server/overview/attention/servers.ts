@@ -1,19 +1,21 @@
 // SPDX-License-Identifier: MPL-2.0
-// Servers that are gone, and what keeps this one from its work.
+// Attention issues for servers.
 
 import { shellQuote } from '#base';
 import type { Peer } from '../../cluster/peers.ts';
 import type { Concern } from './concern.ts';
 
+/** The status of the region's servers, as the attention checks inspect it. */
 export interface ServersView {
   readonly self: { readonly id: string; readonly name: string };
-  /** the other ones, until they are removed */
+  /** The other live and failed servers. */
   readonly others: readonly Pick<Peer, 'id' | 'name' | 'status'>[];
   readonly troubles: readonly { readonly Stops: boolean; readonly Text: string }[];
-  /** RFC 3339: since when a server is as it is */
+  /** Returns when a server's status last changed, in RFC 3339. */
   readonly since: (id: string) => string;
 }
 
+/** Reports failed servers and this server's health conditions. */
 export function serverConcerns({ self, others, troubles, since }: ServersView): readonly Concern[] {
   const failed = others.filter(({ status }) => status === 'failed');
   const all = others.length + 1;
@@ -26,12 +28,12 @@ export function serverConcerns({ self, others, troubles, since }: ServersView): 
         severity: 'high',
         id,
         name,
-        what: `Server ${name} does not answer`,
+        what: `Server ${name} is not responding`,
         why:
           spare > 0
-            ? `${all - failed.length} of ${all} servers are there: ${spare} more may fail`
-            : `${all - failed.length} of ${all} servers are there: when one more fails, nothing can be changed any more`,
-        next: 'start it again; if it is gone for good, remove it and let another one join',
+            ? `${all - failed.length} of ${all} servers are up: the cluster can lose ${spare} more`
+            : `${all - failed.length} of ${all} servers are up: one more failure loses quorum and stops all writes`,
+        next: 'restart it; if it was decommissioned, remove it and join a replacement',
         command: `serai server force-leave ${shellQuote(name)}`,
         sinceMs: Date.parse(since(id)),
       }),
@@ -43,9 +45,9 @@ export function serverConcerns({ self, others, troubles, since }: ServersView): 
         severity: Stops ? 'high' : 'medium',
         id: self.id,
         name: self.name,
-        what: `Server ${self.name} is ${Stops ? 'kept from its work' : 'in trouble'}`,
+        what: `Server ${self.name} is ${Stops ? 'unhealthy' : 'degraded'}`,
         why: Text,
-        next: 'mend it on that machine',
+        next: 'fix the problem on that machine',
         command: 'serai operator autopilot health',
         sinceMs: 0,
       }),

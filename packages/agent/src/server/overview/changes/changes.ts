@@ -1,28 +1,30 @@
 // SPDX-License-Identifier: MPL-2.0
-// One line of time: versions of jobs, scaling and events of nodes from the tables, everything else from what the servers
-// remember of their calls, which also know who it was.
+// The change timeline. Job versions, scaling events and node events come from the tables. Everything else, and who made
+// each change, comes from the servers' recent calls.
 
 import type { Change, Job, JobDiff, RecentCall } from '@serai/api';
 import { diffJobs, jobBytes } from '#model';
 import type { StateReader } from '#state';
 
-/** Changes that are shown. */
+/** Maximum number of entries in the change timeline. */
 export const maxChanges = 300;
-/** A version and the call that made it are at most so far apart. Milliseconds. */
+/** Maximum time between a job version and the call that is credited with it, in milliseconds. */
 const sameMomentMs = 5_000;
-/** Fields that a version is described by. */
+/** Maximum number of changed fields listed for a job version. */
 const maxFields = 3;
 /** Versions of more bytes are listed without their changed fields. */
 const describedBytes = 256 * 1024;
 
+/** The filters for the change timeline, and the recent calls to include. */
 export interface ChangesWanted {
   readonly sinceMs: number;
-  /** '' : everything */
+  /** Empty for all changes. */
   readonly jobId: string;
   readonly namespace: string;
   readonly calls: readonly RecentCall[];
 }
 
+/** Returns the timeline of recent changes, newest first. */
 export function changesOf(state: StateReader, wanted: ChangesWanted): readonly Change[] {
   const ofTables = wanted.jobId === '' ? nodeEvents(state, wanted) : [];
   return [...versions(state, wanted), ...scalings(state, wanted), ...calls(state, wanted), ...ofTables]
@@ -94,7 +96,7 @@ interface Changed {
     | null;
 }
 
-/** `image web:1.4 → web:1.5`: those of tasks first, since they say most. Values of templates and variables are told by name only. */
+/** Describes changed fields, as in `image web:1.4 → web:1.5`. Values that may be secret are omitted. */
 function changedFields(diff: JobDiff): string[] {
   const groups = diff.TaskGroups ?? [];
   const tasks = groups.flatMap(({ Tasks }) => Tasks ?? []);
@@ -158,7 +160,7 @@ function nodeEvents(state: StateReader, { sinceMs }: ChangesWanted): Change[] {
   return found;
 }
 
-/** What the tables tell better, and what changes nothing. */
+/** Operations that the tables already cover, or that change nothing. */
 const notChanges =
   /^(job\.(register|revert|update|plan|validate|scale|parse|evaluate)|node\.(drain|eligibility)|variable\.(read|get)|token\.(get|one-time)|agent\.keyring-list|operator\.snapshot-save|acl-sessions\.|fs\.|search\.)/;
 
@@ -166,10 +168,10 @@ const deeds: Readonly<Record<string, string>> = {
   put: 'saved',
   create: 'created',
   delete: 'deleted',
-  cli: 'certificate for a command line',
+  cli: 'CLI certificate issued',
 };
 
-/** The rest. */
+/** Returns the changes that only the recent calls record. */
 function calls(state: StateReader, wanted: ChangesWanted): Change[] {
   return wanted.calls
     .filter(
@@ -195,7 +197,7 @@ function calls(state: StateReader, wanted: ChangesWanted): Change[] {
     });
 }
 
-/** As people know it, while it is there. */
+/** Returns a token's or role's name if it still exists, and otherwise the ID. */
 function nameOf(state: StateReader, kind: string, id: string): string {
   const found =
     kind === 'token' ? state.get('aclTokens', id) : kind === 'role' ? state.get('aclRoles', id) : undefined;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Overview.Changes, Overview.RecentCalls: who did what, for people who may know of it.
+// Overview.Changes and Overview.RecentCalls: who did what, filtered by the caller's permissions.
 
 import {
   type Change,
@@ -16,11 +16,12 @@ import type { OverviewContext } from '../context.ts';
 import { changesOf } from './changes.ts';
 import { allCalls, ownCalls } from './recent.ts';
 
-/** How far back without another wish. Milliseconds: a day. */
+/** Default period of the change timeline, in milliseconds. */
 const usualMs = 24 * 3_600_000;
-/** Calls in one answer. */
+/** Maximum number of recent calls in one response. */
 const maxCalls = 500;
 
+/** Returns the RPC endpoints for the change timeline and recent API calls. */
 export function changesEndpoints(context: OverviewContext): readonly Endpoint[] {
   const sinceOf = (ns: number): number => (ns > 0 ? ns / 1e6 : context.clock.nowMs() - usualMs);
   return [
@@ -57,7 +58,7 @@ const ofJobs: ReadonlySet<string> = new Set([
   'periodic',
 ]);
 
-/** By the rights that the list of such objects needs. @throws AppError `denied` for who may see none of them */
+/** Filters changes by the permission to list their objects. @throws AppError `denied` if the caller has none */
 function visibleTo(guard: Guard): (of: Pick<Change, 'Kind' | 'Namespace' | 'Object'>) => boolean {
   const manages = guard.allows({ on: 'management' });
   const seesNodes = guard.has('node:read');

@@ -1,13 +1,14 @@
 // SPDX-License-Identifier: MPL-2.0
-// What the servers of the region remember of their calls, together.
+// Collects the recent API calls of all servers in the region.
 
 import { make, Overview_ServerCalls, type RecentCall } from '@serai/api';
 import { type LoggedCall, objectText } from '#audit';
 import type { OverviewContext } from '../context.ts';
 
-/** For another server to say what it remembers. Milliseconds. */
+/** Timeout for fetching another server's recent calls, in milliseconds. */
 const askTimeoutMs = 3_000;
 
+/** Returns this server's recent API calls. */
 export function ownCalls({ recentCalls, options }: OverviewContext): RecentCall[] {
   return (recentCalls?.() ?? []).map((call) => shown(call, options.name));
 }
@@ -29,13 +30,15 @@ function shown(call: LoggedCall, agent: string): RecentCall {
   };
 }
 
+/** The recent API calls of all servers in the region. */
 export interface AllCalls {
   /** newest first */
   readonly calls: readonly RecentCall[];
-  /** names of servers that did not answer */
+  /** Names of the servers that did not respond. */
   readonly silent: readonly string[];
 }
 
+/** Fetches and merges the recent API calls of all servers in the region. */
 export async function allCalls(
   context: OverviewContext,
   of: { readonly token: string; readonly signal: AbortSignal },
@@ -56,7 +59,7 @@ export async function allCalls(
         ),
     ),
   );
-  // A call that was passed on is known to both servers.
+  // Both servers record a forwarded call.
   const known = new Map([...answers.flat(), ...ownCalls(context)].map((call) => [call.ID, call]));
   return { calls: [...known.values()].sort((a, b) => (a.Time < b.Time ? 1 : -1)), silent };
 }

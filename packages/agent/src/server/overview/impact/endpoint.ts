@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Overview.Impact: what a drain, a stop or a restart would hit. Nothing is changed.
+// Overview.Impact: a dry run of a drain, stop or restart.
 
 import {
   type Allocation,
@@ -25,12 +25,13 @@ interface Question {
   readonly state: StateSnapshot;
   readonly action: ImpactAction;
   readonly allocs: readonly Allocation[];
-  /** of the node that is drained */
+  /** The IDs of the nodes being drained. */
   readonly leaving: ReadonlySet<string>;
-  /** a whole job: nothing takes the place of what stops */
+  /** Whether a whole job is affected, so that nothing is rescheduled. */
   readonly isWhole: boolean;
 }
 
+/** Returns the Overview.Impact endpoint, which previews the effect of a drain, stop or restart. */
 export function impactEndpoint(context: CoreContext): Endpoint {
   return endpoint(Overview_Impact, async (args, { guard }) => {
     if (!guard.has('node:read') && !guard.has('read-job', '*')) guard.demand({ on: 'management' });
@@ -58,7 +59,7 @@ function questionOf(state: StateSnapshot, args: Args<typeof Overview_Impact>, gu
   const action = actions.find((each) => each === args.Action);
   if (!action) throw new AppError('invalid', `action must be one of ${actions.join(', ')}`);
   const named = [args.NodeID, args.JobID, args.AllocID].filter((id) => id !== '');
-  if (named.length !== 1) throw new AppError('invalid', 'name one node, job or allocation');
+  if (named.length !== 1) throw new AppError('invalid', 'specify exactly one node, job or allocation');
   if (action === 'drain' && args.NodeID === '') throw new AppError('invalid', 'only a node can be drained');
   const live = (allocs: readonly Allocation[]): Allocation[] => allocs.filter((alloc) => !isTerminal(alloc));
   const none: ReadonlySet<string> = new Set();
@@ -86,7 +87,7 @@ function questionOf(state: StateSnapshot, args: Args<typeof Overview_Impact>, gu
   return { state, action, allocs: live([alloc]), leaving: none, isWhole: false };
 }
 
-/** What is stopped alone is placed again, but for what runs everywhere. */
+/** Whether the allocation would be rescheduled. */
 function needsPlace({ action, isWhole }: Question, { Job: job }: Allocation): boolean {
   return action !== 'restart' && !isWhole && !isSystemLike(job?.Type ?? '');
 }
@@ -100,11 +101,11 @@ function allocationOf(
   const base = { ID, Namespace, JobID, Group, NodeID, NodeName, To: '', Why: '' };
   if (question.action === 'restart') return { ...base, Fate: 'restarts' };
   if (!move) {
-    const Why = question.isWhole ? '' : 'it runs on every node, so nothing takes its place';
+    const Why = question.isWhole ? '' : 'it runs on every node, so it is not rescheduled';
     return { ...base, Fate: 'ends', Why };
   }
   if (move.to) return { ...base, Fate: 'moves', To: showsNodes ? move.to.Name : '' };
-  return { ...base, Fate: 'waits', Why: move.room ? whyText(move.room) : 'its job is no more' };
+  return { ...base, Fate: 'waits', Why: move.room ? whyText(move.room) : 'its job no longer exists' };
 }
 
 /** Services that lose an instance, those without any left first. */

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Job.Overview and Job.LaunchTimes: lists that people look at.
+// Job.Overview and Job.LaunchTimes.
 
 import { Job_LaunchTimes, Job_Overview } from '@serai/api';
 import { isPeriodicActive } from '#model';
@@ -13,6 +13,7 @@ import { launchTimes, spanOf } from './launch-times.ts';
 
 const tables = ['jobs', 'allocs', 'evals', 'deployments', 'jobSummaries'] as const;
 
+/** Returns the RPC endpoints for the job health list and upcoming periodic launches. */
 export function jobOverviewEndpoints(context: CoreContext): readonly Endpoint[] {
   const board = new JobBoard<JobFacts>(jobFacts, context);
   return [

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// A job's health in one word, from its rows. Kept until one of them changes, so what depends on the time is asked for later.
+// Summarizes a job's health as one state. The summary is cached, so time-dependent parts are applied on each read.
 
 import {
   type Allocation,
@@ -13,22 +13,23 @@ import {
 import { isParameterized, isPeriodic, isSystemLike, isTerminal } from '#model';
 import { isTerminalDeployment, type StateReader } from '#state';
 
-/** A task that was restarted so lately crashes, also in the moments in which it runs. Milliseconds. */
+/** How long after a repeated restart a running task still counts as crashing, in milliseconds. */
 const crashMs = 5 * 60_000;
-/** One restart can happen to anybody. */
+/** Number of restarts from which a task counts as crashing. */
 const manyRestarts = 2;
 
-/** What is kept of a job. */
+/** The cached, time-independent part of a job's health overview. */
 export interface JobFacts {
   readonly overview: JobOverview;
   readonly stopped: boolean;
-  /** running allocations that were restarted several times, by when it happened last */
+  /** The last restart time of each running allocation that restarted repeatedly. */
   readonly restartedMs: readonly number[];
-  /** something came to its end, or did not */
+  /** Whether any allocation completed. */
   readonly completed: boolean;
   readonly lastLaunchFailed: boolean;
 }
 
+/** Computes the time-independent part of a job's health overview. */
 export function jobFacts(state: StateReader, job: Job): JobFacts {
   const allocs = state
     .allocsByJob(job.Namespace, job.ID)
@@ -78,7 +79,7 @@ function shown(job: Job): Partial<JobOverview> {
   };
 }
 
-/** `nginx:1.27`; a program without its directory. */
+/** Lists the job's images, such as `nginx:1.27`, and command names. */
 function whatRuns(job: Job): string[] {
   const named = (job.TaskGroups ?? [])
     .flatMap(({ Tasks }) => Tasks ?? [])
@@ -98,7 +99,7 @@ function unplaced(state: StateReader, job: Job): number {
   return failed.reduce((sum, { CoalescedFailures }) => sum + CoalescedFailures + 1, 0);
 }
 
-/** Nothing stands in for it, at least not yet. */
+/** Whether an allocation failed or was lost and has no replacement yet. */
 const isGivenUp = ({ ClientStatus, DesiredStatus, NextAllocation }: Allocation): boolean =>
   (ClientStatus === 'failed' || ClientStatus === 'lost') && DesiredStatus === 'run' && !NextAllocation;
 
@@ -145,7 +146,7 @@ function needsPromotion({ Status, TaskGroups }: Deployment): boolean {
   );
 }
 
-/** The line as it is at this moment. */
+/** Completes a job's cached health data with its crash count and state at the given time. */
 export function overviewAt(facts: JobFacts, nowMs: number): JobOverview {
   const crashing = facts.restartedMs.filter((ms) => ms + crashMs > nowMs).length;
   const counts = { Running: facts.overview.Running - crashing, Crashing: crashing };

@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: MPL-2.0
-// One page of the list of jobs: filtered, sorted, cut.
+// Filters, sorts and pages the job overview.
 
 import { type JobOverview, type JobOverviewPage, jobStates, JobOverview as Schema } from '@serai/api';
 import { AppError } from '#base';
 import { compileFilter } from '#model';
 
+/** The filter, sort and paging parameters of the job overview. */
 export interface PageRequest {
   readonly Sort: string;
   readonly Search: string;
@@ -17,7 +18,7 @@ export interface PageRequest {
 
 type Key = string | number;
 
-/** By the names that callers give. Where numbers are compared the largest comes first: the newest, the most important. */
+/** Sort keys by `sort` parameter. Numeric keys sort in descending order. */
 const keys: Readonly<Record<string, (job: JobOverview) => Key>> = {
   name: ({ Name }) => Name.toLowerCase(),
   namespace: ({ Namespace }) => Namespace,
@@ -31,9 +32,10 @@ const keys: Readonly<Record<string, (job: JobOverview) => Key>> = {
 const ranks = new Map<string, number>(jobStates.map((state, at) => [state, at]));
 const rankOf = (state: string): number => ranks.get(state) ?? ranks.size;
 
-/** Where a job stands in the order. Two jobs never stand at the same place. */
+/** A job's unique position in the sort order. */
 type Position = readonly [key: Key, namespace: string, id: string];
 
+/** Returns one page of the job overview, with totals by state. */
 export function pageOfJobs(
   jobs: Iterable<JobOverview>,
   request: PageRequest,
@@ -95,14 +97,14 @@ function readToken(text: string): Position {
     )
       return [key, namespace, id];
   } catch {
-    // told below
+    // Reported below.
   }
-  throw new AppError('invalid', 'next_token is not one that this list gave');
+  throw new AppError('invalid', 'next_token is not valid for this list');
 }
 
 function wrong(what: string, given: string, known: readonly string[]): AppError {
   return new AppError(
     'invalid',
-    `there is no ${what} ${JSON.stringify(given.slice(0, 50))}: ${known.join(', ')}`,
+    `unknown ${what} ${JSON.stringify(given.slice(0, 50))}: use one of ${known.join(', ')}`,
   );
 }

@@ -1,22 +1,23 @@
 // SPDX-License-Identifier: MPL-2.0
-// When periodic jobs are launched next.
+// Upcoming launches of periodic jobs.
 
 import type { Job, JobLaunchTimes } from '@serai/api';
 import { AppError } from '#base';
 import { cronSpecs, nextCronTime } from '#model';
 
-/** Launches told of one job; a calendar has no room for more. */
+/** Maximum number of launch times returned per job. */
 export const maxLaunchTimes = 100;
-/** Days between the two ends of a question. */
+/** Maximum period of a launch times query, in days. */
 export const maxLaunchDays = 62;
 const dayMs = 86_400_000;
 
+/** The period of a launch times query, in Unix milliseconds. */
 export interface Span {
   readonly fromMs: number;
   readonly untilMs: number;
 }
 
-/** Unix seconds; 0: from now, for a week. @throws AppError `invalid` */
+/** Parses a period given in Unix seconds. The default is one week from now. @throws AppError `invalid` */
 export function spanOf(given: { readonly From: number; readonly Until: number }, nowMs: number): Span {
   const fromMs = given.From > 0 ? given.From * 1000 : nowMs;
   const untilMs = given.Until > 0 ? given.Until * 1000 : fromMs + 7 * dayMs;
@@ -25,6 +26,7 @@ export function spanOf(given: { readonly From: number; readonly Until: number },
   return { fromMs, untilMs };
 }
 
+/** Lists a job's scheduled launches within a period. Returns undefined if it is not periodic. */
 export function launchTimes(job: Job, { fromMs, untilMs }: Span): JobLaunchTimes | undefined {
   const { Periodic: periodic } = job;
   if (!periodic) return undefined;

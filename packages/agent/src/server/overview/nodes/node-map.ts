@@ -8,6 +8,7 @@ import type { CoreContext } from '../../core/context.ts';
 import { type Endpoint, endpoint } from '../../core/endpoint.ts';
 import { query, ReplyCache } from '../../core/query.ts';
 
+/** Returns the Overview.NodeMap endpoint, a compact view of all nodes' state and utilization. */
 export function nodeMapEndpoint(context: CoreContext): Endpoint {
   const cache = new ReplyCache(['nodes', 'allocs']);
   return endpoint(Overview_NodeMap, (args, rpc) =>
@@ -34,6 +35,7 @@ class Names {
   }
 }
 
+/** Builds the columnar node map. If `since` is a recent index, it only includes the nodes changed after it. */
 export function nodeMap(state: StateSnapshot, since: number): NodeMap {
   const changed = since > 0 && since <= state.index ? state.changedNodesSince(since) : undefined;
   const ids = changed && [...new Set(changed)];

@@ -9,9 +9,10 @@ import { type Endpoint, endpoint } from '../../core/endpoint.ts';
 import { metaAt, namespaceOf } from '../../core/query.ts';
 import { groupPlacement } from './group-placement.ts';
 
-/** Further allocations that one question may be about. */
+/** Maximum number of additional allocations that a placement query may test. */
 export const maxRoom = 1_000;
 
+/** Returns the Job.Placement endpoint, which explains unplaced allocations and reports spare capacity. */
 export function placementEndpoint(context: CoreContext): Endpoint {
   return endpoint(Job_Placement, async (args, { guard }) => {
     if (args.More < 0 || args.More > maxRoom)

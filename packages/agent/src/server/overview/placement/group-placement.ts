@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Room for one group of a job, as the API tells it.
+// The API form of a task group's placement analysis.
 
 import type { GroupPlacement, Job, TaskGroup } from '@serai/api';
 import { isSystemLike, isTerminal } from '#model';
@@ -7,9 +7,10 @@ import type { Room } from '#scheduler';
 import type { StateReader } from '#state';
 import { changeText, maxChanges, whyText } from './words.ts';
 
-/** Obstacles that are listed; the most frequent come first. */
+/** Maximum number of placement obstacles listed, most frequent first. */
 const maxObstacles = 50;
 
+/** Converts the scheduler's capacity analysis of a task group to its API form. */
 export function groupPlacement(
   { job, group, state }: { readonly job: Job; readonly group: TaskGroup; readonly state: StateReader },
   room: Room,

@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: MPL-2.0
-// Why a group finds no room, and what would make some, in sentences with numbers.
+// Messages that explain a placement failure and suggest fixes.
 
 import type { Room, Shortage, Way } from '#scheduler';
 
-/** Rules that are told in one sentence; the rest is in the list of obstacles. */
+/** Maximum number of constraints named in a placement explanation. */
 const maxRules = 3;
-/** Changes that are proposed. */
+/** Maximum number of suggested fixes for a placement failure. */
 export const maxChanges = 3;
 
-/** 512 MiB, 2.1 GiB */
+/** Formats an amount in MiB with a suitable unit, such as `512 MiB` or `2.1 GiB`. */
 export function mebibytes(amount: number): string {
   const units = ['MiB', 'GiB', 'TiB'];
   let value = amount;
@@ -17,7 +17,7 @@ export function mebibytes(amount: number): string {
     value /= 1024;
     unit += 1;
   }
-  // Never more than there is.
+  // Round down, so that free capacity is never overstated.
   return `${Math.floor(value * 10) / 10} ${units[unit]}`;
 }
 
@@ -27,23 +27,23 @@ function sizeText(name: string, amount: number): string {
 }
 
 function amountText(name: string, amount: number): string {
-  const what = name === 'cpu' ? 'CPU' : name === 'cores' ? 'cores of its own' : name;
+  const what = name === 'cpu' ? 'CPU' : name === 'cores' ? 'reserved cores' : name;
   return `${sizeText(name, amount)} ${what}`;
 }
 
 const nodesText = (count: number): string => `${count} ${count === 1 ? 'node' : 'nodes'}`;
 
-/** '' when there is room for another one. */
+/** Explains why another allocation of a group can't be placed, or returns '' if it can. */
 export function whyText(room: Room): string {
-  if (room.quota.length > 0) return `the quota of its namespace is used up: ${room.quota.join(', ')}`;
-  if (room.nodes === 0) return 'there is no node yet';
+  if (room.quota.length > 0) return `the namespace quota is exhausted: ${room.quota.join(', ')}`;
+  if (room.nodes === 0) return 'there are no nodes yet';
   if (room.free > 0) return '';
   const rules = room.obstacles
     .filter(({ kind }) => kind !== 'resource')
     .slice(0, maxRules)
     .map(({ kind, text, nodes }) => obstacleText(kind, text, nodes));
   const lacking = room.shortages.map(shortageText);
-  // Each amount is free somewhere, but never all of them.
+  // Each resource is available somewhere, but no node has all of them.
   const mixed = room.obstacles.filter(({ kind }) => kind === 'resource');
   const resources =
     lacking.length > 0 || room.suitable === 0
@@ -55,7 +55,7 @@ export function whyText(room: Room): string {
 }
 
 function shortageText({ name, needed, most }: Shortage): string {
-  return `needs ${amountText(name, needed)}, the node with most room has ${sizeText(name, most)} free`;
+  return `needs ${amountText(name, needed)}, but no node has more than ${sizeText(name, most)} free`;
 }
 
 function obstacleText(kind: Way['kind'], text: string, count: number): string {
@@ -75,7 +75,7 @@ function obstacleText(kind: Way['kind'], text: string, count: number): string {
   }
 }
 
-/** `named`: the reader may know the nodes. */
+/** Describes a change that would let a group be placed. `named` is whether the caller may see node names. */
 export function changeText(way: Way, named: boolean): string {
   const { kind, text, nodes, node, needed = 0, free = 0 } = way;
   const it = named && nodes === 1 ? `on ${node.Name}` : `on ${nodesText(nodes)}`;
@@ -83,25 +83,25 @@ export function changeText(way: Way, named: boolean): string {
     case 'resource':
       if (needed === 0) return `free a port: ${text.replace(/^network: /, '')}`;
       return free > 0
-        ? `ask for at most ${amountText(text, free)} instead of ${sizeText(text, needed)}`
+        ? `request at most ${amountText(text, free)} instead of ${sizeText(text, needed)}`
         : `free ${amountText(text, needed)}, or add a node`;
     case 'status':
       return statusChange(text, named && nodes === 1 ? node.Name : nodesText(nodes));
     case 'pool':
-      return `let it run in node pool ${text}: it fits ${it}`;
+      return `use node pool ${text}: it fits ${it}`;
     case 'datacenter':
-      return `let it run in datacenter ${text}: it fits ${it}`;
+      return `allow datacenter ${text}: it fits ${it}`;
     case 'driver':
       return text.startsWith('driver ')
-        ? `change what it asks: ${text}`
-        : `get the driver ${text} to work ${it}`;
+        ? `change the task configuration: ${text}`
+        : `enable or fix driver ${text} ${it}`;
     default:
       return `without \`${text}\` it fits ${it}`;
   }
 }
 
 function statusChange(status: string, nodes: string): string {
-  if (status === 'ineligible') return `let ${nodes} take allocations again: there is room`;
-  if (status === 'draining') return `end the drain of ${nodes}: there is room`;
-  return `bring ${nodes} back: there is room`;
+  if (status === 'ineligible') return `mark ${nodes} eligible: the group fits there`;
+  if (status === 'draining') return `stop draining ${nodes}: the group fits there`;
+  return `bring ${nodes} back online: the group fits there`;
 }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Pki.Rotate, Pki.Revoke: what an operator does to the CA and to those who hold its certificates.
+// Pki.Rotate and Pki.Revoke.
 
 import { Pki_Revoke, Pki_Rotate } from '@serai/api';
 import { AppError, Secret } from '#base';
@@ -10,9 +10,10 @@ import { changeNodeStatus } from '../../nodes/node-status.ts';
 import type { PkiContext } from '../context.ts';
 import { pkiOf } from './pki-of.ts';
 
-/** Characters of a reason that are kept. */
+/** Maximum stored length of a revocation reason, in characters. */
 const maxReason = 512;
 
+/** Returns the RPC endpoints that rotate the CA and revoke certificates. */
 export function authorityEndpoints(context: PkiContext): readonly Endpoint[] {
   return [
     endpoint(Pki_Rotate, (args) => rotate(context, args)),
@@ -24,8 +25,8 @@ async function rotate(context: PkiContext, args: Args<typeof Pki_Rotate>): Promi
   const { rotation } = pkiOf(context);
   const { CertificatePEM: certificate, KeyPEM: key } = args;
   const modes = [args.Finish, args.Request, certificate !== ''].filter(Boolean).length;
-  if (modes > 1) throw new AppError('invalid', 'give one of: finish, a request, a certificate');
-  if (key !== '' && certificate === '') throw new AppError('invalid', 'the key comes with its certificate');
+  if (modes > 1) throw new AppError('invalid', 'specify only one of: finish, a request, a certificate');
+  if (key !== '' && certificate === '') throw new AppError('invalid', 'a key requires its certificate');
   if (args.Request) {
     const RequestPEM = await rotation.request();
     return { ActiveRootID: '', RequestPEM, Index: context.store.index };
@@ -45,13 +46,13 @@ async function revoke(context: PkiContext, args: Args<typeof Pki_Revoke>): Promi
   const pki = pkiOf(context);
   const { Serial, NodeID, Holder } = args;
   if ([Serial, NodeID, Holder].filter((each) => each !== '').length !== 1) {
-    throw new AppError('invalid', 'give one of: a serial, a node, a holder as <role>/<name>');
+    throw new AppError('invalid', 'specify exactly one of: a serial, a node, a holder as <role>/<name>');
   }
   const [role = '', name = ''] = NodeID === '' ? splitHolder(Holder) : ['client', NodeID];
   if (role === 'server' && name === context.options.serverId) {
     throw new AppError(
       'invalid',
-      'this is the server that you ask: its own certificate can not be revoked here',
+      'a server cannot revoke its own certificate',
     );
   }
   const revokedServer = serverOf(context, { holder: `${role}/${name}`, serial: normalSerial(Serial) });
@@ -74,12 +75,12 @@ async function revoke(context: PkiContext, args: Args<typeof Pki_Revoke>): Promi
     reason,
     cluster_id: pki.clusterId,
   });
-  // What it shows the etcd of the others lives for years.
+  // Its etcd peer certificate is valid for years, so remove the member too.
   if (revokedServer !== undefined) await context.stateMembers?.remove(revokedServer);
   return { Serials: serials, Index: index };
 }
 
-/** Id of another server that has no certificate in use any more once these are revoked. */
+/** Returns the ID of another server whose current certificate this revocation covers. */
 function serverOf(
   { store, options }: PkiContext,
   { holder, serial }: { readonly holder: string; readonly serial: string },
@@ -101,7 +102,7 @@ function splitHolder(holder: string): readonly string[] {
   if (at > 0 && ['server', 'client', 'cli'].includes(role)) return [role, holder.slice(at + 1)];
   throw new AppError(
     'invalid',
-    `"${holder}" is no holder: write server/<id>, client/<node id> or cli/<label>`,
+    `invalid holder "${holder}": use server/<id>, client/<node id> or cli/<label>`,
   );
 }
 
@@ -115,7 +116,7 @@ const normalSerial = (serial: string): string =>
 const unknownHolder = (role: string, name: string): AppError =>
   new AppError('not-found', `${role} ${name} has no certificate of this cluster's CA: see "serai cert list"`);
 
-/** It can't report any more, so what ran there is placed elsewhere. */
+/** Marks a revoked node as down, so that its allocations are rescheduled. */
 function expelNode(tx: Tx, nodeId: string, at: Stamp): void {
   const node = tx.node(nodeId);
   if (!node || node.Status === 'down') return;

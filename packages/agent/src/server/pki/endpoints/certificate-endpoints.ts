@@ -22,13 +22,12 @@ import { maxWaitingShown, waitingHolders } from '../rotation.ts';
 import { trustBundle, trustIndex } from '../trust-bundle.ts';
 import { pkiOf } from './pki-of.ts';
 
-/** Of a cli certificate, in milliseconds: 30 days. */
+/** Maximum lifetime of a CLI certificate, in milliseconds. */
 export const maxCliLifetimeMs = 30 * 86_400_000;
-/** As an identity may hold it. */
+/** The labels that are valid in a certificate identity. */
 const labelPattern = /^[A-Za-z0-9_.-]{1,128}$/;
 
-/** Agents for themselves: whose certificate it is says the connection, so no argument has to. */
-
+/** Returns the RPC endpoints that renew, issue and list certificates and serve the trust bundle and CA status. */
 export function certificateEndpoints(context: PkiContext): readonly Endpoint[] {
   return [
     endpoint(Pki_Renew, (args, rpc) => renew(context, args, rpc)),
@@ -52,7 +51,7 @@ export function certificateEndpoints(context: PkiContext): readonly Endpoint[] {
   ];
 }
 
-/** Who asks is what its certificate says; of the request only the key counts. */
+/** Renews the caller's certificate. Its identity comes from the connection, never from the signing request. */
 async function renew(
   context: PkiContext,
   args: Args<typeof Pki_Renew>,
@@ -63,11 +62,11 @@ async function renew(
   if (!certified || certified.clusterId !== pki.clusterId || certified.region !== context.options.region) {
     throw new AppError(
       'denied',
-      'only over a certificate of this cluster\'s own CA can it be renewed; join with a token: "serai join-token create"',
+      'renewal requires a certificate from this cluster\'s built-in CA; join with a token: "serai join-token create"',
     );
   }
   if (certified.role === 'cli') {
-    throw new AppError('denied', 'certificates of the command line are renewed over the HTTP API');
+    throw new AppError('denied', 'CLI certificates are renewed over the HTTP API');
   }
   const { issued, index } = await pki.issuing.issue({
     role: certified.role,
@@ -90,12 +89,12 @@ async function issueCli(
   if (!labelPattern.test(label)) {
     throw new AppError(
       'invalid',
-      'the label of a cli certificate has 1 to 128 letters, digits, dots, dashes and underscores',
+      'the label of a CLI certificate must have 1 to 128 letters, digits, dots, dashes and underscores',
     );
   }
   const lifetimeMs = args.TTL === 0 ? pki.options.leafLifetimeMs : args.TTL / 1e6;
   if (lifetimeMs < 60_000 || lifetimeMs > maxCliLifetimeMs) {
-    throw new AppError('invalid', 'the TTL of a cli certificate is between 1 minute and 30 days');
+    throw new AppError('invalid', 'the TTL of a CLI certificate must be between 1 minute and 30 days');
   }
   const { issued, index } = await pki.issuing.issue({
     role: 'cli',
@@ -126,7 +125,7 @@ function status(context: PkiContext): Reply<typeof Pki_Status> {
   };
 }
 
-/** Without its key, sealed as it is. */
+/** Removes the encrypted key and internal fields. */
 function shown(row: PkiAuthorityRow): PkiAuthority {
   const { SealedKey: _, RootID: _root, Created: _created, ...authority } = row;
   return make(PkiAuthority, authority);

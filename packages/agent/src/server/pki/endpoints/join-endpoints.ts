@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Join.*: what a machine without a certificate may call, on the join channel only. Whatever is wrong with a token, the
-// answer is the same; the log says what it was.
+// Join.*: the methods that a machine without a certificate may call, on the join channel only. Every invalid token gets the
+// same error, and the log has the reason.
 
 import { Join_Claim, Join_Rejoin, zeroTime } from '@serai/api';
 import { AppError, matchesGlob, Secret } from '#base';
@@ -24,6 +24,7 @@ const idPattern = /^[0-9a-f]{8}-([0-9a-f]{4}-){3}[0-9a-f]{12}$/;
 const namePattern = /^[\x21-\x7e]{1,128}$/;
 const poolPattern = /^[A-Za-z0-9_-]{0,128}$/;
 
+/** Returns the RPC endpoints with which a machine gets a certificate by join token or by proving its key. */
 export function joinEndpoints(context: PkiContext): readonly Endpoint[] {
   return [
     endpoint(Join_Claim, (args, rpc) => limited(context, rpc, () => claim(context, args, rpc))),
@@ -31,9 +32,9 @@ export function joinEndpoints(context: PkiContext): readonly Endpoint[] {
   ];
 }
 
-/** What fails counts against the address it came from. */
+/** Rate-limits failed attempts by source address. */
 async function limited<T>(context: PkiContext, rpc: RpcContext, work: () => Promise<T>): Promise<T> {
-  if (!rpc.binding) throw new AppError('denied', 'only on the join channel');
+  if (!rpc.binding) throw new AppError('denied', 'this method is only available on the join channel');
   if (!context.joins.attempt(rpc.remoteAddress)) {
     context.metrics.incr('nomad.pki.join_refused');
     context.log.warn('join refused', { remote: rpc.remoteAddress, reason: 'too many attempts' });
@@ -61,7 +62,7 @@ async function claim(
   const wrong = tokenProblem(token, new Secret(args.Secret), clock.nowMs());
   if (!token || wrong !== undefined) throw refused(context, { args, rpc, reason: wrong ?? 'unknown token' });
   const { Role: role } = token;
-  if (role !== 'client' && role !== 'server') throw new AppError('internal', 'a token of an unknown role');
+  if (role !== 'client' && role !== 'server') throw new AppError('internal', 'the join token has an unknown role');
   const unfit = checkJoiner(token, args);
   if (unfit) {
     logRefusal(context, { args, rpc, reason: unfit.message });
@@ -100,7 +101,7 @@ async function claim(
   return { Issued: issued, Region: options.region, Servers: serverAddresses(context), Index: index };
 }
 
-/** Compares the secret whether there is such a token or not: both take the same time. */
+/** Returns why a token is invalid. The secret is always compared, so timing doesn't reveal whether the token exists. */
 function tokenProblem(token: JoinTokenRow | undefined, secret: Secret, nowMs: number): string | undefined {
   const right = joinSecretMatches(secret, token?.Hash ?? joinSecretHash(new Secret('')));
   if (!token) return 'unknown token';
@@ -110,11 +111,11 @@ function tokenProblem(token: JoinTokenRow | undefined, secret: Secret, nowMs: nu
 }
 
 function checkJoiner(token: JoinTokenRow, args: Args<typeof Join_Claim>): AppError | undefined {
-  if (!idPattern.test(args.Holder)) return new AppError('invalid', 'the id of the joiner is no UUID');
+  if (!idPattern.test(args.Holder)) return new AppError('invalid', 'the ID of the joining agent is not a UUID');
   if (!namePattern.test(args.NodeName)) {
-    return new AppError('invalid', 'the name of the joiner has 1 to 128 printable characters without spaces');
+    return new AppError('invalid', 'the name of the joining agent must have 1 to 128 printable characters without spaces');
   }
-  if (!poolPattern.test(args.NodePool)) return new AppError('invalid', 'the node pool has a bad name');
+  if (!poolPattern.test(args.NodePool)) return new AppError('invalid', 'the node pool name is invalid');
   if (token.NodeName !== '' && !matchesGlob(token.NodeName, args.NodeName)) {
     return new AppError(
       'denied',
@@ -130,7 +131,7 @@ function checkJoiner(token: JoinTokenRow, args: Args<typeof Join_Claim>): AppErr
   return undefined;
 }
 
-/** An id belongs to the key that was certified with it. */
+/** Checks that the ID is not revoked or bound to a different key. */
 function checkIdentity(
   state: StateReader,
   joiner: { readonly role: string; readonly holder: string; readonly keyId: string },
@@ -166,7 +167,7 @@ async function rejoin(
     binding !== undefined &&
     machineProven(publicKey, { holder, binding, proof: args.Proof });
   if (!proven || !mayRejoin(known)) {
-    logRejoin(context, { args, rpc, reason: known ? 'the proof does not fit' : 'unknown holder' });
+    logRejoin(context, { args, rpc, reason: known ? 'invalid proof' : 'unknown holder' });
     throw new AppError(
       'denied',
       'this machine could not prove that it was a member: join again with a token ("serai join-token create")',
@@ -180,7 +181,7 @@ async function rejoin(
     remoteAddress: rpc.remoteAddress,
   });
   context.metrics.incr('nomad.pki.rejoined', 1, { role });
-  context.log.info('machine came back', {
+  context.log.info('machine rejoined', {
     holder: `${role}/${holder}`,
     remote: rpc.remoteAddress,
     serial: issued.Serial,
@@ -194,7 +195,7 @@ function logRejoin(
   context: PkiContext,
   of: { readonly args: Args<typeof Join_Rejoin>; readonly rpc: RpcContext; readonly reason: string },
 ): void {
-  context.log.warn('machine may not come back', {
+  context.log.warn('rejoin denied', {
     holder: `${of.args.Role}/${of.args.Holder}`.slice(0, 200),
     remote: of.rpc.remoteAddress,
     reason: of.reason,
@@ -224,5 +225,5 @@ function refused(context: PkiContext, refusal: Refusal): AppError {
 const badToken = (): AppError =>
   new AppError(
     'denied',
-    'the join token is not valid: it is unknown, expired or used up; make a new one with "serai join-token create"',
+    'the join token is not valid: it is unknown, expired or used up; create a new one with "serai join-token create"',
   );

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// ServerJoin.*: for other servers of this region, who prove by their certificate that they are.
+// ServerJoin.*: methods for other servers of this region, authenticated by their certificates.
 
 import {
   type Access,
@@ -24,15 +24,7 @@ import type { PkiContext } from '../context.ts';
 import { certificateEndpoints } from './certificate-endpoints.ts';
 import { joinEndpoints } from './join-endpoints.ts';
 
-const forServers: Access = {
-  callers: ['server'],
-  capability: 'none',
-  namespace: 'none',
-  rate: 'read',
-  audit: 'read',
-};
-const _writesForServers: Access = { ...forServers, rate: 'write', audit: 'write' };
-
+/** Returns the RPC endpoints that give a joining server its keys and etcd membership, and that accept forwarded joins. */
 export function serverJoinEndpoints(context: PkiContext): readonly Endpoint[] {
   const inner = [...certificateEndpoints(context), ...joinEndpoints(context)];
   const unpack = async (
@@ -42,19 +34,19 @@ export function serverJoinEndpoints(context: PkiContext): readonly Endpoint[] {
   ): Promise<never> => {
     mustBeServer(context, rpc);
     const found = inner.find((each) => each.method === method);
-    if (!found || !args.Request) throw new AppError('invalid', 'an envelope without a request');
+    if (!found || !args.Request) throw new AppError('invalid', 'the forwarded envelope contains no request');
     return (await found.handler(args.Request as never, asCalled(rpc, args.Caller))) as never;
   };
   return [
     endpoint(ServerJoin_SealingKeys, (_args, rpc) => {
       mustBeServer(context, rpc);
-      context.log.info('sealing key given to a server', { remote: rpc.remoteAddress });
+      context.log.info('sealing key sent to a server', { remote: rpc.remoteAddress });
       return { Keys: context.keyring.exportKeys() ?? '' };
     }),
     endpoint(ServerJoin_Welcome, async (_args, rpc) => {
       mustBeServer(context, rpc);
       const { gossip } = context;
-      if (!gossip) throw new AppError('unsupported', 'this server takes no part in gossip');
+      if (!gossip) throw new AppError('unsupported', 'gossip is disabled on this server');
       const alive = gossip.membership.members().filter(({ status }) => status === 'alive');
       return {
         GossipKeys: gossip.keys().map((key) => key.reveal()),
@@ -71,7 +63,7 @@ export function serverJoinEndpoints(context: PkiContext): readonly Endpoint[] {
   ];
 }
 
-/** null: there is no majority that could say it. */
+/** Lists the etcd members, or returns null if there is no quorum. */
 async function holders({
   stateMembers,
   log,
@@ -82,7 +74,7 @@ async function holders({
       ? null
       : members.map(({ name, peerUrl }) => ({ Name: name, PeerURL: peerUrl }));
   } catch (error) {
-    log.debug('who holds the state is not known now', { error: AppError.from(error) });
+    log.debug('failed to list the etcd members', { error: AppError.from(error) });
     return null;
   }
 }
@@ -94,28 +86,28 @@ async function joinState(
 ): Promise<Reply<typeof ServerJoin_State>> {
   mustBeServer(context, rpc);
   if (!/^[\w-]{1,128}$/.test(member.Name) || !peerAddress.test(member.PeerURL)) {
-    throw new AppError('invalid', 'a server that joins says its id and the address of its etcd');
+    throw new AppError('invalid', 'a joining server must send a valid ID and etcd peer URL');
   }
   const { stateMembers } = context;
   if (!stateMembers) {
     throw new AppError(
       'unsupported',
-      'this region keeps its state on one server, or in an etcd that others run: no server can join its state',
+      'this region stores its state on a single server or in an external etcd: no server can join its state',
       { status: 400 },
     );
   }
   const members = await stateMembers.add({ name: member.Name, peerUrl: member.PeerURL });
-  context.log.info('server joins the state', { id: member.Name, peer_url: member.PeerURL });
+  context.log.info('added a server to etcd', { id: member.Name, peer_url: member.PeerURL });
   return {
     Members: members.map(({ name, peerUrl }) => ({ Name: name, PeerURL: peerUrl })),
     Index: context.store.index,
   };
 }
 
-/** Of an etcd that listens itself, or is reached through its agent. */
+/** The peer URL of an etcd that listens itself or is reached through its agent. */
 const peerAddress = /^(https:\/\/[^\s,=]{1,255}|unix:\/\/[^\s,=/]{1,255}:[1-9]\d{0,4})$/;
 
-/** Also where the table of peers lets everybody in: without names that are verified there is no proof. */
+/** Requires a verified server certificate, even where other methods are open because names are not verified. */
 function mustBeServer(context: PkiContext, { peer }: RpcContext): void {
   const { options, store } = context;
   const clusterId = clusterOf(store.snapshot())?.ClusterID;
@@ -124,6 +116,6 @@ function mustBeServer(context: PkiContext, { peer }: RpcContext): void {
   if (peer && isOurs && context.verifyNames() && hasRole(peer, 'server', options.region)) return;
   throw new AppError(
     'denied',
-    'only for a server that proves itself: set tls { rpc = true, verify_server_hostname = true } on all servers; the sealing key may also be copied by hand, as a file',
+    'this call requires a verified server certificate: set tls { rpc = true, verify_server_hostname = true } on all servers, or copy the sealing key file by hand',
   );
 }

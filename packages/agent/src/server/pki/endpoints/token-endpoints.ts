@@ -18,11 +18,12 @@ import { metaAt } from '../../core/query.ts';
 import type { PkiContext } from '../context.ts';
 import { pkiOf } from './pki-of.ts';
 
-/** Machines that one token may bring in. */
+/** Maximum number of machines that can join with one join token. */
 export const maxJoinTokenUses = 1_000;
-/** Characters of a pool's name or a pattern. */
+/** Maximum length of a join token's node pool and node name pattern, in characters. */
 const maxTextLength = 128;
 
+/** Returns the RPC endpoints that create, list and delete join tokens. */
 export function tokenEndpoints(context: PkiContext): readonly Endpoint[] {
   return [
     endpoint(Pki_CreateJoinToken, (args) => create(context, args)),
@@ -51,17 +52,17 @@ async function create(
   const role = roleOf(args.Role);
   const ttlMs = args.TTL === 0 ? defaultJoinTokenTtlMs : args.TTL / 1e6;
   if (ttlMs < 1_000 || ttlMs > maxJoinTokenTtlMs) {
-    throw new AppError('invalid', 'the TTL of a join token is between 1 second and 24 hours');
+    throw new AppError('invalid', 'the TTL of a join token must be between 1 second and 24 hours');
   }
   const uses = args.Uses === 0 ? 1 : args.Uses;
   if (uses < 1 || uses > maxJoinTokenUses) {
-    throw new AppError('invalid', `a join token has 1 to ${maxJoinTokenUses} uses`);
+    throw new AppError('invalid', `a join token must have 1 to ${maxJoinTokenUses} uses`);
   }
   if (args.NodePool.length > maxTextLength || args.NodeName.length > maxTextLength) {
-    throw new AppError('invalid', `node pool and node name have at most ${maxTextLength} characters`);
+    throw new AppError('invalid', `node pool and node name must have at most ${maxTextLength} characters`);
   }
   if (role === 'server' && args.NodePool !== '') {
-    throw new AppError('invalid', 'servers are in no node pool');
+    throw new AppError('invalid', 'a join token for servers cannot have a node pool');
   }
   const root = pki.servedRoot;
   if (!root) throw new AppError('unavailable', 'the CA of this cluster is not ready yet');

@@ -11,15 +11,19 @@ export const maxAuthMethods = 1_000;
 /** Maximum number of binding rules in a region. Creating more fails. A login evaluates all rules of its auth method. */
 export const maxBindingRules = 10_000;
 
+/** Finds an ACL auth method by name. */
 export const authMethod = (state: StateReader, name: string): ACLAuthMethod | undefined =>
   state.get('aclAuthMethods', name);
 
+/** Returns the ACL auth method that is marked as the default, if any. */
 export const defaultAuthMethod = (state: StateReader): ACLAuthMethod | undefined =>
   [...state.list('aclAuthMethods')].find(({ Default }) => Default);
 
+/** Returns the binding rules of an ACL auth method. */
 export const bindingRulesOf = (state: StateReader, method: string): readonly ACLBindingRule[] =>
   state.byIndex('aclBindingRules', 'method', method);
 
+/** Creates or updates ACL auth methods and returns the rows. Throws if another one is already the default. */
 export function upsertAuthMethods(tx: Tx, methods: readonly ACLAuthMethod[]): ACLAuthMethod[] {
   return methods.map((method) => {
     const existing = authMethod(tx, method.Name);
@@ -49,6 +53,7 @@ export function deleteAuthMethods(tx: Tx, names: readonly string[]): void {
   }
 }
 
+/** Creates or updates ACL binding rules and returns the rows. Their auth method must exist and can't change. */
 export function upsertBindingRules(tx: Tx, rules: readonly ACLBindingRule[]): ACLBindingRule[] {
   return rules.map((rule) => {
     const existing = tx.get('aclBindingRules', rule.ID);
@@ -72,6 +77,7 @@ export function upsertBindingRules(tx: Tx, rules: readonly ACLBindingRule[]): AC
   });
 }
 
+/** Deletes ACL binding rules. @throws AppError `not-found` */
 export function deleteBindingRules(tx: Tx, ids: readonly string[]): void {
   for (const id of ids) {
     if (!tx.get('aclBindingRules', id)) throw new AppError('not-found', 'ACL binding rule not found');

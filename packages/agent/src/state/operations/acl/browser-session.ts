@@ -10,6 +10,7 @@ export const maxSessions = 10_000;
 /** Maximum number of browser sessions per token. A new session beyond it ends the oldest. */
 export const maxSessionsOfToken = 50;
 
+/** Stores a web UI session, ending the token's oldest sessions if it has too many. */
 export function putBrowserSession(
   tx: Tx,
   session: Omit<SessionRow, 'CreateIndex' | 'ModifyIndex'>,

@@ -9,6 +9,7 @@ import { aclToken, isTokenExpired } from './token.ts';
 /** Maximum number of one-time tokens, each of which expires within ten minutes. Creating more fails. */
 export const maxOneTimeTokens = 10_000;
 
+/** Stores a one-time token and returns its row. */
 export function putOneTimeToken(
   tx: Tx,
   token: Omit<OneTimeTokenRow, 'CreateIndex' | 'ModifyIndex'>,
@@ -21,6 +22,7 @@ export function putOneTimeToken(
   return row;
 }
 
+/** A consumed one-time token and the ACL token that it stood for. */
 export interface Exchanged {
   readonly oneTime: OneTimeTokenRow;
   readonly token: AclTokenRow;

@@ -10,13 +10,14 @@ import type { Tx } from '../../tx.ts';
 /** Maximum number of ACL policies in a region, each of which is kept compiled. Creating more fails. */
 export const maxAclPolicies = 20_000;
 
+/** Finds an ACL policy by name. */
 export const aclPolicy = (state: StateReader, name: string): ACLPolicy | undefined =>
   state.get('aclPolicies', name);
 
 /** Identifies a workload: a task, a group or a job. Parts that do not apply are ''. */
 export interface Workload {
   readonly namespace: string;
-  /** of the parent, for a dispatched or periodic job */
+  /** The parent's ID for a dispatched or periodic job. */
   readonly jobId: string;
   readonly group: string;
   readonly task: string;
@@ -34,6 +35,7 @@ export function attachedPolicies(state: StateReader, workload: Workload): ACLPol
   );
 }
 
+/** Creates or updates ACL policies. */
 export function upsertAclPolicies(tx: Tx, policies: readonly ACLPolicy[]): void {
   for (const policy of policies) {
     const existing = aclPolicy(tx, policy.Name);

@@ -22,21 +22,23 @@ import type { Tx } from '../../tx.ts';
 import { deleteNamespaces, deleteNodePools, upsertNamespaces, upsertNodePools } from '../configuration.ts';
 import { deleteQuotas, upsertQuotas } from '../quota.ts';
 
+/** All objects that are replicated from the authoritative region to the others. */
 export interface GlobalAcl {
   readonly policies: readonly ACLPolicy[];
   readonly roles: readonly ACLRole[];
-  /** with the hashes of their secrets, never the secrets */
+  /** Global tokens, with only the hashes of their secrets. */
   readonly tokens: readonly AclTokenRow[];
-  /** their client secrets sealed for the region whose state it is */
+  /** Their client secrets are encrypted with the owning region's key. */
   readonly authMethods: readonly ACLAuthMethod[];
   readonly bindingRules: readonly ACLBindingRule[];
   readonly namespaces: readonly Namespace[];
-  /** without those that every region has */
+  /** Excludes the built-in pools. */
   readonly nodePools: readonly NodePool[];
   readonly quotas: readonly QuotaSpec[];
   readonly sentinelPolicies: readonly SentinelPolicy[];
 }
 
+/** The tables that are replicated from the authoritative region. */
 export const globalTables = [
   ...(['aclPolicies', 'aclRoles', 'aclTokens', 'aclAuthMethods', 'aclBindingRules'] as const),
   ...(['namespaces', 'nodePools', 'quotaSpecs', 'sentinelPolicies'] as const),
@@ -44,6 +46,7 @@ export const globalTables = [
 
 const builtIn: ReadonlySet<string> = new Set(builtInNodePools.map(({ Name }) => Name));
 
+/** Reads all objects that are replicated between regions. */
 export function globalAcl(state: StateReader): GlobalAcl {
   return {
     policies: [...state.list('aclPolicies')],
@@ -73,7 +76,7 @@ type Replicated = (typeof globalTables)[number];
  */
 export function replaceGlobalAcl(tx: Tx, given: Partial<GlobalAcl>): number {
   const here = globalAcl(tx);
-  // An older server says less.
+  // An older server may omit some kinds.
   const from = { ...here, ...given };
   const byName = ({ Name }: { readonly Name: string }): string => Name;
   const byId = ({ ID }: { readonly ID: string }): string => ID;
@@ -134,7 +137,7 @@ function replace<N extends Replicated>(
     readonly here: readonly Rows[N][];
     readonly from: readonly Rows[N][];
     readonly key: (row: Rows[N]) => string;
-    /** where more hangs on a row than the row */
+    /** Overrides the write, for rows with dependent state. */
     readonly put?: (row: Rows[N]) => void;
     /** @throws AppError `conflict` when it is in use: then it stays */
     readonly remove?: (key: string) => void;

@@ -10,8 +10,10 @@ import { aclPolicy } from './policy.ts';
 /** Maximum number of ACL roles in a region. Creating more fails. */
 export const maxAclRoles = 20_000;
 
+/** Finds an ACL role by ID. */
 export const aclRole = (state: StateReader, id: string): ACLRole | undefined => state.get('aclRoles', id);
 
+/** Finds an ACL role by name. */
 export const aclRoleByName = (state: StateReader, name: string): ACLRole | undefined =>
   state.byIndex('aclRoles', 'name', name)[0];
 

@@ -16,6 +16,7 @@ export const maxAclTokens = 1_000_000;
  */
 export const maxExpiredTokens = 500;
 
+/** Finds an ACL token by accessor ID. */
 export const aclToken = (state: StateReader, accessorId: string): AclTokenRow | undefined =>
   state.get('aclTokens', accessorId);
 
@@ -23,6 +24,7 @@ export const aclToken = (state: StateReader, accessorId: string): AclTokenRow | 
 export const aclTokenBySecretHash = (state: StateReader, hash: string): AclTokenRow | undefined =>
   hash === '' ? undefined : state.byIndex('aclTokens', 'secret', hash)[0];
 
+/** Whether an ACL token has expired at this time. */
 export function isTokenExpired(token: Pick<AclTokenRow, 'ExpirationTime'>, nowMs: number): boolean {
   return token.ExpirationTime !== null && Date.parse(token.ExpirationTime) <= nowMs;
 }
@@ -32,6 +34,7 @@ export function rolesOf(state: StateReader, token: Pick<AclTokenRow, 'Roles'>): 
   return (token.Roles ?? []).flatMap(({ ID }) => aclRole(state, ID) ?? []);
 }
 
+/** An ACL token row before it gets its indexes. */
 export type NewAclToken = Omit<AclTokenRow, 'CreateIndex' | 'ModifyIndex'>;
 
 /**
@@ -65,6 +68,7 @@ function linkOf(tx: Tx, { ID, Name }: ACLTokenRoleLink): ACLTokenRoleLink {
   return { ID: role.ID, Name: role.Name };
 }
 
+/** Deletes ACL tokens and their web UI sessions. Throws if one does not exist. */
 export function deleteAclTokens(tx: Tx, accessorIds: readonly string[]): void {
   const missing = accessorIds.filter((id) => !aclToken(tx, id));
   if (missing.length > 0) {

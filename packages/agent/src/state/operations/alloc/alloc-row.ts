@@ -4,11 +4,13 @@
 
 import type { Allocation } from '@serai/api';
 
+/** The index and time fields that each write sets on an allocation. */
 export type AllocStamps = Pick<
   Allocation,
   'CreateIndex' | 'ModifyIndex' | 'AllocModifyIndex' | 'CreateTime' | 'ModifyTime'
 >;
 
+/** Copies an allocation with new indexes and times into a memory-efficient row. */
 export function allocRow(from: Allocation, stamps: AllocStamps): Allocation {
   // Only imported ones have them.
   if (from.SignedIdentities !== undefined) return { ...from, ...stamps };

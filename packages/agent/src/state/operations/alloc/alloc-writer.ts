@@ -33,7 +33,7 @@ export class AllocWriter {
     this.#quotas = new QuotaChanges(tx);
   }
 
-  /** Sets ModifyIndex and ModifyTime; `byServer` also AllocModifyIndex, by which the client sees what to fetch. */
+  /** Writes an allocation. `byServer` also advances AllocModifyIndex, which tells the client to fetch it. */
   put(before: Allocation | undefined, after: Allocation, options: { byServer: boolean }): Allocation {
     const { index } = this.#tx;
     const row = allocRow(after, {

@@ -12,10 +12,11 @@ import { pruneSubmissions, pruneVersions } from '../job/job-version.ts';
 import { deleteServicesOfAlloc } from '../service.ts';
 import { AllocWriter } from './alloc-writer.ts';
 
+/** Allocation status updates reported by clients. */
 export interface ClientUpdate {
-  /** As the client sent them: only what the client is the authority on is taken. */
+  /** Only the fields that the client owns are used. */
   readonly allocs: readonly Allocation[];
-  /** to create in the same commit, for allocations that failed */
+  /** Evaluations to create in the same commit. */
   readonly evals?: readonly Evaluation[];
   readonly nowNs: number;
 }
@@ -29,7 +30,7 @@ export function updateAllocsFromClient(tx: Tx, update: ClientUpdate): Allocation
     const existing = tx.alloc(reported.ID);
     if (!existing || isLate(existing, reported)) continue;
     const row = merged(tx, existing, reported);
-    // A client that was started again tells everything once more: what is known already has not changed.
+    // A restarted client reports everything again, so skip what is unchanged.
     if (!says(existing, row)) written.push(writer.put(existing, row, { byServer: false }));
     if (existing.NodeID !== notedNode) noteNodeIsBack(tx, existing.NodeID);
     notedNode = existing.NodeID;
@@ -39,7 +40,7 @@ export function updateAllocsFromClient(tx: Tx, update: ClientUpdate): Allocation
   return written;
 }
 
-/** A report that was overtaken by a newer one on its way: what has ended does not run again. */
+/** Whether a report arrived out of order and would revive a terminal allocation. */
 function isLate(existing: Allocation, reported: Allocation): boolean {
   const { ClientStatus: status } = existing;
   const ended = status === clientStatus.complete || status === clientStatus.failed;
@@ -89,8 +90,9 @@ function noteNodeIsBack(tx: Tx, nodeId: string): void {
   tx.put('nodes', { ...node, LastAllocUpdateIndex: tx.index, ModifyIndex: tx.index });
 }
 
+/** New desired transitions for allocations, with evaluations for the same commit. */
 export interface TransitionUpdate {
-  /** by allocation id; fields that are null stay as they are */
+  /** By allocation ID. Null fields are left unchanged. */
   readonly transitions: ReadonlyMap<string, DesiredTransition>;
   readonly evals?: readonly Evaluation[];
   readonly nowNs: number;
@@ -115,9 +117,10 @@ export function updateAllocDesiredTransition(tx: Tx, update: TransitionUpdate): 
   if (update.evals) upsertEvals(tx, update.evals);
 }
 
+/** The allocations to stop, with evaluations for the same commit. */
 export interface StopAllocs {
   readonly ids: readonly string[];
-  /** why, for the user */
+  /** The reason shown to users. */
   readonly description: string;
   readonly evals?: readonly Evaluation[];
   readonly nowNs: number;

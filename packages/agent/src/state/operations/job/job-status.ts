@@ -33,7 +33,7 @@ export class TouchedJobs {
     return this.#keys.values();
   }
 
-  /** Writes the statuses that changed. `collected`: what is not there any more is over, not still to come. */
+  /** Writes the changed statuses. With `collected`, a job without evaluations is dead rather than pending. */
   apply(options: { collected?: boolean } = {}): void {
     for (const { namespace, id } of this.#keys.values()) {
       const job = this.#tx.job(namespace, id);

@@ -149,6 +149,7 @@ export function moveChild(tx: Tx, parent: { namespace: string; id: string }, mov
   tx.put('jobSummaries', { ...summary, Children: children, ModifyIndex: tx.index });
 }
 
+/** A child job's old and new status. */
 export interface ChildMove {
   /** undefined: it is new */
   readonly from: string | undefined;

@@ -96,6 +96,7 @@ function refused(message: string, code: 'invalid' | 'not-found' | 'conflict'): A
   return new AppError(code, message, { status: 500 });
 }
 
+/** A request to tag a job version. */
 export interface TagVersion {
   readonly namespace: string;
   readonly jobId: string;

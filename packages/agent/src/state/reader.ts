@@ -50,6 +50,7 @@ export interface CreationRange {
 /** The index at which each table last changed, or 0 if it never did. */
 export type TableIndexes = Readonly<Partial<Record<TableName, number>>>;
 
+/** Typed lookups over the state's tables. The base class of snapshots and write transactions. */
 export abstract class StateReader {
   /** Committed index of a snapshot; index the running batch will get in an operation. */
   abstract readonly index: number;
@@ -62,7 +63,7 @@ export abstract class StateReader {
     return Math.max(1, this.lastChange(...tables));
   }
 
-  /** The same, and 0 as long as there never was anything in them. */
+  /** Like `tableIndex`, but 0 if the tables were never written. */
   lastChange(...tables: readonly TableName[]): number {
     const names = tables.length > 0 ? tables : (Object.keys(this.tableIndexes) as TableName[]);
     let index = 0;
@@ -90,7 +91,7 @@ export abstract class StateReader {
     return tableOf(this.tables, table).inIndex(index, value);
   }
 
-  /** The same one by one and in no particular order, for a reader that stops early. */
+  /** Like `byIndex`, but lazy and unordered, for readers that stop early. */
   eachByIndex<N extends TableName>(table: N, index: IndexName<N>, value: string): Iterable<Rows[N]> {
     return tableOf(this.tables, table).eachInIndex(index, value);
   }
@@ -123,7 +124,7 @@ export abstract class StateReader {
   job(namespace: string, id: string): Job | undefined {
     return this.get('jobs', jobKey(namespace, id));
   }
-  /** By (namespace, id). Without a namespace: of all, and the prefix is of the id. */
+  /** Lists jobs by namespace and ID. Without a namespace, it lists all and applies the prefix to the ID. */
   *jobs(
     options: { namespace?: string; prefix?: string; from?: { namespace: string; id: string } } = {},
   ): Generator<Job> {
@@ -138,7 +139,7 @@ export abstract class StateReader {
   jobsByParent(namespace: string, parentId: string): readonly Job[] {
     return this.byIndex('jobs', 'parent', jobKey(namespace, parentId));
   }
-  /** Enabled ones, also when they are stopped. */
+  /** Returns the enabled periodic jobs, including stopped ones. */
   periodicJobs(): readonly Job[] {
     return this.byIndex('jobs', 'periodic', 'yes');
   }
@@ -212,7 +213,7 @@ export abstract class StateReader {
   alloc(id: string): Allocation | undefined {
     return this.tables.allocs.get(id);
   }
-  /** In no particular order: the quickest way through all of them. */
+  /** Iterates over all allocations in no particular order, which is fastest. */
   allocs(): Iterable<Allocation> {
     return this.tables.allocs.each();
   }
@@ -225,7 +226,7 @@ export abstract class StateReader {
   nodeAllocs(nodeId: string): OnNode {
     return this.tables.allocs.onNode(nodeId);
   }
-  /** Of every incarnation of the job. */
+  /** Includes the allocations of purged jobs with the same ID. */
   allocsByJob(namespace: string, jobId: string): readonly Allocation[] {
     return this.byIndex('allocs', 'job', jobKey(namespace, jobId));
   }
@@ -298,7 +299,7 @@ export abstract class StateReader {
   csiVolume(namespace: string, id: string): CsiVolumeRow | undefined {
     return this.get('csiVolumes', csiVolumeKey(namespace, id));
   }
-  /** Of all allocations that have the volume, or will. */
+  /** Returns a volume's claims, including reserved ones. */
   csiClaims(namespace: string, volumeId: string): readonly CsiClaimRow[] {
     return this.byIndex('csiClaims', 'volume', csiVolumeKey(namespace, volumeId));
   }
@@ -319,7 +320,7 @@ export abstract class StateReader {
   nodePools(prefix = ''): Iterable<NodePool> {
     return this.list('nodePools', { prefix });
   }
-  /** The quota that a namespace is under, and what its namespaces take. */
+  /** Returns a namespace's quota and the combined usage of all its namespaces. */
   quotaOf(namespace: string): { readonly spec: QuotaSpec; readonly use: QuotaUse } | undefined {
     const name = this.namespace(namespace)?.Quota ?? '';
     const spec = name === '' ? undefined : this.get('quotaSpecs', name);

@@ -4,29 +4,34 @@
 
 import type { Readable } from 'node:stream';
 
+/** One encoded row, as the storage engine holds it. */
 export interface StoredRow {
   readonly key: string;
   readonly value: Uint8Array;
 }
 
+/** A write or deletion of one encoded row. */
 export interface StoredChange {
   readonly key: string;
   /** null: delete */
   readonly value: Uint8Array | null;
 }
 
+/** The encoded changes of one commit. */
 export interface StoredBatch {
   readonly index: number;
   readonly changes: readonly StoredChange[];
-  /** everything was replaced: read all rows again */
+  /** Set if the whole state was replaced, so that all rows must be reloaded. */
   readonly reset?: true;
 }
 
+/** All encoded rows at one index. */
 export interface StoredRows {
   readonly index: number;
   readonly rows: AsyncIterable<StoredRow>;
 }
 
+/** The storage engine operations that the state needs: load, commit, follow, snapshot and restore. */
 export interface StateEngine {
   readonly limits: { readonly maxChanges: number; readonly maxBytes: number };
   open(): Promise<StoredRows>;

@@ -17,7 +17,7 @@ import { newEdit } from './tree/tree.ts';
 import type { RowChange, RowChanges } from './tx.ts';
 import { WatchHub, WatchSet } from './watch.ts';
 
-/** Distinct values that the rows of a follower can share: those of the nodes and jobs that are at work. */
+/** Maximum number of distinct values that a follower interns, enough for the active nodes and jobs. */
 const sharedValues = 4096;
 
 /** An immutable view of the tables at one index. Taking one is free, so don't hold it longer than needed. */
@@ -39,12 +39,13 @@ export class StateSnapshot extends StateReader {
     this.#nodeChanges = nodeChanges;
   }
 
-  /** Ids of nodes that changed, or whose allocations changed, after this index; undefined: not known any more. */
+  /** Returns the nodes that changed, or whose allocations did, after this index. Undefined if the index is too old. */
   changedNodesSince(index: number): Iterable<string> | undefined {
     return this.#nodeChanges.between(index, this.index);
   }
 }
 
+/** The tables after a commit of the write loop, with the changes that produced them. */
 export interface CommittedTables {
   readonly index: number;
   readonly tables: TableSet;
@@ -53,17 +54,19 @@ export interface CommittedTables {
   readonly operations: readonly CommittedOperation[];
 }
 
+/** A read that waits until its result changes after a given index. */
 export interface BlockingQuery<T> {
-  /** Answer once the result's index is larger; 0: at once. */
+  /** Responds once the result's index is greater than this. 0 responds immediately. */
   readonly minIndex: number;
-  /** Longest wait in milliseconds; then the newest answer, whatever its index. */
+  /** Maximum wait in milliseconds, after which the current result is returned. */
   readonly maxWaitMs: number;
-  /** A function is asked when the query begins to wait. */
+  /** A function is only called if the query has to wait. */
   readonly signal?: AbortSignal | (() => AbortSignal) | undefined;
-  /** Synchronous. Puts into the watch set what it read; `index` is that of what it found. */
+  /** Runs the read synchronously, adds what it read to the watch set, and returns the result's index. */
   readonly run: (snapshot: StateSnapshot, watch: WatchSet) => { index: number; value: T };
 }
 
+/** Settings of the in-memory state store. */
 export interface StateStoreOptions {
   /** Freezes every row, deeply. For tests. */
   readonly freezeRows?: boolean;
@@ -79,6 +82,7 @@ export type CommitListener = (commit: {
   readonly snapshot: StateSnapshot;
 }) => void;
 
+/** Holds the latest committed tables, and provides snapshots, blocking queries and commit notifications. */
 export class StateStore {
   readonly freezeRows: boolean;
   readonly #clock: Clock;
@@ -105,7 +109,7 @@ export class StateStore {
     return this.#current.index;
   }
 
-  /** Queries that wait now. */
+  /** Number of waiting blocking queries. */
   get watchers(): number {
     return this.#watches.size;
   }
@@ -116,7 +120,7 @@ export class StateStore {
     return () => this.#listeners.delete(listener);
   }
 
-  /** Replaces everything, and wakes everybody who waits. */
+  /** Replaces all tables and wakes every blocking query. */
   async load(rows: StoredRows): Promise<void> {
     const content = await loadTables(rows.rows, { freezeRows: this.freezeRows });
     const first = this.#current.index === 0 && this.#generation === 0;
@@ -128,12 +132,12 @@ export class StateStore {
     if (!first) this.#tell([], [], true);
   }
 
-  /** A batch the write loop committed. */
+  /** Applies a batch that the local write loop committed. */
   apply(committed: CommittedTables): void {
     this.#advance(committed.index, committed, committed);
   }
 
-  /** A batch from the engine's stream. Skips what the tables have already; a gap is a bug. */
+  /** Applies a batch from the engine's stream. Skips known indexes and throws on a gap. */
   applyStored(batch: StoredBatch): void {
     const { index } = this.#current;
     if (batch.index <= index) return;
@@ -275,7 +279,7 @@ function canceled(): AppError {
   return new AppError('canceled', 'the caller gave up waiting');
 }
 
-/** Job versions before the allocations that refer to them; deletions of versions after those of allocations is no matter. */
+/** Sorts changes so that job versions come before the allocations that refer to them. */
 function inTableOrder(batch: StoredBatch): StoredBatch['changes'] {
   const rank = new Map<string, number>(tableNames.map((name, i) => [name, i]));
   const rankOf = (key: string): number => rank.get(parseStoredKey(key)?.table ?? '') ?? -1;

@@ -26,6 +26,7 @@ export class DeferOperation extends Error {
   override readonly name = 'DeferOperation';
 }
 
+/** The index and tables from which a write transaction starts. */
 export interface TxBase {
   readonly index: number;
   readonly tables: TableSet;
@@ -74,12 +75,12 @@ export class Tx extends StateReader {
    * updates of one job in a batch would have the same JobModifyIndex, and check-and-set could not tell them apart.
    */
   defer(): never {
-    throw new DeferOperation('an operation asked for an index of its own twice');
+    throw new DeferOperation('an operation was deferred to the next batch twice');
   }
 
   /**
-   * Takes every change back; the transaction is over then. With a shared edit its nodes were changed in place, so the
-   * tables from before it are gone: go on with these.
+   * Rolls back all changes and ends the transaction. Continue with the returned tables, since a shared edit has changed the
+   * original ones in place.
    */
   undo(): TableSet {
     for (const { table, key, before, after } of [...this.changes.values()].reverse())

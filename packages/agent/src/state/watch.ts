@@ -8,7 +8,7 @@ import type { RowChange } from './tx.ts';
 
 /** The set of keys that a blocking query depends on. An empty set matches every change. */
 export class WatchSet {
-  /** key → group: of groups that nobody waits in no key is made when rows change */
+  /** key → group. A commit builds no keys for groups without waiters. */
   readonly keys = new Map<string, string>();
 
   /** any row of these tables */
@@ -26,12 +26,12 @@ export class WatchSet {
     this.keys.set(indexKey(table, index, value), watchGroupOf(table, index));
     return this;
   }
-  /** any row of this table whose primary key begins so */
+  /** any row of this table whose primary key has this prefix */
   prefix(table: PrefixTable, text: string): this {
     this.keys.set(prefixKey(table, text), prefixGroup(table, text.length));
     return this;
   }
-  /** what servers decide about the allocations of a node, and their removal: not what its client reports */
+  /** changes by servers to a node's allocations, and their removal, but not its client's reports */
   assigned(nodeId: string): this {
     this.keys.set(assignedKey(nodeId), assignedGroup);
     return this;
@@ -40,7 +40,7 @@ export class WatchSet {
 
 const anything = '*';
 
-/** Tables of which some wait for everything below a path. */
+/** The tables that support prefix watches. */
 type PrefixTable = 'kvPairs' | 'kvTraces';
 
 function prefixGroup(table: string, length: number): string {
@@ -74,7 +74,7 @@ function indexKey(table: TableName, index: string, value: string): string {
   return `${table}@${index}=${value}`;
 }
 
-/** Queries woken in one turn of the event loop. Larger: answers come sooner, turns last longer (about 0.1 ms each). */
+/** Number of blocking queries woken per event loop turn. Each takes about 0.1 ms. */
 const wakesPerTurn = 128;
 
 interface Waiter {
@@ -82,6 +82,7 @@ interface Waiter {
   readonly wake: () => void;
 }
 
+/** Wakes the blocking queries whose watched rows a commit changed. */
 export class WatchHub {
   readonly #waiters = new Map<string, Set<Waiter>>();
   /** keys waited for, by group */
@@ -124,7 +125,7 @@ export class WatchHub {
     this.#wake(woken);
   }
 
-  /** After a restore nobody's index means anything. */
+  /** Wakes every waiter, after a restore. */
   notifyAll(): void {
     const woken = new Set<Waiter>();
     for (const set of this.#waiters.values()) for (const waiter of set) woken.add(waiter);
@@ -183,7 +184,7 @@ export class WatchHub {
   }
 }
 
-/** One commit may wake thousands: others get their turn in between. */
+/** Wakes waiters in chunks, since one commit may wake thousands. */
 function wakeInTurns(waiters: readonly Waiter[], from: number): void {
   const to = from + wakesPerTurn;
   for (const waiter of waiters.slice(from, to)) waiter.wake();

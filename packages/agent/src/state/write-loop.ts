@@ -18,26 +18,29 @@ import type { Tx } from './tx.ts';
  */
 export type Operation<T> = (tx: Tx) => T;
 
+/** A committed state operation's return value and index. */
 export interface WriteResult<T> {
-  /** index of the batch that holds the write; of the newest batch when nothing was written */
+  /** The index of the write's batch, or the latest index if nothing was written. */
   readonly index: number;
   readonly result: T;
 }
 
+/** Queue and batch size limits of the write loop. */
 export interface WriteLoopOptions {
-  /** Writes that may wait; more are refused with `limit`. Larger: more memory and longer waits under overload. */
+  /** Maximum number of queued writes. Further ones fail with `limit`. */
   readonly maxQueued?: number;
   /** A batch is closed at this many rows. Larger: fewer flushes, longer pauses of the event loop. */
   readonly targetChanges?: number;
 }
 
+/** Services that the write loop needs. */
 export interface WriteLoopDependencies {
   readonly engine: Pick<StateEngine, 'commit' | 'limits'>;
   readonly store: StateStore;
   readonly clock: Clock;
   readonly log: Logger;
   readonly metrics: Metrics;
-  /** Someone else wrote: this server does not lead any more. The loop has refused everything and is stopped. */
+  /** Called when another server has committed. The loop has then rejected all writes and stopped. */
   readonly onFenced?: () => void;
 }
 
@@ -45,25 +48,26 @@ export interface WriteLoopDependencies {
 export const defaultMaxQueued = 8192;
 /** Default number of changed rows at which a batch is closed and the next one begins. */
 export const defaultTargetChanges = 1000;
-/** Rows written before others get a turn of the event loop; the operation that reaches it is finished. Some 5 ms of work. */
+/** Rows written before the write loop yields to the event loop, about 5 ms of work. */
 const rowsPerTurn = 200;
 /**
  * Maximum number of rows from other writes that may overtake a bulk write. After that, the next part of the bulk write
  * runs.
  */
 const maxOvertakingRows = 2_000;
-/** Rows of a batch that are kept free for each allocation. */
+/** Rows of a batch reserved for each allocation. */
 const rowsPerAlloc = 4;
 
 type Phase = 'running' | 'paused' | 'stopping' | 'stopped';
 
+/** The single writer of the state: runs operations in order and commits them to the engine in batches. */
 export class WriteLoop {
   readonly #maxQueued: number;
   readonly #targetChanges: number;
   readonly #with: WriteLoopDependencies;
   #phase: Phase = 'stopped';
   #queue: PendingWrite[] = [];
-  /** parts of large writes: they let the others go first */
+  /** Slices of large writes, which yield to other writes. */
   #bulk: PendingWrite[] = [];
   /** rows since the last pause */
   #written = 0;
@@ -90,7 +94,7 @@ export class WriteLoop {
     return Promise.resolve();
   }
 
-  /** Refuses new writes and waits until those that were accepted are done. */
+  /** Rejects new writes and waits for the accepted ones. */
   async stop(): Promise<void> {
     if (this.#phase === 'stopped') return;
     this.#phase = 'stopping';
@@ -98,12 +102,12 @@ export class WriteLoop {
     this.#phase = 'stopped';
   }
 
-  /** Writes are taken now: this server is the one that writes. */
+  /** Whether this server currently accepts writes. */
   get accepts(): boolean {
     return this.#phase === 'running' || this.#phase === 'paused';
   }
 
-  /** For a stop that must not take long: refuses what waits, and tells the callers of the batch that is being committed. */
+  /** Rejects all queued writes, and fails the batch in flight with an unknown outcome. */
   abandon(): void {
     this.#inFlight?.reject(unknownOutcome());
     this.#requeueFilling();
@@ -114,7 +118,7 @@ export class WriteLoop {
     this.#wakeIdle();
   }
 
-  /** Allocations that one write may change on this engine. Each brings other rows along: its predecessor, its job's summary, services. */
+  /** Maximum number of allocations per write on this engine, allowing for their related rows. */
   get maxAllocs(): number {
     return Math.max(1, Math.floor(this.#with.engine.limits.maxChanges / rowsPerAlloc));
   }
@@ -124,7 +128,7 @@ export class WriteLoop {
     return this.#waiting + (this.#filling?.members.length ?? 0) + (this.#inFlight?.members.length ?? 0);
   }
 
-  /** A small write would have to wait for others to run. */
+  /** Whether a small write would have to wait for others. */
   get isBehind(): boolean {
     return this.#queue.length > 1;
   }
@@ -200,7 +204,7 @@ export class WriteLoop {
     void this.#commit(batch);
   }
 
-  /** Runs what waits, for one turn: others get theirs before the rest is run. */
+  /** Runs queued operations until it is time to yield to the event loop. */
   #fill(): void {
     while (!this.#pauseDue && this.#waiting > 0) {
       if (this.#written >= rowsPerTurn) {
@@ -212,7 +216,7 @@ export class WriteLoop {
       const queue = isBulk ? this.#bulk : this.#queue;
       this.#filling ??= this.#newBatch();
       const before = this.#filling.size;
-      // The rest is kept for those that come before the batch is closed.
+      // Keep half of the batch free for small writes.
       if (isBulk && before >= this.#targetChanges / 2) return;
       if (this.#filling.run(queue[0] as PendingWrite) === 'full') return;
       queue.shift();
@@ -308,7 +312,7 @@ export class WriteLoop {
     onFenced?.();
   }
 
-  /** What was built on a batch that is no more must run again. */
+  /** Requeues the operations that were built on a batch that did not commit. */
   #requeueFilling(): void {
     if (!this.#filling) return;
     this.#queue = [...this.#filling.members.map((member) => member.pending), ...this.#queue];
@@ -333,7 +337,7 @@ function notWriting(): AppError {
 function unknownOutcome(): AppError {
   return new AppError(
     'unavailable',
-    'this server stopped being the leader while it wrote: nobody knows whether it was done, so look before you try again',
+    'this server lost leadership during the write, so its outcome is unknown: check the result before you retry',
   );
 }
 

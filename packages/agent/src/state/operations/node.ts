@@ -20,15 +20,16 @@ export const maxNodeEvents = 10;
 
 const clusterSubsystem = 'Cluster';
 
+/** The inputs of `upsertNode`. */
 export interface UpsertNode {
-  /** As the client registered it; what the server owns is taken from the stored row. */
+  /** The node as the client sent it. Server-owned fields are taken from the stored row. */
   readonly node: Node;
   readonly evals?: readonly Evaluation[];
   /** RFC 3339, for the node's event */
   readonly nowIso: string;
 }
 
-/** Registers a node or what changed about it; creates its node pool when there is none. Returns the row as stored. */
+/** Creates or updates a node, creating its node pool if necessary. Returns the stored row. */
 export function upsertNode(tx: Tx, input: UpsertNode): Node {
   const { node, nowIso } = input;
   const existing = tx.node(node.ID);
@@ -86,6 +87,7 @@ function found(tx: Tx, id: string): Node {
   return node;
 }
 
+/** An event to add to a node's history. */
 export interface NodeEventInput {
   readonly message: string;
   readonly subsystem: string;
@@ -110,6 +112,7 @@ function withEvent(events: Node['Events'], event: NodeEvent): NodeEvent[] {
   return first && all.length > maxNodeEvents ? [first, ...all.slice(1 - maxNodeEvents)] : all;
 }
 
+/** A node's new status, with an event and evaluations for the same commit. */
 export interface NodeStatusUpdate {
   readonly nodeId: string;
   readonly status: string;
@@ -120,6 +123,7 @@ export interface NodeStatusUpdate {
   readonly updatedAt: number;
 }
 
+/** Sets a node's status and returns the row. A down node loses its service registrations. */
 export function updateNodeStatus(tx: Tx, update: NodeStatusUpdate): Node {
   const node = found(tx, update.nodeId);
   const gone = update.status === 'down' || update.status === 'disconnected';
@@ -134,12 +138,13 @@ export function updateNodeStatus(tx: Tx, update: NodeStatusUpdate): Node {
     ModifyIndex: tx.index,
   };
   tx.put('nodes', stored);
-  // nobody answers there any more; a client that comes back registers them again
+  // The client registers its services again when it returns.
   if (update.status === 'down') deleteServicesOfNode(tx, node.ID);
   upsertNodeEvals(tx, update.evals);
   return stored;
 }
 
+/** A node's new scheduling eligibility, with an event and evaluations for the same commit. */
 export interface NodeEligibilityUpdate {
   readonly nodeId: string;
   readonly eligibility: string;
@@ -147,6 +152,7 @@ export interface NodeEligibilityUpdate {
   readonly evals?: readonly Evaluation[];
 }
 
+/** Sets a node's scheduling eligibility and returns the row. A draining node can't be made eligible. */
 export function updateNodeEligibility(tx: Tx, update: NodeEligibilityUpdate): Node {
   const node = found(tx, update.nodeId);
   if (node.DrainStrategy && update.eligibility === 'eligible') {
@@ -163,6 +169,7 @@ export function updateNodeEligibility(tx: Tx, update: NodeEligibilityUpdate): No
   return stored;
 }
 
+/** A change that starts, updates, completes or cancels a node's drain. */
 export interface NodeDrainUpdate {
   readonly nodeId: string;
   /** null: no drain (any more) */
@@ -179,6 +186,7 @@ export interface NodeDrainUpdate {
   readonly nowIso: string;
 }
 
+/** Sets or clears a node's drain strategy, updating its eligibility and `LastDrain`. Returns the row. */
 export function updateNodeDrain(tx: Tx, update: NodeDrainUpdate): Node {
   const node = found(tx, update.nodeId);
   const started = node.DrainStrategy?.StartedAt ?? update.nowIso;

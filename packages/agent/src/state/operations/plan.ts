@@ -13,6 +13,7 @@ import { storedVersion } from './job/job-version.ts';
 import { reserveCsiVolumes } from './volumes/csi-volume.ts';
 import { claimVolumes } from './volumes/host-volume.ts';
 
+/** The accepted part of a plan, with its job and evaluations. */
 export interface PlanResultInput {
   readonly result: Pick<
     PlanResult,
@@ -26,6 +27,7 @@ export interface PlanResultInput {
   readonly nowNs: number;
 }
 
+/** Stores a plan's deployment changes, stops, preemptions, placements and follow-up evaluations. */
 export function upsertPlanResults(tx: Tx, input: PlanResultInput): void {
   const { result, nowNs } = input;
   if (result.deployment) upsertDeployment(tx, result.deployment);
@@ -45,7 +47,7 @@ function* flat(byNode: ReadonlyMap<string, readonly Allocation[]>): Generator<Al
   for (const allocs of byNode.values()) yield* allocs;
 }
 
-/** The server decides about lost and unknown; anything else is the client's word, newer than the plan. */
+/** The server owns the `lost` and `unknown` statuses. Any other comes from the client and is newer than the plan. */
 function serverStatus(existing: Allocation, planned: Allocation): Partial<Allocation> {
   const byServer = planned.ClientStatus === 'lost' || planned.ClientStatus === 'unknown';
   if (!byServer || isClientTerminal(existing)) {

@@ -7,6 +7,7 @@ import { AppError } from '#base';
 import { addQuotaUse, allocQuotaUse, noQuotaUse, type QuotaUse } from '#model';
 import type { Tx } from '../tx.ts';
 
+/** Creates or updates quota specifications. */
 export function upsertQuotas(tx: Tx, quotas: readonly QuotaSpec[]): void {
   for (const quota of quotas) {
     const existing = tx.get('quotaSpecs', quota.Name);

@@ -7,6 +7,7 @@ import type { Tx } from '../tx.ts';
 /** Maximum number of Sentinel policies in a region, each of which is evaluated for every job. Creating more fails. */
 export const maxSentinelPolicies = 1_000;
 
+/** Creates or updates Sentinel policies. */
 export function upsertSentinelPolicies(tx: Tx, policies: readonly SentinelPolicy[]): void {
   for (const policy of policies) {
     const existing = tx.get('sentinelPolicies', policy.Name);
@@ -17,6 +18,7 @@ export function upsertSentinelPolicies(tx: Tx, policies: readonly SentinelPolicy
   }
 }
 
+/** Deletes Sentinel policies. @throws AppError `not-found` */
 export function deleteSentinelPolicies(tx: Tx, names: readonly string[]): void {
   for (const name of names) {
     if (!tx.get('sentinelPolicies', name))

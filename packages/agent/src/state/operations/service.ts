@@ -19,7 +19,7 @@ export function upsertServiceRegistrations(tx: Tx, registrations: readonly Servi
     if (!alloc || isClientTerminal(alloc)) continue;
     const existing = tx.serviceRegistration(registration.ID);
     if (existing && existing.AllocID !== registration.AllocID)
-      throw new AppError('conflict', `service registration "${registration.ID}" is of another allocation`);
+      throw new AppError('conflict', `service registration "${registration.ID}" belongs to another allocation`);
     if (checks) putChecks(tx, registration.ID, checks);
     if (existing && equalObjects(existing, registration, indexFields)) continue;
     tx.put('services', {
@@ -34,11 +34,13 @@ function putChecks(tx: Tx, ID: string, Checks: readonly ServiceCheckState[]): vo
   if (!equalObjects(tx.get('serviceChecks', ID)?.Checks, Checks)) tx.put('serviceChecks', { ID, Checks });
 }
 
+/** The namespace and ID that identify a service registration. */
 export interface ServiceRegistrationName {
   readonly namespace: string;
   readonly id: string;
 }
 
+/** Deletes a service registration and its checks. @throws AppError `not-found` */
 export function deleteServiceRegistration(tx: Tx, { namespace, id }: ServiceRegistrationName): void {
   const existing = tx.serviceRegistration(id);
   if (!existing || existing.Namespace !== namespace)
@@ -56,6 +58,7 @@ export function deleteServicesOfNode(tx: Tx, nodeId: string): number {
   return deleteAll(tx, tx.servicesByNode(nodeId));
 }
 
+/** Deletes all service registrations of an allocation. */
 export function deleteServicesOfAlloc(tx: Tx, allocId: string): void {
   deleteAll(tx, tx.servicesByAlloc(allocId));
 }

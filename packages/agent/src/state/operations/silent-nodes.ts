@@ -5,6 +5,7 @@ import type { StateReader } from '../reader.ts';
 import { silentNodesKey } from '../tables/keys.ts';
 import type { Tx } from '../tx.ts';
 
+/** Milliseconds since the last heartbeat, by node ID. */
 export type Silences = Readonly<Record<string, number>>;
 
 /** Returns how long each overdue node has been silent, in milliseconds by node ID. */

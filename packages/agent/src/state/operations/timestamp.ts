@@ -11,6 +11,7 @@ export function isoPlus(time: string, durationNs: number): string {
   return new Date(Date.parse(time) + Math.round(durationNs / 1e6)).toISOString();
 }
 
+/** Whether RFC 3339 time `a` is later than `b`. */
 export function isAfter(a: string, b: string): boolean {
   return Date.parse(a) > Date.parse(b);
 }

@@ -11,14 +11,15 @@ import { createGunzip, createGzip } from 'node:zlib';
 import tar from 'tar-stream';
 import { AppError } from '#base';
 
+/** The contents of a snapshot archive's meta.json. */
 export interface SnapshotMeta {
-  /** of this format */
+  /** The archive format version. */
   readonly Version: 1;
   readonly ID: string;
   readonly Index: number;
-  /** Nomad prints it; there are no terms here */
+  /** Always 1. It exists because Nomad prints it. */
   readonly Term: number;
-  /** of state.bin, in bytes */
+  /** Size of state.bin in bytes. */
   readonly Size: number;
 }
 
@@ -48,9 +49,10 @@ export interface SpooledFile {
   discard(): Promise<void>;
 }
 
+/** Options for writing a stream to a temporary file. */
 export interface SpoolOptions {
   readonly transforms?: readonly Transform[];
-  /** gives up; for a source that does not say when it breaks off */
+  /** Aborts the write, for a source that doesn't report its own errors. */
   readonly signal?: AbortSignal;
 }
 
@@ -132,6 +134,7 @@ async function fillPack(
   pack.finalize();
 }
 
+/** A verified snapshot archive: its metadata and its unpacked state file. */
 export interface OpenedArchive {
   readonly meta: SnapshotMeta;
   readonly state: SpooledFile;
@@ -143,7 +146,7 @@ export async function openArchive(source: Readable, directory: string): Promise<
   const broken = new AbortController();
   try {
     const extract = tar.extract();
-    // An entry that is being read does not learn of an error before it, so it is told.
+    // An entry that is being read doesn't receive upstream errors, so abort it explicitly.
     const unpacked = pipeline(source, createGunzip(), extract).catch((error: Error) => broken.abort(error));
     for await (const entry of extract) {
       await takeEntry(parts, entry as unknown as TarEntry, { directory, signal: broken.signal });
@@ -172,12 +175,12 @@ async function takeEntry(
   into: { readonly directory: string; readonly signal: AbortSignal },
 ): Promise<void> {
   const { name } = entry.header;
-  if (parts.small.has(name) || (name === stateName && parts.state)) throw damaged(`"${name}" is in it twice`);
+  if (parts.small.has(name) || (name === stateName && parts.state)) throw damaged(`it contains "${name}" twice`);
   if (name === stateName) {
     const { directory, signal } = into;
     parts.state = await spool(entry, directory, { transforms: [limiting(maxStateBytes)], signal });
   } else if (name === metaName || name === sumsName) parts.small.set(name, await smallContent(entry));
-  else throw damaged(`it holds a file named ${JSON.stringify(name)}`);
+  else throw damaged(`it contains an unexpected file named ${JSON.stringify(name)}`);
 }
 
 async function smallContent(entry: TarEntry): Promise<Buffer> {
@@ -223,5 +226,5 @@ function parseMeta(bytes: Buffer): SnapshotMeta {
 }
 
 function damaged(why: string): AppError {
-  return new AppError('invalid', `this is not a snapshot that can be used: ${why}`);
+  return new AppError('invalid', `invalid snapshot: ${why}`);
 }

@@ -15,17 +15,19 @@ import { type OpenedArchive, openArchive, packArchive, type SnapshotMeta, spool 
 /** Decodes an engine's snapshot stream; every engine has it as `readSnapshot`. */
 export type ReadRows = (from: Readable) => Promise<StoredRows>;
 
+/** Options for writing, inspecting or restoring a snapshot archive. */
 export interface ArchiveOptions {
-  /** where the temporary files go (0600, in a directory of their own); default: the system's */
+  /** The parent of the private temporary directory. Defaults to the system's. */
   readonly directory?: string;
 }
 
+/** A finished snapshot archive, ready to be streamed. */
 export interface WrittenArchive {
   readonly index: number;
   readonly sizeBytes: number;
   /** `sha-256=<base64>` of the body, for the Digest header */
   readonly checksum: string;
-  /** Read it or destroy it: then the temporary file goes. */
+  /** Read or destroy it to remove the temporary file. */
   readonly body: Readable;
 }
 
@@ -50,18 +52,20 @@ export async function writeArchive(
   }
 }
 
-/** Gives the rows up, so that their file is closed. */
+/** Returns the index and closes the row iterator's file. */
 async function indexOf({ index, rows }: StoredRows): Promise<number> {
   for await (const _row of rows) break;
   return index;
 }
 
+/** The row count and byte size of one table in a snapshot. */
 export interface TableSize {
   readonly name: string;
   readonly rows: number;
   readonly bytes: number;
 }
 
+/** A snapshot's metadata and table sizes, as `operator snapshot inspect` prints them. */
 export interface SnapshotInspection extends SnapshotMeta {
   readonly tables: readonly TableSize[];
 }
@@ -90,11 +94,12 @@ export async function inspectArchive(
   });
 }
 
+/** Services needed to restore a snapshot. */
 export interface RestoreDependencies {
   readonly engine: Pick<StateEngine, 'open' | 'readSnapshot' | 'restore'>;
   readonly store: StateStore;
   readonly writes: Pick<WriteLoop, 'pauseWhile'>;
-  /** Looks at the tables of the file before anything changes; a rejection keeps all as it is. */
+  /** Checks the snapshot's tables first. If it rejects, nothing changes. */
   readonly accept?: (tables: TableSet) => Promise<void>;
 }
 
@@ -125,7 +130,7 @@ function checkIndex(meta: SnapshotMeta, index: number): void {
   if (meta.Index === index) return;
   throw new AppError(
     'invalid',
-    `this is not a snapshot that can be used: its description says index ${meta.Index}, its state index ${index}`,
+    `invalid snapshot: its metadata has index ${meta.Index}, but its state has index ${index}`,
   );
 }
 

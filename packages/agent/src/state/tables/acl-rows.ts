@@ -3,6 +3,7 @@
 
 import type { ACLToken } from '@serai/api';
 
+/** A stored ACL token, with a hash in place of its secret. */
 export interface AclTokenRow extends Omit<ACLToken, 'SecretID'> {
   /** hex SHA-256 of the secret ID, which is a random UUID */
   readonly SecretHash: string;
@@ -10,6 +11,7 @@ export interface AclTokenRow extends Omit<ACLToken, 'SecretID'> {
   readonly SealedSecret?: string;
 }
 
+/** A stored one-time token, which can be exchanged once for an ACL token. */
 export interface OneTimeTokenRow {
   /** hex SHA-256 of the one-time secret ID */
   readonly SecretHash: string;
@@ -39,7 +41,7 @@ export interface SessionRow {
 
 /** The single row that records the ACL bootstrap. */
 export interface AclBootstrap {
-  /** index of the bootstrap that counts: whoever proves to know it and to have the data directory may do it again */
+  /** The index of the latest bootstrap. Writing it to the reset file allows another. */
   readonly ResetIndex: number;
   readonly CreateIndex: number;
   readonly ModifyIndex: number;

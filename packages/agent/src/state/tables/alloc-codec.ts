@@ -21,7 +21,7 @@ import { Recent } from './recent.ts';
  */
 export const allocForm = 2;
 
-/** Places of the list after the first. Only ever appended to: stored rows depend on the order. */
+/** The string fields, in stored order. Only append to this list, since stored rows depend on the positions. */
 const texts = [
   'ID',
   'Namespace',
@@ -52,7 +52,7 @@ const out = new JsonBytes();
 const sharedResources = new Recent((resources: AllocatedResources) =>
   JSON.stringify(packed(AllocatedResources, resources)),
 );
-/** of the scores of the last row: the same list as long as they are the same */
+/** The previous row's score names, reused while they stay the same. */
 let lastNames: readonly string[] = [];
 
 /** Encodes an allocation as compact JSON. Its job is stored as a reference: (create index, version). */
@@ -93,7 +93,7 @@ function writeValue(value: unknown): void {
   else out.value(value);
 }
 
-/** Written out, in the order of `texts`: this runs for each write of an allocation. */
+/** Unrolled in the order of `texts`, since this runs for every allocation write. */
 function writeTexts(alloc: Allocation): void {
   writeText(alloc.ID);
   writeText(alloc.Namespace);
@@ -155,7 +155,7 @@ export function unpackAlloc(parsed: unknown): Allocation {
   if (list[0] !== allocForm) {
     throw new AppError(
       'internal',
-      `a stored allocation has form ${JSON.stringify(list[0])}, this program reads up to ${allocForm}: it was written by a newer version`,
+      `a stored allocation has format ${JSON.stringify(list[0])}, but this version reads up to ${allocForm}: it was written by a newer version`,
     );
   }
   let at = 1;

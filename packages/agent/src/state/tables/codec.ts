@@ -13,6 +13,7 @@ const separator = '/';
 /** Key of the stored row that holds the index at which each table last changed. */
 export const tableIndexesKey = 'meta/tables';
 
+/** Returns the engine key of a row: `<table>/<primary key>`. */
 export function storedKey(table: TableName, key: string): string {
   return table + separator + key;
 }
@@ -24,6 +25,7 @@ export function parseStoredKey(stored: string): { table: TableName; key: string 
   return at > 0 && isTableName(table) ? { table, key: stored.slice(at + 1) } : undefined;
 }
 
+/** Encodes a value as UTF-8 JSON bytes. */
 export function encodeJson(value: unknown): Uint8Array {
   return Buffer.from(JSON.stringify(value), 'utf8');
 }
@@ -60,6 +62,7 @@ export function lastJobText(): (job: Job) => string {
 /** Finds the version row an allocation refers to. */
 export type FindJobVersion = (key: string) => JobVersion | undefined;
 
+/** Decodes a stored row. `find` resolves an allocation's job version. */
 export function decodeRow<N extends TableName>(table: N, value: Uint8Array, find: FindJobVersion): Rows[N] {
   if (table === 'allocs') return linkAlloc(decodeAlloc(value), find) as Rows[N];
   const parsed = parseJson(table, value);
@@ -75,6 +78,7 @@ export function decodeAlloc(value: Uint8Array): Allocation {
   return unpackAlloc(parseJson('allocs', value));
 }
 
+/** Parses a stored row's JSON bytes. `what` names its table in the error. */
 export function parseJson(what: string, value: Uint8Array): unknown {
   try {
     return JSON.parse(Buffer.from(value.buffer, value.byteOffset, value.byteLength).toString('utf8'));

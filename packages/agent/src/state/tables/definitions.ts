@@ -58,6 +58,7 @@ import type { JoinTokenRow, PkiAuthorityRow, PkiCertificateRow, PkiHolder } from
 import type { Rows, TableName } from './rows.ts';
 import type { RootKeyRow, VariableRow, VaultAccessorRow } from './secret-rows.ts';
 
+/** How a table derives a row's primary key and secondary index values. */
 export interface TableDefinition<R> {
   readonly key: (row: R) => string;
   /** Value under which the row is found; undefined: not in this index. */
@@ -69,7 +70,7 @@ const ofJob = (row: { Namespace: string; JobID: string }): string => jobKey(row.
 const created = (row: { CreateIndex: number }): string => numberKey(row.CreateIndex);
 const text = (value: string): string | undefined => (value === '' ? undefined : value);
 
-/** The service that a proxy stands for, or one that speaks for itself in a mesh. */
+/** Returns the destination of a Connect proxy, or the name of a Connect-native service. */
 function reachedByMesh({ Service: service }: CatalogServiceRow): string | undefined {
   const native = (service.Connect as { readonly Native?: boolean } | null)?.Native;
   if (native) return service.Service.toLowerCase();
@@ -78,6 +79,7 @@ function reachedByMesh({ Service: service }: CatalogServiceRow): string | undefi
   return proxy?.DestinationServiceName?.toLowerCase();
 }
 
+/** The primary key and secondary indexes of every table. */
 export const definitions = {
   namespaces: named,
   nodePools: named,
@@ -103,7 +105,7 @@ export const definitions = {
       pool: (job: Job) => text(job.NodePool),
       /** value `yes` for those whose tasks are volume plugins */
       csi: (job: Job) => (hasCsiPlugin(job) ? 'yes' : undefined),
-      /** dispatched jobs whose caller named the request, by parent and that name */
+      /** dispatched jobs, by parent and idempotency token */
       dispatch: (job: Job) =>
         job.DispatchIdempotencyToken === ''
           ? undefined
@@ -293,7 +295,7 @@ export const definitions = {
     indexes: {
       name: (query: PreparedQuery) => text(query.Name.toLowerCase()),
       session: (query: PreparedQuery) => text(query.Session),
-      /** value `yes` for those that answer to more than their name */
+      /** value `yes` for query templates */
       template: (query: PreparedQuery) => (query.Template.Type === '' ? undefined : 'yes'),
     },
   },
@@ -307,7 +309,7 @@ export const definitions = {
     indexes: {
       secret: (token: CatalogTokenRow) => token.SecretHash,
       method: (token: CatalogTokenRow) => text(token.AuthMethod ?? ''),
-      /** value `yes` for those that end */
+      /** value `yes` for those that expire */
       expires: (token: CatalogTokenRow) => (token.ExpirationTime === undefined ? undefined : 'yes'),
     },
   },
@@ -319,17 +321,20 @@ export const definitions = {
   },
 } as const satisfies { readonly [N in TableName]: TableDefinition<Rows[N]> };
 
+/** The name of one of a table's secondary indexes. */
 export type IndexName<N extends TableName> = keyof (typeof definitions)[N]['indexes'] & string;
 
+/** Returns a table's primary key and index functions. */
 export function definitionOf<N extends TableName>(table: N): TableDefinition<Rows[N]> {
   return definitions[table] as unknown as TableDefinition<Rows[N]>;
 }
 
+/** A secondary index with the name of its blocking query watch group. */
 export interface IndexEntry<R> extends IndexDefinition<R> {
-  /** names the waiters for values of this index */
   readonly watchGroup: string;
 }
 
+/** Returns the name that groups the blocking queries on one secondary index. */
 export function watchGroupOf(table: string, index: string): string {
   return `${table}@${index}`;
 }

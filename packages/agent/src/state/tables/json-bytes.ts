@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: MPL-2.0
 // Writes JSON directly as bytes, which avoids temporary strings for rows that are stored a million times.
 
-/** Rows are written one behind the other into blocks of so many bytes, and stay there. */
+/** Size of the blocks into which rows are written back to back, in bytes. */
 const blockBytes = 64 * 1024;
-/** Objects whose bytes are remembered: neighbouring rows have most of them in common. */
+/** Number of objects whose encoded bytes are cached, since adjacent rows share most of them. */
 const rememberedObjects = 32;
-/** Up to so many characters a loop is quicker than a call that copies. */
+/** Up to this many characters, a loop is faster than a native copy. */
 const shortText = 32;
 const rememberedFractions = 1024;
 const billion = 1e9;
@@ -31,20 +31,20 @@ export class JsonBytes {
   readonly #bytesOfObjects: Uint8Array[] = [];
   #oldest = 0;
 
-  /** Forgets what was not finished, and begins a list. */
+  /** Discards any unfinished row and begins a new top-level list. */
   begin(): void {
     // What was remembered of it stays as it is.
     this.#start = this.#at;
     this.open();
   }
 
-  /** Ends that list; the bytes are the caller's. */
+  /** Closes the top-level list and returns its bytes, which the caller then owns. */
   finish(): Buffer {
     this.close();
     return this.#buffer.subarray(this.#start, this.#at - 1);
   }
 
-  /** One value, which `write` makes of an object that never changes. Of one that was here a moment ago the bytes are copied. */
+  /** Writes an immutable object with `write`, or copies its bytes if it was written recently. */
   repeated<T extends object>(object: T, write: (object: T) => void): void {
     const bytes = this.#bytesOf(object);
     if (bytes) {
@@ -147,7 +147,7 @@ export class JsonBytes {
     this.encoded(JSON.stringify(value));
   }
 
-  /** What is JSON already. */
+  /** Writes a string that is already JSON. */
   encoded(json: string): void {
     const { length } = json;
     this.#room(3 * length + 1);

@@ -38,6 +38,7 @@ export function jobKey(namespace: string, jobId: string): string {
 /** Returns the primary key of a CSI volume, which is also the value of the index by volume. */
 export const csiVolumeKey = jobKey;
 
+/** Returns the primary key of an allocation's claim on a CSI volume. */
 export function csiClaimKey(claim: { Namespace: string; VolumeID: string; AllocID: string }): string {
   return csiVolumeKey(claim.Namespace, claim.VolumeID) + separator + claim.AllocID;
 }
@@ -71,10 +72,12 @@ export function jobVersionsPrefix(namespace: string, jobId: string, createIndex?
   return createIndex === undefined ? base : base + numberKey(createIndex) + separator;
 }
 
+/** Returns the primary key of a job version's submitted source. */
 export function submissionKey(namespace: string, jobId: string, version: number): string {
   return jobKey(namespace, jobId) + separator + numberKey(version);
 }
 
+/** Returns the key prefix of all submitted sources of a job. */
 export function submissionsPrefix(namespace: string, jobId: string): string {
   return jobKey(namespace, jobId) + separator;
 }
@@ -96,7 +99,7 @@ export const silentNodesKey = 'silent';
 /** Key of the single row that records the last gossip key rotation. */
 export const gossipRotationKey = 'gossip';
 
-/** Returns the primary key of a certificate holder of the built-in CA: `<role>/<holder>`. */
+/** Returns the primary key of a certificate subject of the built-in CA: `<role>/<name>`. */
 export function holderKey(role: string, holder: string): string {
   return `${role}/${holder}`;
 }

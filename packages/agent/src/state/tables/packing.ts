@@ -79,9 +79,9 @@ function packedStruct(schema: Schema, value: Fields): Fields {
 }
 
 function isZero({ kind, optional }: Schema, value: unknown): boolean {
-  // Whether it is there tells something.
+  // The presence of an optional field is significant.
   if (optional) return value === undefined;
-  // A pointer to nothing is something else than a pointer to zero.
+  // A null pointer differs from a pointer to zero.
   if (value === null || value === undefined) return true;
   switch (kind) {
     case 'string':

@@ -17,15 +17,16 @@ export interface ClusterMetadata {
  * Retired and foreign ones have no key.
  */
 export interface PkiAuthorityRow extends PkiAuthority {
-  /** root that it chains to; a root's own id */
+  /** The ID of its root, or its own ID for a root. */
   readonly RootID: string;
-  /** AES-256-GCM under the sealing key, which is no part of the state; '': the key is not here */
+  /** The encrypted private key, or '' if the cluster doesn't have it. */
   readonly SealedKey: string;
   readonly Created: string;
-  /** who signs it anew in time; missing: the root's key is here, or an operator does it */
+  /** The external signer that renews this CA, if any. */
   readonly SignedBy?: string;
 }
 
+/** The stored record of an issued leaf certificate. */
 export interface PkiCertificateRow extends PkiCertificate {}
 
 /**
@@ -38,7 +39,7 @@ export interface PkiHolder {
   readonly Role: string;
   readonly Holder: string;
   readonly Region: string;
-  /** of the key certified last; '': that key is not trusted any more */
+  /** The most recently certified key, or '' if that key is no longer trusted. */
   readonly KeyID: string;
   /** of the certificate issued last */
   readonly Serial: string;
@@ -46,7 +47,7 @@ export interface PkiHolder {
   readonly NotAfter: string;
   readonly NodeName: string;
   readonly NodePool: string;
-  /** what its certificates say beside the role name */
+  /** Its subject alternative names, in addition to the role name. */
   readonly DNSNames: readonly string[];
   readonly IPAddresses: readonly string[];
   readonly Joined: string;
@@ -57,7 +58,8 @@ export interface PkiHolder {
   readonly ModifyIndex: number;
 }
 
+/** A stored join token. */
 export interface JoinTokenRow extends JoinTokenStub {
-  /** of the secret, which is stored nowhere */
+  /** The hash of its secret. The secret itself is never stored. */
   readonly Hash: string;
 }

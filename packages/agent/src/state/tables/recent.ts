@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: MPL-2.0
 // A small cache for values derived from objects that many rows share. Old entries are dropped as new ones arrive.
 
-/** Objects remembered: those of some hundred groups that are being placed or reported at one time. */
+/** Capacity of the cache, enough for several hundred groups being placed or reported at once. */
 const rememberedObjects = 1024;
 
+/** Memoizes a function of immutable objects. The cache is cleared when it is full. */
 export class Recent<T extends object, Made> {
   readonly #known = new Map<T, Made>();
   readonly #make: (of: T) => Made;

@@ -99,12 +99,12 @@ export interface LeaderRow {
  * The single row that describes the most recent gossip key rotation. The keys themselves are never stored in the state.
  */
 export interface GossipRotationRow {
-  /** of the new key; '' : none was replaced yet */
+  /** The new key's fingerprint, or '' before the first rotation. */
   readonly KeyID: string;
   readonly OldKeyIDs: readonly string[] | null;
   /** Unix nanoseconds */
   readonly StartTime: number;
-  /** … 0: not all members use the new key alone */
+  /** Unix nanoseconds, or 0 while the rotation is in progress. */
   readonly DoneTime: number;
   readonly CreateIndex: number;
   readonly ModifyIndex: number;
@@ -112,7 +112,7 @@ export interface GossipRotationRow {
 
 /** The single row that lists nodes with overdue heartbeats, so that the next leader does not restart their timers. */
 export interface SilentNodesRow {
-  /** by node id: milliseconds in which there was a leader that could have heard it */
+  /** By node ID: milliseconds without a heartbeat while there was a leader. */
   readonly Silent: Readonly<Record<string, number>>;
   readonly CreateIndex: number;
   readonly ModifyIndex: number;
@@ -126,6 +126,7 @@ export interface QuotaUsageRow {
   readonly ModifyIndex: number;
 }
 
+/** The row type of each state table, by table name. */
 export interface Rows {
   namespaces: Namespace;
   nodePools: NodePool;
@@ -184,6 +185,7 @@ export interface Rows {
   catalogGrants: CatalogGrantRow;
 }
 
+/** The name of a state table. */
 export type TableName = keyof Rows;
 
 /** All table names, in load order. Job versions come before the allocations that refer to them. */
@@ -245,10 +247,12 @@ export const tableNames = [
   'catalogGrants',
 ] as const satisfies readonly TableName[];
 
+/** Whether a string names a state table. */
 export function isTableName(name: string): name is TableName {
   return (tableNames as readonly string[]).includes(name);
 }
 
+/** Builds the stored version row of a job, with its stability and tag. */
 export function jobVersionOf(
   job: Job,
   marks: { readonly stable?: boolean; readonly tag?: JobVersionTag | null } = {},

@@ -11,23 +11,26 @@ export interface PublicKeyRow {
   readonly jwk: object;
 }
 
+/** A stored root key: its metadata, its wrapped secret and its public keys. */
 export interface RootKeyRow extends RootKeyMeta {
   /** sealing key → the root key, wrapped by it */
   readonly Wrapped: Readonly<Record<string, string>>;
   readonly PublicKeys: readonly PublicKeyRow[];
-  /** Unix nanoseconds since when another key is the active one; 0: it is active */
+  /** When another key became active, in Unix nanoseconds, or 0. */
   readonly RetiredTime: number;
 }
 
+/** A stored variable, with encrypted items. */
 export interface VariableRow extends Omit<VariableMetadata, 'Lock'> {
   /** the items as JSON, sealed by a root key */
   readonly Sealed: string;
   /** null: not locked */
   readonly Lock: VariableLockRow | null;
-  /** Unix milliseconds until which nobody may lock it again: the lock of before was lost, not released */
+  /** End of the lock delay after a lock expired, in Unix milliseconds. */
   readonly LockDelayUntil: number;
 }
 
+/** The lock on a stored variable. */
 export interface VariableLockRow {
   readonly ID: string;
   /** nanoseconds */
@@ -42,14 +45,14 @@ export interface VariableLockRow {
  */
 export interface VaultAccessorRow {
   readonly Accessor: string;
-  /** which vault: the name of its block in the configuration */
+  /** The name of the `vault` configuration block. */
   readonly Cluster: string;
-  /** of the vault; '' : none */
+  /** The Vault namespace, or ''. */
   readonly Namespace: string;
   readonly AllocID: string;
   readonly NodeID: string;
   readonly Task: string;
-  /** milliseconds after which the token runs out by itself when nobody renews it */
+  /** The token's TTL in milliseconds. */
   readonly TtlMs: number;
   readonly CreateIndex: number;
   readonly ModifyIndex: number;

@@ -9,15 +9,19 @@ import { type Rows, type TableName, tableNames } from './rows.ts';
 
 type Tables = { readonly [N in TableName]: Table<Rows[N]> };
 
+/** All state tables at one index. */
 export type TableSet = Tables & { readonly allocs: AllocTable };
+/** A table set whose tables can be replaced by their next versions. */
 export type MutableTableSet = { -readonly [N in keyof TableSet]: TableSet[N] };
 
+/** Creates a table set without rows. */
 export function emptyTables(): TableSet {
   const empty = (name: TableName): unknown =>
     name === 'allocs' ? new AllocTable(indexesOf(name)) : new TreeTable(indexesOf(name));
   return Object.fromEntries(tableNames.map((name) => [name, empty(name)])) as TableSet;
 }
 
+/** Returns one table of a table set, typed by its name. */
 export function tableOf<N extends TableName>(tables: Tables, name: N): Table<Rows[N]> {
   return tables[name];
 }

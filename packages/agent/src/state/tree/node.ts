@@ -7,10 +7,12 @@
 /** Ownership token of one edit. Tree nodes that carry it may be mutated in place. */
 export type Edit = { readonly open: true };
 
+/** Creates the ownership token for one batch of in-place changes. */
 export function newEdit(): Edit {
   return { open: true };
 }
 
+/** A B+tree node's keys and their ranks. */
 export interface Keys {
   keys: string[];
   /** see `keyRank` */
@@ -45,6 +47,7 @@ export interface Inner<T> extends Keys {
   flat: readonly T[] | undefined;
 }
 
+/** A B+tree node. */
 export type Node<T> = Leaf<T> | Inner<T>;
 
 /** Creates a leaf from sorted arrays that nothing else uses. */
@@ -63,6 +66,7 @@ export function leaf<T>(edit: Edit | undefined, { keys, ranks }: Keys, values: T
   };
 }
 
+/** Creates an inner B+tree node. */
 export function inner<T>(edit: Edit | undefined, { keys, ranks }: Keys, children: Node<T>[]): Inner<T> {
   return { edit, keys, ranks, children, flat: undefined };
 }
@@ -77,6 +81,7 @@ export function ownLeaf<T>(node: Leaf<T>, edit: Edit | undefined): Leaf<T> {
   return { edit, keys, ranks, size, sorted, values, ownsValues: false, children: undefined, flat: undefined };
 }
 
+/** Returns a version of the inner node that this edit may mutate, copying it if necessary. */
 export function ownInner<T>(node: Inner<T>, edit: Edit | undefined): Inner<T> {
   if (!edit || node.edit !== edit) return inner(edit, node, node.children.slice());
   node.flat = undefined;
@@ -100,6 +105,7 @@ export function search({ keys, ranks }: Keys, count: number, key: string, rank: 
   return ~low;
 }
 
+/** Returns the position of the child whose range contains the key. */
 export function childFor<T>(node: Inner<T>, key: string, rank: number): number {
   const at = search(node, node.ranks.length, key, rank);
   return at < 0 ? ~at : at + 1;
@@ -112,6 +118,7 @@ export function positionIn<T>(node: Leaf<T>, key: string, rank: number): number 
   return search(node, sorted, key, rank);
 }
 
+/** Replaces a value in a leaf that the caller owns, first copying shared values. */
 export function replaceValue<T>(own: Leaf<T>, at: number, value: T): void {
   if (!own.ownsValues) own.values = own.values.slice(0, own.size);
   own.ownsValues = true;
@@ -121,7 +128,7 @@ export function replaceValue<T>(own: Leaf<T>, at: number, value: T): void {
 /** Appends an entry to a leaf that the caller owns. The key must not be in it already. */
 export function append<T>(own: Leaf<T>, key: string, rank: number, value: T): void {
   const { size } = own;
-  // Another version has gone on from here: a write that was taken back, or one on an older tree.
+  // Another version has appended here: a rolled-back write, or one on an older tree.
   if (own.keys.length > size) {
     own.keys = own.keys.slice(0, size);
     own.ranks = own.ranks.slice(0, size);
@@ -169,6 +176,7 @@ export function inOrder<T>(node: Leaf<T>): Leaf<T> {
   return node;
 }
 
+/** Copies a range of a B+tree node's keys and ranks. */
 export function keysBetween({ keys, ranks }: Keys, from: number, to: number): Keys {
   return { keys: keys.slice(from, to), ranks: ranks.slice(from, to) };
 }

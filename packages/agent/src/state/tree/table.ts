@@ -12,17 +12,19 @@ export interface RowsByKey<R> {
   entries(from?: string): Iterable<[string, R]>;
 }
 
+/** A table's secondary index: its name and how to compute a row's value in it. */
 export interface IndexDefinition<R> {
   readonly name: string;
   /** Value under which the row is found; undefined: not in this index. */
   readonly valueIn: (row: R) => string | undefined;
 }
 
+/** An insert, update or deletion of one row of a table. */
 export interface RowMove<R> {
   readonly key: string;
   /** the row that is in the table now */
   readonly before: R | undefined;
-  /** undefined: it is taken out */
+  /** The new row, or undefined for a deletion. */
   readonly row: R | undefined;
   readonly edit?: Edit | undefined;
 }
@@ -33,17 +35,19 @@ export interface IndexRange {
   readonly reverse: boolean;
 }
 
+/** An immutable table with a primary key and secondary indexes. */
 export interface Table<R> {
   readonly rows: RowsByKey<R>;
   /** Rows with this value in the index, in key order. */
   inIndex(index: string, value: string): readonly R[];
-  /** The same one by one and in no particular order, for a reader that stops early. */
+  /** Like `inIndex`, but lazy and unordered, for readers that stop early. */
   eachInIndex(index: string, value: string): Iterable<R>;
   countInIndex(index: string, value: string): number;
   /** All rows of the index, by value and then by key. */
   alongIndex(index: string, range: IndexRange): Iterable<R>;
-  /** The table with this change in its rows and in every index: the same object when it was made in this edit. */
+  /** Returns the table with the change applied. A table that belongs to the edit is changed in place. */
   changed(move: RowMove<R>): Table<R>;
 }
 
+/** A shared, frozen empty list of rows. */
 export const noRows: readonly never[] = Object.freeze([]);

@@ -8,11 +8,12 @@ import { type Edit, Tree } from './tree.ts';
 /** index value → rows by primary key */
 type Index<R> = Tree<Tree<R>>;
 
+/** An immutable table backed by persistent B+trees: one for the rows, and one per index value. */
 export class TreeTable<R> implements Table<R> {
   #rows: Tree<R>;
   readonly #definitions: readonly IndexDefinition<R>[];
   readonly #indexes: Record<string, Index<R>>;
-  /** owner of this object: within its edit it is changed in place */
+  /** The edit that may change this object in place. */
   readonly #edit: Edit | undefined;
 
   /** An empty one, or the next version of another. */

@@ -34,10 +34,11 @@ const minEntries = 8;
 
 const none: readonly never[] = Object.freeze([]);
 
+/** A persistent B+tree from string keys to values, in key order. */
 export class Tree<T> {
   #size: number;
   #root: Node<T> | undefined;
-  /** owner of this object: within its edit it is changed in place as well */
+  /** The edit that may change this object in place. */
   readonly #edit: Edit | undefined;
 
   private constructor(root: Node<T> | undefined, size: number, edit: Edit | undefined) {
@@ -67,7 +68,7 @@ export class Tree<T> {
     return this.get(key) !== undefined;
   }
 
-  /** The tree with this entry: the same object when it was made in this edit. */
+  /** Returns the tree with this entry. A tree that belongs to `edit` is changed in place. */
   set(key: string, value: T, edit?: Edit): Tree<T> {
     const rank = keyRank(key);
     if (!this.#root) return this.#become(leaf(edit, { keys: [key], ranks: [rank] }, [value]), 1, edit);
@@ -239,7 +240,7 @@ function valuesOf<T>(node: Node<T>): readonly T[] {
   if (!node.flat) {
     const flat: T[] = [];
     collect(node, flat);
-    // As long as it is: a list that has grown keeps room for 16 more.
+    // Copy to the exact size, since a grown array reserves 16 more entries.
     node.flat = flat.slice();
   }
   return node.flat;

@@ -15,14 +15,15 @@ import { pruneSubmissions, pruneVersions } from './job-version.ts';
 import { forgetPeriodicLaunch, syncPeriodicLaunch } from './periodic-launch.ts';
 import { deleteScaling, syncScalingPolicies } from './scaling.ts';
 
+/** The inputs of `upsertJob`. */
 export interface UpsertJob {
   /** Canonical and valid. Version, indexes and status are set here. */
   readonly job: Job;
-  /** source text; its version and index are set here */
+  /** The job's source. Its version and index are set here. */
   readonly submission?: JobSubmission | null;
-  /** Keep version and JobModifyIndex: for changes that are not of the specification (Stable, VersionTag). */
+  /** Keeps Version and JobModifyIndex, for changes outside the specification (Stable, VersionTag). */
   readonly keepVersion?: boolean;
-  /** refuse unless JobModifyIndex is this; 0: the job must not exist */
+  /** Fails unless JobModifyIndex equals this. 0 means that the job must not exist. */
   readonly enforceIndex?: number;
   /** created in the same commit; their JobModifyIndex is set here */
   readonly evals?: readonly Evaluation[];
@@ -116,6 +117,7 @@ function putSubmission(tx: Tx, job: Job, submission: JobSubmission): void {
   });
 }
 
+/** The inputs of `stopJob`. */
 export interface StopJob {
   readonly namespace: string;
   readonly jobId: string;
@@ -135,6 +137,7 @@ export function stopJob(tx: Tx, input: StopJob): Job {
   });
 }
 
+/** The job to purge, with evaluations for the same commit. */
 export interface DeleteJob {
   readonly namespace: string;
   readonly jobId: string;

@@ -34,6 +34,7 @@ export function syncPeriodicLaunch(tx: Tx, existing: Job | undefined, job: Job):
   }
 }
 
+/** Deletes a periodic job's launch record. */
 export function forgetPeriodicLaunch(tx: Tx, job: Pick<Job, 'Namespace' | 'ID'>): void {
   tx.delete('periodicLaunches', jobKey(job.Namespace, job.ID));
 }

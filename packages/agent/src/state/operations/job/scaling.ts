@@ -55,6 +55,7 @@ function policyId(type: string, target: Readonly<Record<string, string>>): strin
   return `${hex.slice(0, 8)}-${hex.slice(8, 12)}-${hex.slice(12, 16)}-${hex.slice(16, 20)}-${hex.slice(20, 32)}`;
 }
 
+/** A scaling event and the task group that it belongs to. */
 export interface ScalingEventInput {
   readonly namespace: string;
   readonly jobId: string;
@@ -75,6 +76,7 @@ export function addScalingEvent(tx: Tx, input: ScalingEventInput): void {
   });
 }
 
+/** Deletes a job's scaling policies and scaling events. */
 export function deleteScaling(tx: Tx, namespace: string, jobId: string): void {
   for (const policy of [...tx.scalingPoliciesByJob(namespace, jobId)])
     tx.delete('scalingPolicies', policy.ID);

@@ -14,15 +14,19 @@ export const maxTrustedRoots = 4;
 /** Maximum number of retired CAs that are still listed. Further ones are deleted. */
 export const maxRetiredAuthorities = 16;
 
+/** A CA row before it gets its indexes. */
 export type NewAuthority = Omit<PkiAuthorityRow, 'CreateIndex' | 'ModifyIndex'>;
 
+/** Returns the cluster's ID and creation time, once they exist. */
 export const clusterOf = (state: StateReader): ClusterMetadata | undefined =>
   state.get('clusterMetadata', clusterKey);
 
+/** Lists all root and signing CAs, in every state. */
 export const authorities = (state: StateReader): readonly PkiAuthorityRow[] => [
   ...state.list('pkiAuthorities'),
 ];
 
+/** Returns the active root CA or signing CA. */
 export function activeAuthority(state: StateReader, kind: 'root' | 'signing'): PkiAuthorityRow | undefined {
   return authorities(state).find((each) => each.Kind === kind && each.State === 'active');
 }
@@ -52,6 +56,7 @@ export function ensureCluster(
   return row;
 }
 
+/** Creates or updates a CA row. */
 export function putAuthority(tx: Tx, authority: NewAuthority): void {
   const existing = tx.get('pkiAuthorities', authority.ID);
   tx.put('pkiAuthorities', {
@@ -78,14 +83,14 @@ export function activateAuthorities(
   expectActive: string | undefined,
 ): void {
   if (activeAuthority(tx, 'root')?.ID !== expectActive) {
-    throw new AppError('conflict', 'the active root CA has changed meanwhile: look at "serai ca status"');
+    throw new AppError('conflict', 'the active root CA has changed meanwhile: check "serai ca status"');
   }
   const root = made.find(({ Kind }) => Kind === 'root');
   const roots = trustedRoots(tx).filter(({ ID }) => ID !== root?.ID);
   if (roots.length >= maxTrustedRoots) {
     throw new AppError(
       'limit',
-      `${roots.length} root CAs are trusted already: end the rotation that runs with "serai ca rotate -finish" first`,
+      `${roots.length} root CAs are trusted already: finish the current rotation with "serai ca rotate -finish" first`,
     );
   }
   for (const each of authorities(tx)) {
@@ -113,13 +118,13 @@ export function retireTrusted(tx: Tx): string[] {
   const old = trustedRoots(tx).filter(({ State }) => State === 'trusted');
   for (const each of old) retire(tx, each);
   const root = activeAuthority(tx, 'root');
-  // Nobody needs the way from an old root to this one any more.
+  // The cross-signed certificate is no longer needed.
   if (root && root.CrossSignedPEM !== '') putAuthority(tx, { ...root, CrossSignedPEM: '' });
   forgetRetired(tx);
   return old.map(({ ID }) => ID);
 }
 
-/** Its key goes. */
+/** Retires a CA and deletes its key. */
 function retire(tx: Tx, authority: PkiAuthorityRow): void {
   putAuthority(tx, { ...authority, State: 'retired', SealedKey: '' });
 }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// State operations for issued leaf certificates and their holders (the identities that they were issued to).
+// State operations for issued leaf certificates and their subjects (`pkiHolders`).
 
 import { type PkiCertificate, zeroTime } from '@serai/api';
 import { AppError } from '#base';
@@ -8,35 +8,38 @@ import { holderKey } from '../../tables/keys.ts';
 import type { PkiCertificateRow, PkiHolder } from '../../tables/pki-rows.ts';
 import type { Tx } from '../../tx.ts';
 
+/** A newly issued certificate, with the details to record about its subject. */
 export interface IssuedLeaf {
   readonly certificate: Omit<PkiCertificate, 'CreateIndex' | 'ModifyIndex' | 'Revoked' | 'RevokedReason'>;
-  /** undefined: as they were */
+  /** If undefined, the recorded name and pool are kept. */
   readonly node?: { readonly name: string; readonly pool: string } | undefined;
   readonly dnsNames: readonly string[];
   readonly ipAddresses: readonly string[];
 }
 
+/** Finds the record of a certificate subject by role and name. */
 export const holderOf = (state: StateReader, role: string, holder: string): PkiHolder | undefined =>
   state.get('pkiHolders', holderKey(role, holder));
 
-/** Returns the record of a certificate holder, if there is one. @throws AppError `denied` if the holder was revoked */
+/** Returns the record of a certificate subject, if there is one. @throws AppError `denied` if it was revoked */
 export function checkHolder(state: StateReader, role: string, holder: string): PkiHolder | undefined {
   const known = holderOf(state, role, holder);
   if (known && known.Revoked !== zeroTime) throw revokedError(role, holder);
   return known;
 }
 
+/** Creates the error for a request by a revoked certificate subject. */
 export function revokedError(role: string, holder: string): AppError {
   const again =
     role === 'cli'
       ? 'use another label'
-      : 'a machine comes back as a new one: remove its data directory and join with a new token';
+      : 'to rejoin as a new machine, remove its data directory and join with a new token';
   return new AppError('denied', `${role} ${holder} was revoked; ${again}`);
 }
 
 /**
- * Records an issued certificate and updates its holder. @throws AppError `denied` if the holder was revoked in the
- * meantime
+ * Records an issued certificate and updates its subject.
+ * @throws AppError `denied` if the subject was revoked in the meantime
  */
 export function recordCertificate(tx: Tx, issued: IssuedLeaf): void {
   const { certificate } = issued;
@@ -65,13 +68,14 @@ export function recordCertificate(tx: Tx, issued: IssuedLeaf): void {
   });
 }
 
+/** Returns the recorded certificates of one subject. */
 export const certificatesOf = (
   state: StateReader,
   role: string,
   holder: string,
 ): readonly PkiCertificateRow[] => state.byIndex('pkiCertificates', 'holder', holderKey(role, holder));
 
-/** Iterates over the certificate holders that are not revoked and whose newest certificate has not expired. */
+/** Iterates over the certificate subjects that are not revoked and whose newest certificate has not expired. */
 export function* liveHolders(state: StateReader, nowMs: number): Generator<PkiHolder> {
   for (const holder of state.list('pkiHolders')) {
     if (holder.Revoked === zeroTime && Date.parse(holder.NotAfter) > nowMs) yield holder;

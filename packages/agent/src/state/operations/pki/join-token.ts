@@ -8,6 +8,7 @@ import type { Tx } from '../../tx.ts';
 /** Maximum number of join tokens. Creating more fails, since it indicates a runaway script. */
 export const maxJoinTokens = 10_000;
 
+/** Stores a new join token and returns its row. */
 export function createJoinTokenRow(
   tx: Tx,
   token: Omit<JoinTokenRow, 'CreateIndex' | 'ModifyIndex'>,
@@ -20,6 +21,7 @@ export function createJoinTokenRow(
   return row;
 }
 
+/** Deletes a join token. @throws AppError `not-found` */
 export function deleteJoinToken(tx: Tx, id: string): void {
   if (!tx.get('joinTokens', id)) {
     throw new AppError('not-found', `there is no join token ${id}: see "serai join-token list"`);

@@ -16,6 +16,7 @@ export const holderKeptMs = 90 * 86_400_000;
 /** Maximum number of expired PKI rows that one garbage collection deletes. The rest waits for the next. */
 export const maxExpiredRows = 500;
 
+/** When and why a certificate is revoked. */
 export interface Revocation {
   /** RFC 3339 */
   readonly at: string;
@@ -43,7 +44,7 @@ export function revokeSerial(tx: Tx, serial: string, why: Revocation): string[] 
 }
 
 /**
- * Revokes all of a holder's certificates and denies it new ones. A holder that is revoked before it joins can't join.
+ * Revokes all of a subject's certificates and denies it new ones. Returns the revoked serials.
  */
 export function revokeHolder(tx: Tx, role: string, holder: string, why: Revocation): string[] {
   const open = certificatesOf(tx, role, holder).filter(({ Revoked }) => Revoked === zeroTime);
@@ -70,6 +71,7 @@ function markCertificate(tx: Tx, certificate: PkiCertificateRow, why: Revocation
   });
 }
 
+/** The revoked certificate serials and subjects. */
 export interface Revoked {
   readonly serials: readonly string[];
   /** `<role>/<holder>` */
@@ -92,7 +94,7 @@ export function revokedNow(state: StateReader, nowMs: number): Revoked {
 }
 
 /**
- * Deletes expired certificates and join tokens, and holders that have been absent too long. Returns the number of
+ * Deletes expired certificates and join tokens, and subjects that have been absent too long. Returns the number of
  * deleted rows.
  */
 export function expirePki(tx: Tx, nowMs: number): number {

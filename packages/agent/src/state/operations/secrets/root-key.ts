@@ -13,13 +13,16 @@ import type { Tx } from '../../tx.ts';
  */
 export const maxRootKeys = 64;
 
+/** A root key row before it gets its state and indexes. */
 export type NewRootKey = Pick<
   RootKeyRow,
   'KeyID' | 'Algorithm' | 'CreateTime' | 'PublishTime' | 'Wrapped' | 'PublicKeys'
 >;
 
+/** Lists all root keys, in every state. */
 export const rootKeys = (state: StateReader): readonly RootKeyRow[] => [...state.list('rootKeys')];
 
+/** Returns the root key that currently encrypts and signs. */
 export const activeRootKey = (state: StateReader): RootKeyRow | undefined =>
   rootKeys(state).find(({ State }) => State === 'active');
 
@@ -118,7 +121,7 @@ export function deleteRootKey(
   if (!checks.force && mayHaveSignedFor(tx, key)) {
     throw new AppError(
       'conflict',
-      `tasks that run may hold identities signed by root key "${id}": wait until they have ended, or use -force, which makes these identities worthless`,
+      `running tasks may hold identities signed by root key "${id}": wait until they have stopped, or use -force, which invalidates these identities`,
       { status: 500 },
     );
   }

@@ -8,28 +8,32 @@ import { variableKey } from '../../tables/keys.ts';
 import type { VariableLockRow, VariableRow } from '../../tables/secret-rows.ts';
 import type { Tx } from '../../tx.ts';
 
+/** The namespace and path that identify a variable. */
 export interface VariablePlace {
   readonly namespace: string;
   readonly path: string;
 }
 
+/** The result of a variable write: success, or a check-and-set or lock conflict. */
 export type VariableOutcome =
-  /** undefined: it is deleted */
+  /** `row` is undefined after a deletion. */
   | { readonly kind: 'ok'; readonly row: VariableRow | undefined }
-  /** what stands in the way; undefined: there is no such variable, and the caller wanted one */
+  /** `row` is the conflicting variable, or undefined if one was expected and none exists. */
   | { readonly kind: 'conflict'; readonly row: VariableRow | undefined };
 
+/** Finds a stored variable, which is still encrypted. */
 export const variableOf = (state: StateReader, { namespace, path }: VariablePlace): VariableRow | undefined =>
   state.get('variables', variableKey(namespace, path));
 
+/** The preconditions of a variable write. */
 export interface VariableCheck {
-  /** only when it was last changed at this index; 0: only when there is none */
+  /** The required ModifyIndex. 0 means that the variable must not exist. */
   readonly checkIndex?: number | undefined;
-  /** '' : the caller holds no lock */
+  /** The caller's lock ID, or '' if it holds no lock. */
   readonly lockId: string;
 }
 
-/** The row as the operation may change it; undefined in `existing`: there is none. */
+/** Looks up the variable and checks the preconditions. */
 function checked(
   tx: Tx,
   place: VariablePlace,
@@ -42,6 +46,7 @@ function checked(
   return { existing, conflict: changed || locked };
 }
 
+/** Creates or updates a variable with encrypted items, unless a precondition fails. */
 export function setVariable(
   tx: Tx,
   place: VariablePlace,
@@ -53,6 +58,7 @@ export function setVariable(
   return { kind: 'ok', row: put(tx, place, existing, write) };
 }
 
+/** Deletes a variable, unless a precondition fails. */
 export function deleteVariable(tx: Tx, place: VariablePlace, check: VariableCheck): VariableOutcome {
   const { existing, conflict } = checked(tx, place, check);
   if (conflict) return { kind: 'conflict', row: existing };

@@ -7,8 +7,10 @@ import type { StateReader } from '../../reader.ts';
 import type { VaultAccessorRow } from '../../tables/secret-rows.ts';
 import type { Tx } from '../../tx.ts';
 
+/** A Vault token accessor row before it gets its indexes. */
 export type NewVaultAccessor = Omit<VaultAccessorRow, 'CreateIndex' | 'ModifyIndex'>;
 
+/** Stores the accessors of Vault tokens that were created for tasks. */
 export function addVaultAccessors(tx: Tx, accessors: readonly NewVaultAccessor[]): void {
   for (const accessor of accessors)
     tx.put('vaultAccessors', { ...accessor, CreateIndex: tx.index, ModifyIndex: tx.index });

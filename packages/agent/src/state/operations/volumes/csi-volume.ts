@@ -91,11 +91,13 @@ export function publishCsiClaim(tx: Tx, claim: NewRow<CsiClaimRow>): void {
   putCsiClaim(tx, claim);
 }
 
+/** Creates or updates an allocation's claim on a CSI volume, without checking for conflicts. */
 export function putCsiClaim(tx: Tx, claim: NewRow<CsiClaimRow>): void {
   const before = tx.get('csiClaims', csiClaimKey(claim));
   tx.put('csiClaims', { ...claim, CreateIndex: before?.CreateIndex ?? tx.index, ModifyIndex: tx.index });
 }
 
+/** Deletes an allocation's claim on a CSI volume. */
 export function deleteCsiClaim(tx: Tx, claim: CsiClaimRow): void {
   tx.delete('csiClaims', csiClaimKey(claim));
 }

@@ -32,6 +32,7 @@ export function deleteHostVolume(tx: Tx, id: string): void {
   tx.delete('hostVolumes', id);
 }
 
+/** Deletes a task group's sticky claim on a host volume. */
 export function deleteVolumeClaim(tx: Tx, id: string): void {
   tx.delete('volumeClaims', id);
 }
@@ -70,7 +71,7 @@ export function deleteVolumeClaims(tx: Tx, namespace: string, jobId: string): vo
   for (const id of tx.volumeClaims(namespace, jobId).map(({ ID }) => ID)) tx.delete('volumeClaims', id);
 }
 
-/** The same when the operation runs again. */
+/** Derives a claim ID that is the same if the operation runs again. */
 function claimId(allocId: string, volume: string): string {
   const hex = createHash('sha256').update(`${allocId}\0${volume}`).digest('hex');
   return `${hex.slice(0, 8)}-${hex.slice(8, 12)}-4${hex.slice(13, 16)}-8${hex.slice(17, 20)}-${hex.slice(20, 32)}`;

@@ -120,5 +120,5 @@ test('the state is saved, checked and restored', async (t) => {
   assert.match(await agent.ok('job status'), /^trap +service/m);
   const again = await agent.serai('operator snapshot restore agent.hcl');
   assert.equal(again.code, 1);
-  assert.match(again.stderr, /not a snapshot/);
+  assert.match(again.stderr, /invalid snapshot/);
 });

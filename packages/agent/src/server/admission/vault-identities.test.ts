@@ -69,7 +69,7 @@ test('what can not work is refused, what has no effect is told', async (t) => {
   const errors = async (context: typeof none.context, job: Job): Promise<readonly string[]> =>
     (await checkJob(context, job)).errors;
   const [unknown] = await errors(none.context, jobOf({ Vault: block() }));
-  assert.match(unknown ?? '', /^Vault not enabled but used in the job: write vault \{ enabled = true \}/);
+  assert.match(unknown ?? '', /^Vault not enabled but used in the job: add vault \{ enabled = true \}/);
   const { server: of } = await TestCluster.start(t, { options });
   const [blue] = await errors(of.context, jobOf({ Vault: block({ Cluster: 'blue' }) }));
   assert.match(blue ?? '', /uses Vault "blue", which the servers do not know/);

@@ -163,7 +163,10 @@ export class DeploymentWatcher {
         return;
       } catch (error) {
         if (signal.aborted) return;
-        this.#context.log.error('failed to mark a deployment as failed', { deployment_id: deploymentId, error });
+        this.#context.log.error('failed to mark a deployment as failed', {
+          deployment_id: deploymentId,
+          error,
+        });
         await this.#context.clock.sleep(retryMs, signal);
       }
     }

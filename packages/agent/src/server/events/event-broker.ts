@@ -81,10 +81,7 @@ export class EventBroker {
     this.#buffer.clear();
     this.frames.clear();
     this.#endAll(
-      new AppError(
-        'unavailable',
-        'the state was restored from a snapshot: read it again, then resubscribe',
-      ),
+      new AppError('unavailable', 'the state was restored from a snapshot: read it again, then resubscribe'),
     );
   }
 

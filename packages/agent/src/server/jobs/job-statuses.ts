@@ -19,7 +19,10 @@ export function jobStatusesEndpoints(context: CoreContext): readonly Endpoint[] 
     endpoint(Job_Statuses, (args, rpc) => {
       const named = args.Jobs ?? [];
       if (named.length > maxNamedJobs) {
-        throw new AppError('limit', `too many jobs in one request: ${named.length} (the limit is ${maxNamedJobs})`);
+        throw new AppError(
+          'limit',
+          `too many jobs in one request: ${named.length} (the limit is ${maxNamedJobs})`,
+        );
       }
       return query(context, { args, rpc }, (snapshot, watch) => {
         watch.table('jobs', 'allocs', 'deployments');

@@ -126,7 +126,7 @@ const refusals: readonly {
   {
     why: 'a novel for a message',
     fields: { Message: 'x'.repeat(maxScalingNoteBytes) },
-    text: `message and meta of a scaling event may have ${maxScalingNoteBytes} bytes`,
+    text: `message and meta of a scaling event must not exceed ${maxScalingNoteBytes} bytes`,
   },
 ];
 

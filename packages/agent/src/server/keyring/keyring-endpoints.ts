@@ -29,7 +29,10 @@ export function keyringEndpoints(context: KeyringContext): readonly Endpoint[] {
     ),
     endpoint(Keyring_Rotate, async ({ Algorithm, Full, PublishTime }) => {
       if (!['', 'aes256-gcm'].includes(Algorithm)) {
-        throw new AppError('invalid', `unsupported root key algorithm ${JSON.stringify(Algorithm)}: use aes256-gcm`);
+        throw new AppError(
+          'invalid',
+          `unsupported root key algorithm ${JSON.stringify(Algorithm)}: use aes256-gcm`,
+        );
       }
       const key = await context.keyring.rotate({ full: Full, publishNs: PublishTime });
       return { Key: metaOf(key), Index: key.ModifyIndex };

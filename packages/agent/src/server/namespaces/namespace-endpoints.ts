@@ -82,5 +82,8 @@ async function remove(
 export function atMost<T>(items: readonly T[], what: string, verb: string): readonly T[] {
   if (items.length === 0) throw refused(`must specify at least one ${what} to ${verb}`);
   if (items.length <= maxDivisionsAtOnce) return items;
-  throw new AppError('limit', `too many ${what}s in one request: ${items.length} (the limit is ${maxDivisionsAtOnce})`);
+  throw new AppError(
+    'limit',
+    `too many ${what}s in one request: ${items.length} (the limit is ${maxDivisionsAtOnce})`,
+  );
 }

@@ -76,12 +76,17 @@ export function checkIntroduction(
   if (isCertified || enforcement === 'none' || (enforcement === 'auto' && !context.authority.enabled)) return;
   const isLetIn = enforcement !== 'strict';
   context.metrics.incr('nomad.client.introduction_violation_num');
-  context.log.warn(isLetIn ? 'a node registered without an introduction token' : 'rejected a node without an introduction token', {
-    node_id: node.ID,
-    node_name: node.Name,
-    node_pool: node.NodePool,
-    remote: remoteAddress,
-  });
+  context.log.warn(
+    isLetIn
+      ? 'a node registered without an introduction token'
+      : 'rejected a node without an introduction token',
+    {
+      node_id: node.ID,
+      node_name: node.Name,
+      node_pool: node.NodePool,
+      remote: remoteAddress,
+    },
+  );
   if (!isLetIn)
     throw refused(
       'new nodes need an introduction token: create one with "serai node intro create" and start the agent with -client-intro-token',

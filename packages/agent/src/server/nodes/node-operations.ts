@@ -165,7 +165,10 @@ async function deregister(
   if (nodeIds.length === 0)
     throw new AppError('invalid', 'missing node IDs for client deregistration', { status: 500 });
   if (nodeIds.length > maxDeregisteredNodes) {
-    throw new AppError('limit', `too many nodes in one request: ${nodeIds.length} (the limit is ${maxDeregisteredNodes})`);
+    throw new AppError(
+      'limit',
+      `too many nodes in one request: ${nodeIds.length} (the limit is ${maxDeregisteredNodes})`,
+    );
   }
   const ids = [...new Set(nodeIds)];
   const stamp = stampFor(context);

@@ -37,7 +37,8 @@ export function checkNames(wanted: HolderNames): void {
     }
   }
   for (const address of ipAddresses) {
-    if (isIP(address) === 0) throw new AppError('invalid', `${JSON.stringify(address)} is not a valid IP address`);
+    if (isIP(address) === 0)
+      throw new AppError('invalid', `${JSON.stringify(address)} is not a valid IP address`);
   }
 }
 

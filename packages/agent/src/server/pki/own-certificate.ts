@@ -252,7 +252,10 @@ export class OwnCertificate {
       try {
         return createPrivateKey(stored);
       } catch (error) {
-        this.#dependencies.log.warn('failed to read the server key: generating a new one', { file: path, error });
+        this.#dependencies.log.warn('failed to read the server key: generating a new one', {
+          file: path,
+          error,
+        });
       }
     }
     const key = newKey();

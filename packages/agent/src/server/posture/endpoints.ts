@@ -96,7 +96,8 @@ async function askAll(context: PostureContext, call: Call, targets: readonly Tar
     for (let target = waiting.shift(); target; target = waiting.shift()) {
       const { name } = target;
       await ask(context, call, target).then(
-        (facts) => (facts ? agents.push(facts) : silent.push({ name, error: 'it did not report its configuration' })),
+        (facts) =>
+          facts ? agents.push(facts) : silent.push({ name, error: 'it did not report its configuration' }),
         (error: unknown) => silent.push({ name, error: AppError.from(error).message }),
       );
     }

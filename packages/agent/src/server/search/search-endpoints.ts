@@ -87,5 +87,8 @@ function byText(
 
 function checkLength(text: string): void {
   if (text.length > maxSearchText)
-    throw new AppError('invalid', `the search term is too long: ${text.length} characters (the limit is ${maxSearchText})`);
+    throw new AppError(
+      'invalid',
+      `the search term is too long: ${text.length} characters (the limit is ${maxSearchText})`,
+    );
 }

@@ -73,10 +73,7 @@ function admitted(given: SentinelPolicy): SentinelPolicy {
       `invalid name ${JSON.stringify(policy.Name)}: letters, digits and dashes, at most 128`,
     );
   if (!scopes.includes(policy.Scope))
-    throw new AppError(
-      'invalid',
-      `unknown scope ${JSON.stringify(policy.Scope)}: use ${scopes.join(', ')}`,
-    );
+    throw new AppError('invalid', `unknown scope ${JSON.stringify(policy.Scope)}: use ${scopes.join(', ')}`);
   if (!levels.includes(policy.EnforcementLevel))
     throw new AppError(
       'invalid',

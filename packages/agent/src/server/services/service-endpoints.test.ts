@@ -94,7 +94,7 @@ test('a client may speak for its own allocations only', async (t) => {
   for (const overrides of [{ NodeID: 'other' }, { JobID: 'other' }, { Namespace: 'other' }])
     await assert.rejects(
       upsert(cluster, mockRegistration(alloc, overrides)),
-      /is not of allocation/,
+      /does not belong to allocation/,
       JSON.stringify(overrides),
     );
   assert.deepEqual(await list(cluster, '*'), []);

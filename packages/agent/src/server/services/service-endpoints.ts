@@ -84,9 +84,13 @@ function checkOwner(state: StateReader, service: ServiceRegistration): void {
   const own =
     alloc.NodeID === service.NodeID && alloc.Namespace === service.Namespace && alloc.JobID === service.JobID;
   if (!own)
-    throw new AppError('denied', `service ${JSON.stringify(service.ID)} does not belong to allocation "${alloc.ID}"`, {
-      status: 500,
-    });
+    throw new AppError(
+      'denied',
+      `service ${JSON.stringify(service.ID)} does not belong to allocation "${alloc.ID}"`,
+      {
+        status: 500,
+      },
+    );
 }
 
 const indexFields: ReadonlySet<string> = new Set(['CreateIndex', 'ModifyIndex']);

@@ -23,7 +23,10 @@ test('a registration as clients make it is taken', () => {
 test('none, and too many at once', () => {
   assert.throws(() => checkRegistrations([]), /missing service registrations/);
   const many = Array.from({ length: maxRegistrationsPerCall + 1 }, () => mockRegistration(alloc));
-  assert.throws(() => checkRegistrations(many), /1001 service registrations at once, at most 1000/);
+  assert.throws(
+    () => checkRegistrations(many),
+    /too many service registrations in one request: 1001 \(the limit is 1000\)/,
+  );
 });
 
 test('every id it is found by is required', () => {
@@ -34,13 +37,16 @@ test('every id it is found by is required', () => {
 test('texts, tags and ports are bounded', () => {
   const long = 'x'.repeat(maxServiceTextLength + 1);
   for (const overrides of [{ ServiceName: long }, { Address: long }, { ID: 'a\0b' }])
-    assert.throws(check(overrides), /id, name and address may have 1024 characters and no NUL/);
+    assert.throws(check(overrides), /id, name and address must have at most 1024 characters and no NUL/);
   assert.throws(
     check({ Tags: Array.from({ length: maxServiceTags + 1 }, () => 't') }),
     /more than 1000 tags/,
   );
   assert.doesNotThrow(check({ Tags: [long] }));
-  assert.throws(check({ Tags: ['x'.repeat(maxServiceTagLength + 1)] }), /a tag may have 8192 characters/);
+  assert.throws(
+    check({ Tags: ['x'.repeat(maxServiceTagLength + 1)] }),
+    /a tag must have at most 8192 characters/,
+  );
   assert.throws(check({ Port: 65_536 }), /port 65536 is out of range/);
   assert.throws(check({ Port: -1 }), /port -1 is out of range/);
 });

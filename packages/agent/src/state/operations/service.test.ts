@@ -88,7 +88,7 @@ describe('registering', () => {
     upsert(state, mockRegistration(a));
     assert.throws(
       () => upsert(state, mockRegistration(b, { ID: mockRegistration(a).ID })),
-      /is of another allocation/,
+      /belongs to another allocation/,
     );
   });
 });

@@ -19,7 +19,10 @@ export function upsertServiceRegistrations(tx: Tx, registrations: readonly Servi
     if (!alloc || isClientTerminal(alloc)) continue;
     const existing = tx.serviceRegistration(registration.ID);
     if (existing && existing.AllocID !== registration.AllocID)
-      throw new AppError('conflict', `service registration "${registration.ID}" belongs to another allocation`);
+      throw new AppError(
+        'conflict',
+        `service registration "${registration.ID}" belongs to another allocation`,
+      );
     if (checks) putChecks(tx, registration.ID, checks);
     if (existing && equalObjects(existing, registration, indexFields)) continue;
     tx.put('services', {

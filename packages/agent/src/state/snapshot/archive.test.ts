@@ -233,12 +233,12 @@ describe('snapshot files that can not be used', () => {
       ],
       [
         'with a foreign file',
-        /it holds a file named "\.\.\/etc\/passwd"/,
+        /it contains an unexpected file named "\.\.\/etc\/passwd"/,
         (e) => [...e, ['../etc/passwd', Buffer.from('x')]],
       ],
       [
         'with a file twice',
-        /"meta.json" is in it twice/,
+        /it contains "meta.json" twice/,
         (e) => [...e, ['meta.json', e.get('meta.json') ?? Buffer.alloc(0)]],
       ],
       [
@@ -258,7 +258,7 @@ describe('snapshot files that can not be used', () => {
       ],
       [
         'with a description that does not fit',
-        /its description says index 7, its state index 1/,
+        /its metadata has index 7, but its state has index 1/,
         (e) => {
           const meta = Buffer.from('{"Version":1,"ID":"x","Index":7}');
           const sums = Buffer.from(

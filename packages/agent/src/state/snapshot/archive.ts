@@ -175,7 +175,8 @@ async function takeEntry(
   into: { readonly directory: string; readonly signal: AbortSignal },
 ): Promise<void> {
   const { name } = entry.header;
-  if (parts.small.has(name) || (name === stateName && parts.state)) throw damaged(`it contains "${name}" twice`);
+  if (parts.small.has(name) || (name === stateName && parts.state))
+    throw damaged(`it contains "${name}" twice`);
   if (name === stateName) {
     const { directory, signal } = into;
     parts.state = await spool(entry, directory, { transforms: [limiting(maxStateBytes)], signal });

@@ -133,7 +133,7 @@ test('a form of the future is refused with the reason', () => {
   const future = Buffer.from(JSON.stringify([allocForm + 1, 'id']));
   assert.throws(() => decodeAlloc(future), {
     code: 'internal',
-    message: /has form 3, this program reads up to 2: it was written by a newer version/,
+    message: /has format 3, but this version reads up to 2: it was written by a newer version/,
   });
 });
 

@@ -130,7 +130,7 @@ test('during a rotation, and a second one in it, old and new certificates work; 
   await middle.connect(t, server).rpc.call(Status_Leader, leader);
   await until(() => server.tls.current?.material.cas.length === 1, 'the old root is gone');
   await assert.rejects(old.connect(t, server).rpc.call(Status_Leader, leader));
-  await assert.rejects(server.call(Pki_Rotate, { Finish: true }), /no rotation runs/);
+  await assert.rejects(server.call(Pki_Rotate, { Finish: true }), /no rotation is in progress/);
 });
 
 test('a root of your own, an intermediate of your own, and one whose key stays with you', async (t) => {
@@ -171,7 +171,7 @@ test('a root of your own, an intermediate of your own, and one whose key stays w
   );
   await assert.rejects(
     server.call(Pki_Rotate, { CertificatePEM: below.certificatePem + top.certificatePem }),
-    /was not made for the request/,
+    /does not match the key of the pending request/,
   );
   // Without the root above it the intermediate itself is what everybody trusts, also when the old roots are gone.
   await server.call(Pki_Rotate, { CertificatePEM: signed });
@@ -203,10 +203,10 @@ test('a CA that can not serve this cluster is refused before anything changes', 
     ['x', KeyPEM, /certificate/],
     [other.certificatePem, KeyPEM, /key does not belong/],
     [root.certificatePem, 'x', /key can not be read/],
-    [await make({}), KeyPEM, /is no CA/],
+    [await make({}), KeyPEM, /is not a CA/],
     [await make({ ca: {}, notAfterMs: nowMs - 1_000 }), KeyPEM, /expired/],
     [await make({ ca: { permittedDns: ['example.com'] } }), KeyPEM, /may sign only for example\.com/],
-    [root.certificatePem + other.certificatePem, KeyPEM, /is no chain/],
+    [root.certificatePem + other.certificatePem, KeyPEM, /is not a valid chain/],
   ];
   for (const [CertificatePEM, key, expected] of cases) {
     await assert.rejects(server.call(Pki_Rotate, { CertificatePEM, KeyPEM: key }), expected);

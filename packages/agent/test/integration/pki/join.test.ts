@@ -117,7 +117,7 @@ test('nobody takes over the id of another machine, and nobody asks for a role as
   for (const name of ['server.global.nomad', 'SERVER.GLOBAL.NOMAD', '*.example.com', 'a..b', '']) {
     await assert.rejects(
       new TestMachine().claim(t, server, { token: await server.token(), args: { DNSNames: [name] } }),
-      /may not be asked for|is no DNS name/,
+      /cannot be requested|is not a valid DNS name/,
       name,
     );
   }

@@ -119,7 +119,7 @@ describe('three servers', { concurrency: true }, () => {
     }
     old.engine.wake();
     const [committing = '', waiting = ''] = await Promise.all(answers);
-    assert.match(committing, /nobody knows whether it was done/);
+    assert.match(committing, /its outcome is unknown/);
     // What other servers take as a sign to try again.
     assert.match(waiting, /No cluster leader/);
   });

@@ -65,7 +65,7 @@ test('bad flags of tokens are refused with their limits', async (t) => {
     ['join-token create -role admin', /client or server/],
     ['join-token create -ttl 25h', /between 1 second and 24 hours/],
     ['join-token create -uses 5000', /1 to 1000 uses/],
-    ['join-token create -role server -node-pool gpu', /servers are in no node pool/],
+    ['join-token create -role server -node-pool gpu', /servers cannot have a node pool/],
   ] as const) {
     const { code, err } = await run(line);
     assert.equal(code, 1, line);
@@ -78,7 +78,7 @@ test('a rotation is seen from its start to its end', async (t) => {
   const machine = new TestMachine();
   await machine.claim(t, server, { token: await server.token() });
   assert.match((await run('ca status')).out, /State += steady/);
-  assert.match((await run('ca rotate -finish')).err, /still have certificates|no rotation runs/);
+  assert.match((await run('ca rotate -finish')).err, /still have certificates|no rotation is in progress/);
   assert.equal((await run('ca rotate')).code, 0);
   assert.match((await run('ca status')).out, new RegExp(`client/${machine.id}`));
   assert.match((await run('ca rotate -finish')).err, /still have certificates of an old root/);
@@ -138,6 +138,6 @@ test('certificates are listed, and revoked by serial or holder', async (t) => {
   assert.match((await run('cert list -revoked')).out, /revoked/);
   assert.match((await run(`cert revoke client/${machine.id}`)).out, /0 certificate\(s\)/);
   assert.match((await run('cert revoke 1234')).err, /no certificate with the serial 1234/);
-  assert.match((await run('cert revoke admin/x')).err, /is no holder/);
+  assert.match((await run('cert revoke admin/x')).err, /invalid holder/);
   assert.match((await run('cert revoke client/x')).err, /has no certificate/);
 });

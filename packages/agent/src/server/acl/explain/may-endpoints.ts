@@ -31,7 +31,10 @@ export function mayEndpoints(context: AclContext): readonly Endpoint[] {
     endpoint(ACL_May, (args, { guard }) => {
       const actions = args.Actions ?? [];
       if (actions.length > maxActions)
-        throw new AppError('limit', `too many actions in one request: ${actions.length} (the limit is ${maxActions})`);
+        throw new AppError(
+          'limit',
+          `too many actions in one request: ${actions.length} (the limit is ${maxActions})`,
+        );
       const { caller } = guard;
       const isKnown = caller.kind === 'token';
       const namespace = namespaceOf(args);
@@ -59,7 +62,10 @@ export function mayEndpoints(context: AclContext): readonly Endpoint[] {
       if (guard.caller.kind === 'anonymous') guard.demand({ on: 'management' });
       const actions = args.Actions ?? [];
       if (actions.length > maxActions)
-        throw new AppError('limit', `too many actions in one request: ${actions.length} (the limit is ${maxActions})`);
+        throw new AppError(
+          'limit',
+          `too many actions in one request: ${actions.length} (the limit is ${maxActions})`,
+        );
       const Check = checkPolicy(args.Rules, { actions, namespace: namespaceOf(args) });
       return { Check, ...metaAt(context.store.index) };
     }),

@@ -73,10 +73,13 @@ function oidcFaults(config: ACLAuthMethodConfig): string[] {
 function jwtFaults(config: ACLAuthMethodConfig): string[] {
   const errors: string[] = [];
   if (!given(config.JWTValidationPubKeys) && config.JWKSURL === '' && config.OIDCDiscoveryURL === '') {
-    errors.push('missing JWTValidationPubKeys, JWKSURL or OIDCDiscoveryURL: one is required to verify signatures');
+    errors.push(
+      'missing JWTValidationPubKeys, JWKSURL or OIDCDiscoveryURL: one is required to verify signatures',
+    );
   }
   for (const [i, pem] of (config.JWTValidationPubKeys ?? []).entries()) {
-    if (!isPublicKey(pem)) errors.push(`JWTValidationPubKeys: entry ${i + 1} is not a PEM-encoded public key`);
+    if (!isPublicKey(pem))
+      errors.push(`JWTValidationPubKeys: entry ${i + 1} is not a PEM-encoded public key`);
   }
   if (!given(config.BoundAudiences)) {
     errors.push('missing BoundAudiences: a token that was made for another service would log in here');

@@ -158,8 +158,8 @@ test('an auth method that would let anybody in is refused', async (t) => {
       .text;
   assert.match(await put({ BoundAudiences: [] }), /missing BoundAudiences/);
   assert.match(await put({ BoundIssuer: null }), /missing BoundIssuer/);
-  assert.match(await put({ JWTValidationPubKeys: null }), /whose signature counts/);
-  assert.match(await put({ JWTValidationPubKeys: ['x'] }), /number 1 is no public key/);
+  assert.match(await put({ JWTValidationPubKeys: null }), /required to verify signatures/);
+  assert.match(await put({ JWTValidationPubKeys: ['x'] }), /entry 1 is not a PEM-encoded public key/);
   assert.match(await put({ SigningAlgs: ['HS256'] }), /"HS256" is none of/);
   assert.match(await put({ JWKSURL: 'http://example.com/keys' }), /must begin with https/);
   assert.match(await put({}, { MaxTokenTTL: '1s' }), /invalid MaxTokenTTL value '1s'/);

@@ -37,7 +37,7 @@ test('a state that does not answer for some seconds is a trouble, until it answe
   await clock.advance(silentStateMs / 2);
   assert.deepEqual(texts(), [low.Text], 'etcd may elect');
   for (let i = 0; i < 10; i++) await clock.advance(1_000);
-  assert.deepEqual(texts(), ['its etcd does not answer', low.Text]);
+  assert.deepEqual(texts(), ['its etcd is not responding', low.Text]);
   answers = true;
   for (let i = 0; i < 10; i++) await clock.advance(1_000);
   assert.deepEqual(texts(), [low.Text]);

@@ -216,7 +216,8 @@ describe('periodic dispatcher', () => {
     await h.clock.advance(3 * hour + minute);
     assert.deepEqual(h.launches(), ['01:00:00']);
     assert.equal(
-      h.logged.filter((line) => line === 'periodic launch skipped: an earlier one still runs').length,
+      h.logged.filter((line) => line === 'periodic launch skipped: a previous launch is still running')
+        .length,
       2,
     );
     await h.end(`backup/periodic-${(start + hour) / 1000}`);

@@ -65,8 +65,8 @@ describe('what needs somebody', () => {
     await cluster.run(large('big', 9000, 3));
     const item = one(await attention(cluster), 'job-unplaced');
     assert.deepEqual([item.Severity, item.Object, item.ID, item.Count], ['high', 'job', 'big', 3]);
-    assert.match(item.Why, /^needs 8\.7 GiB memory, the node with most room has 8 GiB free$/);
-    assert.equal(item.Next, 'ask for at most 8 GiB memory instead of 8.7 GiB');
+    assert.match(item.Why, /^needs 8\.7 GiB memory, but no node has more than 8 GiB free$/);
+    assert.equal(item.Next, 'request at most 8 GiB memory instead of 8.7 GiB');
     assert.equal(item.Command, 'serai job placement big');
     assert.equal(Date.parse(item.Since) > 0, true);
     await cluster.stopJob('big');

@@ -50,7 +50,9 @@ function failed(view: JobView, latest: Deployment, groups: readonly DeploymentSt
     severity: runs ? 'medium' : 'high',
     what: `Deployment of ${job.ID} version ${job.Version} failed`,
     why: `${sum(groups, 'HealthyAllocs')} of ${sum(groups, 'DesiredTotal')} allocations are healthy; ${reason(view, latest)}`,
-    next: good ? `roll back to version ${good.Version}, the last stable version` : 'fix the error, then deploy again',
+    next: good
+      ? `roll back to version ${good.Version}, the last stable version`
+      : 'fix the error, then deploy again',
     command: good ? `${jobCommand('job revert', job)} ${good.Version}` : jobCommand('job status', job),
     sinceMs: job.SubmitTime / 1e6,
   };

@@ -74,7 +74,7 @@ test('what makes no sense is refused with what would', () => {
   const ask = (of: Partial<PageRequest>) => () => pageOfJobs([job('a')], { ...all, ...of });
   assert.throws(ask({ Sort: 'size' }), /there is no sort "size": name, namespace/);
   assert.throws(ask({ Sort: 'constructor' }), /there is no sort/);
-  assert.throws(ask({ States: ['ill'] }), /there is no state "ill": failing/);
-  assert.throws(ask({ NextToken: 'x' }), /next_token is not one/);
+  assert.throws(ask({ States: ['ill'] }), /unknown state "ill": use one of failing/);
+  assert.throws(ask({ NextToken: 'x' }), /next_token is not valid/);
   assert.throws(ask({ Filter: 'Nothing == 1' }), /Nothing/);
 });

@@ -50,10 +50,7 @@ async function revoke(context: PkiContext, args: Args<typeof Pki_Revoke>): Promi
   }
   const [role = '', name = ''] = NodeID === '' ? splitHolder(Holder) : ['client', NodeID];
   if (role === 'server' && name === context.options.serverId) {
-    throw new AppError(
-      'invalid',
-      'a server cannot revoke its own certificate',
-    );
+    throw new AppError('invalid', 'a server cannot revoke its own certificate');
   }
   const revokedServer = serverOf(context, { holder: `${role}/${name}`, serial: normalSerial(Serial) });
   const stamp = stampFor(context);

@@ -62,7 +62,8 @@ async function claim(
   const wrong = tokenProblem(token, new Secret(args.Secret), clock.nowMs());
   if (!token || wrong !== undefined) throw refused(context, { args, rpc, reason: wrong ?? 'unknown token' });
   const { Role: role } = token;
-  if (role !== 'client' && role !== 'server') throw new AppError('internal', 'the join token has an unknown role');
+  if (role !== 'client' && role !== 'server')
+    throw new AppError('internal', 'the join token has an unknown role');
   const unfit = checkJoiner(token, args);
   if (unfit) {
     logRefusal(context, { args, rpc, reason: unfit.message });
@@ -111,9 +112,13 @@ function tokenProblem(token: JoinTokenRow | undefined, secret: Secret, nowMs: nu
 }
 
 function checkJoiner(token: JoinTokenRow, args: Args<typeof Join_Claim>): AppError | undefined {
-  if (!idPattern.test(args.Holder)) return new AppError('invalid', 'the ID of the joining agent is not a UUID');
+  if (!idPattern.test(args.Holder))
+    return new AppError('invalid', 'the ID of the joining agent is not a UUID');
   if (!namePattern.test(args.NodeName)) {
-    return new AppError('invalid', 'the name of the joining agent must have 1 to 128 printable characters without spaces');
+    return new AppError(
+      'invalid',
+      'the name of the joining agent must have 1 to 128 printable characters without spaces',
+    );
   }
   if (!poolPattern.test(args.NodePool)) return new AppError('invalid', 'the node pool name is invalid');
   if (token.NodeName !== '' && !matchesGlob(token.NodeName, args.NodeName)) {

@@ -2,7 +2,6 @@
 // ServerJoin.*: methods for other servers of this region, authenticated by their certificates.
 
 import {
-  type Access,
   Join_Claim,
   Join_Rejoin,
   Pki_Renew,

@@ -111,7 +111,7 @@ async function breakAndFix(stage: UiStage, id: string, { use, write, goHome }: H
   await submit('exit 3');
 
   await goHome(page);
-  const trouble = `Version 1 of ${id} did not come through`;
+  const trouble = `Deployment of ${id} version 1 failed`;
   await page
     .getByRole('listitem')
     .filter({ hasText: trouble })

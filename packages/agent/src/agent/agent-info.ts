@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What the HTTP API shows of the agent itself.
+// What the HTTP API reports about the agent itself: configuration, health, statistics and metrics.
 
 import { type AgentMember, formatDuration, millisecond } from '@serai/api';
 import type { Clock, MetricsRegistry, MetricsSnapshot } from '#base';
@@ -11,11 +11,12 @@ import { type Server, selfMember } from '#server';
 import type { AgentOptions } from './options.ts';
 import type { RunningConfig } from './reload/running-config.ts';
 
+/** The running components that `agentInfo` reports on. */
 export interface AgentParts {
   readonly options: AgentOptions;
   readonly config: RunningConfig;
   readonly metrics: MetricsRegistry;
-  /** undefined on agents without the mode */
+  /** Undefined unless the agent runs as a server. */
   readonly server: Server | undefined;
   readonly client: Client | undefined;
   readonly pool: AgentPool | undefined;
@@ -30,6 +31,7 @@ export interface AgentParts {
 
 type Stats = Record<string, Record<string, string>>;
 
+/** Creates the backend of the `/v1/agent` routes. */
 export function agentInfo(parts: AgentParts): AgentInfo {
   const { options, metrics } = parts;
   const runtime = new RuntimeMetrics();
@@ -56,7 +58,7 @@ export function agentInfo(parts: AgentParts): AgentInfo {
         table: read?.table,
       });
       return {
-        // Who asks wants one of them.
+        // A request needs only one of the two.
         get interval() {
           return withRead(metrics.interval());
         },
@@ -90,7 +92,7 @@ function serverHealth(server: Server | undefined): { ok: boolean; message?: stri
   return { ok: !troubles.some(({ Stops }) => Stops), message };
 }
 
-/** A client is well when it has reached a server within its heartbeat time. */
+/** A client is healthy if it has reached a server within its heartbeat TTL. */
 function clientHealth(client: Client | undefined): { ok: boolean; message?: string } {
   if (!client) return { ok: false, message: 'client is not running' };
   if (!client.status.registered) return { ok: false, message: 'client is not registered with any server' };
@@ -172,7 +174,7 @@ function runtimeStats({ options }: AgentParts): Record<string, string> {
   };
 }
 
-/** Calls are counted as `nomad.rpc.request` here, and as `nomad.nomad.rpc.request` in Nomad: dashboards find both. */
+/** Duplicates the `nomad.rpc.*` counters as `nomad.nomad.rpc.*`, the name that Nomad dashboards use. */
 function withNomadNames(known: MetricsSnapshot): MetricsSnapshot {
   const more = known.counters.flatMap((counter) =>
     /^nomad\.(streaming_)?rpc\./.test(counter.name) ? [{ ...counter, name: `nomad.${counter.name}` }] : [],

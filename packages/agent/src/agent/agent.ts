@@ -11,14 +11,17 @@ import type { StartOptions } from './build/certificates.ts';
 import type { AgentOptions } from './options.ts';
 import { type ConfigSource, RunningConfig } from './reload/running-config.ts';
 
+/** How an agent shuts down. */
 export interface StopOptions {
+  /** Stops the agent's tasks, too. */
   readonly tasks?: boolean;
-  /** By some it ends for good, as configured: then the others do not wait for it to come back. */
+  /** The signal that caused the shutdown. `leave_on_interrupt` and `leave_on_terminate` make it a graceful leave. */
   readonly signal?: NodeJS.Signals | undefined;
-  /** … or because it was told to leave. */
+  /** Leaves the cluster, so that the other servers do not wait for this one to return. */
   readonly leaves?: boolean;
 }
 
+/** A Serai agent: a server, a client or both, with the HTTP API. */
 export class Agent {
   readonly #base: AgentBase;
   readonly #again = Promise.withResolvers<StartReason>();
@@ -26,9 +29,9 @@ export class Agent {
   #running: RunningAgent | undefined;
 
   /**
-   * @param write gets the log lines that go to the terminal
+   * @param write receives the log lines for the terminal
    * @param source where the options come from; without it the agent cannot reload
-   * @param leave called for PUT /v1/agent/leave; left out: the agent refuses that
+   * @param leave called for PUT /v1/agent/leave; if omitted, the agent rejects that request
    */
   constructor(
     options: AgentOptions,
@@ -40,7 +43,7 @@ export class Agent {
     this.#base = agentBase(new RunningConfig(options, source), write, () => this.#running?.side?.server);
   }
 
-  /** Resolves when the HTTP API answers. An agent whose first certificate nobody gives yet waits for it. */
+  /** Resolves once the HTTP API is serving. An agent without a certificate first waits for one. */
   async start(options: StartOptions = {}): Promise<void> {
     const hooks = {
       startAgain: this.#again.resolve,
@@ -54,7 +57,7 @@ export class Agent {
     }
   }
 
-  /** Its tasks go on, unless `tasks` ends them too. */
+  /** Stops the agent. Its tasks keep running unless `tasks` is set. */
   async stop({ tasks = false, signal, leaves: told = false }: StopOptions = {}): Promise<void> {
     const { options, lifecycle } = this.#base;
     const { interrupt, terminate } = options.leaveOn;
@@ -78,17 +81,17 @@ export class Agent {
     return this.#running?.client?.nodeId;
   }
 
-  /** Calls the servers as this agent does; undefined before it has started. */
+  /** The agent's RPC client for the servers. Undefined until the agent has started. */
   get rpc(): RpcCaller | undefined {
     return this.#running?.rpc;
   }
 
-  /** Rejects when this server was to join others and has tried often enough. */
+  /** Rejects when this server has used up its attempts to join the others. */
   get givenUp(): Promise<never> {
     return this.#running?.side?.gossip?.givenUp ?? new Promise(() => {});
   }
 
-  /** Resolves when this agent has to end and start again. */
+  /** Resolves when the agent must be restarted. */
   get mustStartAgain(): Promise<StartReason> {
     return this.#again.promise;
   }
@@ -98,8 +101,8 @@ export class Agent {
   }
 
   /**
-   * Reads the configuration again and takes over what can change while the agent runs.
-   * @throws AppError `invalid`; the agent goes on as before.
+   * Reads the configuration again and applies the keys that can change at run time.
+   * @throws AppError `invalid`; the agent keeps its running configuration
    */
   async reload(overrides: ReloadOverrides = {}): Promise<void> {
     await must(this.#running, 'agent').reload(overrides);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The audit log as the configuration wants it.
+// Builds the audit log from the `audit` block.
 
 import { join, resolve } from 'node:path';
 import {
@@ -15,21 +15,23 @@ import { AppError } from '#base';
 import type { CompiledConfig } from '#config';
 import { DatagramSocket } from '#supervisor';
 
+/** One destination of the audit log: a file, syslog or standard output. */
 export interface SinkOptions {
   readonly type: string;
-  /** a call that can't be recorded is refused */
+  /** Rejects requests that cannot be recorded. */
   readonly enforced: boolean;
-  /** of a file; absolute */
+  /** Absolute path, for a file sink. */
   readonly path: string;
   readonly mode: number;
   readonly rotateBytes: number;
   readonly rotateMs: number;
   readonly maxFiles: number;
-  /** of syslog */
+  /** For a syslog sink. */
   readonly facility: string;
   readonly socket: string;
 }
 
+/** The sinks and filters of the audit log. */
 export interface AuditOptions {
   readonly sinks: readonly SinkOptions[];
   readonly filters: readonly AuditFilter[];
@@ -45,7 +47,7 @@ export function auditOptions({ audit }: CompiledConfig, dataDir: string): AuditO
   if (!audit.enabled) return null;
   const usual = join(auditDirectory(dataDir), 'audit.log');
   const sinks = Object.values(audit.sink).map((sink): SinkOptions => {
-    // Syslog gives no guarantee of its own, so it must be asked for.
+    // Syslog does not confirm delivery, so enforcement must be requested explicitly.
     const delivery = sink.deliveryGuarantee || (sink.type === 'syslog' ? 'best-effort' : 'enforced');
     return {
       type: sink.type,
@@ -84,10 +86,12 @@ const defaultSink: SinkOptions = {
   socket: '',
 };
 
+/** Returns the directory of the audit log and its signing key. */
 export function auditDirectory(dataDir: string): string {
   return join(dataDir, 'audit');
 }
 
+/** Creates the audit log with its sinks. The caller starts it. */
 export function makeAuditLog(
   options: AuditOptions,
   of: { readonly agent: string; readonly dataDir: string },

@@ -30,10 +30,11 @@ import { shownConfig } from './redacted-config.ts';
 import { engineOptions } from './servers/state-engine.ts';
 import { serverVaults } from './vault/vault-options.ts';
 
+/** What `agentOptions` needs besides the configuration. */
 export interface FromConfig {
   readonly version: { readonly serai: string; readonly nomad: string };
   readonly random: Random;
-  /** processors of this machine, for the number of schedulers */
+  /** The number of CPUs, which sets the default number of schedulers. */
   readonly cpus: number;
 }
 
@@ -57,7 +58,7 @@ export function agentOptions(config: CompiledConfig, from: FromConfig): AgentOpt
     throw new AppError('invalid', 'Must specify either server, client or dev mode for the agent.');
   }
   const temporaryData = config.dataDir === '' && config.dev;
-  // Short, since the path of a task's API socket begins with it, and may have 107 bytes.
+  // Keep it short: it is the prefix of each task's API socket path, which is limited to 107 bytes.
   const dataDir = temporaryData
     ? join(tmpdir(), `serai-dev-${from.random.uuid().slice(-12)}`)
     : resolve(config.dataDir);
@@ -72,7 +73,7 @@ export function agentOptions(config: CompiledConfig, from: FromConfig): AgentOpt
     dataDir,
     temporaryData,
     dev: config.dev,
-    // With ACLs the rights of the caller decide, as in Nomad.
+    // With ACLs, the caller's permissions decide, as in Nomad.
     debug: config.enableDebug || config.acl.enabled,
     server: config.server.enabled ? serverOptions(config, { ...from, dataDir, tls }) : null,
     gossip: config.server.enabled
@@ -99,7 +100,7 @@ export function agentOptions(config: CompiledConfig, from: FromConfig): AgentOpt
     artifacts: artifactOptions(config, process.env),
     acl: {
       enabled: config.acl.enabled,
-      // One answer tells of the token, its roles and its policies.
+      // One cached response covers the token, its roles and its policies.
       ttlMs: Math.min(config.acl.tokenTtlMs, config.acl.policyTtlMs, config.acl.roleTtlMs),
     },
     http: httpOptions(config),
@@ -127,7 +128,7 @@ export function agentOptions(config: CompiledConfig, from: FromConfig): AgentOpt
   };
 }
 
-/** The machine's name, as in Nomad: a dashboard joins it with those of other exporters. */
+/** Uses the hostname, as Nomad does, so that dashboards can join these metrics with other exporters'. */
 function hostLabelOf({ disableHostname, enableHostnameLabel }: CompiledConfig['telemetry']): string {
   return disableHostname && !enableHostnameLabel ? '' : hostname();
 }
@@ -135,7 +136,7 @@ function hostLabelOf({ disableHostname, enableHostnameLabel }: CompiledConfig['t
 function hostPort(address: string, fallbackPort: number): { host: string; port: number } {
   const split = splitHostPort(address);
   if (!split)
-    throw new AppError('invalid', `${JSON.stringify(address)} is no address: write host or host:port`);
+    throw new AppError('invalid', `${JSON.stringify(address)} is not an address: use host or host:port`);
   return { host: split.host, port: split.port ?? fallbackPort };
 }
 
@@ -247,7 +248,7 @@ function yamuxLimits({ rpc }: CompiledConfig): Partial<YamuxLimits> {
     maxUnackedOpens: rpc.acceptBacklog,
     keepAliveMs: rpc.keepAliveIntervalMs,
     writeTimeoutMs: rpc.connectionWriteTimeoutMs,
-    // an answer to a ping gets the time that a write gets
+    // A ping has the same timeout as a write.
     pingTimeoutMs: rpc.connectionWriteTimeoutMs,
     openTimeoutMs: rpc.streamOpenTimeoutMs,
     closeTimeoutMs: rpc.streamCloseTimeoutMs,
@@ -297,7 +298,7 @@ function browserAddress(address: string): { readonly host: string; readonly port
   return { host: host === '' ? '0.0.0.0' : host, port };
 }
 
-/** Paths of the configuration are relative to where the agent was started, as in Nomad. */
+/** Resolves relative paths against the working directory, as Nomad does. */
 function tlsOptions(config: CompiledConfig, dataDir: string): TlsOptions {
   const { tls, server } = config;
   const path = (file: string): string => (file === '' ? '' : resolve(file));
@@ -322,7 +323,7 @@ function tlsOptions(config: CompiledConfig, dataDir: string): TlsOptions {
   };
 }
 
-/** With tls.auto a server has the region's CA, and its own certificate is from it. */
+/** With `tls.auto`, a server runs the region's CA and issues its own certificate. */
 function ownCa(
   tls: TlsOptions,
   { dataDir, vaultPath }: { readonly dataDir: string; readonly vaultPath: string },
@@ -340,7 +341,7 @@ function ownCa(
   };
 }
 
-/** Hosts that others are told, or that this agent listens on. */
+/** Returns the advertised and bound hosts, for the agent's certificate. */
 function namesOf({ advertised, bind, ports }: CompiledConfig): TlsOptions['names'] {
   const hosts = [
     hostname(),
@@ -356,5 +357,5 @@ function namesOf({ advertised, bind, ports }: CompiledConfig): TlsOptions['names
   };
 }
 
-/** What may stand in a certificate as a DNS name. */
+/** Matches a name that is valid as a DNS name in a certificate. */
 const dnsName = /^(?=.{1,253}$)[A-Za-z0-9]([A-Za-z0-9-]{0,62})(\.[A-Za-z0-9][A-Za-z0-9-]{0,62})*$/;

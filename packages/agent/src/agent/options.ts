@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Everything an agent needs to know, in the terms of its parts. Made from the compiled configuration by from-config.ts.
+// The options of an agent and its components. from-config.ts derives them from the compiled configuration.
 
 import type { LogLevel } from '#base';
 import type { TlsOptions } from '#certs';
@@ -14,66 +14,68 @@ import type { ServerOptions } from '#server';
 import type { AuditOptions } from './audit-trail.ts';
 import type { ArtifactOptions } from './client-options/artifact-options.ts';
 
+/** The level, format and file of the agent's log. */
 export interface LogOptions {
   readonly level: LogLevel;
   readonly json: boolean;
-  /** '' : none */
+  /** Empty for no log file. */
   readonly file: string;
-  /** a file that grew to this size is closed and numbered, in bytes; 0: never */
+  /** Rotates the file at this size, in bytes; 0 for never. */
   readonly rotateBytes: number;
-  /** … or that is this old, in milliseconds */
+  /** Rotates the file at this age, in milliseconds. */
   readonly rotateMs: number;
-  /** closed files kept; 0: all, -1: none */
+  /** Number of rotated files to keep; 0 for all, -1 for none. */
   readonly maxFiles: number;
 }
 
+/** Everything that an agent needs to start. */
 export interface AgentOptions {
   readonly name: string;
   readonly region: string;
   readonly datacenter: string;
-  /** absolute; made with mode 0711, what is secret in it with 0700 */
+  /** Absolute path. It has mode 0711, and its secret subdirectories 0700. */
   readonly dataDir: string;
-  /** remove dataDir when the agent ends */
+  /** Removes `dataDir` when the agent stops. */
   readonly temporaryData: boolean;
   readonly dev: boolean;
-  /** profiles may be taken over the API */
+  /** Allows profiling through the API. */
   readonly debug: boolean;
-  /** null: this agent is no server. `serverId` is replaced by the one stored in dataDir. */
+  /** Null unless this agent is a server. `serverId` is replaced by the one stored in `dataDir`. */
   readonly server: ServerOptions | null;
-  /** of a server; null: it knows of no other */
+  /** Null if the agent does not gossip. */
   readonly gossip: GossipSettings | null;
-  /** where the state of a server lies */
+  /** The server's storage engine. */
   readonly state: EngineOptions;
   readonly client: ClientOptions | null;
-  /** signals by which it ends for good, not for a restart */
+  /** The signals that make the agent leave the cluster when it stops. */
   readonly leaveOn: { readonly interrupt: boolean; readonly terminate: boolean };
-  /** connections to servers */
+  /** Settings of connections to servers. */
   readonly rpc: { readonly yamux: Partial<YamuxLimits>; readonly dialTimeoutMs: number };
-  /** `host:port` of servers, for a client without a server in the same agent */
+  /** The servers' `host:port`, for a client-only agent. */
   readonly servers: readonly string[];
   readonly drivers: DriverRegistryOptions;
   readonly artifacts: ArtifactOptions;
-  /** for an agent without a server; `ttlMs`: how long answers of servers about tokens are kept */
+  /** For a client-only agent. `ttlMs` is how long token lookups are cached. */
   readonly acl: { readonly enabled: boolean; readonly ttlMs: number };
   readonly http: HttpOptions;
-  /** Consul's API and DNS; left out: this agent does not answer them */
+  /** The Consul-compatible API and DNS. Disabled if omitted. */
   readonly catalog?: CatalogOptions | undefined;
-  /** the Consul of this machine; left out: there is none */
+  /** An external Consul agent on this machine, if any. */
   readonly consul?: ClientConsulOptions | undefined;
   readonly tls: TlsOptions;
   /** Protections that may be off although the stored data had them. Default: none. */
   readonly allowedDowngrades?: readonly string[];
   readonly log: LogOptions;
-  /** null: nothing is recorded */
+  /** Null if the audit log is disabled. */
   readonly audit: AuditOptions | null;
   readonly telemetry: {
-    /** summaries of jobs that were dispatched or launched by a schedule, too */
+    /** Also publishes summaries of dispatched and periodic child jobs. */
     readonly childJobs: boolean;
     readonly prometheus: boolean;
     readonly hostLabel: string;
     readonly intervalMs: number;
   };
   readonly version: { readonly serai: string; readonly nomad: string };
-  /** `config` of /v1/agent/self: Go's names, secrets redacted */
+  /** The `config` of /v1/agent/self, with Nomad's field names and secrets redacted. */
   readonly shownConfig: Readonly<Record<string, unknown>>;
 }

@@ -6,6 +6,7 @@ import type { ParseJob } from '#http';
 import { parseJobAsync } from '#jobspec';
 import { canonicalizeSubmitted, checkJobSize } from '#model';
 
+/** Returns the job file parser behind `/v1/jobs/parse`. */
 export function jobParser(deps: {
   readonly random: Random;
   readonly clock: Clock;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The configuration as /v1/agent/self shows it: Go's names, secrets redacted.
+// The configuration as /v1/agent/self reports it: Nomad's field names, with secrets redacted.
 
 import { formatDuration, millisecond } from '@serai/api';
 import { Secret } from '#base';
@@ -7,7 +7,7 @@ import type { CompiledConfig } from '#config';
 
 type Shown = Readonly<Record<string, unknown>>;
 
-/** Names that do not follow from ours by capitals. */
+/** Nomad's field names that are not simply ours capitalized. */
 const goNames: Readonly<Record<string, string>> = {
   name: 'NodeName',
   acl: 'ACL',
@@ -21,7 +21,7 @@ const goNames: Readonly<Record<string, string>> = {
   httpApiResponseHeaders: 'HTTPAPIResponseHeaders',
 };
 
-/** The same in blocks where Nomad names them in its own way; tools read them there. */
+/** Nomad's field names within specific blocks. */
 const goNamesOf: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   consul: {
     address: 'Addr',
@@ -42,7 +42,7 @@ const goNamesOf: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   },
 };
 
-/** Maps whose keys are the user's own: they stay as written. */
+/** Maps with user-defined keys, which are not renamed. */
 const ownKeys: ReadonlySet<string> = new Set([
   'chrootEnv',
   'extraClaims',
@@ -64,6 +64,7 @@ const left: ReadonlySet<string> = new Set([
   'devConnect',
 ]);
 
+/** Returns the configuration for /v1/agent/self, with Nomad's field names and secrets redacted. */
 export function shownConfig(config: CompiledConfig, version: { serai: string; nomad: string }): Shown {
   const entries = Object.entries(config).filter(([key]) => !left.has(key));
   const shown = Object.fromEntries(entries.map(([key, value]) => shownEntry(key, value)));
@@ -79,7 +80,7 @@ export function shownConfig(config: CompiledConfig, version: { serai: string; no
   };
 }
 
-/** Durations, `…Ms` of ours, are shown as Go prints them. */
+/** Formats durations (`…Ms`) as Go does. */
 function shownEntry(key: string, value: unknown): [string, unknown] {
   if (key.endsWith('Ms') && typeof value === 'number') {
     return [goName(key.slice(0, -2)), formatDuration(value * millisecond)];
@@ -88,12 +89,12 @@ function shownEntry(key: string, value: unknown): [string, unknown] {
     return [goName(key.slice(0, -5)), value];
   const names = goNamesOf[key];
   if (names) return [goName(key), shownBlock(value as object, names)];
-  // Of a plugin: its words all the way down.
+  // A plugin's configuration keeps its keys at every level.
   if (key === 'config') return ['Config', asWritten(value)];
   return [goName(key), ownKeys.has(key) ? withOwnKeys(value) : shownValue(value)];
 }
 
-/** What is not set is '' there: Nomad's `operator debug` takes nothing else. */
+/** Unset values become '', which Nomad's `operator debug` requires. */
 function shownBlock(block: object, names: Readonly<Record<string, string>>): Shown {
   const entries = Object.entries(block).map(([key, value]) => {
     const [name, shown] = shownEntry(key, value);

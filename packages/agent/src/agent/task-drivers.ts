@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What a client runs its tasks with.
+// Builds what a client needs to run tasks: supervisor, drivers, artifact downloader and device detection.
 
 import { existsSync, readFileSync } from 'node:fs';
 import { cpus } from 'node:os';
@@ -12,15 +12,17 @@ import { AllocNetworks, networkMachine } from '#network';
 import { Supervisor } from '#supervisor';
 import type { AgentOptions } from './options.ts';
 
+/** The data directory and services that task drivers are created with. */
 export interface TaskPlace {
-  /** of the agent */
+  /** The agent's data directory. */
   readonly dataDir: string;
-  /** of its node */
+  /** Returns the node's ID. */
   readonly nodeId?: () => Promise<string>;
   readonly clock: Clock;
   readonly log: Logger;
 }
 
+/** Creates a client's supervisor, task drivers, artifact downloader and device detector. */
 export function taskParts(
   { drivers, artifacts, client }: Pick<AgentOptions, 'drivers' | 'artifacts' | 'client'>,
   { random, ...place }: TaskPlace & { readonly random: Random },

@@ -5,6 +5,7 @@
 import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
+import { decode, int, str, struct } from '@serai/api';
 import { type AppError, readBuildInfo, Secret, writeFileAtomic } from '#base';
 import type { AgentFlags, CompiledConfig } from '#config';
 import { type Layout, layoutOf } from './layout.ts';
@@ -21,6 +22,7 @@ export interface ConfigOrigin {
   readonly flagKeys: readonly string[];
 }
 
+/** What a running agent publishes in its status file. */
 export interface AgentStatus {
   readonly origin?: ConfigOrigin | undefined;
   readonly process: KnownProcess;
@@ -33,6 +35,7 @@ export interface AgentStatus {
   readonly reloadError: string;
 }
 
+/** Writes the file in which a running agent publishes its configuration and the result of its last reload. */
 export class StatusFile {
   readonly #path: string;
   readonly #origin: ConfigOrigin | undefined;
@@ -79,13 +82,22 @@ export class StatusFile {
   }
 }
 
-/** Undefined if no agent of this version runs in the directory, or if it is still starting. */
+const StatusWriter = struct('AgentStatus', {
+  version: str,
+  process: struct('Process', { pid: int, identity: str }),
+});
+
+/** Reads an agent's status file. Returns undefined if no agent of this version runs there, or it is still starting. */
 export function readStatus({ statusFile }: Layout): AgentStatus | undefined {
   try {
-    const status = decode(readFileSync(statusFile, 'utf8')) as AgentStatus;
-    const { pid, identity } = status.process;
-    return status.version === readBuildInfo().version && processIdentity(pid) === identity
-      ? status
+    const stored = parseWithSecrets(readFileSync(statusFile, 'utf8'));
+    const {
+      version,
+      process: { pid, identity },
+    } = decode(StatusWriter, stored);
+    // The rest has this version's own types, since a running process of this version wrote it.
+    return version === readBuildInfo().version && processIdentity(pid) === identity
+      ? (stored as AgentStatus)
       : undefined;
   } catch {
     // Missing, or left incomplete by a crash.
@@ -100,7 +112,7 @@ export async function agentProcess(layout: Layout): Promise<KnownProcess | undef
 
 /** The configuration in the form that `readStatus` returns, so that the two can be compared. */
 export function withDigests(config: CompiledConfig): CompiledConfig {
-  return decode(encode(config)) as CompiledConfig;
+  return parseWithSecrets(encode(config)) as CompiledConfig;
 }
 
 function encode(value: unknown): string {
@@ -113,7 +125,7 @@ function encode(value: unknown): string {
   });
 }
 
-function decode(text: string): unknown {
+function parseWithSecrets(text: string): unknown {
   return JSON.parse(text, (_key, value: { secretDigest?: unknown } | null) =>
     typeof value?.secretDigest === 'string' ? new Secret(value.secretDigest) : value,
   );

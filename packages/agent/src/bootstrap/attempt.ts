@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: MPL-2.0
-// The first start in a data directory: when it fails, the next try begins with what was there before.
+// Cleans up after a failed first start, so that the next attempt finds the data directory as it was.
 
 import { readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Layout } from './layout.ts';
 
-/** Stays, so that the failure can be looked into. */
+/** The log directory is kept for troubleshooting. */
 const kept = 'log';
 
-/** Call before anything is written; what it resolves with removes all that came since then. */
+/** Records the contents of the data directory, and returns a function that removes everything added later. */
 export async function beginAttempt({ dataDir }: Layout): Promise<() => Promise<void>> {
   const before = new Set(await entries(dataDir));
   return async () => {

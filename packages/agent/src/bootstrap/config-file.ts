@@ -1,49 +1,54 @@
 // SPDX-License-Identifier: MPL-2.0
-// The configuration file that "serai up" and "serai join" write: everything secure, nothing that has to be known.
+// Generates the secure-by-default configuration file that "serai up" and "serai join" write.
 
 import { makeDurableDirectory, type Secret } from '#base';
 import type { Layout } from './layout.ts';
 
+/** The settings that "serai up" and "serai join" write into any agent's configuration file. */
 export interface AgentPlace {
   readonly region: string;
   readonly datacenter: string;
-  /** '' : the host's name */
+  /** Empty for the hostname. */
   readonly name: string;
   readonly nodePool: string;
   readonly bind: string;
-  /** address that others are told; '' : found at each start */
+  /** The advertised address. If empty, it is detected at each start. */
   readonly advertise: string;
   readonly ports: { readonly http: number; readonly rpc: number; readonly serf: number };
   readonly rawExec: boolean;
-  /** Consul's API and DNS are answered, too */
+  /** Enables the Consul-compatible API and DNS. */
   readonly catalog?: boolean;
 }
 
+/** The settings for the configuration file of a cluster's first server. */
 export interface ServerFile extends AgentPlace {
-  /** `host:port` for browsers, on loopback; '': none */
+  /** The loopback `host:port` of the web UI; empty for none. */
   readonly uiAddress: string;
   readonly client: boolean;
   /** base64 of 32 bytes */
   readonly gossipKey: Secret;
 }
 
+/** The settings for the configuration file of a joining client. */
 export interface ClientFile extends AgentPlace {
   /** `host:port` */
   readonly server: string;
 }
 
+/** The settings for the configuration file of a joining server. */
 export interface JoinedServerFile extends ClientFile {
-  /** tasks run there, too */
+  /** The server also runs tasks. */
   readonly client: boolean;
 }
 
-/** Size at which the log file is closed and numbered, and closed ones that are kept: 60 MiB at most. */
+/** Rotation size in bytes of the log file. With the rotated files, it uses at most 60 MiB. */
 const logBytes = 10 * 1024 * 1024;
 const logFiles = 5;
-/** The same for the audit log: 600 MiB at most. */
+/** Rotation size in bytes of the audit log. With the rotated files, it uses at most 600 MiB. */
 const auditBytes = 50 * 1024 * 1024;
 const auditFiles = 11;
 
+/** Generates the HCL configuration that "serai up" writes. */
 export function serverFileText(file: ServerFile, layout: Layout): string {
   return [
     head('serai up'),
@@ -63,7 +68,7 @@ export function serverFileText(file: ServerFile, layout: Layout): string {
   ].join('\n');
 }
 
-/** Gossip keys and the other servers it hears of by itself. */
+/** Generates the HCL configuration that "serai join -server" writes. Gossip keys and peers are fetched at startup. */
 export function joinedServerFileText(file: JoinedServerFile, layout: Layout): string {
   const servers = [['servers', `[${quoted(file.server)}]`]] as const;
   return [
@@ -89,6 +94,7 @@ server {
   ].join('\n');
 }
 
+/** Generates the HCL configuration that "serai join" writes for a client. */
 export function clientFileText(file: ClientFile, layout: Layout): string {
   return [
     head('serai join'),
@@ -105,13 +111,13 @@ export function clientFileText(file: ClientFile, layout: Layout): string {
   ].join('\n');
 }
 
-const aclBlock = `# Every call needs a token. Commands on the machine of "serai up" have one in their context.
+const aclBlock = `# Every request needs a token. The CLI on the machine that ran "serai up" has one in its context.
 acl {
   enabled = true
 }
 `;
 
-/** Who reads them needs a token, so nothing is open that was closed. */
+/** Reading metrics requires a token, so enabling them exposes nothing. */
 const metricsBlock = `# For Prometheus: /v1/metrics?format=prometheus, or "serai operator metrics -format=prometheus".
 telemetry {
   prometheus_metrics         = true
@@ -120,11 +126,11 @@ telemetry {
 }
 `;
 
-const catalogBlock = `# Consul's HTTP API (8500, 8501) and DNS (8600), for this machine alone: docs/guides/catalog.md says how to open them.
+const catalogBlock = `# Consul's HTTP API (8500, 8501) and DNS (8600), on loopback only. See docs/guides/catalog.md to expose them.
 catalog {
   enabled = true
   acl {
-    # The token that DNS was given by "consul acl set-agent-token" outlives a restart.
+    # Keeps the DNS token from "consul acl set-agent-token" across restarts.
     enable_token_persistence = true
   }
 }
@@ -140,9 +146,9 @@ audit {
 }
 `;
 
-const head = (command: string): string => `# Written once by "${command}"; from now on this file is yours.
+const head = (command: string): string => `# Written once by "${command}". You can edit this file.
 # After editing it, send the agent SIGHUP. Its log and "serai up" name the keys that need a restart instead.
-# With tls.auto all ports speak TLS with certificates of the cluster's own CA.
+# With tls.auto, all ports use TLS with certificates from the cluster's built-in CA.
 `;
 
 function place(file: AgentPlace, layout: Layout): string {
@@ -194,7 +200,7 @@ plugin "raw_exec" {
 }
 
 const browserBlock = (address: string): string => `
-# For browsers, which have no certificate of the cluster: every request there needs a token. "serai ui -authenticate" opens it.
+# The web UI for browsers, which have no client certificate: every request needs a token. Open it with "serai ui -authenticate".
 ui {
   address = ${quoted(address)}
 }
@@ -211,12 +217,12 @@ function block(name: string, settings: readonly Setting[]): string {
   return `${name} {\n${lines(settings, '  ')}}\n`;
 }
 
-/** As the configuration reads it: JSON's escapes, and no interpolation. */
+/** Quotes a string for HCL, with JSON's escapes and without interpolation. */
 function quoted(text: string): string {
   return JSON.stringify(text).replaceAll('${', '$${');
 }
 
-/** Mode as the agent makes it: others may pass, not look. */
+/** Creates the data directory with the agent's mode 0711: other users can traverse it but not list it. */
 export async function makeDataDirectory({ dataDir }: Layout): Promise<void> {
   await makeDurableDirectory(dataDir, 0o711);
 }

@@ -26,7 +26,7 @@ export function runsRawExec({ client, plugin }: CompiledConfig): boolean {
   return client.enabled && !isDenied && String(plugin['raw_exec']?.config['enabled']) === 'true';
 }
 
-/** @throws AppError unless raw_exec is off afterwards, in the file and in the running agent. */
+/** Disables raw_exec in serai.hcl and in the running agent. @throws AppError if it is still enabled in either */
 export async function turnRawExecOff(context: BootstrapDependencies, layout: Layout): Promise<void> {
   const status = readStatus(layout);
   if (status && !runsOwnFile(status.config, layout)) {

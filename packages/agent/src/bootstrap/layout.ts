@@ -1,28 +1,29 @@
 // SPDX-License-Identifier: MPL-2.0
-// Where things lie in the data directory of an agent that "serai up" or "serai join" started.
+// The location and layout of the data directory that "serai up" and "serai join" use.
 
 import { existsSync } from 'node:fs';
 import { isAbsolute, join, resolve } from 'node:path';
 import { UsageError } from '#base';
 
+/** The paths of the files in an agent's data directory. */
 export interface Layout {
-  /** absolute */
+  /** Absolute path. */
   readonly dataDir: string;
-  /** configuration, written once, the user's from then on */
+  /** The generated configuration, which the user may edit. */
   readonly configFile: string;
   readonly pidFile: string;
   /** The configuration that the agent is running with. */
   readonly statusFile: string;
   readonly logFile: string;
-  /** what the process wrote to standard error at its last start */
+  /** The standard error of the last start. */
   readonly errorFile: string;
-  /** join token, until it was used */
+  /** The join token, until it is used. */
   readonly tokenFile: string;
-  /** while it is there, the agent gives up its place among the servers when it ends */
+  /** If this file exists, the server leaves the cluster when it stops. */
   readonly leaveFile: string;
-  /** what a server holds of the state when it shares it with others */
+  /** The server's etcd membership record. */
   readonly memberFile: string;
-  /** secret of the first ACL token, of a server */
+  /** The secret of the bootstrap ACL token, on a server. */
   readonly operatorTokenFile: string;
 }
 
@@ -36,6 +37,7 @@ const maxPathBytes = 200;
 
 const machineDirectory = '/var/lib/serai';
 
+/** Returns the paths of the files in an agent's data directory. */
 export function layoutOf(dataDir: string): Layout {
   return {
     dataDir,
@@ -63,7 +65,7 @@ export function storedRole({ dataDir }: Layout): 'server' | 'client' | undefined
 const hasAgent = (layout: Layout): boolean =>
   existsSync(layout.configFile) || storedRole(layout) !== undefined;
 
-/** What was given, or the usual place: of the machine for root, of the user for others. */
+/** Resolves `-data-dir`. The default is /var/lib/serai for root, and a per-user directory for others. */
 export function dataDirectory(
   given: string,
   of: { readonly cwd: string; readonly env: Environment; readonly isRoot: boolean },
@@ -75,8 +77,8 @@ export function dataDirectory(
 }
 
 /**
- * The directory that "serai up" and "serai down" mean without -data-dir: of the agent that commands go to, if its
- * configuration or state is on this machine; else the usual place.
+ * Resolves the data directory for "serai up" and "serai down". Without `-data-dir`, it is that of the saved context if
+ * an agent exists there, or else the default.
  */
 export function ownDataDirectory(
   given: string,

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What the configuration of an agent on this machine says about how to reach it.
+// Reads a local agent's configuration and derives how to reach its API.
 
 import { millisecond, parseDuration } from '@serai/api';
 import {
@@ -15,16 +15,17 @@ import type { Layout } from './layout.ts';
 
 type Environment = Readonly<Record<string, string | undefined>>;
 
+/** An agent on this machine: its configuration, and how to reach its API. */
 export interface KnownAgent extends AgentAccess {
   readonly role: 'server' | 'client';
   readonly region: string;
-  /** certificates come from the cluster's own CA */
+  /** Its certificates come from the built-in CA. */
   readonly ownCa: boolean;
   readonly config: CompiledConfig;
   readonly warnings: readonly string[];
 }
 
-/** @throws AppError with all mistakes of the configuration file */
+/** Loads the agent configured in a data directory's serai.hcl. @throws AppError with all errors in the file */
 export function readAgent(layout: Layout, environment: Environment): KnownAgent {
   const raw = loadConfig({
     paths: [layout.configFile],
@@ -46,7 +47,7 @@ export function withoutBootstrapWarning(warnings: readonly string[]): string[] {
   return warnings.filter((text) => !text.includes('Bootstrap mode enabled'));
 }
 
-/** On one line. A summary that says no more than that it is about the configuration is left out. */
+/** Formats a configuration warning on one line, omitting a generic summary. */
 export function warningText({
   summary,
   detail,
@@ -57,24 +58,25 @@ export function warningText({
   return summary === 'Configuration' ? detail : `${summary}; ${detail}`;
 }
 
-/** SERAI_TEST_MIN_LEAF_TTL, a duration: how short tls.leaf_ttl may be. Only for tests of renewal under load. */
+/** Reads SERAI_TEST_MIN_LEAF_TTL, with which tests lower the minimum of `tls.leaf_ttl`. Returns milliseconds. */
 export function testLeafTtlMs(environment: Environment): number | undefined {
   const text = environment['SERAI_TEST_MIN_LEAF_TTL'] ?? '';
   const ns = parseDuration(text);
   return ns === undefined ? undefined : ns / millisecond;
 }
 
-/** What the agent gets: without the settings of the command line, a token among them. */
+/** Returns the environment for a background agent, without the CLI's settings and token. */
 export function agentEnvironment(env: Environment): Record<string, string | undefined> {
   return Object.fromEntries(
     Object.entries(env).filter(([name]) => !name.startsWith('NOMAD_') && name !== 'SERAI_CONTEXT'),
   );
 }
 
+/** Derives a local agent's role, API address and TLS files from its configuration. */
 export function describeAgent(config: CompiledConfig, layout: Layout): Omit<KnownAgent, 'warnings'> {
   const role = config.server.enabled ? 'server' : 'client';
   const { tls, region } = config;
-  // Files that are written there win: then it is off.
+  // False if the configuration names certificate files, which take precedence.
   const ownCa = tls.auto;
   const host = localHost(config.bind.http[0] ?? '');
   const written = { caCert: tls.caFile, clientCert: tls.certFile, clientKey: tls.keyFile };
@@ -89,7 +91,7 @@ export function describeAgent(config: CompiledConfig, layout: Layout): Omit<Know
   };
 }
 
-/** How this machine itself reaches what is bound. */
+/** Returns the address at which this machine reaches a bound address. */
 function localHost(bound: string): string {
   if (!isUnspecified(bound)) return bound;
   return bound.includes(':') ? '::1' : '127.0.0.1';

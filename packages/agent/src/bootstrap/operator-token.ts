@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// The first management token of a cluster that "serai up" made. It is chosen and written down before it counts, so that
-// no interruption leaves a cluster whose token nobody knows.
+// Bootstraps the ACLs of a cluster that "serai up" created. The secret is saved before it is registered, so that an
+// interruption cannot leave a cluster whose token is unknown.
 
 import { existsSync } from 'node:fs';
 import { readFile, rm } from 'node:fs/promises';
@@ -10,17 +10,17 @@ import type { ConnectToAgent } from './agent-access.ts';
 import type { Layout } from './layout.ts';
 import type { KnownAgent } from './local-agent.ts';
 
+/** The token for the CLI context of a local server, if a valid one was found. */
 export interface OperatorToken {
-  /** undefined: the cluster knows none of them */
+  /** Undefined if the cluster accepts none of the candidates. */
   readonly token: Secret | undefined;
-  /** with which the first token can be made once more; '' : unknown */
+  /** The index with which the ACL bootstrap can be reset; empty if unknown. */
   readonly resetIndex: string;
 }
 
 /**
- * The token in the file. It is made when there is none, unless somebody else has made the first one. After a snapshot of
- * another cluster was restored nobody knows it any more.
- * @param others tokens that do as well
+ * Bootstraps the ACLs with the token file's secret, generating it if necessary. If they are already bootstrapped, returns
+ * the first token that the cluster accepts among that secret and `others`.
  */
 export async function operatorToken(
   agent: KnownAgent,
@@ -43,7 +43,7 @@ export async function operatorToken(
   }
 }
 
-/** undefined: it is the first token now; else what is needed to make one again */
+/** Returns undefined if the secret is now the bootstrap token, or else the reset index. */
 async function bootstrap(transport: ApiTransport, secret: Secret): Promise<string | undefined> {
   const body = { BootstrapSecret: secret.reveal() };
   try {

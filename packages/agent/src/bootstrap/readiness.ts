@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// When an agent works: its API answers, there is a leader, and its own node, if it has one, is ready. Asked without a
-// token, because a machine that joins has none.
+// Checks that an agent is ready: its API responds, there is a leader, and its node, if any, is ready. No token is used,
+// because a joining machine has none.
 
 import { existsSync, readFileSync } from 'node:fs';
 import { hostname } from 'node:os';
@@ -10,19 +10,20 @@ import { AppError } from '#base';
 import type { ConnectToAgent } from './agent-access.ts';
 import type { KnownAgent } from './local-agent.ts';
 
+/** What a ready agent reports about its node. */
 export interface Readiness {
-  /** '' : the agent is no client */
+  /** Empty unless the agent is a client. */
   readonly nodeId: string;
   readonly nodeName: string;
   /** The servers enforce ACLs although this client's configuration does not enable them. */
   readonly inheritsAcl?: boolean;
 }
 
-/** @throws AppError that says what is missing */
+/** Checks that a local agent is ready. @throws AppError that says what is missing */
 export async function askReadiness(agent: KnownAgent, connect: ConnectToAgent): Promise<Readiness> {
   if (agent.ownCa && agent.files && !existsSync(agent.files.caCert))
     throw notYet('it has no certificate yet');
-  // Each time anew: the files change while the agent starts.
+  // Connect each time, because the certificate files change while the agent starts.
   const transport = connect(agent);
   try {
     const client = new ApiClient({}, { transport: transport.send });
@@ -50,7 +51,7 @@ async function serversHaveAcls(client: ApiClient): Promise<boolean> {
   }
 }
 
-/** As the client wrote it down. */
+/** Reads the node ID from the client's state directory. */
 function nodeIdOf({ config }: KnownAgent): string {
   const path = join(config.client.stateDir || join(config.dataDir, 'client'), 'client-id');
   return existsSync(path) ? readFileSync(path, 'utf8').trim() : '';

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// A machine that was away while its region got another CA: nobody believes its certificate any more, and it believes nobody's. With a
-// new token it comes back as who it was.
+// Rejoins a client that was offline while its region replaced the CA, so that neither trusts the other. With a new join
+// token it keeps its node ID.
 
 import { readFile } from 'node:fs/promises';
 import { AppError, UsageError, writeFileAtomic } from '#base';
@@ -10,18 +10,22 @@ import type { Layout } from './layout.ts';
 import { type KnownAgent, readAgent } from './local-agent.ts';
 import { runningProcess } from './process/pid-file.ts';
 
-/** For an agent that runs to find its new token and use it, in milliseconds. */
+/** How long to wait for a running agent to use its new token, in milliseconds. */
 const joinMs = 90_000;
 const lookMs = 500;
 
+/** A join token and the server to present it to. */
 export interface Invitation {
   readonly token: string;
   readonly role: 'client' | 'server';
-  /** `host:port` of the RPC */
+  /** The server's RPC address, as `host:port`. */
   readonly server: string;
 }
 
-/** The token is where the agent finds it when this resolves, and was used if the agent runs. @throws UsageError when it is no such case */
+/**
+ * Gives a new join token to a client whose region has replaced its CA. If the agent is running, waits until it rejoins.
+ * @throws UsageError if the data directory does not belong to such a client
+ */
 export async function joinAgain(
   context: BootstrapDependencies,
   layout: Layout,
@@ -38,32 +42,35 @@ export async function joinAgain(
   };
   if (!agent || !(await isOutside())) {
     throw new UsageError(
-      `${dataDir} belongs to an agent already: "serai up -data-dir=${dataDir}" starts it; another one takes another -data-dir`,
+      `${dataDir} belongs to an agent already: start it with "serai up -data-dir=${dataDir}", or choose another -data-dir`,
     );
   }
   if (agent.role === 'server') {
     throw new UsageError(
-      `${dataDir} belongs to a server, and its region has another CA by now: remove its place ("serai operator raft remove-peer" on another server) and ${dataDir}, then join again`,
+      `${dataDir} belongs to a server whose region has replaced its CA: run "serai operator raft remove-peer" on another server, delete ${dataDir}, and join again`,
     );
   }
   if (!agent.config.client.servers.includes(invitation.server)) {
     throw new UsageError(
-      `${dataDir} belongs to an agent that knows other servers (${agent.config.client.servers.join(', ')}): if ${invitation.server} is of the same region, add it to "servers" in ${layout.configFile}; to move to another cluster remove ${dataDir} first`,
+      `${dataDir} belongs to an agent that knows other servers (${agent.config.client.servers.join(', ')}): if ${invitation.server} is in the same region, add it to "servers" in ${layout.configFile}; to move to another cluster, delete ${dataDir} first`,
     );
   }
   await writeFileAtomic(agent.config.tls.joinTokenFile, `${invitation.token}\n`);
   if (!(await runningProcess(layout.pidFile))) return;
   const { clock, signal, ui } = context;
-  ui.output('==> The agent runs, and joins again with this token');
+  ui.output('==> The running agent is rejoining with this token');
   const untilMs = clock.monotonicMs() + joinMs;
   while (await isOutside()) {
     if (clock.monotonicMs() > untilMs)
-      throw new AppError('timeout', `it has not joined after ${joinMs / 1000} s: ${layout.logFile} says why`);
+      throw new AppError(
+        'timeout',
+        `the agent has not joined after ${joinMs / 1000} s: see ${layout.logFile}`,
+      );
     await clock.sleep(lookMs, signal);
   }
 }
 
-/** undefined: it never joined by a token, or its configuration says nothing of use. */
+/** Returns the agent of the data directory if its configuration is valid and it joined with a token. */
 function outsider({ env }: BootstrapDependencies, layout: Layout): KnownAgent | undefined {
   try {
     const agent = readAgent(layout, env);

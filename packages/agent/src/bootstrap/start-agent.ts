@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The agent of a data directory, in the background: started once, found again afterwards.
+// Starts the agent of a data directory in the background, or finds the one that is running.
 
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -13,22 +13,24 @@ import { launch, selfCommand } from './process/launch.ts';
 import type { KnownProcess } from './process/pid-file.ts';
 import { askReadiness, type Readiness } from './readiness.ts';
 
-/** Milliseconds after which an agent that may wait for others is left alone. */
+/** How long to wait for an agent that may be waiting for other servers, in milliseconds. It is then left running. */
 const readyMs = 10_000;
-/** … until any other has to work: a small machine that is busy takes its time, and nothing is gained by ending it. */
+/** How long any other agent has to become ready, in milliseconds. A small, busy machine can be slow. */
 const startMs = 30_000;
-/** … and one that joins other servers: the first of them may have to move its state before. */
+/** How long a joining server has to become ready, in milliseconds. The first server may have to move its state. */
 const joinReadyMs = 60_000;
 
+/** A background agent that was started or found running. */
 export interface RunningAgent {
   readonly process: KnownProcess;
   readonly readiness: Readiness;
-  /** it ran before this command */
+  /** It was already running. */
   readonly ranBefore: boolean;
-  /** it runs, and does not work before other servers do: the reason; undefined: it works */
+  /** Why it is waiting for other servers; undefined if it is ready. */
   readonly waitsFor: string | undefined;
 }
 
+/** Starts the agent in the background unless it is running, and waits until it is ready. */
 export async function startAgent(
   context: StartAgentDependencies,
   layout: Layout,
@@ -74,17 +76,17 @@ function running(process: KnownProcess, readiness?: Readiness): RunningAgent {
   };
 }
 
-/** It has done so before: after a power cut it waits until most of them are back. Alone its etcd has no address for others. */
+/** Whether the server has etcd peers, so that it waits for a quorum after a power loss. A lone member has no peer URL. */
 const holdsStateWithOthers = ({ memberFile }: Layout): boolean =>
   existsSync(memberFile) && !readFileSync(memberFile, 'utf8').includes('"peerUrl":"unix://peer:0"');
 
-/** Its certificate may have ended while all machines were off: then it gets no other before the servers are back. */
+/** Whether the client joined before. If its certificate has expired, it must wait for the servers to return. */
 const isClientThatReturns = ({ dataDir, tokenFile }: Layout, { config }: KnownAgent): boolean =>
   !config.server.enabled &&
   existsSync(join(dataDir, 'client', 'pki', 'certificate.pem')) &&
   !existsSync(tokenFile);
 
-/** One that was started a moment ago, or is busy, gets its time. */
+/** Waits for an agent that was just started or is busy. */
 async function untilReady(
   { clock, signal, connect }: StartAgentDependencies,
   agent: KnownAgent,

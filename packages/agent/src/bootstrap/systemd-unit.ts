@@ -3,7 +3,7 @@
 
 import type { Layout } from './layout.ts';
 
-/** @param program absolute path of serai */
+/** Generates a systemd unit for the agent of a data directory. `program` is the absolute path of serai. */
 export function systemdUnit(layout: Layout, program: string): string {
   return `# serai ... -systemd > /etc/systemd/system/serai.service
 # systemctl daemon-reload && systemctl enable --now serai
@@ -15,7 +15,7 @@ After=network-online.target
 [Service]
 ExecStart=${quoted(program)} up -foreground ${quoted(`-data-dir=${layout.dataDir}`)}
 ExecReload=/bin/kill -HUP $MAINPID
-# Tasks outlive the agent: only the agent itself is ended, and it takes them over when it starts again.
+# Tasks outlive the agent: only the agent is stopped, and it reattaches to them when it starts again.
 KillMode=process
 KillSignal=SIGTERM
 TimeoutStopSec=90

@@ -34,13 +34,13 @@ export interface TlsOptions {
   readonly rpcUpgradeMode: boolean;
   readonly minVersion: string;
   readonly cipherSuites: string;
-  /** The files are written by the agent itself, with certificates of the region's CA; they need not exist yet. */
+  /** The agent writes the files itself, with certificates from the region's CA. They need not exist yet. */
   readonly auto: boolean;
-  /** of certificates that this server issues, in milliseconds */
+  /** Lifetime of the certificates that this server issues, in milliseconds. */
   readonly leafTtlMs: number;
-  /** '' : none */
+  /** Empty if there is none. */
   readonly joinTokenFile: string;
-  /** under which this agent is reached, beside its role name and localhost: in certificates that are made for it */
+  /** The agent's names and addresses for its certificate, besides its role name and localhost. */
   readonly names: { readonly dns: readonly string[]; readonly ip: readonly string[] };
 }
 
@@ -62,23 +62,26 @@ export const noTls: TlsOptions = {
   names: { dns: [], ip: [] },
 };
 
+/** The role and region that an agent's certificate is checked against. */
 export interface AgentTlsContext {
-  /** the certificate that a server's own CA made at an earlier start is needed before the state can be read */
+  /** Loads the server's existing certificate at once, because reaching the state requires it. */
   readonly early?: boolean;
-  /** server mode runs here: its certificate must say so */
+  /** The agent is a server, so its certificate must have the server role. */
   readonly server: boolean;
   readonly region: string;
 }
 
+/** The services that `AgentTls` uses. */
 export interface AgentTlsDependencies {
   readonly clock: Clock;
   readonly log: Logger;
   readonly metrics: Metrics;
 }
 
-/** Between two looks at the time that certificates have left. Milliseconds. */
+/** Interval between certificate expiry checks, in milliseconds. */
 const watchIntervalMs = 60_000;
 
+/** An agent's TLS configuration: loads and reloads its certificate files, and warns before they expire. */
 export class AgentTls {
   readonly store: TlsStore;
   readonly #context: AgentTlsContext;
@@ -99,13 +102,13 @@ export class AgentTls {
     this.store = new TlsStore(setup, { ...dependencies, awaited: options.auto && options.rpc });
   }
 
-  /** @throws AppError `invalid` that names the file and what is wrong with it. */
+  /** Loads the certificate files. @throws AppError `invalid` that names the file and the problem */
   static async load(
     options: TlsOptions,
     context: AgentTlsContext,
     dependencies: AgentTlsDependencies,
   ): Promise<AgentTls> {
-    // A server's own CA sees to its certificate, also to one that expired while the machine was off.
+    // A server's built-in CA renews its certificate, even one that expired while the machine was off.
     const later = options.auto && context.server;
     const setup = later
       ? await (context.early
@@ -113,7 +116,7 @@ export class AgentTls {
           : undefined)
       : await tlsSetup(options, context, dependencies.clock);
     for (const warning of setup?.material.warnings ?? [])
-      dependencies.log.warn('certificate files should be mended', { reason: warning });
+      dependencies.log.warn('certificate files need attention', { reason: warning });
     return new AgentTls({ setup, options }, context, dependencies);
   }
 
@@ -127,12 +130,12 @@ export class AgentTls {
   }
 
   /**
-   * Reads and checks everything, and changes nothing; the result takes it over.
-   * @throws AppError `invalid` that names the file and what is wrong with it.
+   * Reads and validates the files without applying them. Returns the function that applies them.
+   * @throws AppError `invalid` that names the file and the problem
    */
   async prepare(options: TlsOptions): Promise<() => void> {
     if (options.auto !== this.#options.auto) {
-      throw new AppError('invalid', 'tls.auto can not change while the agent runs: restart it');
+      throw new AppError('invalid', 'tls.auto cannot change while the agent runs: restart it');
     }
     const setup = await tlsSetup(options, this.#context, this.#dependencies.clock);
     if (options.auto && !setup && this.store.current) {
@@ -142,50 +145,50 @@ export class AgentTls {
       );
     }
     if (sameSetup(setup, this.store.current)) return () => {};
-    // Refused by OpenSSL, if at all, before anything has changed.
+    // Let OpenSSL reject the files before anything changes.
     if (setup) new TlsStore(setup, this.#dependencies);
     return () => {
       this.#options = options;
       this.store.replace(setup);
       for (const warning of setup?.material.warnings ?? [])
-        this.#dependencies.log.warn('certificate files should be mended', { reason: warning });
+        this.#dependencies.log.warn('certificate files need attention', { reason: warning });
       this.#warned.clear();
       this.#look();
     };
   }
 
-  /** As it is in use. */
+  /** Returns the TLS state that is in effect. */
   state(): AgentTlsState {
     const { current, generation, sessions } = this.store;
     return tlsState({ setup: current, generation, sessions: sessions.list() });
   }
 
-  /** As it would be after a reload. @throws AppError `invalid` that names the file and what is wrong with it. */
+  /** Returns the TLS state that a reload would produce. @throws AppError `invalid` that names the file and the problem */
   async configured(options: TlsOptions): Promise<AgentTlsState> {
     const setup = await tlsSetup(options, this.#context, this.#dependencies.clock);
-    // OpenSSL has its say, too.
+    // Let OpenSSL validate the files, too.
     new TlsStore(setup, this.#dependencies);
     const { generation, sessions } = this.store;
     return tlsState({ setup, generation, sessions: sessions.list() });
   }
 
-  /** The files were written anew. @throws AppError `invalid` when they can't be used; the old ones stay in use. */
+  /** Loads the files again after they changed. @throws AppError `invalid` if they are unusable; the old ones stay in use */
   async reread(): Promise<void> {
-    const takeOver = await this.prepare(this.#options);
-    takeOver();
+    const apply = await this.prepare(this.#options);
+    apply();
   }
 
-  /** As the agent was told to use it. */
+  /** The TLS options that are in effect. */
   get options(): TlsOptions {
     return this.#options;
   }
 
-  /** Gauges, and a line in the log at each level of time left. */
+  /** Updates the expiry gauges, and logs once at each expiry level. */
   #look(): void {
     const material = this.store.current?.material;
     if (!material) return;
     const { leaf, cas } = material;
-    // A certificate of the region's CA is valid some minutes before it was made.
+    // The region's CA backdates certificates by a few minutes.
     const early = this.#options.auto ? backdateMs : 0;
     this.#one('cert', leaf.validFromDate.getTime() + early, leaf.validToDate.getTime());
     const shortest = cas.toSorted((a, b) => a.validToDate.getTime() - b.validToDate.getTime())[0];
@@ -204,11 +207,11 @@ export class AgentTls {
     const fields = { what, percent_left: level, expires: new Date(notAfterMs).toISOString() };
     if (level === 0) log.error('certificate has expired', fields);
     else if (level <= 20) log.warn('certificate expires soon', fields);
-    else log.info('half of the life of a certificate is over', fields);
+    else log.info('certificate is past half of its lifetime', fields);
   }
 }
 
-/** Permission of neither owner nor group. */
+/** The mode bit that lets other users read a file. */
 const othersRead = 0o004;
 
 async function tlsSetup(
@@ -230,7 +233,7 @@ async function tlsSetup(
   return { material: { ...material, warnings }, rules: tlsRules(options) };
 }
 
-/** Whoever can read the key can act as this agent. */
+/** Warns if the private key is world-readable: anyone who reads it can impersonate this agent. */
 async function openKey(path: string): Promise<string[]> {
   const { mode } = await stat(path);
   return (mode & othersRead) === 0
@@ -238,7 +241,7 @@ async function openKey(path: string): Promise<string[]> {
     : [`${path}: every user of this machine can read the private key: chmod 600 ${path}`];
 }
 
-/** A file that is no certificate may be endless: never more than a certificate file can have is read. */
+/** Reads a PEM file, and rejects one that is too large to be a certificate file. */
 async function readText(path: string): Promise<string> {
   const text = pemText(await readFile(path));
   if (text.length > maxPemBytes) throw new AppError('invalid', `is larger than ${maxPemBytes} bytes`);

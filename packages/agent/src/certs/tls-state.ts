@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What GET /v1/agent/tls shows.
+// The response of GET /v1/agent/tls.
 
 import type { AgentTls as AgentTlsState } from '@serai/api';
 import { keyIdOf, type TlsMaterial, type TlsSession, type TlsSetup } from '#pki';
@@ -7,12 +7,14 @@ import { keyIdOf, type TlsMaterial, type TlsSession, type TlsSetup } from '#pki'
 /** Maximum number of plaintext peers listed in the TLS status. Further ones are omitted. */
 const maxPlainPeers = 100;
 
+/** An agent's TLS setup, its generation and its open connections. */
 export interface TlsFacts {
   readonly setup: TlsSetup | undefined;
   readonly generation: number;
   readonly sessions: readonly TlsSession[];
 }
 
+/** Describes an agent's TLS settings, certificate and connections for the API. */
 export function tlsState({ setup, generation, sessions }: TlsFacts): AgentTlsState {
   const plain = sessions.filter(({ encrypted }) => !encrypted);
   const kinds = [...new Set(sessions.map(({ kind }) => kind))].sort();

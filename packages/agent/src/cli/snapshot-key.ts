@@ -6,6 +6,7 @@ import type { CommandContext } from './command.ts';
 import { readDocument } from './common-flags.ts';
 import type { FlagSpecs, Flags } from './flags.ts';
 
+/** The `-key-file` flag of the snapshot commands. */
 export const keyFileFlag = {
   'key-file': {
     kind: 'text',
@@ -14,7 +15,7 @@ export const keyFileFlag = {
   },
 } satisfies FlagSpecs;
 
-/** undefined: none was given */
+/** Reads the snapshot encryption key from a file or SERAI_SNAPSHOT_KEY. Returns undefined if there is none. */
 export async function snapshotKey(
   context: Pick<CommandContext, 'cwd' | 'env' | 'readInput'>,
   keyFile: string,
@@ -24,5 +25,6 @@ export async function snapshotKey(
   return text === undefined || text.trim() === '' ? undefined : new Secret(text.trim());
 }
 
+/** Reads the snapshot encryption key that `-key-file` or the environment provides. */
 export const snapshotKeyOf = (context: CommandContext, flags: Flags): Promise<Secret | undefined> =>
   snapshotKey(context, flags.text('key-file'));

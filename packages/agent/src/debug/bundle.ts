@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The directory of a debug bundle: files by their place in it, what could not be had, an index.
+// Writes the files of a debug bundle, and records which could not be captured.
 
 import { open, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
@@ -12,12 +12,13 @@ export const maxLogBytes = 64 * 1024 * 1024;
 /** Maximum length in characters of an error message in a debug bundle's index. Longer ones are truncated. */
 const maxErrorLength = 300;
 
+/** A file that could not be captured for a debug bundle, and why. */
 export interface BundleError {
   readonly file: string;
   readonly error: string;
 }
 
-/** `busy`: the agent takes one profile at a time */
+/** The result of capturing a profile. `busy` means that the agent was already taking one. */
 export type ProfileOutcome = 'saved' | 'refused' | 'busy' | 'failed';
 
 async function succeeded(response: ApiResponse): Promise<ApiResponse> {
@@ -25,13 +26,14 @@ async function succeeded(response: ApiResponse): Promise<ApiResponse> {
   throw new Error(`${response.status}: ${(await response.text()).slice(0, maxErrorLength)}`);
 }
 
+/** The directory of a debug bundle. Saves API responses into it with secrets redacted. */
 export class Bundle {
   readonly #directory: string;
   readonly #client: ApiClient;
   readonly #redactor: Redactor;
   readonly files: string[] = [];
   readonly errors: BundleError[] = [];
-  /** files that an agent does not give to this caller */
+  /** The files that an agent denied to this caller. */
   readonly refused: string[] = [];
 
   constructor(directory: string, dependencies: { readonly client: ApiClient; readonly redactor: Redactor }) {
@@ -45,7 +47,7 @@ export class Bundle {
     this.files.push(file);
   }
 
-  /** The answer as JSON without secrets; a failure is noted. Returns the answer as it came. */
+  /** Saves a response as redacted JSON, or records the failure. Returns the unredacted response. */
   async json(file: string, path: string, signal: AbortSignal): Promise<string | undefined> {
     return await this.#noted(file, signal, async () => {
       const response = await this.#get(path, signal);
@@ -55,7 +57,7 @@ export class Bundle {
     });
   }
 
-  /** A profile. That the agent gives none is no failure, nor that it is taking another one just now. */
+  /** Saves a profile. A denial or a busy agent is not recorded as an error. */
   async profile(file: string, path: string, signal: AbortSignal): Promise<ProfileOutcome> {
     const done = await this.#noted(file, signal, async (): Promise<ProfileOutcome> => {
       const response = await this.#client.raw({ method: 'GET', path, signal });
@@ -74,7 +76,7 @@ export class Bundle {
     return done ?? 'failed';
   }
 
-  /** Lines as they come, until the signal aborts. */
+  /** Saves a streamed response line by line until the signal aborts. */
   async follow(file: string, path: string, signal: AbortSignal): Promise<void> {
     await this.#noted(file, signal, async () => {
       const out = await open(await this.#path(file), 'wx', 0o600);
@@ -113,7 +115,7 @@ export class Bundle {
     try {
       return await work();
     } catch (error) {
-      // The time is over, or the user gave up.
+      // The capture has ended or was interrupted.
       if (signal.aborted || isCanceled(error)) return undefined;
       const text = error instanceof Error ? error.message : String(error);
       this.errors.push({ file, error: this.#redactor.text(text.slice(0, maxErrorLength)) });

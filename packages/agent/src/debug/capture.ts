@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What a debug bundle is made of: the cluster once, lists at each interval, logs and profiles of agents all the time.
+// The schedule of a debug capture: cluster information once, lists at each interval, logs and profiles throughout.
 
 import { AppError, type Clock, type Timer } from '#base';
 import type { Bundle } from './bundle.ts';
@@ -7,15 +7,16 @@ import type { Bundle } from './bundle.ts';
 /** Maximum number of profiling rounds per agent in a debug capture. After that, no more profiles are taken. */
 export const maxProfileRounds = 120;
 
-/** Until an agent that was taking another profile is asked again. */
+/** Delay in milliseconds before retrying an agent that was taking another profile. */
 const busyPauseMs = 100;
 
-/** An agent that is looked at: the parameter that names it, and its directory in the bundle. */
+/** An agent to capture: the query parameter that selects it, and its directory in the debug bundle. */
 export interface Target {
   readonly query: string;
   readonly directory: string;
 }
 
+/** The agents, duration and intervals of a debug capture. */
 export interface CaptureOptions {
   readonly targets: readonly Target[];
   readonly durationMs: number;
@@ -56,7 +57,7 @@ const everyInterval: Readonly<Record<string, string>> = {
   'services.json': '/v1/services?namespace=*',
 };
 
-/** Kinds of /v1/agent/pprof, with the end of the file's name. */
+/** The profile kinds of /v1/agent/pprof, with their file extensions. */
 const profiles = [
   ['profile', 'cpuprofile'],
   ['trace', 'json'],
@@ -66,6 +67,7 @@ const profiles = [
   ['allocs', 'heapprofile'],
 ] as const;
 
+/** Collects cluster state, logs, events and profiles into a debug bundle for a fixed time. */
 export class Capture {
   readonly #options: CaptureOptions;
   readonly #bundle: Bundle;
@@ -86,7 +88,7 @@ export class Capture {
     this.#progress = dependencies.progress;
   }
 
-  /** Until the time is over or the signal aborts: what there is by then is kept. */
+  /** Captures until the duration has passed or the signal aborts. Whatever was captured is kept. */
   async run(signal: AbortSignal): Promise<void> {
     const over = new AbortController();
     const end = (): void => over.abort(new AppError('canceled', 'the capture is over'));
@@ -94,7 +96,7 @@ export class Capture {
     let timer: Timer | undefined;
     try {
       await this.#clusterOnce(signal);
-      // A cluster that answers slowly is looked at as long as any other.
+      // Start the timer now, so that a slow cluster is observed for the full duration.
       timer = this.#clock.after(this.#options.durationMs, end);
       await Promise.all([
         this.#intervals(over.signal, signal),
@@ -117,7 +119,7 @@ export class Capture {
     for (const [file, path] of Object.entries(once)) await this.#bundle.json(file, this.#path(path), signal);
   }
 
-  /** A list is asked for as a whole, also when the time is over meanwhile: only the user's signal gives it up. */
+  /** An interval is completed even if the duration ends meanwhile. Only the user's signal aborts it. */
   async #intervals(over: AbortSignal, signal: AbortSignal): Promise<void> {
     for (let number = 0; number === 0 || !over.aborted; number++) {
       const directory = `interval/${String(number).padStart(4, '0')}`;
@@ -160,12 +162,12 @@ export class Capture {
         const path = `/v1/agent/pprof/${kind}?${query}&seconds=${seconds}&debug=1`;
         const file = `${directory}/${kind}_${suffix}.${ending}`;
         let outcome = await this.#bundle.profile(file, this.#path(path), over);
-        // An agent that is server and client is looked at as both.
+        // An agent with both roles is profiled twice.
         while (outcome === 'busy' && !over.aborted) {
           await this.#pause(busyPauseMs, over);
           outcome = await this.#bundle.profile(file, this.#path(path), over);
         }
-        // Who is refused one of them is refused all.
+        // If one profile is denied, all are.
         if (outcome === 'refused') return;
       }
       await this.#pause(profileIntervalMs, over);

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: MPL-2.0
-// Takes secrets out of what a debug bundle holds. The bundle goes to other people: values that users write into jobs are
-// left out altogether, and secrets that this command was given itself are removed wherever they appear.
+// Redacts debug bundles, which are shared with other people. Values that users write into jobs are removed entirely, and
+// the secrets that this command was given are removed wherever they appear.
 
 const hidden = '<redacted>';
-/** Shorter texts are no secrets, and removing them would damage everything. Characters. */
+/** Minimum length of a secret to redact. Replacing shorter strings would garble the output. */
 const minSecretLength = 6;
 
-/** Fields whose values users fill in as they like. Of maps and objects the keys stay. */
+/** Fields with arbitrary user values. The keys of maps and objects are kept. */
 const userValues: ReadonlySet<string> = new Set([
   'Config',
   'ConsulToken',
@@ -25,31 +25,32 @@ const userValues: ReadonlySet<string> = new Set([
   'VaultToken',
 ]);
 
-/** Texts of jobs: their source, their payload, arguments of checks and scripts. */
+/** Job fields with user content: source, payload, and the commands of checks and scripts. */
 const userTexts: ReadonlySet<string> = new Set(['Args', 'Body', 'Command', 'Payload', 'Source']);
 
 const secretName = /token|secret|password|passwd|credential|api_?key|encrypt_?key|authorization/i;
-/** Names that only sound so. */
+/** Field names that only look secret. */
 const harmlessName = /(file|path|dir|ttl|tokenid|index|enabled|policies|type)$/i;
 
+/** Removes secrets and user-provided values from the logs and API responses in a debug bundle. */
 export class Redactor {
   readonly #secrets: readonly string[];
 
-  /** @param secrets tokens and passwords that this command knows */
+  /** @param secrets the tokens and passwords to remove wherever they appear */
   constructor(secrets: readonly string[]) {
     this.#secrets = [...new Set(secrets)]
       .filter((secret) => secret.length >= minSecretLength)
       .sort((a, b) => b.length - a.length);
   }
 
-  /** Plain text: a log. */
+  /** Redacts the known secrets in plain text, such as a log. */
   text(text: string): string {
     let out = text;
     for (const secret of this.#secrets) out = out.replaceAll(secret, hidden);
     return out;
   }
 
-  /** An answer of the API as JSON, or as the text it is. */
+  /** Redacts an API response, field by field if it is JSON. */
   json(text: string): string {
     let value: unknown;
     try {
@@ -84,7 +85,7 @@ function blank(value: unknown): unknown {
   return hidden;
 }
 
-/** Of /v1/agent/host: an agent of Serai hides what is secret itself; others may not. */
+/** Redacts the environment in /v1/agent/host, which Nomad agents may not have done. */
 function redactEnvironment(value: unknown): unknown {
   if (value === null || typeof value !== 'object') return value;
   const shown = /^(PATH|HOME|LANG|LC_\w+|PWD|SHELL|TERM|TZ|USER|HOSTNAME)$/;

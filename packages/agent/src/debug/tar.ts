@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// A directory as a .tar.gz: regular files only.
+// Writes a directory's regular files as a .tar.gz archive.
 
 import { createReadStream, createWriteStream } from 'node:fs';
 import { readdir, stat } from 'node:fs/promises';
@@ -9,7 +9,7 @@ import { pipeline } from 'node:stream/promises';
 import { createGzip } from 'node:zlib';
 import { tarEnd, tarHeader, tarPadding } from '#base';
 
-/** `root` is the first part of each name. The file must not exist; only its owner can read it. */
+/** Archives a directory as a new .tar.gz file that only its owner can read. `root` prefixes each entry's name. */
 export async function writeArchive(
   directory: string,
   archive: { readonly path: string; readonly root: string; readonly nowMs: number },
@@ -42,7 +42,7 @@ async function* tarEntries(
       target: '',
     });
     if (size === 0) continue;
-    // What is written to it meanwhile does not count: the header has said its size.
+    // Ignore data appended since the header recorded the size.
     for await (const piece of createReadStream(path, { end: size - 1 })) yield piece as Buffer;
     yield tarPadding(size);
   }

@@ -14,13 +14,15 @@ import { fetchHolders, fetchKeyring, type StateHolders } from './peer-queries.ts
 import { isOnTrial, memberRefusal, serverTags } from './server-tags.ts';
 import type { GossipSettings } from './settings.ts';
 
+/** The settings of a server's gossip. */
 export interface AgentGossipOptions {
   readonly settings: GossipSettings;
   readonly server: ServerOptions;
-  /** of this server, with mode 0700 */
+  /** The server's directory, with mode 0700. */
   readonly directory: string;
 }
 
+/** The services that `AgentGossip` uses. */
 export interface AgentGossipDependencies {
   readonly clock: Clock;
   readonly random: Random;
@@ -50,6 +52,7 @@ interface Running {
   readonly keyring: KeyringFile;
 }
 
+/** A server's membership in the gossip pool: publishes its tags, joins the others, and remembers them across restarts. */
 export class AgentGossip {
   readonly #options: AgentGossipOptions;
   readonly #deps: AgentGossipDependencies;
@@ -58,7 +61,7 @@ export class AgentGossip {
   readonly #givenUp = Promise.withResolvers<never>();
   #running: Running | undefined;
   #rpcPort: number;
-  /** somebody to join is looked for */
+  /** A join is in progress. */
   #searching = false;
 
   constructor(options: AgentGossipOptions, deps: AgentGossipDependencies) {
@@ -70,7 +73,7 @@ export class AgentGossip {
     this.#givenUp.promise.catch(() => {});
   }
 
-  /** Rejects when retry_max attempts to join were in vain. */
+  /** Rejects after `retry_max` failed attempts to join. */
   get givenUp(): Promise<never> {
     return this.#givenUp.promise;
   }
@@ -79,7 +82,7 @@ export class AgentGossip {
     return this.#parts.gossip;
   }
 
-  /** For the server that is about to start. */
+  /** The gossip interface that the server uses. */
   get view(): ServerGossip {
     const { gossip, keyring } = this.#parts;
     return {
@@ -89,7 +92,7 @@ export class AgentGossip {
     };
   }
 
-  /** Listens and joins the others, as far as they are there. */
+  /** Starts listening and joins the servers that are reachable. */
   async start(): Promise<void> {
     const { settings, server, directory } = this.#options;
     const { clock, random, log, metrics } = this.#deps;
@@ -122,13 +125,13 @@ export class AgentGossip {
     const before = known.left && !settings.rejoinAfterLeave ? [] : known.gossip;
     this.#members.update({ left: false });
     if (retryJoin.length > 0) this.#joinOthers(retryJoin, { max: settings.join.retryMax });
-    // Whoever is configured may be gone by now; whoever was there last may still be.
+    // The configured servers may be gone, while the last known ones are still there.
     if (before.length > 0) this.#joinOthers(before, { max: 0 });
   }
 
   /**
-   * The server runs: its port is known, and the cluster that it belongs to, or soon. Who leads names the cluster
-   * before anybody can be told to join it: one without a name would be let into any other of its region.
+   * Publishes the running server's RPC port and cluster ID. The leader assigns the ID before anyone can join, because a
+   * server without one would be admitted to any cluster with the same region name.
    */
   async attach(server: Server): Promise<void> {
     const { context } = server;
@@ -136,7 +139,7 @@ export class AgentGossip {
     const isNamed = await this.#nameCluster(server);
     this.gossip.setTags(this.#tags());
     if (!isNamed) this.#followCluster(server);
-    // The snapshot of another cluster brings that one's id.
+    // Restoring another cluster's snapshot brings that cluster's ID.
     context.store.onCommit(({ reset }) => {
       if (reset) this.#followCluster(server);
     });
@@ -150,7 +153,7 @@ export class AgentGossip {
     });
   }
 
-  /** @returns false: another server leads, and has not named it yet */
+  /** Returns false if another server is the leader and has not assigned the cluster ID yet. */
   async #nameCluster({ context: { store, writes, isLeader } }: Server): Promise<boolean> {
     const { clock, random, log } = this.#deps;
     const made = { id: random.uuid(), nowNs: clock.nowNs() };
@@ -158,7 +161,7 @@ export class AgentGossip {
       try {
         await writes.write('name cluster', (tx) => ensureCluster(tx, made));
       } catch (error) {
-        log.warn('the cluster could not be named yet', { error });
+        log.warn('failed to assign the cluster ID', { error });
       }
     }
     const clusterId = clusterOf(store.snapshot())?.ClusterID;
@@ -166,17 +169,17 @@ export class AgentGossip {
     return clusterId !== undefined;
   }
 
-  /** Others are there, or are looked for. */
+  /** Whether other servers are known or a join is in progress. */
   get hasOthers(): boolean {
     return this.#searching || this.gossip.members().some((member) => member.name !== this.gossip.self().name);
   }
 
-  /** Who holds the state of the region; undefined: no other server knows now. */
+  /** Fetches the region's etcd members from another server. Returns undefined if none can provide them. */
   async askForHolders(signal: AbortSignal): Promise<StateHolders | undefined> {
     return await fetchHolders(this.#rpcServers(), this.#deps, signal);
   }
 
-  /** Says goodbye: the others do not wait for this server to come back. */
+  /** Leaves the pool gracefully, so that the others do not wait for this server to return. */
   async leave(): Promise<void> {
     await this.gossip.leave();
     this.#members.update({ left: true });
@@ -189,7 +192,7 @@ export class AgentGossip {
   }
 
   get #parts(): Running {
-    if (!this.#running) throw new AppError('unavailable', 'gossip does not run');
+    if (!this.#running) throw new AppError('unavailable', 'gossip is not running');
     return this.#running;
   }
 
@@ -217,7 +220,7 @@ export class AgentGossip {
     });
   }
 
-  /** All others are gone at once: rather this server is, or its keys are old. */
+  /** Rejoins when all peers have failed at once, which suggests that this server was cut off or has stale keys. */
   #findOthers(): void {
     const isAccompanied = (): boolean =>
       this.gossip.members().filter(({ status }) => status === 'alive').length > 1;
@@ -227,24 +230,24 @@ export class AgentGossip {
     if (addresses.length > 0) this.#joinOthers(addresses, { max: 0, isDone: isAccompanied });
   }
 
-  /** The keys may have changed while this server was away. Who proves to be one of our servers tells them. */
+  /** Fetches the gossip keys over mutual TLS, since they may have been rotated while this server was offline. */
   async #renewKeys(signal: AbortSignal): Promise<void> {
     const ring = await fetchKeyring(this.#rpcServers(), this.#deps, signal);
     const { keyring } = this.#parts;
     if (!ring || ring.sameAs(keyring.ring)) return;
     await keyring.replace(ring);
-    this.#deps.log.info('gossip keys had changed: taken over from another server', {
+    this.#deps.log.info('gossip keys were rotated: fetched them from another server', {
       keys: ring.keys.length,
     });
   }
 
-  /** Where other servers of the region may answer. */
+  /** Returns the known RPC addresses of the region's other servers. */
   #rpcServers(): { readonly region: string; readonly addresses: readonly string[] } {
     const addresses = [...new Set([...this.#members.known.rpc, ...this.#configuredRpc()])];
     return { region: this.#options.server.region, addresses };
   }
 
-  /** Where the servers to join have their RPC, if it is the same port as here. */
+  /** Returns the RPC addresses of the servers to join, assuming that they use this server's port. */
   #configuredRpc(): string[] {
     const { startJoin, retryJoin } = this.#options.settings.join;
     return [...startJoin, ...retryJoin].flatMap((text) => {
@@ -263,7 +266,7 @@ export class AgentGossip {
     const others = this.gossip
       .members()
       .filter((member) => member.name !== `${name}.${region}` && member.status !== 'left');
-    // Nobody left but this one: those that failed are still the ones to turn to.
+    // Failed members are kept: they are still the ones to contact.
     const gossip = others.map(({ address, port }) => hostPort(address, port));
     const rpc = others
       .filter(({ tags }) => tags['region'] === region)
@@ -272,7 +275,7 @@ export class AgentGossip {
   }
 }
 
-/** Between two looks for the id of the cluster while another server leads. Milliseconds. */
+/** Interval in milliseconds at which a follower polls for the cluster ID. */
 const clusterPollMs = 500;
 
 const hostPort = (host: string, port: number): string =>

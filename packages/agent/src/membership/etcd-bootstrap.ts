@@ -9,18 +9,20 @@ import { type FirstStart, ownPort } from '#engine';
 import type { Member, Membership } from '#gossip';
 import type { RpcCaller } from '#rpc';
 
+/** The identity of a server that starts its etcd for the first time. */
 export interface FirstStartOptions {
   readonly region: string;
   readonly serverId: string;
-  /** `https://host:port` by which others reach this server's etcd */
+  /** The `https://host:port` at which peers reach this server's etcd. */
   readonly peerUrl: string;
-  /** servers that make up a new region; 0: it exists, and this one joins it */
+  /** The number of servers in a new region; 0 to join an existing one. */
   readonly expect: number;
 }
 
+/** The services needed to bootstrap a server's etcd. */
 export interface FirstStartDependencies {
   readonly membership: Pick<Membership, 'members' | 'self' | 'setTags'>;
-  /** a server of this region, by its certificate */
+  /** Returns an RPC client for another server, authenticated by certificate. */
   readonly callerTo: (address: string) => RpcCaller;
   readonly clock: Clock;
   readonly log: Logger;
@@ -31,11 +33,11 @@ export interface FirstStartDependencies {
  * with.
  */
 export const stateTags = { peer: 'etcd', group: 'etcd_group' } as const;
-/** Between two looks at who is there. Milliseconds. */
+/** Interval between checks of the gossip members, in milliseconds. */
 const lookMs = 250;
-/** A line in the log that says for whom it waits, so often. Milliseconds. */
+/** Interval between "waiting" log lines, in milliseconds. */
 const sayMs = 10_000;
-/** For the tags of a server that gives up to reach the others. Milliseconds. */
+/** Time for a failing server's tags to reach its peers, in milliseconds. */
 const tellMs = 2_000;
 /**
  * Timeout in milliseconds for an existing server to admit a new one, which may require restarting its etcd. After it,
@@ -63,7 +65,7 @@ export async function findFirstStart(
     const neighbour = sameAddress(servers, options);
     if (neighbour !== undefined) {
       tag('');
-      // The others learn it as well before this one is gone.
+      // Let the others see the conflict before this server exits.
       await clock.sleep(tellMs, signal);
       throw new AppError(
         'invalid',
@@ -76,9 +78,9 @@ export async function findFirstStart(
     tag(group === undefined ? '' : tokenOf(group));
     if (group && agreed(neighbours(membership, options.region), group)) {
       if (!group.some(({ name }) => name === options.serverId)) {
-        log.info('enough other servers make up the region: this one joins them');
+        log.info('enough other servers are bootstrapping the region: joining them');
       } else {
-        log.info('all servers of the new region are there', { servers: group.length });
+        log.info('found all servers of the new region', { servers: group.length });
         return { kind: 'together', members: group, token: tokenOf(group) };
       }
     }
@@ -101,7 +103,7 @@ export function sameAddress(
   return servers.find(({ tags }) => tags[stateTags.peer] === peerUrl && tags['id'] !== serverId)?.name;
 }
 
-/** Alive servers of the region, this one among them. */
+/** Returns the region's alive servers, including this one. */
 function neighbours(membership: Pick<Membership, 'members'>, region: string): readonly Member[] {
   return membership.members().filter(({ status, tags }) => status === 'alive' && tags['region'] === region);
 }
@@ -142,7 +144,7 @@ export function agreed(
   );
 }
 
-/** undefined: nobody has a state yet, or lets this server in. */
+/** Asks each server that has a state for admission. Returns undefined if none admits this one yet. */
 async function joinOne(
   servers: readonly Member[],
   options: FirstStartOptions,
@@ -151,7 +153,7 @@ async function joinOne(
 ): Promise<FirstStart | undefined> {
   const Member = { Name: options.serverId, PeerURL: options.peerUrl };
   for (const { name, address, tags } of servers) {
-    // Who knows the id of its cluster has a state.
+    // Only a server with a state knows its cluster ID.
     if ((tags['cluster'] ?? '') === '' || tags['id'] === options.serverId) continue;
     const host = tags['rpc_addr'] || address;
     try {
@@ -165,9 +167,10 @@ async function joinOne(
       return { kind: 'join', members };
     } catch (error) {
       const { code, message } = AppError.from(error);
-      // Not by waiting: somebody has to change something.
-      if (code === 'denied') throw new AppError(code, `${name} does not let this server in: ${message}`);
-      log.info('not let in yet', { server: name, reason: message });
+      // Retrying cannot fix a denial.
+      if (code === 'denied')
+        throw new AppError(code, `${name} denied this server's request to join: ${message}`);
+      log.info('not admitted to etcd yet', { server: name, reason: message });
     }
   }
   return undefined;

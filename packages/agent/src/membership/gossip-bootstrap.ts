@@ -7,6 +7,7 @@ import { AppError, type Clock, type Logger } from '#base';
 import { GossipKey, Keyring, KeyringFile } from '#gossip';
 import type { RpcCaller } from '#rpc';
 
+/** The services needed to fetch the gossip keys from another server. */
 export interface WelcomeDependencies {
   readonly callerTo: (address: string) => RpcCaller;
   readonly clock: Clock;
@@ -15,7 +16,7 @@ export interface WelcomeDependencies {
 
 /** Timeout in milliseconds for one server's response to a server that is joining. After it, the request fails. */
 const askTimeoutMs = 10_000;
-/** Between two rounds of questions. Milliseconds. */
+/** Delay between rounds of requests, in milliseconds. */
 const retryMs = 1_000;
 
 /**
@@ -43,7 +44,7 @@ export async function fetchWelcome(
       } catch (error) {
         const { code, message } = AppError.from(error);
         if (code === 'denied') throw error;
-        log.warn('no welcome from this server yet', { server, reason: message });
+        log.warn('failed to fetch the gossip keys from a server', { server, reason: message });
       }
     }
     await clock.sleep(retryMs, signal);

@@ -4,23 +4,25 @@
 import { AppError, backoffMs, type Clock, type Logger } from '#base';
 import type { Membership } from '#gossip';
 
-/** Before the second attempt, in milliseconds; it doubles up to the configured interval. */
+/** Delay before the first retry, in milliseconds. It doubles up to the configured interval. */
 const firstRetryMs = 1000;
 
+/** Which gossip addresses to join, and how often to retry. */
 export interface JoinAttempts {
   readonly addresses: readonly string[];
-  /** attempts; 0: for ever */
+  /** Maximum number of attempts; 0 for no limit. */
   readonly max: number;
   readonly intervalMs: number;
-  /** it is not needed any more */
+  /** Returns true once joining is no longer needed. */
   readonly isDone?: () => boolean;
 }
 
+/** The services that `keepJoining` uses. */
 export interface JoinerDependencies {
   readonly membership: Pick<Membership, 'join'>;
   readonly clock: Clock;
   readonly log: Logger;
-  /** Something that may help before the next attempt: keys that changed meanwhile. */
+  /** Runs before each retry, for example to fetch rotated keys. */
   readonly afterFailure: (signal: AbortSignal) => Promise<void>;
 }
 

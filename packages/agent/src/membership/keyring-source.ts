@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Where the gossip keys of a server come from: its keyring file, else the configuration, else a new one.
+// Chooses a server's gossip keys: its keyring file, then the configuration, then a generated key.
 
 import { existsSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
@@ -23,11 +23,11 @@ export async function openKeyring(
   if (stored) {
     if (!configured || stored.ring.has(configured)) return stored;
     if (existsSync(ownMark)) {
-      // What it made by itself stays known, for servers that have not been restarted yet.
+      // Keep the generated key for servers that have not restarted yet.
       await stored.replace(stored.ring.install(configured).use(configured));
       await rm(ownMark);
-      log.info('the configured gossip key takes the place of the one that was made here', { keyring: path });
-    } else log.warn('keyring exists but another key is configured: the keyring counts', { keyring: path });
+      log.info('the configured gossip key replaces the generated one', { keyring: path });
+    } else log.warn('keyring exists but another key is configured: using the keyring', { keyring: path });
     return stored;
   }
   if (configured) return await KeyringFile.create(path, new Keyring([configured]));
@@ -35,13 +35,13 @@ export async function openKeyring(
   if (settings.expect > 1 || startJoin.length + retryJoin.length > 0) {
     throw new AppError(
       'invalid',
-      'several servers need the same gossip key: make one with "serai operator gossip keyring generate" and write it into the configuration of each, server { encrypt = "…" }',
+      'several servers need the same gossip key: create one with "serai operator gossip keyring generate" and set server { encrypt = "…" } on each',
     );
   }
-  log.info('no gossip key configured: a new one was made. Servers that are to join need it, too', {
+  log.info('no gossip key configured: generated one, which joining servers also need', {
     keyring: path,
   });
   const made = await KeyringFile.create(path, new Keyring([GossipKey.generate(random)]));
-  await writeFileAtomic(ownMark, 'Nobody has configured a gossip key yet: "encrypt" counts when it comes.\n');
+  await writeFileAtomic(ownMark, 'The gossip key was generated. Setting "encrypt" replaces it.\n');
   return made;
 }

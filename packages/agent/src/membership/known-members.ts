@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
-// What a server remembers of the others over a restart: whom to turn to, and which cluster it belongs to.
+// What a server remembers across restarts: its peers and its cluster ID.
 
 import { readFile } from 'node:fs/promises';
+import { bool, decode, list, str, struct } from '@serai/api';
 import { AppError, type Logger, writeFileAtomic } from '#base';
 
 /** Name of the file, in the server's directory, that stores the known gossip members. */
@@ -12,18 +13,20 @@ export const membersFile = 'members.json';
  */
 const maxAddresses = 64;
 
+/** The contents of a server's members file. */
 export interface KnownMembers {
   readonly clusterId: string;
-  /** this server said goodbye */
+  /** This server left the pool gracefully. */
   readonly left: boolean;
-  /** `host:port` of their gossip */
+  /** The peers' gossip addresses, as `host:port`. */
   readonly gossip: readonly string[];
-  /** `host:port` of the RPC of servers in the same region */
+  /** The RPC addresses of the servers in the same region, as `host:port`. */
   readonly rpc: readonly string[];
 }
 
 const nobody: KnownMembers = { clusterId: '', left: false, gossip: [], rpc: [] };
 
+/** The file in which a server stores its peers' addresses and its cluster ID. */
 export class MembersFile {
   readonly #path: string;
   readonly #log: Logger;
@@ -39,24 +42,18 @@ export class MembersFile {
     return this.#known;
   }
 
-  /** A file that can't be read is no reason not to start. */
+  /** Loads the file. An unreadable one is logged and ignored. */
   async load(): Promise<KnownMembers> {
     try {
-      const read = JSON.parse(await readFile(this.#path, 'utf8')) as Partial<KnownMembers>;
-      this.#known = {
-        clusterId: typeof read.clusterId === 'string' ? read.clusterId : '',
-        left: read.left === true,
-        gossip: texts(read.gossip),
-        rpc: texts(read.rpc),
-      };
+      this.#known = parseKnownMembers(await readFile(this.#path, 'utf8'));
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code !== 'ENOENT')
-        this.#log.warn('known servers can not be read', { file: this.#path, error });
+        this.#log.warn('cannot read the known servers', { file: this.#path, error });
     }
     return this.#known;
   }
 
-  /** Written in the background, one after the other. */
+  /** Applies a change and writes the file in the background. */
   update(change: Partial<KnownMembers>): void {
     const next = { ...this.#known, ...change };
     if (JSON.stringify(next) === JSON.stringify(this.#known)) return;
@@ -64,11 +61,11 @@ export class MembersFile {
     this.#writing = this.#writing
       .then(() => this.#write(next))
       .catch((error: unknown) => {
-        this.#log.warn('known servers not written', { file: this.#path, error: AppError.from(error) });
+        this.#log.warn('failed to save the known servers', { file: this.#path, error: AppError.from(error) });
       });
   }
 
-  /** Resolves when all is written. */
+  /** Resolves when all pending writes have finished. */
   async settled(): Promise<void> {
     await this.#writing;
   }
@@ -78,7 +75,20 @@ export class MembersFile {
   }
 }
 
-function texts(value: unknown): string[] {
-  if (!Array.isArray(value)) return [];
-  return value.filter((each): each is string => typeof each === 'string').slice(0, maxAddresses);
+const StoredMembers = struct('KnownMembers', {
+  clusterId: str,
+  left: bool,
+  gossip: list(str),
+  rpc: list(str),
+});
+
+/** Parses a members file. @throws if it is not JSON or a field has the wrong type */
+export function parseKnownMembers(json: string): KnownMembers {
+  const { clusterId, left, gossip, rpc } = decode(StoredMembers, JSON.parse(json));
+  return {
+    clusterId,
+    left,
+    gossip: gossip?.slice(0, maxAddresses) ?? [],
+    rpc: rpc?.slice(0, maxAddresses) ?? [],
+  };
 }

@@ -5,7 +5,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { embeddedDirectory, managedDirectory } from '#engine';
-import { type KnownMembers, membersFile } from './known-members.ts';
+import { membersFile, parseKnownMembers } from './known-members.ts';
 
 /**
  * Whether a server remembers peers but has no stored state. `directory` is the server's directory within the data
@@ -14,8 +14,7 @@ import { type KnownMembers, membersFile } from './known-members.ts';
 export function hasLostState(directory: string): boolean {
   if ([embeddedDirectory, managedDirectory].some((name) => existsSync(join(directory, name)))) return false;
   try {
-    const { rpc } = JSON.parse(readFileSync(join(directory, membersFile), 'utf8')) as Partial<KnownMembers>;
-    return Array.isArray(rpc) && rpc.length > 0;
+    return parseKnownMembers(readFileSync(join(directory, membersFile), 'utf8')).rpc.length > 0;
   } catch {
     return false;
   }

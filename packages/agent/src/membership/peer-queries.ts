@@ -14,6 +14,7 @@ import { ServerCalls } from '#server';
  */
 const askTimeoutMs = 10_000;
 
+/** The services needed to query other servers over RPC. */
 export interface AskDependencies {
   readonly clock: Clock;
   readonly log: Logger;
@@ -23,11 +24,12 @@ export interface AskDependencies {
 
 interface Servers {
   readonly region: string;
-  /** `host:port` of their RPC */
+  /** RPC addresses, as `host:port`. */
   readonly addresses: readonly string[];
 }
 
 type Welcome = ReplyOf<typeof ServerJoin_Welcome>;
+/** The members of a region's etcd cluster, as a server reports them. */
 export type StateHolders = NonNullable<Welcome['State']>;
 
 /** Fetches the gossip keyring from the first server that provides it. Returns undefined if none does. */
@@ -49,28 +51,28 @@ export async function fetchHolders(
   return await firstAnswer(servers, deps, { signal, pick: ({ State }) => State });
 }
 
-/** All are asked at once: some may be gone. */
+/** Queries all servers concurrently, since some may be down. */
 async function firstAnswer<T>(
   { region, addresses }: Servers,
   deps: AskDependencies,
   { signal, pick }: { readonly signal: AbortSignal; readonly pick: (reply: Welcome) => readonly T[] | null },
 ): Promise<readonly T[] | undefined> {
   const { tls, log } = deps;
-  // Without names in certificates that are checked nobody would know who asks, nor who answers.
+  // Without verified names, neither side knows that the other is a server.
   if (tls.rpc === 'off' || !tls.current?.rules.verifyServerHostname) return undefined;
   const calls = new ServerCalls({}, deps);
   const ask = async (address: string): Promise<readonly T[]> => {
     const args = make(ServerJoin_Welcome.request, { Region: region });
     const caller = calls.to({ region, address });
     const found = pick(await caller.call(ServerJoin_Welcome, args, { signal, timeoutMs: askTimeoutMs }));
-    if (!found || found.length === 0) throw new Error('it does not know');
+    if (!found || found.length === 0) throw new Error('empty response');
     return found;
   };
   try {
     return await Promise.any(addresses.map(ask));
   } catch (error) {
     signal.throwIfAborted();
-    log.debug('no other server answers', { servers: addresses.length, error });
+    log.debug('no other server responded', { servers: addresses.length, error });
     return undefined;
   } finally {
     await calls.stop();

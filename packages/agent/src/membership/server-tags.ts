@@ -1,13 +1,14 @@
 // SPDX-License-Identifier: MPL-2.0
-// How servers describe themselves to each other, with the tags of Nomad's servers, and whom they take for one.
+// The Nomad-compatible gossip tags that servers publish, and the rules for admitting a member by its tags.
 
 import type { ServerOptions } from '#server';
 
 type Tags = Readonly<Record<string, string>>;
 
+/** The region and cluster that a server belongs to. */
 export interface OwnPlace {
   readonly region: string;
-  /** '' : not known yet */
+  /** Empty until it is known. */
   readonly clusterId: string;
 }
 
@@ -43,12 +44,13 @@ export function memberRefusal(tags: Tags, own: OwnPlace): string | undefined {
   const { role, region = '', port = '', build = '', expect, cluster = '', serai = '' } = tags;
   if (role !== 'nomad') return 'is not a server: its tag "role" is not "nomad"';
   if (region === '') return 'is not a server: it has no tag "region"';
-  if (!isPort(port)) return 'is not a server: its tag "port" is no port';
+  if (!isPort(port)) return 'is not a server: its tag "port" is not a port';
   if (!/^\d+\.\d+(\.\d+)?([-+][\w.+-]*)?$/.test(build))
-    return 'is not a server: its tag "build" is no version';
-  if (expect !== undefined && !/^\d+$/.test(expect)) return 'is not a server: its tag "expect" is no number';
+    return 'is not a server: its tag "build" is not a version';
+  if (expect !== undefined && !/^\d+$/.test(expect))
+    return 'is not a server: its tag "expect" is not a number';
   if (region === own.region && serai === '') {
-    return `is a Nomad server of region ${JSON.stringify(region)}, which Serai servers hold here: the two share no state. "serai import nomad" takes a Nomad cluster over; as a region of another name it may join`;
+    return `is a Nomad server of region ${JSON.stringify(region)}, which Serai servers run here: the two cannot share state. Migrate it with "serai import nomad", or join it under another region name`;
   }
   if (region === own.region && cluster !== '' && own.clusterId !== '' && cluster !== own.clusterId) {
     return `belongs to another cluster that also calls itself region ${JSON.stringify(region)} (${cluster}, not ${own.clusterId})`;

@@ -10,31 +10,34 @@ interface HostPort {
   readonly port: number;
 }
 
+/** A server's gossip addresses, key and join settings. */
 export interface GossipSettings {
   readonly bind: HostPort;
-  /** what other servers are told; port 0: as bound */
+  /** The address published to other servers. Port 0 means the bound port. */
   readonly advertise: HostPort;
-  /** base64 of 16, 24 or 32 bytes; null: the keyring's, or a new one */
+  /** 16, 24 or 32 bytes in base64. If null, the keyring file or a generated key is used. */
   readonly key: Secret | null;
   readonly join: JoinSettings;
-  /** servers that make up the region; 0 or 1: this one alone */
+  /** `bootstrap_expect`: the number of servers in a new region. */
   readonly expect: number;
-  /** also after it said goodbye */
+  /** Rejoins the known peers even after a graceful leave. */
   readonly rejoinAfterLeave: boolean;
-  /** left out: as Nomad's servers */
+  /** Defaults to the timing of Nomad's servers. */
   readonly timing?: SwimTiming;
 }
 
+/** The gossip addresses that a server joins at startup. */
 export interface JoinSettings {
-  /** once, at the start; it fails when none answers */
+  /** Joined once. Startup fails if none responds. */
   readonly startJoin: readonly string[];
-  /** until one answers */
+  /** Retried until one responds. */
   readonly retryJoin: readonly string[];
-  /** attempts; 0: for ever */
+  /** Maximum number of attempts; 0 for no limit. */
   readonly retryMax: number;
   readonly retryIntervalMs: number;
 }
 
+/** Extracts a server's gossip settings from the configuration. */
 export function gossipSettings(config: CompiledConfig, advertise: HostPort): GossipSettings {
   return {
     bind: { host: config.bind.serf, port: config.ports.serf },

@@ -1,18 +1,19 @@
 // SPDX-License-Identifier: MPL-2.0
-// Asking again until something is so.
+// Polls until a condition holds.
 
 import { AppError, type Clock } from '#base';
 
-/** Between two looks. Milliseconds. */
+/** Polling interval in milliseconds. */
 const pollMs = 250;
 
+/** The clock, cancellation signal and timeout for polling. */
 export interface WaitOptions {
   readonly clock: Clock;
   readonly signal: AbortSignal;
   readonly forMs: number;
 }
 
-/** `look` gives undefined while it is not so; when it never is, the error has the last reason. */
+/** Polls `look` until it returns something other than a string. On timeout, the last string or error is the reason. */
 export async function until<T>(
   what: string,
   { clock, signal, forMs }: WaitOptions,

@@ -4,8 +4,9 @@
 import { join } from 'node:path';
 import { installPaths } from '#base';
 
+/** The functions that the native allocator addon exposes. */
 export interface Allocator {
-  /** Gives free pages back to the kernel. Missing with another C library than glibc. */
+  /** Returns free pages to the kernel. Available only with glibc. */
   readonly trim?: () => void;
 }
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What the machine looks like, for /v1/agent/host and operator debug.
+// Host diagnostics for /v1/agent/host and `operator debug`.
 
 import { readFile, statfs } from 'node:fs/promises';
 import { arch, networkInterfaces, platform, release, version } from 'node:os';
@@ -10,7 +10,7 @@ export const maxShownFileBytes = 64 * 1024;
 /** Maximum number of mounts that host diagnostics list. Further ones are omitted. */
 export const maxShownMounts = 128;
 
-/** Variables whose values tell how a program is run and can't be secret. Of all others only the name is shown. */
+/** Environment variables that cannot be secret. All other values are redacted. */
 const shownVariables: ReadonlySet<string> = new Set([
   'EDITOR',
   'HOME',
@@ -32,10 +32,11 @@ const shownVariables: ReadonlySet<string> = new Set([
   'USER',
 ]);
 
-/** Kinds of mounts that hold no files of their own. */
+/** Virtual file systems, which have no disk usage. */
 const virtual =
   /^(proc|sysfs|cgroup2?|devpts|devtmpfs|mqueue|securityfs|tracefs|debugfs|bpf|pstore|nsfs|autofs|fusectl|configfs|hugetlbfs|binfmt_misc|rpc_pipefs)$/;
 
+/** Collects the host's OS, network interfaces, resolver files, redacted environment and disk usage. */
 export async function hostData(environment: Readonly<Record<string, string | undefined>>): Promise<HostData> {
   return {
     OS: `${platform()} ${release()} ${arch()} ${version()}`,

@@ -27,6 +27,6 @@ test('what stops a server is told apart from what soon will', () => {
   assert.deepEqual(told({ memoryBytes: 20 * mebibyte }), [
     'soon: the machine has only 20 MiB of memory left',
   ]);
-  assert.match(told({ heapPart: 0.97 }).join(), /^soon: the agent has used up the memory/);
+  assert.match(told({ heapPart: 0.97 }).join(), /^soon: the agent has reached its heap limit/);
   assert.deepEqual(told({ audit: 'the log is gone' }), ['stops: the log is gone']);
 });

@@ -7,13 +7,13 @@ import { getHeapStatistics } from 'node:v8';
 import type { Trouble } from '@serai/api';
 import { type Clock, type Logger, TaskSet } from '#base';
 
-/** Between two looks at the disk. Milliseconds. */
+/** Interval between disk checks, in milliseconds. */
 const lookEveryMs = 1_000;
-/** With less on its disk a server can't work. Bytes. */
+/** Free disk space in bytes below which a server cannot work. */
 const fullBytes = 1024 * 1024;
-/** With less etcd can't begin its next log file, which takes 64 MiB at once. Bytes. */
+/** Free disk space in bytes that etcd needs to preallocate its next log file. */
 const lowBytes = 64 * 1024 * 1024;
-/** With less memory on the machine its processes will soon be ended, or stand still. Bytes. */
+/** Free memory in bytes below which the host will soon kill or stall processes. */
 const lowMemoryBytes = 32 * 1024 * 1024;
 /**
  * Maximum fraction of the heap limit in use before the agent reports that it is out of memory. Above it, the process
@@ -21,18 +21,21 @@ const lowMemoryBytes = 32 * 1024 * 1024;
  */
 const maxHeapPart = 0.95;
 
+/** One sample of a server's disk, memory and audit log state. */
 export interface MachineReading {
   readonly directory: string;
-  /** on the disk of that directory, for this process; undefined: not known */
+  /** Free bytes on that directory's disk; undefined if unknown. */
   readonly diskBytes: number | undefined;
-  /** the state is etcd's, and lies there */
+  /** A managed etcd stores its data there. */
   readonly holdsEtcd: boolean;
   readonly memoryBytes: number;
+  /** The fraction of the heap limit that is in use. */
   readonly heapPart: number;
-  /** why calls are refused; undefined: they are not */
+  /** Why the audit log rejects requests; undefined if it does not. */
   readonly audit: string | undefined;
 }
 
+/** Derives a server's health conditions from a sample of its host. */
 export function troublesOf(machine: MachineReading): readonly Trouble[] {
   const { audit, directory, diskBytes = Infinity, holdsEtcd, memoryBytes, heapPart } = machine;
   const found: Trouble[] = [];
@@ -45,19 +48,21 @@ export function troublesOf(machine: MachineReading): readonly Trouble[] {
   if (heapPart > maxHeapPart)
     found.push({
       Stops: false,
-      Text: 'the agent has used up the memory that it may have (--max-old-space-size)',
+      Text: 'the agent has reached its heap limit (--max-old-space-size)',
     });
   return found;
 }
 
 const mebibytes = (bytes: number): string => `${Math.floor(bytes / 1024 / 1024)} MiB`;
 
+/** The services that the host health monitor uses. */
 export interface MachineTroublesDependencies {
   readonly clock: Clock;
   readonly log: Logger;
   readonly auditTrouble: () => string | undefined;
 }
 
+/** Monitors the disk, memory and audit log of a server's host. */
 export class MachineTroubles {
   readonly #of: Pick<MachineReading, 'directory' | 'holdsEtcd'>;
   readonly #with: MachineTroublesDependencies;
@@ -74,7 +79,7 @@ export class MachineTroubles {
   }
 
   async start(): Promise<void> {
-    this.#tasks.run('look at the disk', async (signal) => {
+    this.#tasks.run('check disk space', async (signal) => {
       while (!signal.aborted) {
         this.#diskBytes = await freeBytes(this.#of.directory);
         await this.#with.clock.sleep(lookEveryMs, signal).catch(() => {});
@@ -86,6 +91,7 @@ export class MachineTroubles {
     await this.#tasks.stop();
   }
 
+  /** The current health conditions. */
   get list(): readonly Trouble[] {
     const { used_heap_size: used, heap_size_limit: limit } = getHeapStatistics();
     return troublesOf({
@@ -98,7 +104,7 @@ export class MachineTroubles {
   }
 }
 
-/** Root may use what is kept back for it. */
+/** Returns the free disk space. For root, that includes the reserved blocks. */
 async function freeBytes(directory: string): Promise<number | undefined> {
   try {
     const { bsize, bfree, bavail, files, ffree } = await statfs(directory);

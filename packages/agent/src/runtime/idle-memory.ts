@@ -6,23 +6,24 @@ import { getHeapStatistics } from 'node:v8';
 import type { Clock, Timer } from '#base';
 import { loadAllocator } from './allocator.ts';
 
-/** Between two looks at what the agent does, in milliseconds. */
+/** Interval between load samples, in milliseconds. */
 const lookMs = 5_000;
-/** An agent that needs less than this part of a processor rests. */
+/** The agent is idle while it uses less than this fraction of one CPU. */
 const restingPart = 0.1;
 /**
  * Maximum heap size in bytes at which an idle agent forces a garbage collection, which takes about 200 ms at this size.
  * Larger heaps are left to V8.
  */
 const maxCollected = 128 * 2 ** 20;
-/** Looks between two times that a busy agent gives back what is free. */
+/** Number of samples between two trims of a busy agent. */
 const looksPerTrim = 6;
-/** Looks into a rest at which garbage is collected: what was kept for latecomers goes within minutes, and code that is not used. */
+/** The idle samples at which garbage is collected. Caches and unused code take minutes to expire. */
 const collectingLooks: ReadonlySet<number> = new Set([1, 4, 12, 26, 60]);
 
+/** The clock for idle memory release, and replacements for the process functions in tests. */
 export interface MemoryAtRestDependencies {
   readonly clock: Pick<Clock, 'every' | 'monotonicMs'>;
-  /** processor time of this process so far, in milliseconds */
+  /** Returns the CPU time used by this process, in milliseconds. */
   readonly cpuMs?: () => number;
   readonly heapBytes?: () => number;
   readonly collect?: () => Promise<void>;
@@ -38,7 +39,7 @@ export function giveMemoryBackAtRest({
   trim = loadAllocator().trim,
 }: MemoryAtRestDependencies): Timer {
   let looks = 0;
-  /** in a row */
+  /** Consecutive idle samples. */
   let restingLooks = 0;
   let since = { atMs: clock.monotonicMs(), cpuMs: cpuMs() };
   const look = (): void => {

@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: MPL-2.0
-// Log file of the agent with rotation by size and age: `serai.log` is written, closed ones are `serai-<unix ns>.log`.
+// The agent's log file, rotated by size and age. `serai.log` is the active file, and rotated ones are `serai-<unix ns>.log`.
 
 import { closeSync, openSync, readdirSync, renameSync, rmSync, statSync, writeSync } from 'node:fs';
 import { basename, dirname, extname, join } from 'node:path';
 import { type Clock, formatLogJson, formatLogText, type LogEntry, type LogSink, makeDirectory } from '#base';
 
+/** The path, format and rotation settings of the agent's log file. */
 export interface LogFileOptions {
   readonly path: string;
   readonly json: boolean;
@@ -13,6 +14,7 @@ export interface LogFileOptions {
   readonly maxFiles: number;
 }
 
+/** A log sink that writes to a file and rotates it by size and age. */
 export class LogFile {
   readonly #options: LogFileOptions;
   readonly #clock: Clock;
@@ -39,7 +41,7 @@ export class LogFile {
     this.#fd = undefined;
   }
 
-  /** A full disk must not stop the agent: a line that can't be written is lost. */
+  /** Writes one entry. It is dropped if that fails, so that a full disk does not stop the agent. */
   readonly sink: LogSink = (entry: LogEntry) => {
     const line = this.#options.json ? formatLogJson(entry) : formatLogText(entry).trimStart();
     try {

@@ -7,7 +7,7 @@ import { AppError, type Clock } from '#base';
 
 /** Maximum duration in seconds of a profile, whose samples are held in memory. Longer requests are rejected. */
 export const maxProfileSeconds = 60;
-/** Bytes between two samples of the heap, on average; smaller ones tell more and cost more. */
+/** Average number of bytes between heap samples. Smaller values give more detail and cost more. */
 const heapSampleBytes = 64 * 1024;
 
 /** Maximum number of events kept in one trace. Further ones are only counted. */
@@ -20,11 +20,13 @@ const traceCategories = [
   'node.net.native',
 ] as const;
 
+/** A captured profile and its content type. */
 export interface Profile {
   readonly contentType: 'application/json' | 'text/plain; charset=utf-8';
   readonly text: string;
 }
 
+/** Captures the profiles of `/v1/agent/pprof` for this process, one at a time. */
 export class Profiles {
   readonly #clock: Clock;
   #running = false;
@@ -33,7 +35,7 @@ export class Profiles {
     this.#clock = dependencies.clock;
   }
 
-  /** @throws AppError `not-found` for a kind that there is not, `limit` while another one is made. */
+  /** Captures a profile. @throws AppError `not-found` for an unknown kind, `limit` while another is running */
   async take(kind: string, seconds: number, signal: AbortSignal): Promise<Profile> {
     switch (kind) {
       case 'cmdline':
@@ -66,7 +68,7 @@ export class Profiles {
     }
   }
 
-  /** What happened, in the format of Chrome's tracing: `traceEvents`. */
+  /** Records a trace in Chrome's `traceEvents` format. */
   async #trace(session: Session, seconds: number, signal: AbortSignal): Promise<unknown> {
     const traceEvents: unknown[] = [];
     let dropped = 0;
@@ -113,7 +115,7 @@ function plain(text: string): Profile {
   return { contentType: 'text/plain; charset=utf-8', text };
 }
 
-/** What keeps the event loop busy, by kind: the nearest there is to a list of goroutines. */
+/** Counts the event loop's active resources by type: the closest equivalent of a goroutine list. */
 function openThings(): string {
   const counts = new Map<string, number>();
   for (const kind of process.getActiveResourcesInfo()) counts.set(kind, (counts.get(kind) ?? 0) + 1);
@@ -121,7 +123,7 @@ function openThings(): string {
   return `${rows.join('\n')}\n`;
 }
 
-/** The threads of this process by name, as far as the system tells. */
+/** Counts this process's threads by name. */
 function threads(): string {
   const counts = new Map<string, number>();
   const directory = '/proc/self/task';
@@ -131,7 +133,7 @@ function threads(): string {
       counts.set(name, (counts.get(name) ?? 0) + 1);
     }
   } catch {
-    // no such file system, or a thread that has just ended: what was found counts
+    // There is no /proc, or a thread has just exited: report what was found.
   }
   return `${[...counts].map(([name, count]) => `${count} ${name}`).join('\n')}\n`;
 }

@@ -6,18 +6,19 @@ import type { Metrics } from '#base';
 
 const nsPerMs = 1e6;
 
+/** Publishes the process's memory use and garbage collection pauses as gauges. */
 export class RuntimeMetrics {
   #gcPauseMs = 0;
   readonly #pauses = new PerformanceObserver((list) => {
     for (const { duration } of list.getEntries()) this.#gcPauseMs += duration;
   });
 
-  /** Counts pauses from now on, as long as the process lives. */
+  /** Starts counting garbage collection pauses, for the life of the process. */
   start(): void {
     this.#pauses.observe({ entryTypes: ['gc'] });
   }
 
-  /** As of now: called when somebody looks. */
+  /** Sets the gauges to their current values. */
   tell(metrics: Metrics): void {
     const memory = process.memoryUsage();
     metrics.gauge('nomad.runtime.rss_bytes', memory.rss);

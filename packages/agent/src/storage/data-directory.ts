@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The agent's directory: who owns it, and the identity of the server that lives in it.
+// The agent's data directory, and the node and server IDs stored in it.
 
 import { chmod, readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -21,7 +21,7 @@ export async function prepareDataDirectory(path: string): Promise<void> {
   }
 }
 
-/** Written by "serai down -leave" before it ends the agent. */
+/** Written by "serai down -leave" before it stops the agent. */
 const leaveFile = 'leave';
 
 /** Consumes the marker file that tells this server to leave the cluster when it stops. Returns whether it existed. */

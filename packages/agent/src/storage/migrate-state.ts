@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Moves the state of a server that is stopped from one engine to the other. The old one is kept, under another name.
+// Moves a stopped server's state between the embedded engine and etcd. The old state is kept under another name.
 
 import { createHash } from 'node:crypto';
 import { existsSync } from 'node:fs';
@@ -18,24 +18,28 @@ import {
 } from '#engine';
 import { loadServerId } from './data-directory.ts';
 
+/** The storage engines between which a server's state can move. */
 export type StateKind = 'embedded' | 'etcd';
 
+/** Which server's state to move, and to which storage engine. */
 export interface MigrationOptions {
   readonly dataDir: string;
   readonly region: string;
   readonly to: StateKind;
-  /** how the managed etcd is started */
+  /** The options of the managed etcd. */
   readonly etcd: Extract<EngineOptions, { kind: 'managed' }>;
 }
 
+/** The result of moving a server's state to another storage engine. */
 export interface Migration {
   readonly rows: number;
-  /** of the state before, and of the same rows in their new place */
+  /** The state's index in the old and the new engine. */
   readonly index: { readonly before: number; readonly after: number };
-  /** where the old state lies now */
+  /** The path to which the old state was renamed. */
   readonly kept: string;
 }
 
+/** The services needed to open a stopped server's state. */
 export interface StateDependencies {
   readonly clock: Clock;
   readonly random: Random;
@@ -48,6 +52,7 @@ const directories: Readonly<Record<StateKind, string>> = {
   etcd: managedDirectory,
 };
 
+/** Copies a stopped server's state to the other storage engine, verifies the copy, and sets the original aside. */
 export async function migrateState(
   options: MigrationOptions,
   dependencies: StateDependencies,
@@ -62,10 +67,10 @@ export async function migrateState(
   if (existsSync(target)) {
     throw new AppError(
       'conflict',
-      `"${target}" exists already: an earlier state, or a move that broke off. Move it away first`,
+      `"${target}" already exists, from an earlier state or an interrupted migration: move it away first`,
     );
   }
-  // A running agent has it.
+  // Fails if the agent is running.
   const lock = await DirectoryLock.acquire(nodeDisk, dataDir);
   try {
     const serverId = await loadServerId(directory, dependencies.random);
@@ -81,7 +86,7 @@ export async function migrateState(
   }
 }
 
-/** For etcd to answer after its start. Without a majority of its members it never does. Milliseconds. */
+/** How long to wait for etcd to respond, in milliseconds. Without a quorum it never does. */
 const majorityMs = 30_000;
 
 interface Copy extends MigrationOptions {
@@ -100,10 +105,7 @@ async function copy(options: Copy, dependencies: StateDependencies): Promise<Omi
       await target.restore(source.snapshot());
       const after = await summary(target);
       if (after.digest !== before.digest) {
-        throw new AppError(
-          'internal',
-          'what was written is not what was read: the old state is still in its place',
-        );
+        throw new AppError('internal', 'the copy differs from the original: the old state is unchanged');
       }
       return { rows: after.rows, index: { before: before.index, after: after.index } };
     } finally {
@@ -127,12 +129,12 @@ async function open(options: Copy, kind: StateKind, dependencies: StateDependenc
   throw new AppError(
     'conflict',
     members
-      ? `${members.length} servers share this state: let the others leave first ("serai down -leave" there), so that none of them goes on writing`
-      : 'other servers share this state, and too few of them run: start them and let them leave ("serai down -leave" there); when they are lost for good, "serai server recover-state -alone" comes first',
+      ? `${members.length} servers share this state: run "serai down -leave" on the others first, so that none of them keeps writing`
+      : 'other servers share this state, and too few of them are running: start them and run "serai down -leave" on each; if they are permanently lost, run "serai server recover-state -alone" first',
   );
 }
 
-/** undefined: etcd does not answer. */
+/** Returns etcd's members, or undefined if it does not respond in time. */
 async function membersSoon(
   { members }: ManagedEtcd,
   clock: Clock,

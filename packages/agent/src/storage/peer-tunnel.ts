@@ -24,6 +24,7 @@ interface Listening {
   readonly at: string;
 }
 
+/** Tunnels etcd peer traffic between local Unix sockets and mutual TLS connections to the region's other servers. */
 export class PeerCarrier {
   readonly #region: string;
   readonly #tls: TlsStore;
@@ -50,9 +51,10 @@ export class PeerCarrier {
     );
   }
 
+  /** Opens and closes listeners to match the given set of peers. */
   async carry({ directory, listenUrl, others }: CarriedPeers): Promise<void> {
     if (this.#stopping.signal.aborted) return;
-    // By its number: a path of a socket may have 107 bytes, and directories are often deeper.
+    // Address the directory by descriptor, because socket paths are limited to 107 bytes.
     this.#directoryFd ??= openSync(directory, 'r');
     if (listenUrl !== this.#entrance?.at) {
       await close(this.#entrance?.server);
@@ -88,13 +90,14 @@ export class PeerCarrier {
     return server;
   }
 
-  /** The name of the socket is where its connections go. */
+  /** Listens on a Unix socket that is named after the peer's address. */
   async #listenForEtcd(address: string): Promise<Server> {
     const at = address.lastIndexOf(':');
     const to = { host: address.slice(0, at).replace(/^\[|\]$/g, ''), port: Number(address.slice(at + 1)) };
     const server = this.#serve(`to ${address}`, async (socket) => {
       const raw = this.#follow(connect({ ...to, noDelay: true }));
-      const giveUp = (): void => void raw.destroy(new AppError('timeout', `${address} does not answer`));
+      const giveUp = (): void =>
+        void raw.destroy(new AppError('timeout', `timed out connecting to ${address}`));
       const late = this.#clock.after(dialTimeoutMs, giveUp, { unref: true });
       const role = { role: 'server', region: this.#region } as const;
       const secure = await connected(raw)
@@ -104,7 +107,7 @@ export class PeerCarrier {
       this.#join(socket, secure.socket);
     });
     const path = this.#socketPath(address);
-    // One that was killed leaves it.
+    // A killed agent leaves the socket file behind.
     await rm(path, { force: true });
     await listen(server, { path });
     return server;
@@ -115,14 +118,14 @@ export class PeerCarrier {
       work(this.#follow(socket)).catch((error: unknown) => {
         socket.destroy();
         if (this.#stopping.signal.aborted) return;
-        this.#log.debug('a connection of etcd is not carried', { way, reason: AppError.from(error).message });
+        this.#log.debug('failed to tunnel an etcd connection', { way, reason: AppError.from(error).message });
       });
     });
     server.maxConnections = maxCarriedConnections;
     return server;
   }
 
-  /** Whatever the rules for RPC are: who gets in here reads and writes all state. @throws AppError `denied` */
+  /** Admits only the region's servers, whatever the RPC settings: a peer can write all state. @throws AppError `denied` */
   #admit(
     socket: Socket,
     { peer, generation }: { readonly peer: PeerIdentity | undefined; readonly generation: number },
@@ -135,7 +138,7 @@ export class PeerCarrier {
     }
     const session = this.#tls.sessions.track({
       ...{ peer, generation, encrypted: true, kind: 'state', remote: socket.remoteAddress ?? '' },
-      // It has no end of its own: it is cut a little later, and opened again.
+      // It cannot be drained, so it is closed shortly afterward and etcd reconnects.
       drain: () => {},
       destroy: () => socket.destroy(),
     });
@@ -187,7 +190,7 @@ function connected(socket: Socket): Promise<void> {
   });
 }
 
-/** Its connections are ended by others. */
+/** Stops listening. Open connections are closed elsewhere. */
 async function close(server: Server | undefined): Promise<void> {
   server?.close();
 }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Brings the state of a stopped server back when its etcd can't go on: the others are lost, or its log can't be read.
+// Disaster recovery for a stopped server whose etcd has lost its quorum or cannot read its log.
 
 import { existsSync } from 'node:fs';
 import { rename } from 'node:fs/promises';
@@ -17,27 +17,28 @@ import {
 import { loadServerId } from './data-directory.ts';
 import { type MigrationOptions, type StateDependencies, summary } from './migrate-state.ts';
 
+/** The result of recovering a server's state. */
 export interface Recovery {
   readonly index: number;
-  /** Where what etcd can't read lies now. undefined: it could read all it had. */
+  /** The path of the old etcd directory, if it was unreadable and had to be set aside. */
   readonly kept?: string;
 }
 
 type RecoveryOptions = Omit<MigrationOptions, 'to'>;
 
-/** Where etcd keeps its keys, below its directory. */
+/** The path of etcd's database within its directory. */
 const databasePath = join('data', 'member', 'snap', 'db');
 
 /** Reads the index of a stopped server's state, even if its etcd can't start. @throws AppError `not-found` */
 export async function stateIndex({ dataDir, region }: RecoveryOptions): Promise<number> {
   const path = join(dataDir, 'server', managedDirectory, databasePath);
-  if (!existsSync(path)) throw new AppError('not-found', `there is no state of etcd below "${dataDir}"`);
+  if (!existsSync(path)) throw new AppError('not-found', `there is no etcd state in "${dataDir}"`);
   return (await storedState(path, `serai/${region}/`)).index;
 }
 
 /**
- * Makes the etcd of a stopped server the only one of its region, when more than half of the servers are lost for good, or none of
- * them can start. The others must not come back with the state they have.
+ * Makes a stopped server the only etcd member of its region, after a majority was permanently lost or none can start.
+ * The other servers must not return with their old state.
  */
 export async function recoverState(
   options: RecoveryOptions,
@@ -56,7 +57,7 @@ export async function recoverState(
   }
 }
 
-/** Into a new etcd. The old one is kept, and back in its place when this fails. */
+/** Restores etcd's database into a new etcd. The old directory is set aside, and put back on failure. */
 async function fromDatabase(
   options: RecoveryOptions,
   place: { readonly region: string; readonly serverId: string; readonly directory: string },
@@ -78,7 +79,7 @@ async function fromDatabase(
       const before = await summary({ open: () => storedState(database, prefix) });
       const after = await summary(engine);
       if (after.digest !== before.digest) {
-        throw new AppError('internal', 'what was written is not what was read: all is as it was');
+        throw new AppError('internal', 'the recovered state differs from the database: nothing was changed');
       }
       return { index: after.index, kept };
     } finally {

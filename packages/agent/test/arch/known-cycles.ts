@@ -18,7 +18,6 @@ export const knownFileCycles: Cycles = [
     'jobspec/decode/decoder.ts',
     'jobspec/decode/free-form.ts',
   ],
-  ['migrate/compose/files.ts', 'migrate/compose/service.ts'],
   [
     'model/validate/service/check.ts',
     'model/validate/service/connect.ts',

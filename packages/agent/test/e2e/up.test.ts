@@ -280,7 +280,7 @@ test('a start that fails leaves neither process nor settings, and says why', asy
   assert.equal(failed.code, 1);
   assert.match(
     failed.stderr,
-    /the agent ended at its start .*(another process uses this address|address already in use)/,
+    /the agent exited during startup .*(another process uses this address|address already in use)/,
   );
   assert.deepEqual(await leftBehind(other.data), []);
   assert.ok(!readdirSync(other.data).includes('serai.hcl'));

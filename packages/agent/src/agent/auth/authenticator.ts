@@ -23,7 +23,7 @@ export const maxAnswerAgeMs = 1_000;
  */
 const askTimeoutMs = 5_000;
 
-/** Milliseconds between two questions whether the region has ACLs by now. */
+/** Interval in milliseconds at which a client checks whether its servers have enabled ACLs. */
 const learnMs = 30_000;
 
 const nobody: Identity = { accessorId: '' };
@@ -33,7 +33,7 @@ function requestOf(credentials: Credentials, route: Route): AgentRequest {
   return { token, right: route.security.here ?? '', operation: route.name, namespace, remoteAddress };
 }
 
-/** Who needs no identity is not refused for a bad one. */
+/** Ignores an invalid token on routes that need none. */
 function forgiven(error: unknown, route: Route): Identity {
   if (route.security.callers === 'anyone') return nobody;
   throw error;
@@ -74,7 +74,7 @@ export class ServerAuthenticator implements Authenticator {
   }
 }
 
-/** Callers stay the same object as long as their rights do. */
+/** A `Caller` remains the same object until its permissions change. */
 const identities = new WeakMap<Caller, Identity>();
 
 function identityOf(caller: Caller): Identity {
@@ -98,18 +98,19 @@ function asIdentity({ id, kind, name, acl, policies, roles, global }: Caller): I
   };
 }
 
+/** The ACL settings of a client-only agent. */
 export interface ClientAuthenticatorOptions {
   readonly region: string;
-  /** acl.enabled of this agent; the servers may know better */
+  /** This agent's `acl.enabled`. The servers can turn it on regardless. */
   readonly enabled: boolean;
-  /** milliseconds for which an answer is as good as new, up to `maxAnswerAgeMs` */
+  /** How long a response is cached, in milliseconds, up to `maxAnswerAgeMs`. */
   readonly ttlMs: number;
 }
 
 interface Kept {
   readonly identity: Identity;
   readonly untilMs: number;
-  /** of the token */
+  /** When the token expires. */
   readonly expiresMs: number;
 }
 
@@ -134,7 +135,7 @@ export class ClientAuthenticator implements Authenticator {
     return this.#enabled;
   }
 
-  /** Asks the servers whether the region has ACLs: then they count here, whatever the files of this agent say. */
+  /** Polls the servers until they report ACLs, which this agent then enforces regardless of its configuration. */
   async learn(signal: AbortSignal): Promise<void> {
     const { rpc, clock } = this.#deps;
     const args = make(ACL_Authorize.request, { Region: this.#options.region, AllowStale: true });
@@ -142,7 +143,7 @@ export class ClientAuthenticator implements Authenticator {
       try {
         this.#enabled = (await rpc.call(ACL_Authorize, args, { signal })).Enabled;
       } catch (error) {
-        // Servers that don't know the question have no answer later either.
+        // Servers without this RPC method will not have it later either.
         if (AppError.from(error).code === 'unsupported') return;
       }
       if (!this.#enabled) await clock.sleep(learnMs, signal);
@@ -167,7 +168,7 @@ export class ClientAuthenticator implements Authenticator {
       const unreachable = code === 'unavailable' || code === 'timeout';
       if (!unreachable) this.#kept.delete(key);
       if (unreachable && kept && kept.expiresMs > nowMs) return kept.identity;
-      // What needs nothing of this agent is decided by the servers when they are there.
+      // The servers authorize requests that need no local permission.
       if (unreachable && request.right === '') return nobody;
       return forgiven(error, route);
     }

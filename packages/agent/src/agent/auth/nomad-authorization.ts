@@ -80,7 +80,7 @@ async function rolesOf(
   }));
 }
 
-/** One that can't be read may have denied something: then nothing is allowed. */
+/** Denies everything if a policy cannot be parsed, since it might have contained a denial. */
 function aclOf(policies: Readonly<Record<string, ACLPolicy>> | null): Acl {
   const texts = Object.values(policies ?? {});
   if (texts.length === 0) return denyAll;

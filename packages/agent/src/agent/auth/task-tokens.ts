@@ -1,17 +1,17 @@
 // SPDX-License-Identifier: MPL-2.0
-// Where the region has no ACLs, a task still has to show that it is one: by its signed identity, checked here with the
-// published keys.
+// Authenticates tasks by their workload identity, which the task API requires even without ACLs.
 
 import { Keyring_ListPublic, make } from '@serai/api';
 import { AppError, type Clock } from '#base';
 import type { RpcCaller } from '#rpc';
 import { defaultAudience, type PublicSigningKey, verifyToken } from '#secrets';
 
-/** Keys are asked for again after this time, in milliseconds. */
+/** How long the public keys are cached, in milliseconds. */
 const keysKeptMs = 60_000;
-/** … and for a token that they do not fit after this one: there may be a new key. */
+/** Minimum time in milliseconds before an unverifiable token causes a refetch, in case there is a new key. */
 const keysTriedMs = 1_000;
 
+/** Verifies workload identity tokens against the region's cached public keys. */
 export class TaskTokens {
   readonly #region: string;
   readonly #deps: { readonly rpc: RpcCaller; readonly clock: Clock };
@@ -23,7 +23,7 @@ export class TaskTokens {
     this.#deps = dependencies;
   }
 
-  /** @throws AppError `denied` */
+  /** Resolves if the token is a valid workload identity. @throws AppError `denied` */
   readonly check = async (token: string): Promise<void> => {
     const { clock } = this.#deps;
     const ageMs = clock.monotonicMs() - this.#askedMs;

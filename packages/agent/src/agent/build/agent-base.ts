@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What every part of an agent is built with.
+// The services that all components of an agent share.
 
 import {
   type Clock,
@@ -19,6 +19,7 @@ import { makeInsight } from '../diagnostics/diagnostics.ts';
 import type { AgentOptions } from '../options.ts';
 import type { RunningConfig } from '../reload/running-config.ts';
 
+/** The configuration, clock, log, metrics and lifecycle that all components of an agent share. */
 export interface AgentBase {
   /** The options at startup. Keys that a reload can change are current in `config.options`. */
   readonly options: AgentOptions;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Builds and starts the parts of an agent, each with those before it.
+// Builds and starts the components of an agent in dependency order.
 
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -54,25 +54,27 @@ import { startRemoteServers } from './remote-servers.ts';
  */
 export type StartReason = 'move' | 'removed';
 
+/** Callbacks from a running agent to the process that owns it. */
 export interface AgentHooks {
-  /** This agent has to end and start again. */
+  /** Called when the agent must be restarted. */
   readonly startAgain: (reason: StartReason) => void;
-  /** The agent is told over its API to leave the others and end; undefined: that is done in other ways. */
+  /** Called when the API tells the agent to leave the cluster and stop. If undefined, that request is rejected. */
   readonly leave: (() => void) | undefined;
 }
 
+/** The components of an agent that has started. */
 export interface RunningAgent {
   readonly side: ServerSide | undefined;
   readonly client: Client | undefined;
-  /** through which everything in this agent reaches the servers */
+  /** The RPC client through which all of this agent's components reach the servers. */
   readonly rpc: RpcCaller;
   readonly http: HttpServer;
   readonly reload: Reload;
-  /** It does not come back soon: its place among the servers is given up, and so is a node that runs no jobs. */
+  /** Makes the next stop permanent: a server leaves the etcd cluster, and a node without jobs deregisters. */
   readonly leaveOnStop: () => void;
 }
 
-/** What others ask for while they run, and what runs only after them. */
+/** Components that start late, but that earlier ones refer to at run time. */
 interface Late {
   server?: Server;
   remote?: ServersCaller;
@@ -123,7 +125,7 @@ export async function buildAgent(
   if (client) late.client = client;
   const nodeSecret = (signal: AbortSignal): Promise<string> => must(client, 'client').secret(signal);
   await certificate?.start(lifecycle, { tls, rpc, nodeSecret });
-  // Better no port than a plain one where an encrypted one was asked for.
+  // Never fall back to plain HTTP when HTTPS is configured.
   if (options.tls.http && !tls.store.http)
     throw new AppError('internal', 'there is no certificate for HTTPS');
   const catalog = await startCatalog(base, { rpc, client, server: side?.server }, late);
@@ -257,7 +259,7 @@ interface Audit {
   readonly recentCalls: () => readonly LoggedCall[];
 }
 
-/** Before everything that takes calls, and after it when the agent stops. */
+/** Starts before everything that serves requests, so that it stops after them. */
 async function startAudit({ options, hub, clock, random, metrics, lifecycle }: AgentBase): Promise<Audit> {
   const { audit, name, dataDir } = options;
   const watch = { clock, log: hub.logger('security'), metrics };
@@ -303,7 +305,7 @@ async function startServer(
   );
 }
 
-/** Calls to the server in this process, and its calls back to the client beside it. */
+/** Connects the server and the client of this process to each other. */
 function localCaller({ hub, clock, lifecycle }: AgentBase, server: Server, reverse: Router): RpcCaller {
   const client = new LocalCaller({}, { router: reverse, clock, log: hub.logger('nomad') });
   const caller = server.localCaller({ reverse: client });

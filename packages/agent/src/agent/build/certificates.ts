@@ -9,16 +9,18 @@ import { loadServerId } from '#storage';
 import { findsState } from '../servers/state-access.ts';
 import type { AgentBase } from './agent-base.ts';
 
+/** Controls how an agent waits during startup. */
 export interface StartOptions {
-  /** Gives up waiting. */
+  /** Aborts the wait. */
   readonly signal?: AbortSignal;
-  /** It takes longer: the log says for what. */
+  /** Called when startup has to wait. The log gives the reason. */
   readonly onWait?: () => void;
 }
 
+/** An agent's TLS configuration and the manager of its certificate. */
 export interface Certificates {
   readonly tls: AgentTls;
-  /** undefined: the server's, which its own region gives */
+  /** Undefined on a server, which issues its own certificate. */
   readonly certificate: AgentCertificate | undefined;
 }
 
@@ -42,7 +44,7 @@ export async function startTls(
     return certificate;
   };
   const certificate = server ? undefined : await obtain('client');
-  // Among several servers the state is reached over TLS: the certificate has to be there before it.
+  // A shared state is reached over TLS, so the certificate is needed first.
   const early = state.kind !== 'embedded';
   if (server && early && wanted.auto && options.servers.length > 0 && !findsState(options, clock.nowMs()))
     await obtain('server');

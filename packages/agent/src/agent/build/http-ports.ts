@@ -14,17 +14,18 @@ import { MovableListener } from '../movable-listener.ts';
 import type { AgentOptions } from '../options.ts';
 import type { AgentBase } from './agent-base.ts';
 
+/** One HTTP API of the agent, and how to configure its listener. */
 export interface HttpPort {
-  /** in the log, and in the order of the end */
+  /** The name in logs and in the shutdown order. */
   readonly name: string;
   readonly api: HttpApi;
-  /** Without an address it is off. */
+  /** Returns the listener's options. Without addresses it is disabled. */
   readonly options: (agent: AgentOptions) => HttpOptions;
-  /** where this API knows its callers by other tokens, or speaks plainly beside an encrypted port */
+  /** Adapts the dependencies, for an API with its own tokens or without TLS. */
   readonly with?: (dependencies: HttpDependencies, agent: AgentOptions) => HttpDependencies;
 }
 
-/** Who calls Consul's API is asked for Consul's tokens, by the servers and by the routes of the agent. */
+/** Authenticates requests to the Consul API with Consul tokens. */
 const ownTokens = (
   { checkTask: _, ...dependencies }: HttpDependencies,
   { region }: AgentOptions,
@@ -44,7 +45,7 @@ const catalogHttp = (options: AgentOptions, at: 'http' | 'https'): HttpOptions =
   return { ...http, ...rates, addresses: options.catalog?.[at] ?? [] };
 };
 
-/** Commands, browsers and tasks speak to the first. */
+/** The first entry serves the CLI, browsers and tasks. */
 const httpPorts: readonly [HttpPort, ...HttpPort[]] = [
   { name: 'http', api: nomadApi, options: ({ http }) => http },
   {
@@ -65,7 +66,7 @@ const httpPorts: readonly [HttpPort, ...HttpPort[]] = [
 export class HttpPorts {
   readonly #movable = new Map<HttpPort, MovableListener<HttpServer>>();
 
-  /** Resolves with the server of Nomad's API when all of them listen. */
+  /** Starts all listeners, and returns the server of the Nomad API. */
   async start(
     { options, lifecycle }: Pick<AgentBase, 'options' | 'lifecycle'>,
     dependencies: HttpDependencies,

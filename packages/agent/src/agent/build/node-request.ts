@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Requests to the HTTP API of another client agent of the region, with this agent's certificate where it is HTTPS.
+// Requests to the HTTP API of another client in the region. HTTPS requests present this agent's certificate.
 
 import { connect, type Socket } from 'node:net';
 import { AppError, openHttp } from '#base';
@@ -9,6 +9,7 @@ import { type TlsStore, tlsConnect } from '#pki';
 
 const defaultPort = 4646;
 
+/** Returns the function with which a client downloads from another client's HTTP API. */
 export function nodeAsker({ region, store }: { readonly region: string; readonly store: TlsStore }): AskNode {
   return async ({ address, secure, path, token }, signal) => {
     const { host, port = defaultPort } = splitHostPort(address) ?? { host: address };
@@ -22,7 +23,7 @@ export function nodeAsker({ region, store }: { readonly region: string; readonly
     answer.resume();
     socket.destroy();
     const code = answer.statusCode === 404 ? 'not-found' : 'unavailable';
-    throw new AppError(code, `the agent at ${address} answered ${answer.statusCode}`);
+    throw new AppError(code, `the agent at ${address} returned status ${answer.statusCode}`);
   };
 }
 

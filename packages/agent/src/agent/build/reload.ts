@@ -16,6 +16,7 @@ import { checkDriverNames } from '../start-check/driver-names.ts';
 import type { AgentBase } from './agent-base.ts';
 import type { HttpPorts } from './http-ports.ts';
 
+/** The components that a configuration reload updates. */
 export interface Reloadable {
   readonly tls: AgentTls;
   readonly client: Client | undefined;
@@ -26,6 +27,7 @@ export interface Reloadable {
   readonly ports: HttpPorts;
 }
 
+/** Reloads the agent's configuration. Rejects, and changes nothing, if it is invalid. */
 export type Reload = (overrides?: ReloadOverrides) => Promise<void>;
 
 type Base = Pick<AgentBase, 'hub' | 'metrics' | 'config'>;

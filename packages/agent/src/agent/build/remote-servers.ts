@@ -5,11 +5,12 @@ import type { AgentTls } from '#certs';
 import { ConnectionPool, clientPool, type Router, ServersCaller, secureDial } from '#rpc';
 import type { AgentBase } from './agent-base.ts';
 
+/** Starts the connection pool and RPC client with which a client-only agent calls the servers. */
 export async function startRemoteServers(
   { options, hub, clock, random, metrics, lifecycle }: AgentBase,
   of: {
     readonly tls: AgentTls;
-    /** answers their calls to this node */
+    /** Serves the servers' calls to this node. */
     readonly reverse: Router;
     readonly onRetired: () => void;
   },

@@ -4,8 +4,9 @@
 import type { DownloaderOptions } from '#artifact';
 import type { CompiledConfig } from '#config';
 
+/** The settings of the client's `artifact` block. */
 export interface ArtifactOptions extends Omit<DownloaderOptions, 'stateDir'> {
-  /** links that lead out of an allocation are refused */
+  /** Rejects downloads with symbolic links that escape the allocation directory. */
   readonly inspect: boolean;
 }
 
@@ -30,7 +31,7 @@ export function artifactOptions(
       s3Ms: artifact.s3TimeoutMs,
     },
     isolated: !artifact.disableFilesystemIsolation,
-    // Nomad writes kind and mode in front: f:r:/etc/company/ca.pem
+    // Nomad prefixes the type and mode: f:r:/etc/company/ca.pem
     extraPaths: artifact.filesystemIsolationExtraPaths.map((path) => path.replace(/^[fd]:[rwcx]*:/, '')),
     env: Object.fromEntries(
       names.flatMap((name) => {

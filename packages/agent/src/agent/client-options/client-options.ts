@@ -6,7 +6,7 @@ import type { ClientOptions } from '#client';
 import type { CompiledConfig } from '#config';
 import { clientVaults } from '../vault/vault-options.ts';
 
-/** Metadata that every node of Nomad's has: jobs and tools read it there. */
+/** Default metadata of every Nomad node, which jobs and tools read. */
 const connectMeta: Readonly<Record<string, string>> = {
   'connect.gateway_image': 'docker.io/envoyproxy/envoy:v${NOMAD_envoy_version}',
   'connect.log_level': 'info',
@@ -14,6 +14,7 @@ const connectMeta: Readonly<Record<string, string>> = {
   'connect.sidecar_image': 'docker.io/envoyproxy/envoy:v${NOMAD_envoy_version}',
 };
 
+/** Converts the configuration into the client's options. */
 export function clientOptions(
   config: CompiledConfig,
   of: { dataDir: string; version: string },
@@ -125,7 +126,7 @@ function templateSettings({ client: { template } }: CompiledConfig): ClientOptio
   };
 }
 
-/** `0-2,5` as single numbers. */
+/** Expands ranges such as `0-2,5`. */
 function numbers(ranges: string): number[] {
   const out: number[] = [];
   for (const range of ranges.split(',').map((each) => each.trim())) {

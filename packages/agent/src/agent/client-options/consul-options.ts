@@ -37,6 +37,6 @@ function pem(key: string, path: string): string | undefined {
   try {
     return readFileSync(path, 'utf8');
   } catch (error) {
-    throw new AppError('invalid', `consul.${key}: ${path} can not be read: ${AppError.from(error).message}`);
+    throw new AppError('invalid', `consul.${key}: cannot read ${path}: ${AppError.from(error).message}`);
   }
 }

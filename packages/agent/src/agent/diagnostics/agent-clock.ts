@@ -6,7 +6,7 @@ import { type Clock, JumpTolerantClock, type Logger, type Metrics, systemClock }
 interface Parts {
   readonly log: Logger;
   readonly metrics: Metrics;
-  /** undefined: none runs here, or not yet */
+  /** Undefined unless a server is running. */
   readonly server: { standBack(): Promise<void> } | undefined;
 }
 
@@ -15,12 +15,12 @@ export function agentClock(parts: () => Parts): Clock {
   return new JumpTolerantClock({ clock: systemClock, onJump: (stepMs) => jumped(stepMs, parts()) });
 }
 
-/** TLS asks the machine: while its clock is wrong this server and the others do not understand each other. */
+/** TLS uses the system clock, so a server with a wrong one cannot talk to its peers and steps down. */
 function jumped(stepMs: number, { log, metrics, server }: Parts): void {
   const by_seconds = Math.round(stepMs / 1_000);
-  log.error("this machine's clock was set: it is believed if it stays so for 5 minutes", { by_seconds });
+  log.error('the system clock jumped: the new time is accepted if it holds for 5 minutes', { by_seconds });
   metrics.incr('serai.clock_jumps');
   server?.standBack().catch((error: unknown) => {
-    log.warn('no other server leads in place of this one', { error });
+    log.warn('failed to transfer leadership to another server', { error });
   });
 }

@@ -11,7 +11,7 @@ import type { AgentOptions } from '../options.ts';
 import type { PendingConfig } from '../pending-config.ts';
 import { changedSandboxSettings } from './sandbox-settings.ts';
 
-/** What tasks may have without anybody's saying so: the usual ones of containers. */
+/** The Linux capabilities that containers get by default. */
 const usualCapabilities = new Set(
   'audit_write chown dac_override fowner fsetid kill mknod net_bind_service setfcap setgid setpcap setuid sys_chroot'.split(
     ' ',
@@ -21,6 +21,7 @@ const dangerousTemplateFunctions = ['plugin', 'writeToFile'];
 
 type Plugin = Readonly<Record<string, unknown>>;
 
+/** Collects the security-relevant settings of a running agent, for the security checks. */
 export async function agentFacts(
   {
     options,
@@ -107,7 +108,7 @@ export async function agentFacts(
   });
 }
 
-/** On the same machine nobody listens in between. */
+/** Returns the Vault clusters that are reached without verified TLS, except over loopback. */
 function openVaults({ server, client }: AgentOptions): string[] {
   const vaults = [...(server?.vaults ?? []), ...(client?.vaults ?? [])];
   const isOpen = ({ server: { address, tls } }: (typeof vaults)[number]): boolean =>
@@ -127,7 +128,7 @@ function capabilitiesOf(options: AgentOptions): string[] {
   return [...new Set(allowed)].filter((name) => !usualCapabilities.has(name));
 }
 
-/** What is not there is left out. */
+/** Returns the mode and owner of the agent's sensitive files that exist. */
 async function filesOf({ tls, dataDir, audit }: AgentOptions): Promise<PostureFile[]> {
   const files: readonly (readonly [kind: string, path: string])[] = [
     ['tls key', tls.keyFile],

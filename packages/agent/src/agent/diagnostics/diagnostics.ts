@@ -6,8 +6,9 @@ import type { AgentInsight } from '#rpc';
 import type { Profiles } from '#runtime';
 import { hostData, monitorLog } from '#runtime';
 
+/** Creates the agent's diagnostics: log monitor, profiles and host data. */
 export function makeInsight(parts: {
-  /** enable_debug, or ACLs that decide who may */
+  /** Profiles are allowed, by `enable_debug` or because ACLs control access. */
   readonly debug: boolean;
   readonly hub: LogHub;
   readonly profiles: Profiles;

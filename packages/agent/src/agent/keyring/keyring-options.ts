@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Where the sealing key is, and how root keys are looked after: from `keyring`, `server` and the environment.
+// Converts the `keyring` and `server` blocks into the root keyring's options.
 
 import { readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
@@ -10,6 +10,7 @@ import type { KeyringOptions } from '#server';
 
 type KeyringBlock = CompiledConfig['keyring'][string];
 
+/** Returns the root keyring's options: where the sealing key is, and when keys are rotated and removed. */
 export function keyringOptions(config: CompiledConfig, dataDir: string): KeyringOptions {
   const { server } = config;
   return {
@@ -24,7 +25,7 @@ export function keyringOptions(config: CompiledConfig, dataDir: string): Keyring
 
 function wrappingOptions(config: CompiledConfig, file: string): SealingKeyOptions {
   const { sealingKey } = config.server;
-  // A block that does not say whether it is active is, when it is the only one.
+  // A single block is active by default.
   const blocks = Object.entries(config.keyring);
   const active = blocks.filter(([, block]) => block.active ?? blocks.length === 1);
   const [[kind, block] = ['aead', undefined], ...more] = active;
@@ -44,14 +45,14 @@ function wrappingOptions(config: CompiledConfig, file: string): SealingKeyOption
 const names = (blocks: readonly (readonly [string, KeyringBlock])[]): string =>
   blocks.map(([name]) => name).join(', ');
 
-/** What the block leaves out comes from the `vault` block. */
+/** Unset values default to those of the `vault` block. */
 function transitOptions({ vault }: CompiledConfig, block: KeyringBlock): TransitOptions {
   const token = block.token ?? vault.token;
   if (block.keyName === '') throw new AppError('invalid', 'keyring "transit": key_name is missing');
   if (!token || token.reveal() === '') throw new AppError('invalid', 'keyring "transit": token is missing');
   const address = block.address || vault.address;
   if (!/^https?:\/\//.test(address)) {
-    throw new AppError('invalid', `keyring "transit": ${JSON.stringify(address)} is no address of a vault`);
+    throw new AppError('invalid', `keyring "transit": ${JSON.stringify(address)} is not a Vault URL`);
   }
   return {
     address,

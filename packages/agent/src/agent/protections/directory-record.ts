@@ -3,11 +3,13 @@
 
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { decode, list, str, struct } from '@serai/api';
 import { AppError, makeDirectory, writeFileAtomic } from '#base';
 import { type Protection, protectionKeys } from '#config';
 import type { AgentOptions } from '../options.ts';
 import { activeProtections, lostProtections, requireProtections, tlsProtections } from './protections.ts';
 
+const ProtectionsRecord = struct('ProtectionsRecord', { protections: list(str) });
 const recordFile = 'protections.json';
 
 /**
@@ -60,8 +62,8 @@ function directoriesOf({ dataDir, client }: AgentOptions): string[] {
 function readRecord(directory: string): readonly string[] | undefined {
   const path = join(directory, recordFile);
   try {
-    const { protections } = JSON.parse(readFileSync(path, 'utf8')) as { protections?: unknown };
-    if (Array.isArray(protections) && protections.every((key) => typeof key === 'string')) return protections;
+    const { protections } = decode(ProtectionsRecord, JSON.parse(readFileSync(path, 'utf8')));
+    if (protections) return protections;
     throw new Error('it has no list of protections');
   } catch (error) {
     const { code, message } = error as NodeJS.ErrnoException;

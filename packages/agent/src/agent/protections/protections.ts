@@ -5,6 +5,7 @@ import { AppError } from '#base';
 import { type Protection, protectionKeys } from '#config';
 import type { AgentOptions } from '../options.ts';
 
+/** The agent options that determine which security protections are on. */
 export type ProtectedOptions = Pick<AgentOptions, 'acl' | 'tls' | 'server' | 'catalog' | 'allowedDowngrades'>;
 
 /** The protections that `tls.auto` enables. */

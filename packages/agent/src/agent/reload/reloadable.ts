@@ -5,6 +5,7 @@ import { type CompiledConfig, changedKeys } from '#config';
 import { reloadedPluginConfig } from '#drivers';
 import type { PendingChanges } from '../pending-config.ts';
 
+/** Lists the keys that differ between two configurations, split by whether a reload or a restart applies them. */
 export function pendingChanges(running: CompiledConfig, next: CompiledConfig): PendingChanges {
   const reloaded = reloadedConfig(running, next);
   return { reload: changedKeys(running, reloaded), restart: changedKeys(reloaded, next) };

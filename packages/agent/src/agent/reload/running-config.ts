@@ -8,6 +8,7 @@ import type { PendingChanges, PendingConfig } from '../pending-config.ts';
 import { refusedDowngrades } from '../protections/directory-record.ts';
 import { pendingChanges, reloadedConfig } from './reloadable.ts';
 
+/** A compiled configuration and the warnings from loading it. */
 export interface LoadedConfig {
   readonly config: CompiledConfig;
   readonly warnings: readonly string[];
@@ -24,6 +25,7 @@ export interface ConfigSource {
   readonly onReload?: (running: CompiledConfig, error: AppError | undefined) => Promise<void>;
 }
 
+/** What a configuration reload would change, computed before anything is applied. */
 export interface ReloadPlan extends PendingChanges {
   /** The options after the reload: the running ones plus the reloadable changes. */
   readonly options: AgentOptions;
@@ -34,6 +36,7 @@ export interface ReloadPlan extends PendingChanges {
   readonly commit: () => void;
 }
 
+/** Tracks the configuration that an agent runs with, and compares it with the files. */
 export class RunningConfig {
   readonly #source: ConfigSource | undefined;
   #config: CompiledConfig | undefined;

@@ -7,6 +7,7 @@ import { type Gossip, GossipKey, type KeyReport } from '#gossip';
 import type { AgentPool } from '#http';
 import { gossipKeyId } from '#server';
 
+/** Adapts gossip for the HTTP API: join, force-leave and keyring operations. */
 export function poolDoor(gossip: Gossip): AgentPool {
   return {
     join: async (addresses) => {
@@ -18,7 +19,7 @@ export function poolDoor(gossip: Gossip): AgentPool {
       }
     },
     forceLeave: async (name, options) => {
-      // Who isn't there has left: clients clean up without looking first. The command looks.
+      // An unknown member counts as gone, because API clients clean up without checking first. The CLI does check.
       if (gossip.members().some((member) => member.name === name)) await gossip.forceLeave(name, options);
     },
     keyring: async (operation, text) => {
@@ -32,19 +33,19 @@ export function poolDoor(gossip: Gossip): AgentPool {
   };
 }
 
-/** Each server that was given no gossip key has one of its own. */
+/** Explains a decryption failure: each server without a configured gossip key generates its own. */
 function withHint(text: string): string {
   if (!text.includes('No installed keys could decrypt')) return text;
-  return `${text}. The servers have different gossip keys: "operator gossip keyring list" there shows the key that "operator gossip keyring install" and "use" take here`;
+  return `${text}. The servers have different gossip keys: run "operator gossip keyring list" on the other server, then "operator gossip keyring install" and "use" with its key on this one`;
 }
 
-/** With Nomad's beginning, and what Nomad keeps to itself: which server, and why. */
+/** Starts like Nomad's message, and adds which servers failed and why. */
 function failureOf({ members, answered, silent, problems }: KeyReport): string | undefined {
   const reasons = [...problems].map(([name, text]) => `${name}: ${text}`);
   if (reasons.length > 0)
     return `${reasons.length}/${members} nodes reported failure (${reasons.join('; ')})`;
   if (answered < members)
-    return `${answered}/${members} nodes reported success; no answer from ${silent.join(', ')}: if it is gone, try again once it is shown as failed`;
+    return `${answered}/${members} nodes reported success; no answer from ${silent.join(', ')}: if it is down, retry once its status is failed`;
   return undefined;
 }
 

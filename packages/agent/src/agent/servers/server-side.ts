@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Starts what makes an agent a server: gossip, then the engine that holds the state, then the server itself. A server
-// that is new in a region with several finds the others before it has a state.
+// Starts the server half of an agent: gossip, then the storage engine, then the server. A new server in a multi-server
+// region must find its peers before it has a state.
 
 import { existsSync } from 'node:fs';
 import { isIP } from 'node:net';
@@ -38,6 +38,7 @@ import { PeerCarrier } from '#storage';
 import type { AgentOptions } from '../options.ts';
 import { startStateEngine } from './state-engine.ts';
 
+/** The services and callbacks that the server half of an agent needs. */
 export interface ServerSideDependencies {
   readonly lifecycle: Lifecycle;
   readonly clock: Clock;
@@ -51,26 +52,28 @@ export interface ServerSideDependencies {
   readonly recentCalls: () => readonly LoggedCall[];
   readonly auditor: Auditor;
   readonly checkState: NonNullable<ServerDependencies['checkState']>;
-  /** why calls are refused now; undefined: they are not */
+  /** Returns why the audit log rejects requests, or undefined if it does not. */
   readonly auditTrouble: () => string | undefined;
-  /** Another server wants to join, and the state has to move to an engine that several can share. */
+  /** Called when another server wants to join, so that the state must move to etcd. */
   readonly onMoveState: () => void;
-  /** The others have given up this server's place in the state: it has to start again, and join. */
+  /** Called when the others have removed this server from etcd, so that it must restart and rejoin. */
   readonly onRemoved: () => void;
-  /** Gives up waiting for others. */
+  /** Aborts waiting for other servers. */
   readonly signal: AbortSignal;
 }
 
+/** The running server half of an agent. */
 export interface ServerSide {
   readonly server: Server;
   readonly gossip: AgentGossip | undefined;
-  /** Before it stops: it gives up its place in the state. */
+  /** Makes the server leave the etcd cluster when it stops. */
   readonly leaveOnStop: () => void;
 }
 
-/** With the id that it has in this data directory. */
+/** Agent options with the server ID from the data directory. */
 type OwnOptions = AgentOptions & { readonly server: ServerOptions };
 
+/** Starts gossip, the storage engine and the server, in that order. */
 export async function startServerSide(
   options: OwnOptions,
   deps: ServerSideDependencies,
@@ -132,12 +135,12 @@ class ServerStart {
     }
   }
 
-  /** It may have to wait for others, and can be stopped meanwhile. */
+  /** Starts the server, which may wait for its peers and can be interrupted meanwhile. */
   async #startServer(server: Server): Promise<void> {
     const { lifecycle, signal } = this.#deps;
     const interrupted = Promise.withResolvers<never>();
     const stop = (): void => {
-      const reason = new AppError('canceled', 'interrupted while it waited for other servers');
+      const reason = new AppError('canceled', 'interrupted while waiting for other servers');
       void server.stop().finally(() => interrupted.reject(reason));
     };
     signal.addEventListener('abort', stop, { once: true });
@@ -157,11 +160,11 @@ class ServerStart {
     );
   }
 
-  /** Who came by a token knows neither keys nor members. */
+  /** Fetches the gossip keys and addresses for a server that joined with a token. */
   async #introduced(settings: GossipSettings): Promise<GossipSettings> {
     const { servers, region } = this.#options;
     const keyringFile = join(this.#directory, 'serf.keyring');
-    // Who holds the state with others, or did, is of no use alone: it turns to those that it knew.
+    // A current or former etcd member cannot work alone, so it contacts its known peers.
     if (this.#hasLostState || statePlace(join(this.#directory, managedDirectory)) !== 'none')
       return { ...settings, rejoinAfterLeave: true };
     if (!this.#isTold || settings.key) return settings;
@@ -178,7 +181,7 @@ class ServerStart {
     const first = await this.#firstStart(gossip);
     const shared = { ...this.#deps, log: this.#deps.log.child('engine'), tls: tls.store };
     const carrier = new PeerCarrier(region, shared);
-    lifecycle.onStop('ways to other etcds', () => carrier.stop());
+    lifecycle.onStop('etcd peer tunnel', () => carrier.stop());
     return await startStateEngine(
       state.kind === 'managed' ? { ...state, first } : state,
       { region, serverId: server.serverId, directory: this.#directory },
@@ -195,13 +198,13 @@ class ServerStart {
     if (comesBack && !gossip.hasOthers) {
       throw new AppError(
         'invalid',
-        'this server has left its region, and knows nobody to join: set server { server_join { retry_join = […] } }',
+        'this server has left its region and knows no server to join: set server { server_join { retry_join = […] } }',
       );
     }
     if (!this.#deps.tls.store.current) {
       throw new AppError(
         'invalid',
-        'several servers share their state over TLS: give each of them a certificate (tls { rpc = true, ca_file, cert_file, key_file }), or make the first with "serai up" and join the others with "serai join"',
+        'several servers share their state over TLS: give each a certificate (tls { rpc = true, ca_file, cert_file, key_file }), or start the first with "serai up" and the others with "serai join"',
       );
     }
     await checkPeerPort(state.listenUrl);
@@ -210,21 +213,21 @@ class ServerStart {
     return await findFirstStart(own, { membership: gossip.gossip, ...this.#asking }, this.#deps.signal);
   }
 
-  /** Whether it still holds the state with others, or they have given it up while it was away. */
+  /** Checks whether this server is still an etcd member or was removed while it was offline. */
   async #place(gossip: AgentGossip, peerUrl: string): Promise<StatePlace> {
     const directory = join(this.#directory, managedDirectory);
     const place = this.#hasLostState ? 'former' : statePlace(directory);
     if (place !== 'member' || holdsStateAlone(directory)) return place;
     const holders = await gossip.askForHolders(this.#deps.signal);
     const { serverId } = this.#options.server;
-    // One that was let in and never came has no name yet.
+    // A member that was added but never started has no name.
     if (
       !holders ||
       holders.some(({ Name, PeerURL }) => Name === serverId || (Name === '' && PeerURL === peerUrl))
     )
       return place;
     this.#deps.log.warn(
-      'this server was removed while it was away: it joins again, its old state is set aside',
+      'this server was removed while it was offline: setting its old state aside and rejoining',
     );
     await loseStatePlace(directory);
     return 'former';
@@ -234,14 +237,14 @@ class ServerStart {
     return this.#options.gossip?.expect ?? 1;
   }
 
-  /** Its region exists: it starts none of its own. */
+  /** Whether this server joins an existing region instead of creating one. */
   get #joins(): boolean {
     const join = this.#options.gossip?.join;
     const isTold = (join?.retryJoin.length ?? 0) + (join?.startJoin.length ?? 0) > 0 || this.#isTold;
     return this.#options.state.kind === 'managed' && this.#expect === 0 && isTold;
   }
 
-  /** It came by a token, or knows at least the RPC of servers, which tell it all else. */
+  /** Whether this server learns its gossip settings over RPC from the configured servers. */
   get #isTold(): boolean {
     const { state, servers, tls } = this.#options;
     if (this.#expect !== 0 || servers.length === 0) return false;
@@ -253,7 +256,7 @@ class ServerStart {
     return { ...this.#deps, callerTo: (address) => this.#calls.to({ region, address }) };
   }
 
-  /** One server with its own files. The first that wants to join moves the state; it asks again until that is done. */
+  /** Membership for the embedded engine. The first join request moves the state to etcd, and is retried until then. */
   #soloMembers(): StateMembers | undefined {
     const { state } = this.#options;
     if (state.kind !== 'embedded') return undefined;
@@ -261,7 +264,7 @@ class ServerStart {
       list: async () => [],
       add: async () => {
         this.#deps.onMoveState();
-        throw new AppError('unavailable', 'this server moves its state to etcd first: ask again in a moment');
+        throw new AppError('unavailable', 'this server is moving its state to etcd: try again in a moment');
       },
       remove: async () => false,
     };
@@ -277,8 +280,8 @@ function membersOf(managed: NonNullable<OpenedEngine['managed']>): StateMembers 
 }
 
 /**
- * etcd wants a certificate for the address that it is reached by. Where people make them they are often for a role alone:
- * then agents, who ask for no more, carry what the etcds say.
+ * Tunnels etcd's peer traffic through the agents if the certificate does not cover the peer address, as etcd requires.
+ * Operator-provided certificates often name only a role.
  */
 function reachable(
   { state }: Pick<AgentOptions, 'state'>,

@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { readStatePeer } from '#pki';
 import type { AgentOptions } from '../options.ts';
 
+/** Whether a server can reach its state without first getting a certificate from another server. */
 export function findsState({ dataDir, state, server }: AgentOptions, nowMs: number): boolean {
   const pki = join(dataDir, 'server', 'pki');
   switch (state.kind) {
@@ -15,7 +16,7 @@ export function findsState({ dataDir, state, server }: AgentOptions, nowMs: numb
     case 'managed':
       return readStatePeer(pki, nowMs) !== undefined;
     case 'external': {
-      // That etcd knows nothing of our certificates. What lies in it opens with the sealing key, and the CA makes new ones.
+      // An external etcd does not use our certificates. The sealing key opens the CA stored there, which issues new ones.
       const wrapping = server?.keyring.wrapping;
       const opens = wrapping?.kind !== 'file' || existsSync(wrapping.path);
       return opens && existsSync(join(pki, 'certificate.pem'));

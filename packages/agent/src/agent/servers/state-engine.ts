@@ -16,7 +16,7 @@ import {
 import { hasLostState } from '#membership';
 import { readStatePeer, type TlsStore } from '#pki';
 
-/** From this many servers on etcd holds the state where nothing else is said. */
+/** The number of servers from which etcd is the default engine. */
 const etcdFrom = 2;
 
 /**
@@ -45,6 +45,7 @@ export function engineOptions(config: CompiledConfig, dataDir: string): EngineOp
   return isExternal ? externalOptions(config) : managedOptions(config);
 }
 
+/** Returns the options of the etcd that the agent runs itself. */
 export function managedOptions(config: CompiledConfig): Extract<EngineOptions, { kind: 'managed' }> {
   const { advertised, bind, dev } = config;
   const { state } = config.server;
@@ -52,7 +53,7 @@ export function managedOptions(config: CompiledConfig): Extract<EngineOptions, {
   if (!peer) {
     throw new AppError(
       'invalid',
-      `server.state.peer_address: "${state.peerAddress}" is no address: write host or host:port`,
+      `server.state.peer_address: "${state.peerAddress}" is not an address: use host or host:port`,
     );
   }
   const port = state.peerAddress === '' ? state.peerPort : (peer.port ?? state.peerPort);
@@ -69,13 +70,14 @@ export function managedOptions(config: CompiledConfig): Extract<EngineOptions, {
 
 const urlHost = (host: string): string => (host.includes(':') ? `[${host}]` : host);
 
+/** Returns the options for an external etcd cluster. @throws AppError `invalid` for an insecure endpoint */
 export function externalOptions(config: CompiledConfig): EngineOptions {
   const { region } = config;
   const { state } = config.server;
   for (const endpoint of state.endpoints) checkEndpoint(endpoint);
   const { caFile, certFile, keyFile } = state;
   if ((certFile === '') !== (keyFile === '')) {
-    throw new AppError('invalid', 'server.state: cert_file and key_file belong together');
+    throw new AppError('invalid', 'server.state: cert_file and key_file must be set together');
   }
   const read = (path: string): Buffer => readFileSync(resolve(path));
   return {
@@ -83,7 +85,7 @@ export function externalOptions(config: CompiledConfig): EngineOptions {
     endpoints: state.endpoints,
     prefix: state.prefix === '' ? `serai/${region}/` : `${state.prefix.replace(/\/+$/, '')}/`,
     limits: { operations: state.maxTxnOps, bytes: state.maxRequestSizeBytes },
-    // Read for each connection: renewed files are taken without a restart.
+    // Read for each connection, so that renewed files apply without a restart.
     tls: () => ({
       ...(caFile === '' ? {} : { ca: read(caFile) }),
       ...(certFile === '' ? {} : { cert: read(certFile), key: read(keyFile) }),
@@ -92,7 +94,7 @@ export function externalOptions(config: CompiledConfig): EngineOptions {
   };
 }
 
-/** All state, its secrets sealed but its jobs not, goes over this connection. */
+/** Requires TLS for remote endpoints, since all state except secrets travels unencrypted. */
 function checkEndpoint(endpoint: string): void {
   const url = URL.canParse(endpoint) ? new URL(endpoint) : undefined;
   if (url?.protocol === 'https:') return;
@@ -100,17 +102,18 @@ function checkEndpoint(endpoint: string): void {
   if (isLocal) return;
   throw new AppError(
     'invalid',
-    `server.state.endpoints: "${endpoint}" must be https://host:port; without TLS only an etcd on this machine is taken`,
+    `server.state.endpoints: "${endpoint}" must be https://host:port; plain HTTP is allowed only on loopback`,
   );
 }
 
+/** The services needed to start a server's storage engine. */
 export interface StateEngineDependencies {
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Logger;
   readonly metrics: Metrics;
   readonly tls: TlsStore;
-  /** certificates are the region's own CA's: `<directory>/pki` */
+  /** Certificates come from the built-in CA, in `<directory>/pki`. */
   readonly ownCa: boolean;
   readonly carryPeers: CarryPeers;
 }
@@ -133,7 +136,7 @@ export async function startStateEngine(
   return opened;
 }
 
-/** A server must not start empty because a line of its configuration changed. */
+/** Prevents a configuration change from starting the server with an empty state. */
 function refuseOtherState(options: EngineOptions, directory: string): void {
   const has = (name: string): boolean => existsSync(join(directory, name));
   if (

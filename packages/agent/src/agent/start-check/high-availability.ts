@@ -18,7 +18,7 @@ export function severalServers(options: AgentOptions): string | undefined {
   if (!gossip) return undefined;
   const { startJoin, retryJoin } = gossip.join;
   const several = gossip.expect > 1 || startJoin.length + retryJoin.length > 0;
-  // One that knows the RPC of others is told all else by them.
+  // A server that knows its peers' RPC addresses gets the rest from them.
   if (!several || (gossip.expect === 0 && servers.length > 0)) return undefined;
   const holds = (name: string): boolean => existsSync(join(dataDir, 'server', name));
   const needsKey = !gossip.key && !holds('serf.keyring');
@@ -32,6 +32,6 @@ export function severalServers(options: AgentOptions): string | undefined {
     'several servers share secrets and state, so this configuration lacks:',
     ...(needsKey ? [key] : []),
     ...(needsTls ? [certificate] : []),
-    'Shorter, without any of it: "serai up" on the first machine, "serai join-token create -role server" there, and "serai join -server <token>@<address>" on the others.',
+    'Or skip this setup: run "serai up" and "serai join-token create -role server" on the first machine, and "serai join -server <token>@<address>" on the others.',
   ].join('\n');
 }

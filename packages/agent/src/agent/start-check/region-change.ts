@@ -7,6 +7,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { AgentOptions } from '../options.ts';
 
+/** Returns an error message if a server's configured region differs from the one that its etcd peers know. */
 export function otherRegion({
   dataDir,
   region,
@@ -15,7 +16,7 @@ export function otherRegion({
   if (!server) return undefined;
   const before = regionIn(join(dataDir, 'server', 'etcd', 'peer.pem'));
   if (before === undefined || before === region) return undefined;
-  return `this server belongs to region "${before}", and the configuration says "${region}": the other servers know it by the old name. Set region = "${before}" again; to change the name, see docs/guides/operating.md, "Rename a region"`;
+  return `this server belongs to region "${before}", and the configuration says "${region}": the other servers know it by the old name. Restore region = "${before}", or see "Rename a region" in docs/guides/operating.md`;
 }
 
 function regionIn(path: string): string | undefined {
@@ -24,7 +25,7 @@ function regionIn(path: string): string | undefined {
     const { subjectAltName = '' } = new X509Certificate(readFileSync(path));
     return /DNS:server\.([^,\s]+)\.(?:nomad|serai)(?:,|$)/.exec(subjectAltName)?.[1];
   } catch {
-    // Damage is told by who needs the file.
+    // The code that uses the file reports damage.
     return undefined;
   }
 }

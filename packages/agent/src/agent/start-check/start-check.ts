@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What would keep an agent from starting, or from doing what its configuration asks for, all at once. Reads files, changes nothing.
+// Preflight checks that report all of an agent's configuration problems at once. They read files and change nothing.
 
 import { accessSync, constants, existsSync, statSync } from 'node:fs';
 import { dirname } from 'node:path';
@@ -13,11 +13,13 @@ import { checkDriverNames } from './driver-names.ts';
 import { severalServers } from './high-availability.ts';
 import { otherRegion } from './region-change.ts';
 
+/** The result of an agent's preflight checks. Errors prevent startup. */
 export interface StartCheck {
   readonly errors: readonly string[];
   readonly warnings: readonly string[];
 }
 
+/** Checks an agent's data directory, drivers, certificates and cluster settings before it starts. */
 export async function checkStart(options: AgentOptions, clock: Clock): Promise<StartCheck> {
   const warnings = [...missingVolumes(options), ...unusedDowngrades(options)];
   const errors = [
@@ -44,13 +46,13 @@ function failureOf(check: () => unknown): string | undefined {
   }
 }
 
-/** The agent makes what is missing; that it may is asked of what is there. */
+/** The agent creates missing directories, so the nearest existing ancestor must be writable. */
 function directoryProblem({ dataDir }: AgentOptions): string | undefined {
   let path = dataDir;
   while (!existsSync(path)) path = dirname(path);
   const problem = (why: string): string => `can't use the data directory "${dataDir}": ${why}`;
-  if (!statSync(path).isDirectory()) return problem(`${path} is no directory`);
-  if (/^\/(proc|sys)(\/|$)/.test(dataDir)) return problem('the kernel keeps no files there');
+  if (!statSync(path).isDirectory()) return problem(`${path} is not a directory`);
+  if (/^\/(proc|sys)(\/|$)/.test(dataDir)) return problem('it is on a virtual file system');
   try {
     accessSync(path, constants.W_OK | constants.X_OK);
     return undefined;
@@ -59,7 +61,7 @@ function directoryProblem({ dataDir }: AgentOptions): string | undefined {
   }
 }
 
-/** Certificates of the region's own CA come later. */
+/** Checks operator-provided certificates. Those from the built-in CA do not exist yet. */
 async function tlsProblem({ tls, server, region }: AgentOptions, clock: Clock): Promise<string | undefined> {
   if (tls.auto) return undefined;
   try {
@@ -76,7 +78,7 @@ function missingVolumes({ client }: AgentOptions): string[] {
     existsSync(path)
       ? []
       : [
-          `client.host_volume "${name}": ${path} does not exist, so jobs that need this volume are not placed here: make it, and the node offers it within half a minute`,
+          `client.host_volume "${name}": ${path} does not exist, so jobs that need this volume are not placed here: create it, and the node offers it within 30 seconds`,
         ],
   );
 }

@@ -9,16 +9,17 @@ import type { ClientVaultOptions, VaultAuthMode, VaultClusterOptions, VaultServe
 
 type VaultBlock = CompiledConfig['vault'];
 
-/** Of tasks that prove themselves to Vault, where default_identity says nothing. */
+/** The default audience of workload identities for Vault. */
 const usualAudience = ['vault.io'];
 const usualTtlMs = 3_600_000;
 
-/** Those that are enabled, by the name that jobs use. */
+/** Returns the enabled `vault` blocks by cluster name. */
 function enabledBlocks({ vault, vaultClusters }: CompiledConfig): readonly (readonly [string, VaultBlock])[] {
   const all = [['default', vault] as const, ...Object.entries(vaultClusters)];
   return all.filter(([, block]) => block.enabled);
 }
 
+/** Returns a server's options for each enabled Vault cluster. */
 export function serverVaults(config: CompiledConfig): readonly VaultClusterOptions[] {
   return enabledBlocks(config).map(([name, block]) => ({
     name,
@@ -43,7 +44,7 @@ function wayOf(block: VaultBlock): VaultAuthMode {
 }
 
 function tokenWay(block: VaultBlock): Extract<VaultAuthMode, { kind: 'token' }> | undefined {
-  // Files and pipes leave an end of line.
+  // Tokens from files and pipes often end with a newline.
   const token = block.token?.reveal().trim() ?? '';
   if (token === '') return undefined;
   return {
@@ -55,6 +56,7 @@ function tokenWay(block: VaultBlock): Extract<VaultAuthMode, { kind: 'token' }> 
   };
 }
 
+/** Returns a client's options for each enabled Vault cluster. */
 export function clientVaults(config: CompiledConfig): readonly ClientVaultOptions[] {
   return enabledBlocks(config).map(([name, block]) => ({
     name,
@@ -89,7 +91,7 @@ function pem(key: string, path: string): string | undefined {
   }
 }
 
-/** Every certificate of a directory. */
+/** Reads all certificates in a directory. */
 function pems(directory: string): (string | undefined)[] {
   if (directory === '') return [];
   try {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Starts the agent as a process of its own session and waits until it works. Whatever goes wrong, no half-started process
-// is left: it is ended, and its last words are the error.
+// Starts a background process in its own session and waits until it is ready. On failure the process is stopped, and
+// its last output becomes the error.
 
 import { type ChildProcess, spawn } from 'node:child_process';
 import { closeSync, openSync } from 'node:fs';
@@ -10,40 +10,44 @@ import { AppError, type Clock, makeDirectory } from '#base';
 import { type KnownProcess, removePidFile, writePidFile } from './pid-file.ts';
 import { processIdentity } from './process-identity.ts';
 
+/** The command to run in the background, its files, and how to tell that it is ready. */
 export interface LaunchOptions {
-  /** program and arguments */
+  /** The binary and its arguments. */
   readonly argv: readonly [string, ...string[]];
   readonly env: Readonly<Record<string, string | undefined>>;
   readonly pidFile: string;
-  /** gets what the process writes to standard error; emptied at each start */
+  /** Receives the process's standard error. Truncated at each start. */
   readonly errorFile: string;
-  /** its own log, which says why it waits */
+  /** The process's log, which is searched for the reason of a delay. */
   readonly logFile?: string;
-  /** true: it works. What it throws is the reason why not yet. */
+  /** Resolves to true once it is ready. An error gives the reason why it is not. */
   readonly ready: () => Promise<boolean>;
   readonly timeoutMs: number;
-  /** it may have to wait for others: then it runs on after that time */
+  /** Leaves the process running after the timeout, because it may be waiting for other servers. */
   readonly mayWait?: boolean;
 }
 
+/** A background process that was started. */
 export interface Launched {
   readonly process: KnownProcess;
-  /** what it waits for; undefined: it works */
+  /** What it is waiting for; undefined if it is ready. */
   readonly waitsFor: string | undefined;
 }
 
+/** The clock and cancellation signal for starting a background process. */
 export interface LaunchDependencies {
   readonly clock: Clock;
   readonly signal: AbortSignal;
 }
 
-/** Milliseconds between two looks at whether it is ready. */
+/** Interval between readiness checks, in milliseconds. */
 const lookMs = 25;
-/** Milliseconds that a process that is not wanted gets to end in order. */
+/** Grace period in milliseconds between SIGTERM and SIGKILL. */
 const endMs = 5_000;
 /** Maximum number of final log lines shown when a background agent fails to start. Earlier lines are omitted. */
 const maxLastLines = 15;
 
+/** Starts a detached process, writes its pid file and waits until it is ready. @throws AppError after stopping it */
 export async function launch(
   options: LaunchOptions,
   { clock, signal }: LaunchDependencies,
@@ -57,7 +61,7 @@ export async function launch(
     if (identity === undefined) throw await failed(options, ended);
     await writePidFile(options.pidFile, known);
     const waitsFor = await untilReady(options, ended, { clock, signal });
-    // From here on it does not keep this process.
+    // Let this process exit without waiting for the child.
     child.unref();
     const trouble = waitsFor === undefined ? '' : await lastTrouble(options.logFile, logBefore);
     return { process: known, waitsFor: trouble === '' ? waitsFor : trouble };
@@ -75,7 +79,7 @@ async function sizeOf(path: string | undefined): Promise<number> {
   return file?.size ?? 0;
 }
 
-/** The latest error that the agent has logged since its start, or its latest warning, without the time. */
+/** Returns the last error, or else warning, that the agent logged since it started, without the timestamp. */
 async function lastTrouble(path: string | undefined, from: number): Promise<string> {
   if (path === undefined) return '';
   const log = await readFile(path).catch(() => Buffer.alloc(0));
@@ -93,7 +97,7 @@ async function start({ argv: [program, ...args], env, errorFile }: LaunchOptions
     const child = spawn(program, args, {
       cwd: '/',
       env: { ...env },
-      // A session of its own: it survives this terminal, and Ctrl-C here does not reach it.
+      // In its own session it survives this terminal and does not receive Ctrl-C.
       detached: true,
       stdio: ['ignore', 'ignore', fd],
     });
@@ -109,7 +113,7 @@ async function start({ argv: [program, ...args], env, errorFile }: LaunchOptions
   }
 }
 
-/** Whether the process has ended, and how. */
+/** Tracks whether a child process has exited, and how. */
 class Ended {
   how: string | undefined;
   readonly #waiting: Promise<void>;
@@ -131,14 +135,14 @@ class Ended {
   }
 }
 
-/** @returns why it does not work yet, where it may wait; else undefined */
+/** Returns undefined once it is ready, or the reason why it is not if it may keep waiting. */
 async function untilReady(
   options: LaunchOptions,
   ended: Ended,
   { clock, signal }: LaunchDependencies,
 ): Promise<string | undefined> {
   const deadlineMs = clock.monotonicMs() + options.timeoutMs;
-  let reason = 'it did not answer';
+  let reason = 'it did not respond';
   for (;;) {
     if (signal.aborted) throw new AppError('canceled', 'interrupted: the agent was stopped again');
     if (ended.how !== undefined) throw await failed(options, ended);
@@ -160,14 +164,15 @@ async function untilReady(
 
 async function failed({ errorFile }: LaunchOptions, ended: Ended): Promise<AppError> {
   const text = (await readFile(errorFile, 'utf8').catch(() => '')).trimEnd();
-  // The agent's own last word; where it has none, whatever was written last.
+  // Prefer the agent's own error to the last lines of output.
   const own = text.lastIndexOf('Error starting agent:');
   const last = own >= 0 ? text.slice(own) : text.split('\n').slice(-maxLastLines).join('\n');
   const words = last === '' ? `it could not even write to ${errorFile}` : last;
-  const next = last === '' || last.includes('ENOSPC') ? '. The disk is full: make room and try again' : '';
+  const next =
+    last === '' || last.includes('ENOSPC') ? '. The disk is full: free some space and try again' : '';
   return new AppError(
     'internal',
-    `the agent ended at its start (${ended.how ?? 'at once'}): ${words}${next}`,
+    `the agent exited during startup (${ended.how ?? 'immediately'}): ${words}${next}`,
   );
 }
 

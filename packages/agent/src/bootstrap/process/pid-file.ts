@@ -1,19 +1,21 @@
 // SPDX-License-Identifier: MPL-2.0
-// The file that names the agent in the background. Its first line is the process id, as other tools expect it; the second
-// one says which process had that id, so that another one that got it later is never taken for the agent.
+// The pid file of a background process. Its first line is the PID, as other tools expect. The second identifies the
+// process, so that another one that reuses the PID is never mistaken for it.
 
 import { link, readFile, rm, writeFile } from 'node:fs/promises';
 import { AppError } from '#base';
 import { processIdentity } from './process-identity.ts';
 
+/** A PID, with the identity that tells its process from a later one with the same PID. */
 export interface KnownProcess {
   readonly pid: number;
   readonly identity: string;
 }
 
+/** Returns the identity of the process with a PID, or undefined if there is none. */
 export type IdentityOf = (pid: number) => string | undefined;
 
-/** The process that the file names, if it still runs. */
+/** Returns the process that a pid file names, if it is still running. */
 export async function runningProcess(
   path: string,
   identityOf: IdentityOf = processIdentity,
@@ -32,13 +34,13 @@ async function readPidFile(path: string): Promise<KnownProcess | undefined> {
     throw new AppError('invalid', `can't read the pid file ${path}: ${message}`);
   }
   const [, pid = '', identity = ''] = /^(\d{1,10})\n(.+)\n$/.exec(text) ?? [];
-  // Half a file, or somebody else's, names nobody.
+  // A partial or foreign file names no process.
   return identity === '' ? undefined : { pid: Number(pid), identity };
 }
 
 /**
- * Names the process, unless the file names another one that runs.
- * @throws AppError `conflict` with its number
+ * Writes a pid file, unless it names another running process.
+ * @throws AppError `conflict` with that process's PID
  */
 export async function writePidFile(
   path: string,
@@ -50,14 +52,15 @@ export async function writePidFile(
   try {
     for (;;) {
       try {
-        // Unlike a rename it fails when somebody was faster.
+        // Unlike a rename, this fails if another process was faster.
         await link(temporary, path);
         return;
       } catch (error) {
         if ((error as NodeJS.ErrnoException).code !== 'EEXIST') throw error;
       }
       const other = await runningProcess(path, identityOf);
-      if (other) throw new AppError('conflict', `an agent with pid ${other.pid} runs already (${path})`);
+      if (other)
+        throw new AppError('conflict', `an agent with pid ${other.pid} is already running (${path})`);
       await rm(path, { force: true });
     }
   } finally {
@@ -65,7 +68,7 @@ export async function writePidFile(
   }
 }
 
-/** Removes the file if it names this process. */
+/** Removes a pid file if it names the given process. */
 export async function removePidFile(path: string, process: KnownProcess): Promise<void> {
   const known = await readPidFile(path);
   if (known?.pid === process.pid && known.identity === process.identity) await rm(path, { force: true });

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: MPL-2.0
-// Which process a number means: the kernel gives numbers again, but not together with the same start time and boot.
+// Identifies a process despite PID reuse, by its start time and the boot ID.
 
 import { readFileSync } from 'node:fs';
 
-/** `<start time in ticks since boot> <boot id>`; undefined when there is no such process, or only its remains. */
+/** Returns `<start time in ticks> <boot ID>` for a PID, or undefined if the process is gone or a zombie. */
 export function processIdentity(pid: number): string | undefined {
   const stat = readOrEmpty(`/proc/${pid}/stat`);
   // The name in parentheses may contain anything.

@@ -10,10 +10,12 @@ import { HeldFiles } from './certificate-files.ts';
 import { CertificateHolder, type ObtainOptions } from './certificate-manager.ts';
 import { Enrollment, type EnrollmentOptions } from './enrollment.ts';
 
+/** The identity of an agent and its `tls` block. */
 export interface AgentCertificateOptions extends EnrollmentOptions {
   readonly tls: TlsOptions;
 }
 
+/** The services that `AgentCertificate` uses. */
 export interface AgentCertificateDependencies {
   readonly clock: Clock;
   readonly random: Random;
@@ -22,10 +24,11 @@ export interface AgentCertificateDependencies {
   readonly servers: () => readonly string[];
 }
 
+/** Keeps an agent's certificate and trust current: runs the certificate manager and follows the trust bundle. */
 export class AgentCertificate {
   readonly #options: AgentCertificateOptions;
   readonly #dependencies: AgentCertificateDependencies;
-  /** undefined: the files are the user's */
+  /** Undefined if the operator provides the files. */
   readonly #holder: CertificateHolder | undefined;
   #follower: BundleFollower | undefined;
 
@@ -44,16 +47,17 @@ export class AgentCertificate {
     );
   }
 
-  /** Before anything listens: there is a certificate when this resolves. */
+  /** Resolves once the agent has a certificate. Call it before opening any listener. */
   async obtain(options: ObtainOptions): Promise<void> {
     await this.#holder?.obtain(options);
   }
 
-  /** When the next one is asked for, and how the last attempt went; undefined: the files are the user's. */
+  /** The renewal status, or undefined if the operator provides the files. */
   get status(): CertificateHolder['status'] | undefined {
     return this.#holder?.status;
   }
 
+  /** Starts renewing the certificate and following the trust bundle. */
   async start(
     lifecycle: Lifecycle,
     {

@@ -7,32 +7,34 @@ import { AppError, backoffMs, type Clock, type Logger, type Random, TaskSet, wit
 import { revokedBy, type TlsStore } from '#pki';
 import { hasReason, type RpcCaller } from '#rpc';
 
+/** The services that `BundleFollower` uses. */
 export interface BundleFollowerDependencies {
   readonly rpc: RpcCaller;
-  /** Where there are ACLs only nodes and operators are told. Resolves once the servers know the node. */
+  /** Resolves with the node's secret once it has registered. With ACLs, reading the bundle requires it. */
   readonly nodeSecret: (signal: AbortSignal) => Promise<string>;
   readonly store: TlsStore;
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Logger;
-  /** CAs and root of the bundle; revocations are set already */
+  /** Receives each bundle after its revocations have been applied. */
   readonly onBundle: (bundle: TrustBundle) => Promise<void>;
 }
 
-/** How long a query waits for a change. */
+/** Wait time of the blocking query, in milliseconds. */
 const blockMs = 300_000;
-/** First pause after a failure; it doubles, with jitter. Milliseconds. */
+/** Initial backoff after a failure, in milliseconds. It doubles, with jitter. */
 const minRetryMs = 500;
 /**
  * Maximum backoff in milliseconds after a failure to fetch the trust bundle. It bounds how late a revocation arrives
  * once a server is reachable again.
  */
 const maxRetryMs = 15_000;
-/** Pause where servers know no CA, or no such method: Nomad's. */
+/** Retry interval in milliseconds if the servers have no CA or are Nomad servers. */
 const unknownRetryMs = 300_000;
-/** Pause after an answer that did not wait. */
+/** Delay in milliseconds after a response that did not advance the index. */
 const idleDelayMs = 1_000;
 
+/** Watches the region's trust bundle, and closes the connections of revoked certificates. */
 export class BundleFollower {
   readonly #region: string;
   readonly #dependencies: BundleFollowerDependencies;
@@ -45,7 +47,7 @@ export class BundleFollower {
     this.#tasks = new TaskSet(dependencies.log);
   }
 
-  /** The newest that was heard of. */
+  /** The latest bundle received. */
   get bundle(): TrustBundle | undefined {
     return this.#bundle;
   }
@@ -77,14 +79,14 @@ export class BundleFollower {
           ? unknownRetryMs
           : backoffMs({ minMs: minRetryMs, maxMs: maxRetryMs }, failures);
         log.debug('trust bundle not received', { error: error.message });
-        // State that was restored begins anew: an old index would wait for ever.
+        // After a restore the index can be lower, and a query with the old one would block forever.
         index = 0;
         await clock.sleep(withJitter(delayMs, [0.5, 1], random.float()), signal);
       }
     }
   }
 
-  /** @returns index of the answer */
+  /** Runs one blocking query and returns the response's index. */
   async #ask(index: number, signal: AbortSignal): Promise<number> {
     const { rpc, nodeSecret } = this.#dependencies;
     const args = make(Pki_Bundle.request, {

@@ -113,10 +113,7 @@ test('what a server sends is checked before it replaces what works', async (t) =
     files.writeIssued({ ...set, certificatePem: 'garbage' }),
     /certificate of the servers/,
   );
-  await assert.rejects(
-    files.writeIssued({ ...set, certificatePem: set.caPem }),
-    /no certificate of an agent/,
-  );
+  await assert.rejects(files.writeIssued({ ...set, certificatePem: set.caPem }), /no agent certificate/);
   await assert.rejects(files.writeCa('garbage'), /CA bundle of the servers/);
   assert.equal((await files.read()).certificate?.pem, before.certificate?.pem);
 });

@@ -18,14 +18,16 @@ import {
   readPrivateKey,
 } from '#pki';
 
+/** Paths of the files that the certificate manager maintains. */
 export interface HeldPaths {
   readonly ca: string;
   readonly certificate: string;
   readonly key: string;
-  /** root that the certificate chains to */
+  /** The file with the ID of the root that the certificate chains to. */
   readonly root: string;
 }
 
+/** Returns the paths of an agent's key, certificate and CA files in a directory. */
 export function heldPaths(directory: string): HeldPaths {
   return {
     ca: join(directory, 'ca.pem'),
@@ -35,11 +37,12 @@ export function heldPaths(directory: string): HeldPaths {
   };
 }
 
+/** An agent's certificate, parsed from disk. */
 export interface HeldCertificate {
   readonly pem: string;
   readonly leaf: X509Certificate;
   readonly identity: PeerIdentity;
-  /** from when it was issued, which is later than where its validity begins */
+  /** Starts at issuance, which is later than the backdated start of validity. */
   readonly lifetime: Lifetime;
 }
 
@@ -51,7 +54,7 @@ export interface Held {
   readonly key: KeyObject | undefined;
   readonly caPem: string | undefined;
   readonly certificate: HeldCertificate | undefined;
-  /** '' : unknown */
+  /** Empty if unknown. */
   readonly rootId: string;
   readonly problems: readonly string[];
 }
@@ -59,6 +62,7 @@ export interface Held {
 /** Suffix of a file that is being written. */
 const writing = '.tmp';
 
+/** Reads and atomically writes an agent's key, certificate and trusted CAs. */
 export class HeldFiles {
   readonly paths: HeldPaths;
   readonly #directory: string;
@@ -68,7 +72,7 @@ export class HeldFiles {
     this.paths = heldPaths(directory);
   }
 
-  /** Never fails for what the files hold: a damaged one is a problem to be named, and often to be mended. */
+  /** Loads the files. Damaged ones are reported in `problems` instead of causing an error. */
   async read(): Promise<Held> {
     await makeDurableDirectory(this.#directory, 0o700);
     await chmod(this.#directory, 0o700);
@@ -103,7 +107,7 @@ export class HeldFiles {
     return { key, caPem, certificate, rootId, problems };
   }
 
-  /** The key of this machine, made once and kept. */
+  /** Generates and stores the machine's private key, which renewals reuse. */
   async makeKey(): Promise<KeyObject> {
     const key = newKey();
     await writeFileAtomic(this.paths.key, keyPem(key).reveal());
@@ -115,7 +119,7 @@ export class HeldFiles {
     readonly certificatePem: string;
     readonly rootId: string;
   }): Promise<void> {
-    // Checked before they replace what works.
+    // Validate them before they replace working files.
     readCertificates(issued.caPem, 'the CA bundle of the servers');
     heldCertificate(issued.certificatePem, 'the certificate of the servers');
     await this.writeCa(issued.caPem);
@@ -128,7 +132,7 @@ export class HeldFiles {
     await writeFileAtomic(this.paths.ca, caPem);
   }
 
-  /** Of a write that a crash cut off. */
+  /** Removes temporary files that a crash left. */
   async #removeLeftovers(): Promise<void> {
     for (const name of await readdir(this.#directory)) {
       if (name.endsWith(writing)) await rm(join(this.#directory, name), { force: true });
@@ -141,7 +145,7 @@ async function textOf(path: string): Promise<string | undefined> {
     return await readFile(path, 'utf8');
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
-    throw new AppError('invalid', `${path} can not be read: ${AppError.from(error).message}`, {
+    throw new AppError('invalid', `${path} cannot be read: ${AppError.from(error).message}`, {
       cause: error,
     });
   }
@@ -149,7 +153,7 @@ async function textOf(path: string): Promise<string | undefined> {
 
 function heldCertificate(pem: string, file: string): HeldCertificate {
   const [leaf] = readCertificates(pem, file);
-  if (!leaf || leaf.ca) throw new AppError('invalid', `${file}: holds no certificate of an agent`);
+  if (!leaf || leaf.ca) throw new AppError('invalid', `${file}: contains no agent certificate`);
   const identity = peerIdentity(leaf);
   const { notBeforeMs, notAfterMs } = identity;
   const issuedMs = Math.min(notBeforeMs + backdateMs, notAfterMs);

@@ -252,7 +252,7 @@ test('a refused token ends the start with the reason of the server', async (t) =
 
 test('without token and certificate the text says how to get one', async (t) => {
   const it = await bench(t, { token: false });
-  await assert.rejects(it.holder.obtain({ signal }), /no certificate and no join token: make one with/);
+  await assert.rejects(it.holder.obtain({ signal }), /no certificate and no join token: run/);
 });
 
 test('a clock before the certificate waits for the clock', async (t) => {

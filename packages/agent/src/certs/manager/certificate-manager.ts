@@ -19,11 +19,13 @@ import {
 import { newTokenMs } from './new-token.ts';
 import { type HolderStep, moveSpreadMs, nextStep, renewalUrgency } from './next-step.ts';
 
+/** The identity that the certificate manager requests certificates for, and its join token. */
 export interface CertificateHolderOptions extends EnrollmentOptions {
-  /** '' : none */
+  /** Empty if there is none. */
   readonly joinTokenFile: string;
 }
 
+/** The services that the certificate manager uses. */
 export interface CertificateHolderDependencies {
   readonly files: HeldFiles;
   readonly enrollment: Pick<Enrollment, 'claim' | 'rejoin'>;
@@ -33,9 +35,10 @@ export interface CertificateHolderDependencies {
   readonly metrics: Metrics;
 }
 
+/** Controls the wait for an agent's first usable certificate. */
 export interface ObtainOptions {
   readonly signal: AbortSignal;
-  /** It takes longer: nobody answers yet, or the clock is wrong. */
+  /** Called when it has to wait, because no server responds or the clock is wrong. */
   readonly onWait?: () => void;
 }
 
@@ -46,7 +49,7 @@ export interface ObtainOptions {
 const maxSleepMs = 30_000;
 /** Timeout in milliseconds for a certificate renewal request. After it, the attempt fails. */
 const renewTimeoutMs = 30_000;
-/** The life by which the pauses between attempts are measured where there is no certificate yet. Milliseconds. */
+/** The lifetime in milliseconds that scales the backoff while there is no certificate. */
 const noLifeMs = 600_000;
 
 const nothing: Held = {
@@ -57,6 +60,7 @@ const nothing: Held = {
   problems: [],
 };
 
+/** Obtains an agent's certificate from the region's CA, renews it, and stores it on disk. */
 export class CertificateHolder {
   readonly #options: CertificateHolderOptions;
   readonly #dependencies: CertificateHolderDependencies;
@@ -68,10 +72,10 @@ export class CertificateHolder {
   #retryAtMs = 0;
   #attempt = 0;
   #lastError = '';
-  /** of a new token that was refused: the certificate goes on without it */
+  /** Modification time of a new join token that was rejected. It is not tried again. */
   #refusedTokenMs: number | undefined;
   #wake: () => void = () => {};
-  /** Writes to the files, one after the other. */
+  /** Serializes writes to the files. */
   #writing: Promise<void> = Promise.resolve();
   #changed: () => Promise<void> = async () => {};
 
@@ -81,14 +85,14 @@ export class CertificateHolder {
     this.#tasks = new TaskSet(dependencies.log);
   }
 
-  /** For those who want to know how it stands: times in milliseconds. */
+  /** The next renewal time in Unix milliseconds, the failed attempts and the last error. */
   get status(): { readonly renewAtMs: number; readonly attempts: number; readonly lastError: string } {
     return { renewAtMs: this.#renewAtMs, attempts: this.#attempt, lastError: this.#lastError };
   }
 
   /**
-   * Resolves when there is a certificate that can be used: at once, or after joining or rejoining.
-   * @throws AppError when waiting can't help: no token, a refused one, a server of another cluster.
+   * Resolves once there is a usable certificate, joining or rejoining if necessary.
+   * @throws AppError if retrying cannot help: the token is missing or rejected, or the server is in another cluster
    */
   async obtain({ signal, onWait }: ObtainOptions): Promise<void> {
     await this.#read();
@@ -107,7 +111,7 @@ export class CertificateHolder {
     }
   }
 
-  /** @param changed takes over what is in the files now */
+  /** Starts renewing in the background. `changed` is called to load the files after each change. */
   start(rpc: RpcCaller, changed: () => Promise<void>): void {
     this.#changed = changed;
     this.#tasks.run('renew certificate', (signal) => this.#keep(rpc, signal));
@@ -118,7 +122,7 @@ export class CertificateHolder {
     await this.#writing;
   }
 
-  /** Trust has changed: other CAs are believed, or new certificates chain to another root. */
+  /** Applies a trust bundle: stores its CAs, and schedules a renewal if the active root changed. */
   async follow(bundle: TrustBundle): Promise<void> {
     const caPem = bundle.CAPEM;
     if (caPem !== '' && caPem !== this.#held.caPem) {
@@ -196,7 +200,7 @@ export class CertificateHolder {
     try {
       return await enrollment.rejoin(key, caPem, signal);
     } catch (error) {
-      // The CA may be another one by now; a token that somebody put there says which.
+      // The CA may have been replaced. A join token pins the new one.
       if (canWait(error) || !this.#hasToken()) throw error;
       return await this.#join(key, signal);
     }
@@ -216,13 +220,13 @@ export class CertificateHolder {
       IPAddresses: [...names.ip],
     });
     const { Issued } = await rpc.call(Pki_Renew, args, { signal, timeoutMs: renewTimeoutMs });
-    if (!Issued) throw new AppError('unavailable', 'the server answered without a certificate');
+    if (!Issued) throw new AppError('unavailable', 'the server returned no certificate');
     return Issued;
   }
 
   /**
-   * Into the files first: what is served must be there after a crash.
-   * @param activeBefore root when it was asked for: another one that was heard of meanwhile is newer than the answer
+   * Stores a certificate before serving it, so that it survives a crash.
+   * @param activeBefore the active root at request time; one learned since then is newer than the response's
    */
   async #accept(issued: Issued, activeBefore: string): Promise<void> {
     const { files } = this.#dependencies;
@@ -238,12 +242,12 @@ export class CertificateHolder {
     await this.#takeOver();
   }
 
-  /** What can't be taken over stays in the files and is tried again with the next change; the old one works on. */
+  /** Loads the new files. After a failure the old certificate stays in use until the next change. */
   async #takeOver(): Promise<void> {
     try {
       await this.#changed();
     } catch (error) {
-      this.#dependencies.log.error('certificate not taken over', { error });
+      this.#dependencies.log.error('failed to load the new certificate', { error });
     }
   }
 
@@ -265,7 +269,7 @@ export class CertificateHolder {
     });
   }
 
-  /** A join that was refused stays refused. A rejoin is tried on: the machine was a member, and has tasks perhaps. */
+  /** A rejected join is final. A rejoin is retried, because the machine was a member and may be running tasks. */
   #fatal(step: HolderStep, error: AppError): boolean {
     if (canWait(error) || (step.kind === 'join' && this.#usable())) return false;
     return step.kind === 'join' || error.code === 'invalid';

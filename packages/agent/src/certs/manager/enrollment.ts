@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Asking for a certificate on the join channel: the first by a token, a later one by proof of the machine's key.
+// Requests a certificate on the join channel: the first with a token, later ones with proof of the machine's key.
 
 import type { KeyObject } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
@@ -8,29 +8,33 @@ import { AppError, type Clock, type Logger } from '#base';
 import { certificateRequest, type JoinToken, parseJoinToken, proveMachine, type Role, roleName } from '#pki';
 import { connectionFailure, type JoinChannel, type JoinDialOptions, joinDial } from '#rpc';
 
+/** A certificate that the region's CA issued, with the current trust bundle. */
 export type Issued = Static<typeof IssuedCertificate>;
 
+/** The identity for which an agent requests a certificate. */
 export interface EnrollmentOptions {
   readonly role: Extract<Role, 'server' | 'client'>;
   readonly region: string;
-  /** node id of a client, server id of a server */
+  /** The node ID of a client, or the server ID of a server. */
   readonly holder: string;
   readonly nodeName: string;
   readonly nodePool: string;
   readonly names: { readonly dns: readonly string[]; readonly ip: readonly string[] };
 }
 
+/** Opens a join channel to a server. */
 export type Dialler = (
   options: JoinDialOptions,
   dependencies: { readonly clock: Clock; readonly log: Logger; readonly signal: AbortSignal },
 ) => Promise<JoinChannel>;
 
+/** The services that `Enrollment` uses. */
 export interface EnrollmentDependencies {
   readonly clock: Clock;
   readonly log: Logger;
-  /** `host:port` of servers, the most promising first */
+  /** Returns the servers' `host:port`, in the order to try. */
   readonly servers: () => readonly string[];
-  /** for tests */
+  /** Replaced in tests. */
   readonly dial?: Dialler;
 }
 
@@ -39,6 +43,7 @@ const answerTimeoutMs = 15_000;
 /** Maximum size in bytes of a join token file. Larger files are rejected. A token has about 120 characters. */
 const maxTokenFileBytes = 4_096;
 
+/** Requests certificates for an agent that has no valid one, trying each server in turn. */
 export class Enrollment {
   readonly #options: EnrollmentOptions;
   readonly #dependencies: EnrollmentDependencies;
@@ -48,13 +53,13 @@ export class Enrollment {
     this.#dependencies = dependencies;
   }
 
-  /** @throws AppError of the last server when none gave a certificate; see `canWait`. */
+  /** Redeems a join token for a certificate. @throws the last server's AppError; see `canWait` */
   async claim(token: JoinToken, key: KeyObject, signal: AbortSignal): Promise<Issued> {
     const { holder, nodeName, nodePool } = this.#options;
     if (token.role !== this.#options.role) {
       throw new AppError(
         'invalid',
-        `the join token is for a ${token.role}, and this agent is a ${this.#options.role}: make one with "serai join-token create -role ${this.#options.role}"`,
+        `the join token is for a ${token.role}, and this agent is a ${this.#options.role}: create one with "serai join-token create -role ${this.#options.role}"`,
       );
     }
     const common = await this.#common(key);
@@ -72,6 +77,7 @@ export class Enrollment {
     });
   }
 
+  /** Requests a certificate by proving possession of a key that was certified before. */
   async rejoin(key: KeyObject, caPem: string, signal: AbortSignal): Promise<Issued> {
     const { holder, role } = this.#options;
     const common = await this.#common(key);
@@ -87,7 +93,7 @@ export class Enrollment {
     });
   }
 
-  /** What a request says of the machine, in every way of asking. */
+  /** Returns the request fields that joining and rejoining share. */
   async #common(
     key: KeyObject,
   ): Promise<{ Region: string; RequestPEM: string; DNSNames: string[]; IPAddresses: string[] }> {
@@ -100,7 +106,7 @@ export class Enrollment {
     };
   }
 
-  /** One server after the other, until one answers; a refusal ends the search. */
+  /** Tries each server until one issues a certificate or rejects the request. */
   async #each(
     trust: JoinDialOptions['trust'],
     signal: AbortSignal,
@@ -117,7 +123,7 @@ export class Enrollment {
         try {
           const issued = await ask(channel);
           if (issued) return issued;
-          failure = new AppError('unavailable', `${address}: the server answered without a certificate`);
+          failure = new AppError('unavailable', `${address}: the server returned no certificate`);
         } finally {
           channel.close();
         }
@@ -146,7 +152,7 @@ export async function readTokenFile(path: string): Promise<JoinToken> {
     text = await readFile(path, 'utf8');
   } catch (error) {
     const missing = (error as NodeJS.ErrnoException).code === 'ENOENT';
-    const reason = missing ? 'does not exist' : `can not be read: ${AppError.from(error).message}`;
+    const reason = missing ? 'does not exist' : `cannot be read: ${AppError.from(error).message}`;
     throw new AppError('invalid', `tls.join_token_file: ${path} ${reason}`, { cause: error });
   }
   if (text.length > maxTokenFileBytes) {

@@ -18,7 +18,7 @@ export function newTokenMs(
     if (mtimeMs <= statSync(certificateFile).mtimeMs) return undefined;
     return isStranger(parseJoinToken(readFileSync(tokenFile, 'utf8')), held) ? mtimeMs : undefined;
   } catch {
-    // What is wrong with it is said when it is needed.
+    // An invalid token is reported when it is needed.
     return undefined;
   }
 }

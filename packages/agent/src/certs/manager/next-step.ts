@@ -4,6 +4,7 @@
 import { expiryLevel, type Lifetime } from '#pki';
 import type { Held } from './certificate-files.ts';
 
+/** The state from which the certificate manager decides its next step. Times are Unix milliseconds. */
 export interface HolderView {
   readonly held: Pick<Held, 'key' | 'caPem' | 'rootId' | 'problems'> & {
     readonly certificate:
@@ -12,15 +13,15 @@ export interface HolderView {
   };
   readonly nowMs: number;
   readonly hasToken: boolean;
-  /** … put there since, for a CA that this machine does not know */
+  /** There is a join token that is newer than the certificate and pins an unknown CA. */
   readonly hasNewToken: boolean;
-  /** random point of this certificate's life */
+  /** The randomized renewal time. */
   readonly renewAtMs: number;
-  /** root that new certificates chain to; '' : not known yet */
+  /** The root that new certificates chain to; empty until it is known. */
   readonly activeRootId: string;
-  /** when to move to that root, if it is another one; random, so that not all move at once */
+  /** When to renew under a new root. It is randomized, so that agents do not all renew at once. */
   readonly moveAtMs: number;
-  /** after a failure, not before this time; 0: at once */
+  /** The earliest time for a retry; 0 if nothing failed. */
   readonly retryAtMs: number;
 }
 
@@ -34,18 +35,19 @@ export interface HolderView {
  * ```
  */
 export type HolderStep =
-  /** show the join token */
+  /** Redeem the join token. */
   | { readonly kind: 'join' }
-  /** show the machine's key */
+  /** Prove possession of the machine's key. */
   | { readonly kind: 'rejoin'; readonly why: string }
-  /** over the certificate that is still good */
+  /** Renew with the current, valid certificate. */
   | { readonly kind: 'renew'; readonly why: 'age' | 'rotation' }
   | { readonly kind: 'wait'; readonly untilMs: number }
-  /** this machine's clock is behind: nobody can be trusted by it */
+  /** Wait: this machine's clock is behind, so no certificate can be verified. */
   | { readonly kind: 'clock'; readonly message: string }
-  /** only a person can help */
+  /** The operator must intervene. */
   | { readonly kind: 'stuck'; readonly message: string };
 
+/** Decides whether the certificate manager joins, rejoins, renews or waits. */
 export function nextStep(view: HolderView): HolderStep {
   const { held, nowMs, retryAtMs } = view;
   if (retryAtMs > nowMs) return { kind: 'wait', untilMs: retryAtMs };
@@ -65,7 +67,7 @@ export function nextStep(view: HolderView): HolderStep {
   return { kind: 'wait', untilMs };
 }
 
-/** The key is what was certified: who still has it, and the CA, can prove it and needs no token. */
+/** An agent that still has its certified key and the CA can rejoin without a token. */
 function withoutCertificate({ held, hasToken }: HolderView): HolderStep {
   if (held.key && held.caPem !== undefined && held.problems.length > 0) {
     return { kind: 'rejoin', why: held.problems.join('; ') };
@@ -74,14 +76,14 @@ function withoutCertificate({ held, hasToken }: HolderView): HolderStep {
   const damaged = held.problems.length === 0 ? '' : ` (${held.problems.join('; ')})`;
   return {
     kind: 'stuck',
-    message: `this agent has no certificate${damaged} and no join token: make one with "serai join-token create -role client" on a server, write it into a file (mode 0600) and name that file in tls.join_token_file`,
+    message: `this agent has no certificate${damaged} and no join token: run "serai join-token create -role client" on a server, save the token to a file (mode 0600) and set tls.join_token_file to its path`,
   };
 }
 
 const iso = (ms: number): string => new Date(ms).toISOString();
 
 function earlyClock(notBeforeMs: number, nowMs: number): string {
-  return `this machine's clock says ${iso(nowMs)}, but its certificate is not valid before ${iso(notBeforeMs)}: set the clock; the agent goes on by itself then`;
+  return `this machine's clock says ${iso(nowMs)}, but its certificate is not valid before ${iso(notBeforeMs)}: set the clock, and the agent continues automatically`;
 }
 
 /** Returns the log level for a failed renewal, which rises as the certificate nears expiry. */

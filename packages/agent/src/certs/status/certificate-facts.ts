@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: MPL-2.0
-// A certificate in the terms of the API.
+// Describes a certificate for the API.
 
 import type { X509Certificate } from 'node:crypto';
 import { make, TlsCertificateFacts } from '@serai/api';
 import { altNames, oneLine, peerIdentity } from '#pki';
 
+/** Returns a certificate's serial, names, validity and fingerprint, as the API reports them. */
 export function certificateFacts(certificate: X509Certificate): TlsCertificateFacts {
   const { certified } = peerIdentity(certificate);
   return make(TlsCertificateFacts, {

@@ -88,5 +88,8 @@ test('one plain port among encrypted ones is named, and the upgrade mode as well
   const rpc = make(TlsPortStatus, { Port: 'rpc', Address: '127.0.0.1:4647', Tls: 'off' });
   assert.match(problems({ Ports: [http(), rpc] }), /rpc 127\.0\.0\.1:4647 is not encrypted/);
   const both = http({ Port: 'rpc', Tls: 'both' });
-  assert.match(problems({ Ports: [http(), both] }), /takes plain connections as well \(rpc_upgrade_mode\)/);
+  assert.match(
+    problems({ Ports: [http(), both] }),
+    /also accepts plaintext connections \(rpc_upgrade_mode\)/,
+  );
 });

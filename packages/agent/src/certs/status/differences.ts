@@ -55,7 +55,7 @@ function fileProblems(status: Known, nowMs: number): string[] {
 function timeProblem({ NotBefore, NotAfter, Holder }: TlsCertificateFacts, nowMs: number): string[] {
   const notAfterMs = Date.parse(NotAfter);
   if (nowMs < Date.parse(NotBefore)) return [`is not valid before ${NotBefore}`];
-  // Our own CA lets validity begin some minutes before the life of a certificate does.
+  // The built-in CA backdates certificates by a few minutes.
   const issuedMs = Math.min(Date.parse(NotBefore) + (Holder === '' ? 0 : backdateMs), notAfterMs);
   const level = expiryLevel({ issuedMs, notAfterMs }, nowMs);
   if (level === 0) return [`expired at ${NotAfter}`];
@@ -64,13 +64,13 @@ function timeProblem({ NotBefore, NotAfter, Holder }: TlsCertificateFacts, nowMs
     : [];
 }
 
-/** One port plain and another encrypted is seldom meant. */
+/** A mix of plaintext and encrypted ports is rarely intended. */
 function mixedPorts({ Ports }: Known): string[] {
   const ports = Ports ?? [];
   if (ports.every(({ Tls }) => Tls === 'off')) return [];
   return ports.flatMap(({ Port, Address, Tls }) => {
     if (Tls === 'off') return [`${Port} ${Address} is not encrypted, and other ports of this agent are`];
-    if (Tls === 'both') return [`${Port} ${Address} takes plain connections as well (rpc_upgrade_mode)`];
+    if (Tls === 'both') return [`${Port} ${Address} also accepts plaintext connections (rpc_upgrade_mode)`];
     return [];
   });
 }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The report of one agent on its certificates, made anew each time it is asked for.
+// An agent's TLS status report, generated on each request.
 
 import type { X509Certificate } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
@@ -12,12 +12,14 @@ import { certificateFacts } from './certificate-facts.ts';
 import { tlsProblems } from './differences.ts';
 import { servedCertificate } from './served.ts';
 
+/** A port on which the agent listens. */
 export interface AgentPort {
   readonly kind: 'http' | 'rpc' | 'ui';
   readonly host: string;
   readonly port: number;
 }
 
+/** The agent components that a TLS status report covers. */
 export interface TlsReportParts {
   readonly name: string;
   readonly region: string;
@@ -25,11 +27,12 @@ export interface TlsReportParts {
   readonly nodeId: () => string | undefined;
   readonly ports: () => readonly AgentPort[];
   readonly tls: AgentTls;
-  /** of a certificate that the agent renews; undefined: it does not */
+  /** Returns the renewal status, or undefined if the agent does not renew its certificate. */
   readonly renewal: () => { readonly renewAtMs: number; readonly lastError: string } | undefined;
   readonly clock: Clock;
 }
 
+/** Reports the certificates that an agent serves and has on disk, and any problems with them. */
 export async function tlsReport(parts: TlsReportParts, signal: AbortSignal): Promise<AgentTlsStatus> {
   const { tls, clock } = parts;
   const { options } = tls;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What a port of this agent really serves: a handshake with it, with the agent's own certificate.
+// Finds the certificate that one of this agent's ports actually serves, by a handshake with it.
 
 import { X509Certificate } from 'node:crypto';
 import { connect as connectTcp, type Socket } from 'node:net';
@@ -7,10 +7,11 @@ import { connect, type SecureContext } from 'node:tls';
 import { AppError, type Clock } from '#base';
 import { isUnspecified } from '#config';
 
+/** The local port to inspect, and the client certificate to present. */
 export interface ServedRequest {
   readonly host: string;
   readonly port: number;
-  /** the byte that announces TLS, where the port speaks other protocols as well */
+  /** The byte that selects TLS on a multiplexed port. */
   readonly selector: number | undefined;
   readonly context: SecureContext;
 }
@@ -32,7 +33,7 @@ export async function servedCertificate(
   const { port, selector } = request;
   const host = isUnspecified(request.host) ? (request.host === '::' ? '::1' : '127.0.0.1') : request.host;
   const raw = connectTcp({ host, port });
-  const timer = clock.after(handshakeTimeoutMs, () => raw.destroy(new Error('no answer in time')), {
+  const timer = clock.after(handshakeTimeoutMs, () => raw.destroy(new Error('handshake timed out')), {
     unref: true,
   });
   const onAbort = (): void => {
@@ -42,7 +43,7 @@ export async function servedCertificate(
   try {
     await event(raw, 'connect');
     if (selector !== undefined) raw.write(Buffer.from([selector]));
-    // Whatever it is, it is to be shown, not to be trusted: nothing is sent.
+    // The certificate is only displayed, never trusted, and no data is sent.
     const socket = connect({
       socket: raw,
       secureContext: request.context,
@@ -51,11 +52,11 @@ export async function servedCertificate(
     });
     await event(socket, 'secureConnect');
     const { raw: der } = socket.getPeerCertificate();
-    // In TLS 1.3 the other end still waits for our half of the handshake: it is sent, and then the end.
+    // In TLS 1.3 the peer is still waiting for our half of the handshake, so finish it before closing.
     socket.resume();
     socket.end();
     await new Promise<void>((resolve) => socket.once('close', () => resolve()));
-    if (!der) throw new Error('no certificate was shown');
+    if (!der) throw new Error('no certificate was presented');
     return new X509Certificate(der);
   } catch (error) {
     throw new AppError('unavailable', error instanceof Error ? error.message : String(error));

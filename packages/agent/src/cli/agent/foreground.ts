@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The agent of a data directory in this process, as under systemd.
+// Runs the agent of a data directory in this process, as under systemd.
 
 import { AppError } from '#base';
 import type { Layout } from '#bootstrap';
@@ -15,6 +15,7 @@ import type { CommandContext } from '../command.ts';
 import { runAgent } from './run-agent.ts';
 import { saveAgentContext } from './save-context.ts';
 
+/** Runs the agent in this process with a pid file, saves the CLI context, and returns the exit code. */
 export async function runInForeground(
   context: CommandContext,
   layout: Layout,
@@ -27,7 +28,7 @@ export async function runInForeground(
       readAgain: () => readAgent(layout, context.env),
       onStarted: async () => {
         await onStarted?.();
-        // Without it the agent still works.
+        // The agent works without a saved context.
         await saveAgentContext(context, layout, agent).catch((error: unknown) =>
           context.ui.warn(`==> No context was saved for later commands: ${AppError.from(error).message}`),
         );

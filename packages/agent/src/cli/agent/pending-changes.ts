@@ -16,7 +16,7 @@ import {
 import type { CommandContext } from '../command.ts';
 import { thisProgram } from './run-agent.ts';
 
-/** Returns false if the agent would not start with its files. */
+/** Warns about configuration changes that are not in effect. Returns false if the agent would not start with its files. */
 export async function reportPendingChanges(
   { ui, env }: CommandContext,
   layout: Layout,

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// An agent in this process, from its start to its end.
+// Runs an agent in this process, from startup to shutdown.
 
 import { cpus } from 'node:os';
 import type { Agent, ConfigSource, LoadedConfig, StartReason } from '#agent';
@@ -11,6 +11,7 @@ import type { FlagSpecs } from '../flags.ts';
 import { nomadVersion } from '../version.ts';
 import { onReloadSignal } from './reload-signal.ts';
 
+/** The `-allow-security-downgrade` flag of the agent commands. */
 export const downgradeFlag: FlagSpecs = {
   'allow-security-downgrade': {
     kind: 'list',
@@ -19,20 +20,21 @@ export const downgradeFlag: FlagSpecs = {
   },
 };
 
-/** Why an agent ends: `alone` when it has tried to join others often enough, or because it has to start again. */
+/** Why an agent stopped. `alone` means that it used up its attempts to join. */
 type AgentEnd = 'interrupted' | 'tasks' | 'alone' | 'left' | StartReason;
 
+/** How `runAgent` reloads the configuration and reports startup. */
 export interface AgentRun {
-  /** the configuration as it is now */
+  /** Loads the current configuration. */
   readonly readAgain: () => LoadedConfig;
   readonly origin?: ConfigOrigin;
-  /** called when the API answers */
+  /** Called once the API is serving. */
   readonly onStarted?: () => Promise<void>;
-  /** PUT /v1/agent/leave ends it */
+  /** Lets PUT /v1/agent/leave stop the agent. */
   readonly endsByApi?: true;
 }
 
-/** Until it is interrupted. */
+/** Runs an agent until it is interrupted, restarting it when its storage changes. Returns the exit code. */
 export async function runAgent(
   context: CommandContext,
   config: CompiledConfig,
@@ -41,9 +43,9 @@ export async function runAgent(
   const end = await oneAgent(context, config, run);
   if (end !== 'move' && end !== 'removed') return end === 'alone' ? 1 : 0;
   if (end === 'move') {
-    context.ui.output('==> Another server joins: the state moves to etcd, and the agent starts again');
+    context.ui.output('==> Another server is joining: moving the state to etcd and restarting the agent');
     await moveToEtcd(context, config);
-  } else context.ui.output('==> The other servers have removed this one: it starts again, and joins them');
+  } else context.ui.output('==> The other servers have removed this one: restarting and rejoining');
   const { onStarted: _, ...again } = run;
   return await runAgent(context, run.readAgain().config, again);
 }
@@ -61,19 +63,19 @@ async function moveToEtcd({ ui }: CommandContext, config: CompiledConfig): Promi
     );
     log.info('state moved to etcd', { rows, old_state: kept });
   } catch (error) {
-    // The old state is as it was: the region goes on with one server.
+    // The old state is unchanged, so the region continues with one server.
     log.error('state not moved to etcd: no server can join', { error });
   }
 }
 
-/** What the agent's options need beside the configuration. */
+/** The version, randomness and CPU count that `agentOptions` needs besides the configuration. */
 export const thisProgram = {
   version: { serai: readBuildInfo().version, nomad: nomadVersion },
   random: systemRandom,
   cpus: cpus().length,
 };
 
-/** An agent that has not started by then waits for something, and its log says what. Milliseconds. */
+/** How long log lines are buffered during startup, in milliseconds. After that, they show what the agent waits for. */
 const heldMs = 5_000;
 
 async function oneAgent(context: CommandContext, config: CompiledConfig, run: AgentRun): Promise<AgentEnd> {
@@ -88,13 +90,13 @@ async function oneAgent(context: CommandContext, config: CompiledConfig, run: Ag
       ? `==> Loaded configuration from ${config.files.join(', ')}`
       : '==> No configuration files loaded';
   context.ui.output(`${files}\n==> Starting Serai agent...`);
-  // Lines wait until the summary is out, so that it stays readable.
+  // Buffer log lines until the summary is printed, so that it stays readable.
   let held: string[] | undefined = [];
   const write = (line: string): void => {
     if (held) held.push(line);
     else void context.ui.write(line).catch(() => {});
   };
-  // Each small buffer that is kept holds the block that it was cut from; Node's own are eight times as large.
+  // A retained small buffer pins its whole pool block, and Node's default block is eight times as large.
   Buffer.poolSize = 8 * 1024;
   const left = Promise.withResolvers<AgentEnd>();
   const leave = run.endsByApi ? (): void => left.resolve('left') : undefined;
@@ -138,9 +140,9 @@ async function oneAgent(context: CommandContext, config: CompiledConfig, run: Ag
     agent.mustStartAgain,
     left.promise,
   ]);
-  if (end === 'alone') context.ui.error('==> No server to join was found: the agent ends');
+  if (end === 'alone') context.ui.error('==> No server to join was found, shutting down...');
   else if (end === 'interrupted' || end === 'tasks') context.ui.output('==> Caught signal, shutting down...');
-  else if (end === 'left') context.ui.output('==> Told to leave, shutting down...');
+  else if (end === 'left') context.ui.output('==> Leaving the cluster, shutting down...');
   await status.remove();
   await agent.stop({ tasks: end === 'tasks', leaves: end === 'left', signal: process.lastSignal() });
   resting.cancel();
@@ -150,18 +152,18 @@ async function oneAgent(context: CommandContext, config: CompiledConfig, run: Ag
 
 interface WatchedProcess {
   readonly endTasks: Promise<true>;
-  /** SIGINT or SIGTERM, whichever came */
+  /** Returns the SIGINT or SIGTERM that was received. */
   readonly lastSignal: () => NodeJS.Signals | undefined;
   readonly forget: () => void;
 }
 
-/** SIGHUP reads the configuration again, SIGUSR2 asks for the end of agent and tasks. A bug ends the process with a line in the log; tasks outlive it. */
+/** SIGHUP reloads, and SIGUSR2 stops the agent and its tasks. An uncaught exception is logged and exits; tasks survive. */
 function watchProcess(agent: Agent): WatchedProcess {
-  // The agent has logged why when it goes on with the old configuration.
+  // The agent logs a failed reload itself.
   const reload = (): void => void agent.reload().catch(() => {});
   const onBug = (error: unknown): void => {
     const { message, stack } = error instanceof Error ? error : new Error(String(error));
-    agent.log.error('internal error: the agent ends, its tasks go on', { error: message, stack });
+    agent.log.error('internal error: the agent exits, its tasks keep running', { error: message, stack });
     process.exit(1);
   };
   const { promise: endTasks, resolve } = Promise.withResolvers<true>();

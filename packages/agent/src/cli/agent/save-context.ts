@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The context of the command line, made by whoever starts a server with a CA of its own.
+// Saves the CLI context for a local server that uses the built-in CA.
 
 import { existsSync } from 'node:fs';
 import { Secret } from '#base';
@@ -13,8 +13,9 @@ import { backUpContext } from '../context/replaced-context.ts';
 import { contextDirectory, soundContext } from '../context/saved-context.ts';
 
 /**
- * The directory of the context; undefined: this agent can't give one.
- * @param again the command by which the user tries once more
+ * Saves the address, certificate and token with which later commands reach a local server. Returns the context's
+ * directory, or undefined if none could be saved.
+ * @param again the command that retries this step, for messages
  */
 export async function saveAgentContext(
   context: CommandContext,
@@ -44,7 +45,7 @@ export async function saveAgentContext(
       )
     : undefined;
   if (found && found.token === undefined) {
-    // Who uses another server of the cluster goes on with that.
+    // Keep a context that points to another server of the cluster.
     const usesAnother = before && before.address !== address && !existsSync(layout.operatorTokenFile);
     if (!usesAnother) context.ui.warn(tokenNeeded(layout, { resetIndex: found.resetIndex, again }));
     return undefined;
@@ -58,7 +59,7 @@ export async function saveAgentContext(
   );
   if (before && before.address !== address) {
     context.ui.warn(
-      `==> Commands now go to ${address}, no longer to ${before.address}; "serai up" with that agent's -data-dir turns them back.`,
+      `==> Commands now go to ${address}, no longer to ${before.address}. To switch back, run "serai up" with that agent's -data-dir.`,
     );
   }
   if (backup !== undefined)
@@ -70,7 +71,7 @@ function tokenNeeded(
   { dataDir, operatorTokenFile }: Layout,
   { resetIndex, again }: { readonly resetIndex: string; readonly again: string },
 ): string {
-  const need = `==> Commands on this machine need a token of the cluster. To save what they need: NOMAD_TOKEN=<token> ${again}`;
+  const need = `==> Commands on this machine need a token of the cluster. To save one: NOMAD_TOKEN=<token> ${again}`;
   if (!existsSync(operatorTokenFile)) return need;
   return `${need}
     The cluster does not know the one in ${operatorTokenFile}: it was deleted, or a snapshot of another cluster was restored.
@@ -80,7 +81,7 @@ function tokenNeeded(
       ${again}`;
 }
 
-/** Of somebody who may use the cluster that this server has joined. */
+/** Returns the token from NOMAD_TOKEN, if any. */
 function givenToken({ env }: CommandContext): Secret | undefined {
   const token = env['NOMAD_TOKEN'] ?? '';
   return token === '' ? undefined : new Secret(token);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Where an agent of "serai up" or "serai join" lives: the flags of both, and the settings that they mean.
+// The flags that "serai up" and "serai join" share, and the settings that they produce.
 
 import { createServer, isIP } from 'node:net';
 import type { AgentPlace } from '#bootstrap';
@@ -7,6 +7,7 @@ import { isLoopback, isUnspecified, joinHostPort, type NetworkInfo, privateOf, p
 import { UsageError } from '../command.ts';
 import type { FlagSpecs, Flags } from '../flags.ts';
 
+/** The `-data-dir` flag of `serai up`, `join` and `down`. */
 export const dataDirFlag: FlagSpecs = {
   'data-dir': {
     kind: 'text',
@@ -15,45 +16,47 @@ export const dataDirFlag: FlagSpecs = {
   },
 };
 
-/** Flags that are written into the configuration, once. */
+/** The flags whose values are written into the generated configuration. */
 export const placeFlags: FlagSpecs = {
   bind: {
     kind: 'text',
     hint: 'address',
-    help: 'Address to listen on. Default: all addresses; 127.0.0.1 on a machine that has no other.',
+    help: 'Address to listen on. Default: all addresses, or 127.0.0.1 if the machine has no other.',
   },
   'http-port': { kind: 'int', default: 4646, help: 'Port of the HTTP API.' },
-  'rpc-port': { kind: 'int', default: 4647, help: 'Port of the RPC between agents.' },
-  'serf-port': { kind: 'int', default: 4648, help: 'Port of the gossip between servers.' },
+  'rpc-port': { kind: 'int', default: 4647, help: 'Port for RPC between agents.' },
+  'serf-port': { kind: 'int', default: 4648, help: 'Port for gossip between servers.' },
   region: { kind: 'text', default: 'global', hint: 'region', help: 'Region of the cluster.' },
   datacenter: { kind: 'text', default: 'dc1', hint: 'name', help: 'Datacenter of this machine.' },
-  name: { kind: 'text', hint: 'name', help: 'Name of the agent. Default: the host’s name.' },
+  name: { kind: 'text', hint: 'name', help: 'Name of the agent. Default: the hostname.' },
   'node-pool': { kind: 'text', hint: 'pool', help: 'Node pool of the client. Default: "default".' },
   'raw-exec': {
     kind: 'bool',
     default: true,
-    help: 'Let the client run tasks of the raw_exec driver: as the agent’s user, without isolation.',
+    help: 'Enable the raw_exec driver, whose tasks run as the agent’s user without isolation.',
   },
 };
 
+/** The flags that choose how `serai up` and `serai join` run the agent. */
 export const startFlags: FlagSpecs = {
-  foreground: { kind: 'bool', help: 'Run the agent here, until it is interrupted.' },
+  foreground: { kind: 'bool', help: 'Run the agent in the foreground.' },
   systemd: {
     kind: 'bool',
     help: 'Write the configuration, print a systemd unit that runs the agent, and start nothing.',
   },
 };
 
+/** The `-ui-port` flag of `serai up`. */
 export const uiPortFlag: FlagSpecs = {
   'ui-port': {
     kind: 'int',
-    help: 'Port for browsers, on loopback. Default: 4649 with the usual -http-port, else none.',
+    help: 'Loopback port of the web UI. Default: 4649 with the default -http-port, otherwise none.',
   },
 };
 
 const usualPorts = { http: 4646, ui: 4649 } as const;
 
-/** '': none */
+/** Returns the loopback `host:port` of the web UI, or '' for none. */
 export function uiAddressOf(flags: Flags, { bind, ports }: AgentPlace): string {
   const host = isLoopback(bind) ? bind : '127.0.0.1';
   if (flags.has('ui-port')) return joinHostPort(host, port(flags, 'ui-port'));
@@ -63,7 +66,7 @@ export function uiAddressOf(flags: Flags, { bind, ports }: AgentPlace): string {
 
 const consulPorts: readonly number[] = [8500, 8501, 8600];
 
-/** Where the agent has its usual ports, and no Consul runs already. */
+/** Whether the catalog can be enabled: the agent uses the default HTTP port, and Consul's ports are free. */
 export async function hasRoomForCatalog({ ports }: AgentPlace): Promise<boolean> {
   if (ports.http !== usualPorts.http) return false;
   for (const each of consulPorts) if (!(await isFree(each))) return false;
@@ -81,6 +84,7 @@ function isFree(each: number): Promise<boolean> {
 /** Highest TCP port that a port flag accepts. Higher values are rejected. */
 const maxPort = 65_535;
 
+/** Validates the setup flags and converts them into configuration settings. @throws UsageError */
 export function placeOf(flags: Flags, network: NetworkInfo): AgentPlace {
   const others = [...privateOf(network), ...publicOf(network)];
   const bind = flags.text('bind') || (others.length > 0 ? '0.0.0.0' : '127.0.0.1');
@@ -100,7 +104,7 @@ export function placeOf(flags: Flags, network: NetworkInfo): AgentPlace {
     name: flags.text('name') === '' ? '' : word(flags, 'name'),
     nodePool: flags.text('node-pool') === '' ? '' : word(flags, 'node-pool'),
     bind,
-    // The agent would not tell others a loopback address unasked.
+    // The agent advertises a loopback address only if it is configured explicitly.
     advertise: isLoopback(bind) ? bind : alone ? '127.0.0.1' : '',
     ports,
     rawExec: flags.bool('raw-exec'),
@@ -113,16 +117,16 @@ function port(flags: Flags, name: string): number {
   return value;
 }
 
-/** Names become parts of DNS names and of certificates. */
+/** Validates a name, which becomes part of DNS names and certificates. */
 function word(flags: Flags, name: string): string {
   const value = flags.text(name);
   if (/^[A-Za-z0-9]([A-Za-z0-9._-]{0,126}[A-Za-z0-9])?$/.test(value)) return value;
   throw new UsageError(
-    `-${name} must be letters, digits, dots, dashes and underlines (at most 128), not ${JSON.stringify(value)}`,
+    `-${name} must be letters, digits, dots, dashes and underscores (at most 128), not ${JSON.stringify(value)}`,
   );
 }
 
-/** Of those that only count when the configuration is written. */
+/** Lists the given flags that only apply when the configuration is first written. */
 export function givenPlaceFlags(flags: Flags, more: readonly string[] = []): string[] {
   return [...Object.keys(placeFlags), ...more].filter((name) => flags.has(name));
 }

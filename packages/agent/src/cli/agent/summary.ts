@@ -1,19 +1,21 @@
 // SPDX-License-Identifier: MPL-2.0
-// What "serai up" and "serai join" say at the end: what is on, where it is, what is not there yet.
+// The summary that "serai up" and "serai join" print: what is enabled, and where.
 
 import type { KnownAgent, Layout, RunningAgent } from '#bootstrap';
 import { runsRawExec } from '#bootstrap';
 import { type CompiledConfig, expandAddressTemplate, joinHostPort, systemNetwork } from '#config';
 import { formatKeyValue } from '../output/ui.ts';
 
+/** What the summary of "serai up" and "serai join" describes. */
 export interface SummaryFacts {
   readonly agent: KnownAgent;
   readonly layout: Layout;
   readonly running: RunningAgent;
-  /** directory of the saved context; undefined: none was saved */
+  /** The directory of the saved CLI context, if any. */
   readonly context: string | undefined;
 }
 
+/** Formats the table of an agent's addresses, security settings and files. */
 export function summaryText({ agent, layout, running, context }: SummaryFacts): string {
   const { config } = agent;
   const { nodeId, nodeName, inheritsAcl = false } = running.readiness;
@@ -32,12 +34,10 @@ export function summaryText({ agent, layout, running, context }: SummaryFacts): 
     ...catalogRows(config),
     ['Certificates', certificates(agent)],
     ...(config.client.enabled ? ([['raw_exec', rawExec(config)]] as [string, string][]) : []),
-    ...(config.server.enabled
-      ? ([['Gossip', 'encrypted; with its key servers find each other']] as [string, string][])
-      : []),
+    ...(config.server.enabled ? ([['Gossip', 'encrypted']] as [string, string][]) : []),
     ['Access control', accessControl(config.acl.enabled || inheritsAcl, context)],
     ['Audit log', config.audit.enabled ? 'on: serai audit search' : 'OFF'],
-    ['Data', `${layout.dataDir} (keys and state for their owner only)`],
+    ['Data', `${layout.dataDir} (keys and state are readable only by their owner)`],
     ['Configuration', config.files.join(', ') || 'command-line flags'],
     ['Log', config.logFile || 'standard output of the agent'],
     ...(context === undefined ? [] : ([['Commands use', `${context}/context.json`]] as [string, string][])),
@@ -46,7 +46,7 @@ export function summaryText({ agent, layout, running, context }: SummaryFacts): 
 }
 
 function accessControl(enabled: boolean, context: string | undefined): string {
-  if (!enabled) return 'OFF: who reaches the HTTP API may do everything';
+  if (!enabled) return 'OFF: anyone who reaches the HTTP API has full access';
   return context === undefined
     ? 'on: every call needs a token'
     : 'on: every call needs a token; commands here have one';
@@ -63,7 +63,7 @@ function secured({ ownCa, config, files }: KnownAgent): string {
 }
 
 function certificates({ ownCa, config }: KnownAgent): string {
-  if (ownCa) return 'of the cluster’s own CA, renewed by themselves';
+  if (ownCa) return 'from the cluster’s own CA, renewed automatically';
   return config.tls.certFile === '' ? 'none' : config.tls.certFile;
 }
 
@@ -91,6 +91,7 @@ function catalogRows({ catalog, tls, server }: CompiledConfig): [string, string]
   ];
 }
 
+/** The commands that "serai up" suggests after its summary. */
 export const nextSteps = `Next:
   serai node status
   serai job init -short && serai job run example.nomad.hcl

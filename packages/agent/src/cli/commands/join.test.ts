@@ -100,7 +100,7 @@ test('a data directory with an agent is not joined again', async (t) => {
   await writeFile(join(home, 'serai.hcl'), 'region = "global"\n');
   const { code, ui } = await run(t, ['join', `-data-dir=${home}`, `${token}@h`]);
   assert.equal(code, 1);
-  assert.match(ui.err, /belongs to an agent already: "serai up -data-dir=/);
+  assert.match(ui.err, /belongs to an agent already: start it with "serai up -data-dir=/);
 });
 
 test('existing state without serai.hcl gets a new file only on request, and only for its role', async (t) => {

@@ -186,7 +186,7 @@ volumes: { data: { driver_opts: { type: nfs, device: ":/x" } } }
       'migrate',
       'front',
       'other',
-      'the volume data has options of its driver (type',
+      'the volume data has driver options (type',
       'the network proxy of other stacks is not joined',
     ],
   );
@@ -199,7 +199,7 @@ test('mistakes name their place, and what is built says how', () => {
   assert.throws(() => convert('services: { a: { image: "${X:?say which}" } }'), /X is needed: say which/);
   assert.throws(
     () => convert('services: { a: { image: x, ports: [wat] } }'),
-    /service "a": "wat" is no port/,
+    /service "a": "wat" is not a port mapping/,
   );
   assert.throws(() => convert('services: { a: { extends: b }, b: { extends: a } }'), /in a circle/);
 });

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// A Compose file as it counts: anchors and merge keys followed, variables filled in, `extends` worked in, services of other
-// profiles left out.
+// Loads a Compose file: resolves anchors, merge keys, variables and `extends`, and drops the services of other profiles.
 
 import { LineCounter, parseDocument } from 'yaml';
 import { AppError } from '#base';
@@ -29,6 +28,7 @@ interface Expansion {
   readonly files: Map<string, Section>;
 }
 
+/** A Compose file after aliases, variables, `extends` and profiles have been resolved. */
 export interface ComposeFile {
   readonly name: string;
   readonly services: Readonly<Record<string, Section>>;
@@ -36,21 +36,22 @@ export interface ComposeFile {
   readonly configs: Section;
   readonly secrets: Section;
   readonly networks: Section;
-  /** services that only other profiles have */
+  /** The services that belong only to other profiles. */
   readonly leftOut: readonly string[];
 }
 
+/** The source of a Compose file and what is needed to resolve it. */
 export interface ComposeInput {
   readonly text: string;
-  /** for errors */
+  /** Used in errors. */
   readonly filename: string;
   readonly scope: Interpolation;
   readonly profiles: readonly string[];
-  /** text of a file beside it, for `extends` */
+  /** Reads a file that `extends` names. */
   readonly readFile: (path: string) => string;
 }
 
-/** @throws AppError `invalid` with the place */
+/** Parses and resolves a Compose file. @throws AppError `invalid` with the location */
 export function readCompose(input: ComposeInput): ComposeFile {
   let left = maxExpandedSize;
   const charge = (size: number): void => {
@@ -64,11 +65,11 @@ export function readCompose(input: ComposeInput): ComposeFile {
   const expansion: Expansion = { charge, files: new Map() };
   const top = parsed(input, expansion);
   if (top['include'] !== undefined)
-    throw wrong(input, '"include" is not followed: give the file that "docker compose config" prints');
+    throw wrong(input, '"include" is not supported: use the output of "docker compose config"');
   const services = section(top['services']);
   if (Object.keys(services).length === 0) throw wrong(input, 'there are no services in it');
   const whole = Object.entries(services).map(([name, service]) => {
-    if (!isSection(service)) throw wrong(input, `service "${name}" is no block`);
+    if (!isSection(service)) throw wrong(input, `service "${name}" is not a mapping`);
     return [name, extended(service, { input, services, depth: 0, expansion })] as const;
   });
   const isWanted = (service: Section): boolean => {
@@ -105,8 +106,8 @@ function parsed(input: ComposeInput, { charge }: Expansion): Section {
   } catch (cause) {
     throw wrong(input, AppError.from(cause).message);
   }
-  if (!isSection(value)) throw wrong(input, 'it is no Compose file: there is no block "services"');
-  // Variables stand in values, never in keys.
+  if (!isSection(value)) throw wrong(input, 'not a Compose file: there is no "services" mapping');
+  // Variables are interpolated in values, never in keys.
   return copied(input, { value, charge }, (text) => interpolate(text, input.scope));
 }
 
@@ -157,7 +158,7 @@ function extended(
   const found = Object.hasOwn(there, name) ? there[name] : undefined;
   if (!isSection(found))
     throw wrong(input, `there is no service "${name}" to extend${file ? ` in ${file}` : ''}`);
-  // What others start is no matter of the base.
+  // `depends_on` is not inherited.
   const { depends_on: _, ...inherited } = extended(found, { ...of, services: there, depth: depth + 1 });
   return merged(copied(input, { value: inherited, charge: expansion.charge }), own);
 }
@@ -175,11 +176,11 @@ function other(input: ComposeInput, file: string): ComposeInput {
   try {
     return { ...input, filename: file, text: input.readFile(file) };
   } catch (cause) {
-    throw wrong(input, `"extends" names ${file}, which can not be read: ${AppError.from(cause).message}`);
+    throw wrong(input, `"extends" names ${file}, which cannot be read: ${AppError.from(cause).message}`);
   }
 }
 
-/** Blocks are joined, lists appended; anything else is replaced. */
+/** Merges mappings, appends lists, and replaces anything else. */
 function merged(base: Section, own: Section): Section {
   const out: Record<string, unknown> = { ...base };
   for (const [key, value] of Object.entries(own)) {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Files of variables, as .env and env_file: NAME=value, with or without quotes, and comments.
+// Parses .env and `env_file` files: NAME=value lines with optional quotes, and comments.
 
 import { AppError } from '#base';
 import { type Interpolation, interpolate } from './interpolate.ts';
@@ -19,7 +19,7 @@ const escapes: Readonly<Record<string, string>> = {
   $: '$$',
 };
 
-/** @param name of the file, for errors */
+/** Parses a Compose env file. `name` is used in errors, and `known` is the environment for interpolation. */
 export function parseEnvFile(
   text: string,
   name: string,
@@ -49,7 +49,7 @@ export function parseEnvFile(
       );
     const [, key = '', rest] = match;
     if (rest === undefined) {
-      // Only named: it has the value of this environment.
+      // A bare name takes its value from the environment.
       const value = Object.hasOwn(known, key) ? known[key] : undefined;
       if (value !== undefined) set(key, value);
       continue;
@@ -74,7 +74,7 @@ export function parseEnvFile(
   return values;
 }
 
-/** Of the closing quote; in double quotes a backslash keeps one open. */
+/** Returns the index of the closing quote, or -1. In double quotes, a backslash escapes it. */
 function endOf(text: string, quote: string): number {
   for (let at = 0; at < text.length; at++) {
     if (quote === '"' && text[at] === '\\') at += 1;

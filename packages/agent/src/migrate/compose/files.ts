@@ -1,21 +1,23 @@
 // SPDX-License-Identifier: MPL-2.0
-// What a container of a Compose file sees of volumes, folders, configs and secrets.
+// Converts a Compose service's volumes, bind mounts, configs and secrets.
 
 import { posix } from 'node:path';
 import { AppError, shellQuote } from '#base';
 import { attribute, block, type Hcl } from './hcl.ts';
-import type { ServicePlace } from './service.ts';
+import type { ServicePlace } from './service-context.ts';
 import { isSection, type MountUse, memoryMounts, mounts, type Section, scalar, section } from './values.ts';
 
+/** The HCL that mounts a Compose service's files. */
 export interface MountedFiles {
-  /** in the block `config` */
+  /** Goes in the task's `config` block. */
   readonly config: readonly Hcl[];
-  /** beside it */
+  /** Goes in the task block. */
   readonly task: readonly Hcl[];
 }
 
 type Place = Pick<ServicePlace, 'job' | 'file' | 'textFile' | 'absolute' | 'remark' | 'before'>;
 
+/** Converts a Compose service's volumes, configs and secrets into mounts and templates. */
 export function mountedFiles(service: Section, place: Place): MountedFiles {
   const binds: string[] = [];
   const blocks: Hcl[] = [];
@@ -42,7 +44,7 @@ export function mountedFiles(service: Section, place: Place): MountedFiles {
   return { config: [...attribute('volumes', binds), ...blocks], task };
 }
 
-/** Names alone, or with where they go. */
+/** Reads references in the short (name) or long (source and target) syntax. */
 function references(value: unknown): { readonly source: string; readonly target: string | undefined }[] {
   const list = Array.isArray(value) ? (value as readonly unknown[]) : [];
   return list.map((item) => ({
@@ -51,7 +53,7 @@ function references(value: unknown): { readonly source: string; readonly target:
   }));
 }
 
-/** A small file goes into the job; a folder stays where it is, on that machine. */
+/** Embeds a small file in the job. Anything else remains a bind mount from the host. */
 function bind(
   mount: MountUse,
   { textFile, absolute, remark, before }: Place,
@@ -67,7 +69,7 @@ function bind(
     return;
   }
   binds.push(`${absolute(mount.source)}:${mount.target}${mount.readOnly ? ':ro' : ''}`);
-  remark(`${mount.source} stays on this machine: the job runs where that folder is`);
+  remark(`${mount.source} stays on this machine: the job must run where that directory is`);
   before(
     '# Host paths need this in the configuration of the client: plugin "docker" { config { volumes { enabled = true } } }',
   );
@@ -99,7 +101,7 @@ function volumeMount({ source, target, readOnly }: MountUse): Hcl {
 }
 
 function templateOf(destination: string, data: string, secret: boolean): Hcl {
-  // What is no template must not be taken for one.
+  // Keep literal `{{` from being evaluated.
   const delimiters =
     secret || !data.includes('{{')
       ? []
@@ -124,7 +126,7 @@ function configText(name: string, { file, textFile }: Place): string {
   if (text === undefined)
     throw new AppError(
       'invalid',
-      `the config "${name}" ${path === '' ? 'has neither content nor file' : `is in ${path}, which is no text file that can be read`}`,
+      `the config "${name}" ${path === '' ? 'has neither content nor file' : `is in ${path}, which is not a readable text file`}`,
     );
   return text;
 }

@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: MPL-2.0
-// Writes HCL from a small tree. Text stays text: nothing in it is taken for an expression.
+// Writes HCL from a small tree. Strings are escaped, so that nothing in them is evaluated.
 
+/** A literal value of an HCL attribute. */
 export type HclValue = string | number | boolean | readonly HclValue[] | { readonly [key: string]: HclValue };
 
+/** An attribute, block or comment to write as HCL. */
 export type Hcl =
   | { readonly kind: 'attribute'; readonly name: string; readonly value: HclValue }
   | {
@@ -13,13 +15,14 @@ export type Hcl =
     }
   | { readonly kind: 'comment'; readonly text: string };
 
-/** Nothing for what is undefined or empty. */
+/** Returns an HCL attribute node as a list, which is empty if the value is undefined or empty. */
 export function attribute(name: string, value: HclValue | undefined): readonly Hcl[] {
   if (value === undefined || value === '') return [];
   const isEmpty = typeof value === 'object' && Object.keys(value).length === 0;
   return isEmpty ? [] : [{ kind: 'attribute', name, value }];
 }
 
+/** Creates an HCL block node. */
 export const block = (name: string, labels: readonly string[], body: readonly Hcl[]): Hcl => ({
   kind: 'block',
   name,
@@ -27,8 +30,10 @@ export const block = (name: string, labels: readonly string[], body: readonly Hc
   body,
 });
 
+/** Creates an HCL comment node. */
 export const comment = (text: string): Hcl => ({ kind: 'comment', text });
 
+/** Serializes nodes as HCL source. */
 export function writeHcl(nodes: readonly Hcl[], indent = ''): string {
   let out = '';
   for (const [at, node] of nodes.entries()) {
@@ -63,14 +68,15 @@ function valueText(value: HclValue, indent: string): string {
 
 const literal = (text: string): string => text.replaceAll('${', () => '$${').replaceAll('%{', '%%{');
 
+/** Quotes a string as an HCL literal, escaping interpolation. */
 export function quoted(text: string): string {
-  // JSON's escapes are those of HCL, but for control characters, which both write as \u.
+  // HCL accepts JSON's escapes.
   return literal(JSON.stringify(text));
 }
 
 const marker = 'EOT';
 
-/** Several lines are easier to read as they are. */
+/** Writes multi-line strings as heredocs, for readability. */
 function textOf(text: string): string {
   const isPlain =
     text.endsWith('\n') && text.indexOf('\n') < text.length - 1 && !/[\0-\x08\x0b-\x1f]/.test(text);

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Variables in a Compose file: $NAME, ${NAME}, with a default (:-, -), an error (:?, ?) or a replacement (:+, +) behind the
-// name, all of which may hold variables again. $$ is a dollar.
+// Compose interpolation: $NAME and ${NAME}, with a default (:-, -), an error (:?, ?) or a replacement (:+, +), which may
+// nest. $$ is a literal dollar sign.
 
 import { AppError } from '#base';
 
@@ -9,12 +9,14 @@ const maxDepth = 20;
 /** Maximum length in characters of one Compose value after interpolation. Longer values are rejected. */
 const maxValueLength = 1024 * 1024;
 
+/** The variables that are available for Compose interpolation. */
 export interface Interpolation {
   readonly values: Readonly<Record<string, string | undefined>>;
-  /** a variable without value and default, which becomes an empty text */
+  /** Called for a variable without a value or default, which expands to an empty string. */
   readonly onMissing: (name: string) => void;
 }
 
+/** Expands the Compose variables in a string. @throws AppError `invalid` */
 export function interpolate(text: string, scope: Interpolation, depth = 0): string {
   if (!text.includes('$')) return text;
   if (depth > maxDepth)
@@ -63,7 +65,7 @@ function closingBrace(text: string, from: number): number {
 
 function braced(inner: string, scope: Interpolation, depth: number): string {
   const match = /^([A-Za-z_]\w*)(?:(:?[-?+])([\s\S]*))?$/.exec(inner);
-  if (!match) throw new AppError('invalid', `\${${inner.slice(0, 100)}} is no variable`);
+  if (!match) throw new AppError('invalid', `\${${inner.slice(0, 100)}} is not a valid variable`);
   const [, name = '', operator = '', rest = ''] = match;
   const value = variable(scope.values, name);
   const isSet = operator.startsWith(':') ? (value ?? '') !== '' : value !== undefined;

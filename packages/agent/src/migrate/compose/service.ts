@@ -1,38 +1,19 @@
 // SPDX-License-Identifier: MPL-2.0
-// One service of a Compose file as a task.
+// Converts one Compose service to a task.
 
 import { AppError } from '#base';
-import type { ComposeFile } from './document.ts';
 import { mountedFiles } from './files.ts';
 import { attribute, block, type Hcl, type HclValue } from './hcl.ts';
+import type { ServicePlace } from './service-context.ts';
 import { bytes, isSection, pairs, type Section, scalar, section, texts, words } from './values.ts';
 
-export interface ServicePlace {
-  readonly job: string;
-  readonly file: ComposeFile;
-  /** `name:address` of those that it finds by name */
-  readonly hosts: readonly string[];
-  /** tasks of the group have one network */
-  readonly sharesNetwork: boolean;
-  readonly lifecycle: 'first' | 'beside' | undefined;
-  readonly envFile: (path: string) => Readonly<Record<string, string>> | undefined;
-  /** text of a small file; undefined: it is a directory, or no text */
-  readonly textFile: (path: string) => string | undefined;
-  readonly absolute: (path: string) => string;
-  readonly remark: (text: string) => void;
-  /** a command that has to run before the job does */
-  readonly before: (command: string) => void;
-  /** label of the port that checks go to; undefined: it has none */
-  readonly port: string | undefined;
-}
-
-/** What every container gets unless its service says more. Megabytes; Compose sets no limit. */
+/** Default memory of a container in MB. Compose itself sets no limit. */
 const defaultMemoryMb = 512;
 const defaultCpuMhz = 100;
-/** One processor, in the unit of jobs. */
+/** The MHz that one Compose CPU corresponds to. */
 const cpuMhz = 1_000;
 
-/** Understood, or without meaning for a job. */
+/** The service keys that are converted or irrelevant to a job. */
 const known: ReadonlySet<string> = new Set(
   `image build command entrypoint environment env_file user working_dir hostname container_name ports expose volumes tmpfs
 configs secrets healthcheck depends_on restart deploy scale networks network_mode profiles extra_hosts cap_add cap_drop
@@ -41,6 +22,7 @@ stdin_open pid ipc group_add mem_limit mem_reservation cpus cpu_shares pull_poli
 external_links attach develop annotations pids_limit userns_mode runtime`.split(/\s+/),
 );
 
+/** Converts a Compose service to the HCL of a Docker task. */
 export function taskOf(name: string, service: Section, place: ServicePlace): Hcl {
   for (const key of Object.keys(service))
     if (!known.has(key) && !key.startsWith('x-')) place.remark(`"${key}" is left out`);
@@ -85,7 +67,7 @@ function containerOf(service: Section, place: ServicePlace): Hcl[] {
     ...attribute('command', command),
     ...attribute('args', args),
     ...text('working_dir', 'work_dir'),
-    // Containers with one network have one name.
+    // Containers that share a network also share a hostname.
     ...(place.sharesNetwork ? [] : text('hostname')),
     ...attribute('extra_hosts', [...place.hosts, ...extraHosts(service['extra_hosts'])]),
     ...(scalar(service['network_mode']) === 'host' ? attribute('network_mode', 'host') : []),
@@ -123,7 +105,7 @@ const numberOf = (value: unknown): number | undefined => {
 const given = (values: Readonly<Record<string, string | undefined>>): Record<string, string> =>
   Object.fromEntries(Object.entries(values).map(([key, value]) => [key, value ?? '']));
 
-/** Written `name=address`, `name:address`, or as a block. */
+/** Reads `name=address`, `name:address` or a mapping. */
 function extraHosts(value: unknown): string[] {
   if (isSection(value))
     return Object.entries(value).flatMap(([name, to]) => texts(to).map((each) => `${name}:${each}`));
@@ -174,7 +156,7 @@ function environmentOf(service: Section, place: ServicePlace): Record<string, st
     const read = place.envFile(path);
     if (read) Object.assign(values, read);
     else if (section(entry)['required'] !== false)
-      throw new AppError('invalid', `its env_file ${path} is not there`);
+      throw new AppError('invalid', `its env_file ${path} does not exist`);
   }
   for (const [name, value] of Object.entries(pairs(service['environment']))) {
     if (value === undefined) place.remark(`its variable ${name} has no value here and is left out`);
@@ -183,12 +165,12 @@ function environmentOf(service: Section, place: ServicePlace): Record<string, st
   const secret = Object.keys(values).filter((name) => secretName.test(name) && values[name] !== '');
   if (secret.length > 0)
     place.remark(
-      `${secret.join(', ')}: these stand in the job as plain text, for all who may read it. "secrets" of Compose become variables`,
+      `${secret.join(', ')}: these are in the job as plain text, visible to anyone who can read it. Use Compose "secrets", which become variables`,
     );
   return values;
 }
 
-/** What it needs starts together with it, and may take a while: twenty times within this. */
+/** The restart policy of a task whose dependencies start at the same time and may be slow. */
 const patientRestart = [
   ...attribute('attempts', 20),
   ...attribute('interval', '10m'),
@@ -237,7 +219,7 @@ function resourcesOf(service: Section): Hcl[] {
   ];
 }
 
-/** Others find the service by its name in the cluster, too. */
+/** Registers the service for discovery, with its health check. */
 function checkOf(name: string, service: Section, place: ServicePlace): Hcl[] {
   const health = section(service['healthcheck']);
   const test = typeof health['test'] === 'string' ? ['CMD-SHELL', health['test']] : texts(health['test']);

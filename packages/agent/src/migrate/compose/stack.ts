@@ -1,20 +1,23 @@
 // SPDX-License-Identifier: MPL-2.0
-// All services of a Compose file as one job. Those that can share a network are tasks of one group, and find each other by
-// name as before; the others get groups of their own.
+// Converts all services of a Compose file to one job. Services that can share a network become tasks of one group and
+// still find each other by name. The others get their own groups.
 
 import { AppError, shellQuote } from '#base';
 import type { ComposeFile } from './document.ts';
 import { attribute, block, comment, type Hcl, quoted, writeHcl } from './hcl.ts';
-import { type ServicePlace, taskOf } from './service.ts';
+import { taskOf } from './service.ts';
+import type { ServicePlace } from './service-context.ts';
 import { isSection, mounts, type PortUse, ports, type Section, scalar, section, texts } from './values.ts';
 
+/** Access to the local files that a Compose file refers to. */
 export type StackFiles = Pick<ServicePlace, 'envFile' | 'textFile' | 'absolute'>;
 
+/** The job file converted from a Compose file, with notes for the user. */
 export interface ConvertedStack {
   readonly hcl: string;
-  /** what was changed or left out, by service */
+  /** What was changed or omitted. */
   readonly remarks: readonly string[];
-  /** commands that come before `job run` */
+  /** Commands to run before `job run`. */
   readonly before: readonly string[];
 }
 
@@ -26,7 +29,7 @@ interface Service {
   readonly onHost: boolean;
 }
 
-/** @throws AppError `invalid` that names every service that can not become a task */
+/** Converts a Compose file to a job file. @throws AppError `invalid` that names the services that cannot be converted */
 export function convertStack(file: ComposeFile, job: string, files: StackFiles): ConvertedStack {
   const services = Object.entries(file.services).map(([name, service]) => serviceOf(name, service));
   refuseUnbuilt(services);
@@ -70,7 +73,7 @@ function networkRemarks({ networks }: ComposeFile): string[] {
   );
 }
 
-/** Programs of one image mostly listen on one port, unless they are started in another way. */
+/** Warns about services with the same image and command, which probably listen on the same port. */
 function twinRemarks(services: readonly Service[]): string[] {
   const seen = new Map<string, string>();
   return services.flatMap(({ name, section: service }) => {
@@ -93,7 +96,7 @@ function refuseUnbuilt(services: readonly Service[]): void {
     const context = scalar(build) ?? scalar(section(build)['context']) ?? '.';
     return build === undefined
       ? `  ${name}: it names no image`
-      : `  ${name}: docker build -t ${name}:1 ${context}, and write "image: ${name}:1" beside "build"; with several machines push it to a registry they all reach`;
+      : `  ${name}: docker build -t ${name}:1 ${context}, and add "image: ${name}:1" next to "build"; with several machines, push it to a registry that they all reach`;
   });
   throw new AppError(
     'invalid',
@@ -101,7 +104,7 @@ function refuseUnbuilt(services: readonly Service[]): void {
   );
 }
 
-/** Two that listen on the same port can not share a network. */
+/** Groups the services. Two that listen on the same port cannot share a network. */
 function groupsOf(services: readonly Service[], remarks: string[]): readonly Service[][] {
   const shared: Service[] = [];
   const alone: Service[][] = [];
@@ -179,7 +182,7 @@ function groupBlock(group: readonly Service[], place: Place): Hcl {
   );
 }
 
-/** Under which others know it. */
+/** Returns the names by which other services reach this one. */
 function namesOf({ name, section: service }: Service): string[] {
   const networks = section(service['networks']);
   const aliases = Object.values(networks).flatMap((network) => texts(section(network)['aliases']));
@@ -208,7 +211,7 @@ function networkOf(group: readonly Service[], onHost: boolean, remarks: string[]
   return block('network', [], [...attribute('mode', onHost ? 'host' : 'bridge'), ...labels]);
 }
 
-/** Named volumes are made once, and stay when the job goes. */
+/** Named volumes become dynamic host volumes, which outlive the job. */
 function volumesOf(group: readonly Service[], { file, job, before, remarks }: Place): Hcl[] {
   const names = new Set(
     group.flatMap(({ section: service }) =>
@@ -223,7 +226,7 @@ function volumesOf(group: readonly Service[], { file, job, before, remarks }: Pl
     const options = Object.keys(section(declared['driver_opts']));
     if (options.length > 0)
       remarks.push(
-        `the volume ${name} has options of its driver (${options.join(', ')}), which are left out: it is a new folder on the node`,
+        `the volume ${name} has driver options (${options.join(', ')}), which are ignored: it is a new directory on the node`,
       );
     before.add(
       `printf 'name = %s\\ntype = "host"\\nplugin_id = "mkdir"\\ncapability {\\n  access_mode = "single-node-multi-writer"\\n  attachment_mode = "file-system"\\n}\\n' ${shellQuote(quoted(source))} | serai volume create -`,
@@ -232,13 +235,13 @@ function volumesOf(group: readonly Service[], { file, job, before, remarks }: Pl
   });
 }
 
-/** Services that one waits for, and until when. */
+/** Returns a service's `depends_on` entries with their conditions. */
 const needsOf = ({ depends_on: needs }: Section): readonly (readonly [name: string, condition: string])[] =>
   isSection(needs)
     ? Object.entries(needs).map(([other, how]) => [other, scalar(section(how)['condition']) ?? ''])
     : texts(needs).map((other) => [other, '']);
 
-/** Those that others wait for begin before them: until they are done, or until they run. */
+/** Turns dependencies into prestart tasks: those that must complete, and sidecars for the rest. */
 function lifecyclesOf(
   group: readonly Service[],
   remarks: string[],
@@ -254,10 +257,10 @@ function lifecyclesOf(
     if (condition === 'service_healthy')
       remarks.push(`${name}: starts once ${other} runs, not once it is healthy; it has to try again`);
   }
-  // What needs a step to be done can't begin beside it, whoever waits for it.
+  // A service that waits for a prestart task to complete cannot be a prestart task itself.
   for (const { name, other } of needs)
     if (found.get(other) === 'first' && found.get(name) === 'beside') found.delete(name);
-  // With nobody left to wait there would be no main task.
+  // A group needs at least one main task.
   if (found.size === group.length) found.clear();
   const together = needs.filter(({ name, other }) => found.has(name) === found.has(other));
   for (const name of new Set(together.map((each) => each.name)))

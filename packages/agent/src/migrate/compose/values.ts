@@ -1,27 +1,31 @@
 // SPDX-License-Identifier: MPL-2.0
-// Values of a Compose file in the many ways they may be written.
+// Reads Compose values in their short and long syntaxes.
 
 import { AppError } from '#base';
 
+/** A YAML mapping from a Compose file. */
 export type Section = Readonly<Record<string, unknown>>;
 
+/** Whether a parsed YAML value is a mapping. */
 export const isSection = (value: unknown): value is Section =>
   typeof value === 'object' && value !== null && !Array.isArray(value);
 
+/** Returns a parsed YAML value if it is a mapping, or else an empty one. */
 export const section = (value: unknown): Section => (isSection(value) ? value : {});
 
+/** Returns a YAML string, number or boolean as a string, or undefined for anything else. */
 export function scalar(value: unknown): string | undefined {
   if (typeof value === 'string') return value;
   return typeof value === 'number' || typeof value === 'boolean' ? String(value) : undefined;
 }
 
-/** One text, or a list of texts. */
+/** Reads a Compose value that is a string or a list of strings. */
 export function texts(value: unknown): string[] {
   const list = Array.isArray(value) ? (value as readonly unknown[]) : [value];
   return list.flatMap((item) => scalar(item) ?? []);
 }
 
-/** `{ A: 1 }` or `["A=1"]`; a name alone has no value. */
+/** Reads key-value pairs written as `{ A: 1 }` or `["A=1"]`. A bare name has no value. */
 export function pairs(value: unknown): Record<string, string | undefined> {
   if (isSection(value))
     return Object.fromEntries(Object.entries(value).map(([key, item]) => [key, scalar(item)]));
@@ -33,7 +37,7 @@ export function pairs(value: unknown): Record<string, string | undefined> {
   );
 }
 
-/** A list, or a text that is split as a shell would. */
+/** Reads a Compose command: a list, or a string that is split as a shell would. */
 export function words(value: unknown): string[] {
   if (typeof value !== 'string') return texts(value);
   const found: string[] = [];
@@ -70,24 +74,25 @@ const byteUnits: Readonly<Record<string, number>> = {
   t: 2 ** 40,
 };
 
-/** `512m`, `1.5gb`, or bytes. */
+/** Reads a Compose size such as `512m` or `1.5gb` as bytes. `what` names it in errors. */
 export function bytes(value: unknown, what: string): number | undefined {
   const text = scalar(value)?.trim().toLowerCase();
   if (text === undefined || text === '') return undefined;
   const match = /^(\d+(?:\.\d+)?)\s*([bkmgt]?)(?:i?b)?$/.exec(text);
-  if (!match) throw new AppError('invalid', `${what} is no size: ${text}`);
+  if (!match) throw new AppError('invalid', `${what} is not a size: ${text}`);
   return Math.round(Number(match[1]) * (byteUnits[match[2] ?? ''] ?? 1));
 }
 
+/** One port mapping of a Compose service. */
 export interface PortUse {
   readonly target: number;
-  /** undefined: any that is free */
+  /** Undefined for a dynamic port. */
   readonly published: number | undefined;
   readonly address: string;
   readonly protocol: string;
 }
 
-/** `8080:80`, `127.0.0.1:5000-5002:5000-5002/udp`, or the long form. */
+/** Reads a service's `ports`: `8080:80`, `127.0.0.1:5000-5002:5000-5002/udp`, or the long syntax. */
 export function ports(value: unknown): PortUse[] {
   const list = Array.isArray(value) ? (value as readonly unknown[]) : value === undefined ? [] : [value];
   return list.flatMap((item) => {
@@ -109,14 +114,15 @@ function portRange(text: string): PortUse[] {
   const match = /^(?:(\[[^\]]+\]|\d+(?:\.\d+){3}):)?(?:(\d+(?:-\d+)?)?:)?(\d+(?:-\d+)?)(?:\/(\w+))?$/.exec(
     text.trim(),
   );
-  if (!match) throw new AppError('invalid', `${JSON.stringify(text)} is no port: write "8080:80"`);
+  if (!match)
+    throw new AppError('invalid', `${JSON.stringify(text)} is not a port mapping: use the form "8080:80"`);
   const [, address = '', outer, inner = '', protocol = 'tcp'] = match;
   const [from = 0, to = from] = inner.split('-').map(Number);
   const [outerFrom] = (outer ?? '').split('-').map(Number);
   if (to - from >= maxPorts)
     throw new AppError(
       'limit',
-      `${JSON.stringify(text)} are ${to - from + 1} ports, at most ${maxPorts} are taken`,
+      `${JSON.stringify(text)} has ${to - from + 1} ports, and the limit is ${maxPorts}`,
     );
   return Array.from({ length: Math.max(0, to - from) + 1 }, (_, at) => ({
     target: from + at,
@@ -126,17 +132,18 @@ function portRange(text: string): PortUse[] {
   }));
 }
 
+/** One volume, bind or tmpfs mount of a Compose service. */
 export interface MountUse {
   readonly type: 'volume' | 'bind' | 'tmpfs';
-  /** '' : one of the container alone */
+  /** Empty for an anonymous volume. */
   readonly source: string;
   readonly target: string;
   readonly readOnly: boolean;
-  /** of one in memory, in bytes; undefined: what the machine allows */
+  /** The size of a tmpfs in bytes; undefined for the host's default. */
   readonly size?: number | undefined;
 }
 
-/** `/tmp`, or `/tmp:size=64m,mode=1777`. */
+/** Reads a service's `tmpfs`: `/tmp` or `/tmp:size=64m,mode=1777`. */
 export function memoryMounts(value: unknown): MountUse[] {
   return texts(value).map((text) => {
     const [target = '', options = ''] = text.split(':');
@@ -145,13 +152,14 @@ export function memoryMounts(value: unknown): MountUse[] {
   });
 }
 
+/** Reads a service's `volumes`, in the short or long syntax. */
 export function mounts(value: unknown): MountUse[] {
   const list = Array.isArray(value) ? (value as readonly unknown[]) : [];
   return list.map((item) => {
     if (isSection(item)) {
       const type = scalar(item['type']) ?? 'volume';
       if (type !== 'volume' && type !== 'bind' && type !== 'tmpfs')
-        throw new AppError('invalid', `a volume of type ${JSON.stringify(type)} is not known here`);
+        throw new AppError('invalid', `volume type ${JSON.stringify(type)} is not supported`);
       const source = scalar(item['source']) ?? '';
       const size = bytes(section(item['tmpfs'])['size'], 'the size of a tmpfs');
       return {

@@ -1,16 +1,17 @@
 // SPDX-License-Identifier: MPL-2.0
-// The agents of a cluster, each asked over the protocol that it speaks at the moment.
+// Reaches a cluster's agents during a TLS migration, each over HTTP or HTTPS as it currently requires.
 
 import type { ApiTransport } from '@serai/api';
 import { type AgentTls, ApiClient, routes } from '@serai/api';
 import { AppError } from '#base';
 
+/** An agent that takes part in a TLS migration. */
 export interface Agent {
   readonly role: 'server' | 'client';
   readonly name: string;
-  /** host:port of its HTTP port */
+  /** The `host:port` of its HTTP API. */
   readonly address: string;
-  /** '' : no client mode */
+  /** Empty unless it is a client. */
   readonly nodeId: string;
 }
 
@@ -29,12 +30,13 @@ export type FleetConnect = (
   serverName: string,
 ) => { readonly send: ApiTransport; close(): void };
 
+/** Lists, inspects and reloads a cluster's agents while some use TLS and some do not. */
 export class Fleet {
   readonly #connect: FleetConnect;
   readonly #options: FleetOptions;
-  /** addresses that have spoken TLS */
+  /** Addresses that have responded over TLS. */
   readonly #secure = new Set<string>();
-  /** names of the certificates that agents have said they will show, by address */
+  /** The name in each agent's configured certificate, by address. */
   readonly #names = new Map<string, string>();
 
   constructor(options: FleetOptions, connect: FleetConnect) {
@@ -42,15 +44,14 @@ export class Fleet {
     this.#options = options;
   }
 
-  /** Servers first; an agent that is both is a server. */
+  /** Lists all agents, servers first. An agent with both roles counts as a server. */
   async agents(): Promise<readonly Agent[]> {
     const servers: Agent[] = [];
     for (const given of this.#options.servers) {
       const address = hostPort(given);
       const self = await this.#ask(address, 'server', (client) => client.value(routes.agent.self, {}));
       const stats = self.stats ?? {};
-      if (!stats['nomad'])
-        throw new Error(`the agent at ${given} is no server: give the address of one with -address`);
+      if (!stats['nomad']) throw new Error(`the agent at ${given} is not a server: set -address to a server`);
       servers.push({
         role: 'server',
         name: self.member.Name || address,
@@ -65,7 +66,7 @@ export class Fleet {
       const node = await this.#ask(first, 'server', (client) =>
         client.value(routes.nodes.get, { params: { id: stub.ID } }),
       );
-      // A node that speaks plain HTTP still says its address here.
+      // A node that uses plain HTTP also reports its address here.
       const address = node.HTTPAddr || (node.Attributes?.['nomad.advertise.address'] ?? '');
       clients.push({ role: 'client', name: stub.Name, address: hostPort(address), nodeId: stub.ID });
     }
@@ -76,12 +77,12 @@ export class Fleet {
     return (await this.#ask(server, 'server', (client) => client.value(routes.nodes.list, {}))) ?? [];
   }
 
-  /** In use, or `configured`: what its files say. */
+  /** Returns an agent's TLS state: the one in effect or, with `configured`, the one in its files. */
   async tls(agent: Agent, configured = false): Promise<AgentTls> {
     const state = await this.#ask(agent.address, agent.role, (client) =>
       client.value(routes.agent.tls, { query: { configured } }),
     );
-    // Another domain than that of the region: still nothing but a name of its role.
+    // Accept another domain than the region's, but only a name with the agent's role.
     const name = (state.Certificate?.Names ?? []).find((each) => each.startsWith(`${agent.role}.`));
     if (name !== undefined && configured) this.#names.set(agent.address, name);
     return state;
@@ -92,7 +93,7 @@ export class Fleet {
     await this.#ask(agent.address, agent.role, (client) => client.value(routes.agent.reload, { query }));
   }
 
-  /** TLS where it is spoken; once it was, never plain again. */
+  /** Tries HTTPS first, and never falls back to HTTP for an address that has used TLS. */
   async #ask<T>(address: string, role: Agent['role'], work: (client: ApiClient) => Promise<T>): Promise<T> {
     try {
       const answer = await this.#over({ address, role, secure: true }, work);
@@ -109,7 +110,7 @@ export class Fleet {
     work: (client: ApiClient) => Promise<T>,
   ): Promise<T> {
     const { region, namespace, token } = this.#options;
-    // Agents are known by their role; which host it is was said by the servers.
+    // Verify the role name. The servers have vouched for the host.
     const role = this.#names.get(to.address) ?? `${to.role}.${region || 'global'}.nomad`;
     const url = `${to.secure ? 'https' : 'http'}://${to.address}`;
     const own = this.#connect(url, role);
@@ -123,7 +124,7 @@ export class Fleet {
 
 const hostPort = (address: string): string => address.replace(/^[a-z]+:\/\//, '').replace(/\/.*$/, '');
 
-/** What a plain port makes of a handshake. */
+/** The errors of a TLS handshake with a plaintext port. */
 const plainCodes = ['EPROTO', 'ERR_SSL_WRONG_VERSION_NUMBER', 'ERR_SSL_PACKET_LENGTH_TOO_LONG', 'ECONNRESET'];
 
 function speaksNoTls(error: unknown): boolean {

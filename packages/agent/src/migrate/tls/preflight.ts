@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: MPL-2.0
-// Whether the files of every agent are good, and whether each agent trusts the certificates of the others.
+// Preflight checks of a TLS migration: each agent's files are valid, and the agents trust each other's certificates.
 
 import type { AgentTls } from '@serai/api';
 import { AppError } from '#base';
 import type { Agent } from './fleet.ts';
 
+/** The result of checking one agent's TLS configuration, as lines to print. */
 export interface Checked {
   readonly agent: Agent;
   readonly ok: boolean;
@@ -17,13 +18,13 @@ interface Seen {
   readonly problem: string;
 }
 
-/** What the command that asks has for the time after. */
+/** Whether the caller has the CA and client certificate that it will need after a TLS migration. */
 export interface OwnFiles {
   readonly ca: boolean;
   readonly certificate: boolean;
 }
 
-/** Never rejects: what an agent answers is part of the result. */
+/** Checks each agent's configured TLS files against the others'. An agent's errors are part of the result. */
 export async function problemsOf(
   agents: readonly Agent[],
   own: OwnFiles,
@@ -55,11 +56,11 @@ function reasons({ agent }: Seen, state: AgentTls, all: readonly Seen[]): string
   if (state.RPC === 'off') return ['its configuration has no tls block with rpc = true'];
   const found: string[] = [];
   if (state.RPC === 'both' && agent.role === 'server')
-    found.push('its tls block has rpc_upgrade_mode: take it out, this command switches it');
+    found.push('its tls block has rpc_upgrade_mode: remove it, since this command manages it');
   const root = state.Certificate?.RootKeyID ?? '';
   for (const other of all) {
     if (other.agent === agent || !other.state || other.state.RPC === 'off') continue;
-    // Clients never speak to each other.
+    // Clients make no RPC connections to each other.
     if (other.agent.role === 'client' && agent.role === 'client') continue;
     if (!(other.state.TrustedKeyIDs ?? []).includes(root))
       found.push(`its certificate leads to a CA that is not in ca_file of ${other.agent.name}`);
@@ -67,11 +68,13 @@ function reasons({ agent }: Seen, state: AgentTls, all: readonly Seen[]): string
   return found;
 }
 
-/** Else the change would begin, and this command could not see how it goes on. */
+/** Without these files, the command would lose access to the agent halfway through. */
 function missing({ HTTP, VerifyHTTPSClient }: AgentTls, own: OwnFiles): string[] {
   const found: string[] = [];
-  if (HTTP && !own.ca) found.push('it will speak HTTPS: give this command its CA with -ca-cert');
+  if (HTTP && !own.ca) found.push('it will use HTTPS: give this command its CA with -ca-cert');
   if (HTTP && VerifyHTTPSClient && !own.certificate)
-    found.push('it will ask for a certificate: give this command one with -client-cert and -client-key');
+    found.push(
+      'it will require a client certificate: give this command one with -client-cert and -client-key',
+    );
   return found;
 }

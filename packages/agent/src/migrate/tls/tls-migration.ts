@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The steps from plain to TLS. Each looks first at what is so already: a migration that stopped goes on where it was.
+// The steps from plaintext to TLS. Each skips what is already done, so that an interrupted migration can resume.
 
 import type { AgentTls } from '@serai/api';
 import type { Clock } from '#base';
@@ -7,16 +7,17 @@ import { until } from '../poll.ts';
 import type { Agent } from './fleet.ts';
 import { type OwnFiles, problemsOf } from './preflight.ts';
 
+/** The settings of a migration to TLS. */
 export interface MigrationOptions {
-  /** a duration, for heartbeats while clients change */
+  /** The heartbeat grace while clients switch, as a duration string. */
   readonly grace: string;
-  /** milliseconds for each agent to be well again */
+  /** How long to wait for each agent to become healthy, in milliseconds. */
   readonly waitMs: number;
   readonly dryRun: boolean;
   readonly own: OwnFiles;
 }
 
-/** What the steps need of the agents. */
+/** The operations on a cluster's agents that a TLS migration needs. */
 export interface FleetDoor {
   agents(): Promise<readonly Agent[]>;
   nodes(server: string): Promise<readonly { ID: string; Name: string; Status: string }[]>;
@@ -24,6 +25,7 @@ export interface FleetDoor {
   reload(agent: Agent, overrides: { upgrade: boolean; grace: string }): Promise<void>;
 }
 
+/** The agents, clock and progress output of a TLS migration. */
 export interface MigrationDependencies {
   readonly fleet: FleetDoor;
   readonly clock: Clock;
@@ -33,6 +35,7 @@ export interface MigrationDependencies {
 
 const steps = 6;
 
+/** Switches a running cluster from plaintext to TLS without stopping its tasks. Resumable. */
 export class Migration {
   readonly #options: MigrationOptions;
   readonly #deps: MigrationDependencies;
@@ -43,7 +46,7 @@ export class Migration {
     this.#deps = dependencies;
   }
 
-  /** False: something must be mended first; what was done stays. */
+  /** Runs all steps. Returns false if an agent's configuration must be fixed first. */
   async run(): Promise<boolean> {
     const agents = await this.#look();
     const servers = agents.filter(({ role }) => role === 'server');
@@ -69,7 +72,7 @@ export class Migration {
     return agents;
   }
 
-  /** They can't be asked. One that still speaks plain RPC will not find its way back. */
+  /** Lists the nodes that are down. If one still uses plaintext RPC, it cannot reconnect later. */
   async #nameThoseThatAreDown(agents: readonly Agent[]): Promise<void> {
     const [server] = agents;
     const known = new Set(agents.map(({ nodeId }) => nodeId));
@@ -94,18 +97,18 @@ export class Migration {
     this.#deps.say(
       [
         '\nWould then, without touching tasks:',
-        `  let ${names(servers)} take plain and TLS, heartbeats ${grace} late`,
+        `  let ${names(servers)} accept plain and TLS, heartbeats ${grace} late`,
         `  switch ${names(clients)} one after the other`,
         '  wait until no connection is plain',
-        `  let ${names(servers)} demand TLS, heartbeats as configured`,
+        `  let ${names(servers)} require TLS, heartbeats as configured`,
       ].join('\n'),
     );
     return true;
   }
 
-  /** Servers take both while a client is still plain. */
+  /** Makes the servers accept both protocols while any client still uses plaintext. */
   async #openServers(servers: readonly Agent[], clients: readonly Agent[]): Promise<void> {
-    this.#title('Servers take plain and TLS');
+    this.#title('Servers accept plain and TLS');
     const states = await Promise.all(clients.map((client) => this.#deps.fleet.tls(client)));
     const allDone = states.every(({ RPC }) => RPC !== 'off');
     for (const server of servers) {
@@ -149,9 +152,9 @@ export class Migration {
     return status === 'ready' ? true : `the node is ${status}`;
   }
 
-  /** Somebody nobody thought of may be among the servers' connections. */
+  /** Waits until no server has a plaintext connection, including ones from unknown agents. */
   async #nothingPlain(servers: readonly Agent[]): Promise<void> {
-    this.#title('Nothing speaks plain any more');
+    this.#title('No plain connections remain');
     for (const server of servers) {
       const state = await this.#until(server, async () => {
         const now = await this.#deps.fleet.tls(server);
@@ -165,13 +168,13 @@ export class Migration {
   }
 
   async #demand(servers: readonly Agent[]): Promise<void> {
-    this.#title('Servers demand TLS, heartbeats as configured');
+    this.#title('Servers require TLS, heartbeats as configured');
     for (const server of servers) {
       await this.#deps.fleet.reload(server, { upgrade: false, grace: '' });
       await this.#until(server, async () => {
         const { RPC } = await this.#deps.fleet.tls(server);
         if (RPC === 'required') return true;
-        return 'it still takes plain connections: take rpc_upgrade_mode out of its tls block';
+        return 'it still accepts plain connections: remove rpc_upgrade_mode from its tls block';
       });
       this.#say(server, `rpc ${rpcWords['required']}`);
     }

@@ -107,7 +107,7 @@ test('what is here already is not overwritten, and another region is refused', a
   await assert.rejects(send(own, lines), /has them already: job "web"/);
   const [, ...rest] = lines;
   await assert.rejects(send(own, [['cluster', { Region: 'eu', Index: 1 }], ...rest]), /region "eu"/);
-  await assert.rejects(send(own, [['wat', {}]]), /line 1 of the import holds nothing that is known/);
+  await assert.rejects(send(own, [['wat', {}]]), /line 1 of the import has an unknown kind of object/);
   await assert.rejects(send(own, [['node', { ID: 5 }]]), /line 1 of the import: .*ID/);
   assert.equal(own.state.index, index);
 });

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Takes over what a cluster of Nomad is made of, at once: before it there is nothing of it, after it everything.
+// Imports a Nomad cluster's objects atomically.
 
 import { Readable } from 'node:stream';
 import type { ImportReport } from '@serai/api';
@@ -15,10 +15,10 @@ import { storedJob } from './imported-jobs.ts';
 import { importRows, type PreparedRows } from './imported-rows.ts';
 import type { ImportedObjects } from './read-bundle.ts';
 
-/** Above the newest index of the other cluster: its clients may have seen newer ones since. */
+/** Added to the old cluster's index, since its clients may have seen newer ones after the export. */
 const indexGap = 10_000;
 
-/** `trial`: everything but the write. @throws AppError and nothing has changed */
+/** Imports a Nomad cluster's objects atomically, or only validates them with `trial`. @throws AppError before any change */
 export async function importCluster(
   context: ImportContext,
   objects: ImportedObjects,
@@ -50,7 +50,7 @@ export async function importCluster(
   };
 }
 
-/** The tables with all of it, in memory. */
+/** Applies the import to an in-memory transaction. */
 function txOver(state: StateSnapshot, prepared: PreparedRows, objects: ImportedObjects): Tx {
   const index = Math.max(state.index, prepared.cluster.Index) + indexGap;
   const { tables, tableIndexes } = state;
@@ -62,11 +62,11 @@ function txOver(state: StateSnapshot, prepared: PreparedRows, objects: ImportedO
 async function prepare(context: ImportContext, objects: ImportedObjects): Promise<PreparedRows> {
   const { clock, options, keyring, store } = context;
   const [cluster] = objects.cluster;
-  if (!cluster) throw new AppError('invalid', 'the import does not say what cluster it is of');
+  if (!cluster) throw new AppError('invalid', 'the import has no cluster record');
   if (cluster.Region !== options.region) {
     throw new AppError(
       'conflict',
-      `that cluster is region ${JSON.stringify(cluster.Region)}, this one ${JSON.stringify(options.region)}: its clients ask for their region, so start these servers with region = ${JSON.stringify(cluster.Region)}`,
+      `that cluster is region ${JSON.stringify(cluster.Region)}, this one ${JSON.stringify(options.region)}: its clients expect their region, so start these servers with region = ${JSON.stringify(cluster.Region)}`,
     );
   }
   const jobs = [];
@@ -98,7 +98,7 @@ async function prepare(context: ImportContext, objects: ImportedObjects): Promis
   };
 }
 
-/** What works in another way from now on. */
+/** Returns warnings about policies and tokens that will not work after the import. */
 function remarksOn({ policy, token }: ImportedObjects): string[] {
   const unreadable = policy.flatMap(({ Name, Rules }) => {
     try {
@@ -106,11 +106,11 @@ function remarksOn({ policy, token }: ImportedObjects): string[] {
       return [];
     } catch (error) {
       const reason = AppError.from(error).message;
-      return [`ACL policy "${Name}" is not understood, and whoever has it is refused everything: ${reason}`];
+      return [`ACL policy "${Name}" is not understood, so tokens with it are denied everything: ${reason}`];
     }
   });
   const secretless = token.filter(({ SecretID }) => SecretID === '').length;
   const tokens =
-    secretless === 0 ? [] : [`${secretless} ACL tokens came without their secrets: nobody can use them`];
+    secretless === 0 ? [] : [`${secretless} ACL tokens came without their secrets and cannot be used`];
   return [...unreadable, ...tokens];
 }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Operator.Import: the objects as a stream, then one answer.
+// Operator.Import: receives a stream of objects and responds with one report.
 
 import { type ImportReport, make, Operator_Import } from '@serai/api';
 import { type StreamEndpoint, streamEndpoint } from '../core/endpoint.ts';
@@ -8,9 +8,10 @@ import type { ImportContext } from './context.ts';
 import { importCluster } from './import-cluster.ts';
 import { readBundle } from './read-bundle.ts';
 
-/** Largest import, in bytes: some million allocations. */
+/** Maximum size in bytes of an import, enough for a few million allocations. Larger ones are rejected. */
 export const maxImportBytes = 8 * 2 ** 30;
 
+/** Returns the streaming RPC endpoint that imports a Nomad cluster. */
 export function importEndpoints(context: ImportContext): readonly StreamEndpoint[] {
   return [
     streamEndpoint(Operator_Import, async (args, stream, rpc) => {

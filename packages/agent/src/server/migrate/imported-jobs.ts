@@ -1,16 +1,16 @@
 // SPDX-License-Identifier: MPL-2.0
-// Jobs of Nomad as they would be stored had they been registered here: the next `job run` of the same file then finds
-// nothing to replace.
+// Converts Nomad's jobs to the form that registering them here would store, so that the next `job run` of the same file
+// replaces nothing.
 
 import type { Constraint, Input, Job, JobSpec } from '@serai/api';
 import { AppError, snappyDecode } from '#base';
 import { completed } from '../admission/admission.ts';
 import type { ImportContext } from './context.ts';
 
-/** Largest payload of a dispatched job that is unpacked, in bytes. */
+/** Maximum decompressed size in bytes of an imported job's dispatch payload. Larger ones are rejected. */
 const maxPayloadBytes = 1024 * 1024;
 
-/** What only servers say about a job; it stays as it was. */
+/** The job fields that servers set. They keep their imported values. */
 const serverFields = [
   'ParentID',
   'Dispatched',
@@ -26,6 +26,7 @@ const serverFields = [
   'JobModifyIndex',
 ] as const satisfies readonly (keyof Job)[];
 
+/** Converts an imported Nomad job to its stored form. `isPacked` means that its payload is Snappy-compressed. */
 export async function storedJob(
   context: Pick<ImportContext, 'store' | 'options' | 'vaults'>,
   sent: Input<JobSpec>,
@@ -41,7 +42,7 @@ export async function storedJob(
   return { ...job, ...kept, Payload: isPacked ? payloadOf(job) : job.Payload };
 }
 
-/** Nomad keeps it packed, and unpacks it only where it shows the newest version. */
+/** Nomad stores payloads compressed, and decompresses only that of the latest version. */
 function payloadOf({ ID, Payload }: Job): Job['Payload'] {
   if (!Payload) return Payload;
   try {
@@ -54,7 +55,7 @@ function payloadOf({ ID, Payload }: Job): Job['Payload'] {
   }
 }
 
-/** What Nomad adds to groups with checks, so that no client before 1.4 gets them. Here it would look like a change. */
+/** The constraint that Nomad adds to groups with checks. Keeping it would make the next registration look like a change. */
 const added = { LTarget: '${attr.nomad.version}', RTarget: '>= 1.4.0', Operand: 'semver' };
 
 function withoutAdded(job: Input<JobSpec>): Input<JobSpec> {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The objects of another cluster as rows of this one. Their indexes stay: clients then see that nothing has changed for them.
+// Writes imported objects as rows. Their indexes are kept, so that clients see no change.
 
 import type { Evaluation, ImportedCluster, Job, Node } from '@serai/api';
 import { AppError } from '#base';
@@ -20,26 +20,26 @@ import {
 import { putVolumes } from './imported-volumes.ts';
 import type { ImportedObjects } from './read-bundle.ts';
 
-/** What had to be worked out before, since it takes time, keys or chance. */
+/** The imported rows that must be prepared outside the transaction, because they need time, keys or randomness. */
 export interface PreparedRows {
   readonly cluster: ImportedCluster;
-  /** the newest version of each */
+  /** The latest version of each job. */
   readonly jobs: readonly Job[];
-  /** older ones */
+  /** The older versions. */
   readonly versions: readonly Job[];
   readonly variables: readonly VariableRow[];
   readonly tokens: readonly AclTokenRow[];
   readonly authMethods: ImportedObjects['authMethod'];
   readonly rootKeys: readonly NewRootKey[];
-  /** Unix nanoseconds, and the same as RFC 3339 */
+  /** The current time in Unix nanoseconds. `nowIso` is the same in RFC 3339. */
   readonly nowNs: number;
   readonly nowIso: string;
 }
 
-/** Objects that one message names. */
+/** Number of conflicting objects that an error lists. */
 const shownConflicts = 10;
 
-/** @throws AppError `conflict` when something of it is here already. Operation. */
+/** Writes all imported objects in a transaction. @throws AppError `conflict` if a job, node or allocation exists */
 export function importRows(tx: Tx, of: ImportedObjects, prepared: PreparedRows): void {
   refuseKnown(tx, of, prepared);
   putSettings(tx, of, prepared);
@@ -53,7 +53,7 @@ export function importRows(tx: Tx, of: ImportedObjects, prepared: PreparedRows):
   reconcileSummaries(tx);
 }
 
-/** Two objects of one name would become one. */
+/** Rejects objects that would overwrite existing ones. */
 function refuseKnown(tx: Tx, { node, alloc }: ImportedObjects, { jobs }: PreparedRows): void {
   const known = [
     ...jobs.flatMap(({ Namespace, ID }) => (tx.job(Namespace, ID) ? [`job "${ID}"`] : [])),
@@ -64,7 +64,7 @@ function refuseKnown(tx: Tx, { node, alloc }: ImportedObjects, { jobs }: Prepare
   const more = known.length > shownConflicts ? ` and ${known.length - shownConflicts} more` : '';
   throw new AppError(
     'conflict',
-    `this region has them already: ${known.slice(0, shownConflicts).join(', ')}${more}. A cluster is taken over as a whole, into a region that has nothing of it: purge them here, or undo the earlier import`,
+    `this region has them already: ${known.slice(0, shownConflicts).join(', ')}${more}. A cluster can only be imported into a region that has none of its objects: purge them here, or undo the earlier import`,
   );
 }
 
@@ -78,7 +78,7 @@ function putSettings(tx: Tx, of: ImportedObjects, prepared: PreparedRows): void 
   for (const method of prepared.authMethods) tx.put('aclAuthMethods', method);
   for (const rule of of.bindingRule) tx.put('aclBindingRules', rule);
   const isManaged = prepared.tokens.some(({ Type }) => Type === 'management');
-  // Who could bootstrap here would have all of it.
+  // Otherwise anyone could bootstrap a management token here.
   if (isManaged && tx.count('aclBootstrap') === 0)
     tx.put('aclBootstrap', { ResetIndex: tx.index, CreateIndex: tx.index, ModifyIndex: tx.index });
   for (const variable of prepared.variables) tx.put('variables', variable);
@@ -88,7 +88,7 @@ function putSettings(tx: Tx, of: ImportedObjects, prepared: PreparedRows): void 
   }
 }
 
-/** Its secret lies on its own machine: whoever speaks for it first says which it is. */
+/** The node's secret is not exported, so its first registration sets it. */
 function importedNode(node: Node): Node {
   const own = { ...node, SecretID: '' };
   return { ...own, ComputedClass: computeNodeClass(own) };
@@ -100,7 +100,7 @@ function putJobs(tx: Tx, of: ImportedObjects, { jobs, versions, nowIso }: Prepar
   for (const job of jobs) {
     tx.put('jobs', job);
     syncScalingPolicies(tx, job);
-    // What was due until now was launched there.
+    // The old cluster has launched everything that was due.
     if (isPeriodicActive(job)) recordPeriodicLaunch(tx, job, nowIso);
   }
   const known = new Set(jobs.map(({ Namespace, ID }) => jobKey(Namespace, ID)));
@@ -108,7 +108,7 @@ function putJobs(tx: Tx, of: ImportedObjects, { jobs, versions, nowIso }: Prepar
     if (known.has(jobKey(submission.Namespace, submission.JobID))) tx.put('jobSubmissions', submission);
 }
 
-/** Classes of nodes are named in another way there: whatever node gets room, it is tried again. */
+/** Nomad computes node classes differently, so a blocked evaluation is retried when any node gains capacity. */
 function importedEvaluation(evaluation: Evaluation): Evaluation {
   if (evaluation.Status !== 'blocked') return evaluation;
   return { ...evaluation, ClassEligibility: null, EscapedComputedClass: true };

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// CSI volumes of another cluster, and who has them: without that a second writer could get one while the first still writes.
+// Imports CSI volumes with their claims, so that a second writer cannot get a volume that is in use.
 
 import type { CSIVolume } from '@serai/api';
 import { csiRequestsOf, csiUseOf, isClientTerminal } from '#model';
@@ -7,7 +7,7 @@ import { putCsiClaim, putCsiVolume, type Tx } from '#state';
 import { attachesVolumes } from '../volumes/csi/claims.ts';
 import type { ImportedObjects } from './read-bundle.ts';
 
-/** After nodes and allocations. Operation. */
+/** Writes the imported CSI volumes and their claims. Nodes and allocations must be written first. */
 export function putVolumes(tx: Tx, { csiVolume, alloc: allocs }: ImportedObjects): void {
   for (const volume of csiVolume) {
     const { Namespace, ID } = volume;
@@ -34,7 +34,7 @@ export function putVolumes(tx: Tx, { csiVolume, alloc: allocs }: ImportedObjects
   }
 }
 
-/** Nomad blots out the flags, and leaves out the secrets. */
+/** Nomad redacts the mount flags and omits the secrets. */
 function storedVolume(volume: CSIVolume): CSIVolume {
   const { Allocations: _, MountOptions: options, ...own } = volume;
   return {

@@ -1,20 +1,21 @@
 // SPDX-License-Identifier: MPL-2.0
-// Lines of JSON → the objects of another cluster, by kind.
+// Parses the JSON lines of an import into objects by kind.
 
 import { DecodeError, decode, decodeInput, type ImportKind, importKinds, type Static } from '@serai/api';
 import { AppError } from '#base';
 
-/** Longest line, in bytes: an object with everything in it. */
+/** Maximum size in bytes of one object in an import. Larger ones are rejected. */
 export const maxImportLineBytes = 64 * 1024 * 1024;
 
+/** The objects of an imported Nomad cluster, by kind. */
 export type ImportedObjects = {
   readonly [K in ImportKind]: Static<(typeof importKinds)[K]>[];
 };
 
-/** As it was sent: what a job does not say is filled in later. */
+/** The kinds that are decoded without defaults, which are filled in later. */
 const asSent: ReadonlySet<ImportKind> = new Set(['job', 'version']);
 
-/** @throws AppError `invalid` that names the line */
+/** Parses an import stream of `[kind, object]` JSON lines. @throws AppError `invalid` that names the line */
 export async function readBundle(chunks: AsyncIterable<Uint8Array>): Promise<ImportedObjects> {
   const found = Object.fromEntries(Object.keys(importKinds).map((kind) => [kind, []])) as unknown as {
     [K in ImportKind]: unknown[];
@@ -55,11 +56,11 @@ function parsed(text: string, line: number): readonly [ImportKind, unknown] {
   try {
     pair = JSON.parse(text);
   } catch {
-    throw new AppError('invalid', `${where} is no JSON`);
+    throw new AppError('invalid', `${where} is not JSON`);
   }
   const [kind, value] = Array.isArray(pair) ? (pair as readonly unknown[]) : [];
   if (typeof kind !== 'string' || !Object.hasOwn(importKinds, kind))
-    throw new AppError('invalid', `${where} holds nothing that is known here`);
+    throw new AppError('invalid', `${where} has an unknown kind of object`);
   const known = kind as ImportKind;
   try {
     const read = asSent.has(known) ? decodeInput : decode;

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: MPL-2.0
-// Encrypted snapshot files: AES-256-GCM in chunks, so that a file of any size is read and written as a stream, and
-// nothing is given out that was not authenticated.
+// Encrypted snapshot files: AES-256-GCM in chunks, so that files of any size can be streamed and no unauthenticated data
+// is returned.
 //
 //   magic "SERAIENC" | version u8 | kind of key u8 | salt 16 | chunks
 //   chunk: length u32 (the highest bit marks the last one) | sealed bytes | tag 16
 //
-// Each file has its own key, made from the given one and the salt, so the numbers of the chunks are its nonces. A chunk
-// that is missing, moved or taken from another file fails, and so does a file without its last one.
+// Each file's key is derived from the secret and the salt, so chunk numbers can serve as nonces. Decryption fails if a
+// chunk is missing, reordered or from another file, or if the file is truncated.
 
 import { createCipheriv, createDecipheriv, hkdfSync, scrypt } from 'node:crypto';
 import { promisify } from 'node:util';
@@ -16,7 +16,7 @@ const magic = Buffer.from('SERAIENC', 'latin1');
 const version = 1;
 const saltBytes = 16;
 const headBytes = magic.length + 2 + saltBytes;
-/** Bytes sealed at once. Larger: more memory. */
+/** Plaintext bytes per chunk. */
 const chunkBytes = 64 * 1024;
 const tagBytes = 16;
 const lastMark = 0x8000_0000;
@@ -24,11 +24,12 @@ const lastMark = 0x8000_0000;
 const keyKind = { random: 0, passphrase: 1 } as const;
 type KeyKind = (typeof keyKind)[keyof typeof keyKind];
 
-/** Shorter passphrases are refused, in characters. */
+/** Minimum length of a passphrase, in characters. */
 const minPassphraseLength = 12;
-/** Work for one guess at a passphrase: 64 MiB of memory and some tenths of a second. */
+/** The cost of one passphrase guess: 64 MiB of memory and a few tenths of a second. */
 const scryptCost = { N: 2 ** 16, r: 8, p: 1, maxmem: 256 * 1024 * 1024 };
 
+/** Whether a file's first bytes identify it as an encrypted snapshot. */
 export function isSealed(start: Uint8Array): boolean {
   return magic.equals(start.subarray(0, magic.length));
 }
@@ -47,7 +48,7 @@ export async function* sealArchive(
   let held = Buffer.alloc(0);
   for await (const piece of source) {
     held = Buffer.concat([held, piece]);
-    // One is always held back: only the end tells which is the last.
+    // Hold back one chunk, since only the end of the stream shows which is the last.
     while (held.length > chunkBytes) {
       yield sealChunk(held.subarray(0, chunkBytes), { key, head, number, last: false });
       held = held.subarray(chunkBytes);
@@ -74,8 +75,7 @@ export async function* openSealed(source: AsyncIterable<Uint8Array>, secret: Sec
     const sealed = await reader.take(length + tagBytes);
     yield openChunk(sealed, { key, head, number, last });
     if (!last) continue;
-    if (!(await reader.ended()))
-      throw new AppError('invalid', 'something follows the end of the encrypted snapshot');
+    if (!(await reader.ended())) throw new AppError('invalid', 'the encrypted snapshot has trailing data');
     return;
   }
 }
@@ -114,8 +114,7 @@ function openChunk(sealed: Buffer, place: Place): Buffer {
 }
 
 function unreadable(number: number, cause?: unknown): AppError {
-  const why =
-    number === 0 ? 'the key is not the one it was encrypted with, or it is damaged' : 'it is damaged';
+  const why = number === 0 ? 'the key is wrong, or it is damaged' : 'it is damaged';
   return new AppError('invalid', `the encrypted snapshot can't be read: ${why}`, { cause });
 }
 
@@ -124,7 +123,7 @@ function kindOf(secret: Secret): KeyKind {
   if (secret.reveal().length >= minPassphraseLength) return keyKind.passphrase;
   throw new AppError(
     'invalid',
-    `the passphrase for snapshots is too short: take ${minPassphraseLength} characters or more, or 32 random bytes in base64 ("openssl rand -base64 32")`,
+    `the passphrase for snapshots is too short: use at least ${minPassphraseLength} characters, or 32 random bytes in base64 ("openssl rand -base64 32")`,
   );
 }
 
@@ -154,7 +153,7 @@ class ByteReader {
   async take(count: number): Promise<Buffer> {
     while (this.#held.length < count) {
       const next = await this.#source.next();
-      if (next.done) throw new AppError('invalid', 'the encrypted snapshot is cut off');
+      if (next.done) throw new AppError('invalid', 'the encrypted snapshot is truncated');
       this.#held = Buffer.concat([this.#held, next.value]);
     }
     const taken = this.#held.subarray(0, count);

@@ -6,14 +6,15 @@ import { type Secret, writeFileAtomic } from '#base';
 import { sealArchive } from './encryption.ts';
 import { type ArchiveFacts, inspectArchiveFile } from './snapshot-file.ts';
 
+/** Where to save a snapshot, and how. */
 export interface SaveOptions {
   readonly path: string;
   readonly stale: boolean;
-  /** encrypts it */
+  /** Encrypts the file with this key. */
   readonly key: Secret | undefined;
 }
 
-/** Saves the state to a new file that only its owner can read, and reads it again before it gets its name. */
+/** Downloads a snapshot into a file that only its owner can read, and verifies it before giving it its final name. */
 export async function saveArchive(
   client: ApiClient,
   { path, stale, key }: SaveOptions,

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Snapshots again and again into a directory, of which the newest are kept.
+// Saves snapshots to a directory at an interval, and keeps the newest.
 
 import { readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -7,18 +7,20 @@ import type { Clock } from '#base';
 import { makeDirectory } from '#base';
 import type { ArchiveFacts } from './snapshot-file.ts';
 
+/** The directory, interval and retention of scheduled snapshots. */
 export interface ScheduleOptions {
   readonly directory: string;
-  /** names are `<prefix>-<Unix milliseconds>.snap` */
+  /** Files are named `<prefix>-<Unix milliseconds>.snap`. */
   readonly prefix: string;
-  /** 0: one snapshot, and that is all */
+  /** 0 saves a single snapshot. */
   readonly intervalMs: number;
-  /** 0: all */
+  /** Number of snapshots to keep; 0 for all. */
   readonly retain: number;
-  /** failures in a row after which it gives up */
+  /** Number of consecutive failures after which it gives up. */
   readonly maxFailures: number;
 }
 
+/** The clock, output and save function for scheduled snapshots. */
 export interface ScheduleDependencies {
   readonly clock: Clock;
   readonly ui: { output(line: string): void; error(line: string): void };
@@ -26,10 +28,10 @@ export interface ScheduleDependencies {
   readonly save: (path: string) => Promise<ArchiveFacts>;
 }
 
-/** Pause after a failure, in milliseconds; shorter where snapshots are taken more often. */
+/** Delay after a failure in milliseconds, unless the interval is shorter. */
 const retryPauseMs = 60_000;
 
-/** Resolves when the signal fires, or after the one snapshot. @throws the last error when it gives up. */
+/** Saves snapshots at an interval until the signal aborts. @throws the last error when it gives up */
 export async function saveOnSchedule(options: ScheduleOptions, with_: ScheduleDependencies): Promise<void> {
   const { clock, ui, signal } = with_;
   makeDirectory(options.directory, 0o700);
@@ -62,7 +64,7 @@ async function saveOne(options: ScheduleOptions, { clock, ui, save }: ScheduleDe
   }
 }
 
-/** Names of snapshots beyond the newest `retain`; files of others are never among them. */
+/** Returns the snapshot file names beyond the newest `retain`. Other files are never included. */
 export function expired(
   names: readonly string[],
   { prefix, retain }: Pick<ScheduleOptions, 'prefix' | 'retain'>,

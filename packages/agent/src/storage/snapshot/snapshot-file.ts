@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Saved state files, without a server: reading them, encrypted or not, and looking into them.
+// Opens and inspects snapshot files, encrypted or not, without a server.
 
 import { createReadStream } from 'node:fs';
 import { open, stat } from 'node:fs/promises';
@@ -9,9 +9,10 @@ import { readSnapshot } from '#engine';
 import { inspectArchive, type TableSize } from '#state';
 import { isSealed, openSealed } from './encryption.ts';
 
+/** The metadata of a snapshot file and the sizes of its tables. */
 export interface ArchiveFacts {
   readonly id: string;
-  /** of the file, in bytes */
+  /** File size in bytes. */
   readonly size: number;
   readonly index: number;
   readonly version: number;
@@ -38,7 +39,7 @@ export async function openArchiveFile(path: string, key?: Secret): Promise<Reada
   file.destroy();
   throw new AppError(
     'invalid',
-    `"${path}" is encrypted: name the file with its key by -key-file, or set SERAI_SNAPSHOT_KEY`,
+    `"${path}" is encrypted: pass its key with -key-file, or set SERAI_SNAPSHOT_KEY`,
   );
 }
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Stands for the supervisor of tasks that Nomad has started: Serai's agent finds the same files as of its own tasks. The process that
-// runs this has to live as long as they do; it ends with the last of them.
+// Stands in for the supervisor of tasks that Nomad started, so that the agent finds the same files as for its own tasks.
+// The process that runs this must live until the last of them exits.
 
 import { execFile } from 'node:child_process';
 import { closeSync, constants, openSync, readFileSync } from 'node:fs';
@@ -14,26 +14,27 @@ import { ExecutorClient } from './executor-client.ts';
 
 const run = promisify(execFile);
 
-/** A task whose parent is an executor of Nomad's. JSON values only. */
+/** A migrated task whose parent is a Nomad executor. It is stored as JSON. */
 export interface AdoptedTask {
-  /** its files are made there */
+  /** The directory for its supervisor files. */
   readonly stateDir: string;
   readonly pid: number;
   readonly startTicks: number;
   readonly executor: NomadHelper & { readonly socket: string };
-  /** what moves its output into the log files */
+  /** Nomad's log collector for the task. */
   readonly logger: NomadHelper | undefined;
 }
 
+/** A process that Nomad started, identified by its PID and start time. */
 export interface NomadHelper {
   readonly pid: number;
   readonly startTicks: number;
 }
 
-/** Commands as native/supervisor.c has them: signals, and "kill everything". */
+/** The control commands of native/supervisor.c: signal numbers, and one that kills everything. */
 const killAllCommand = 255;
 const lastSignal = 64;
-/** Time for the last output to get into the files, in milliseconds. */
+/** Time for the last output to reach the log files, in milliseconds. */
 const drainMs = 300;
 /**
  * Maximum number of an adopted executor's descendant processes that are searched for the task's process, which is
@@ -41,7 +42,7 @@ const drainMs = 300;
  */
 const maxDescendants = 64;
 
-/** Resolves when all of them have ended. */
+/** Acts as the supervisor of migrated Nomad tasks, and resolves when all have exited. */
 export async function holdTasks(tasks: readonly AdoptedTask[], clock: Clock): Promise<void> {
   await Promise.all(tasks.map((task) => hold(task, clock)));
 }
@@ -67,7 +68,7 @@ async function hold(task: AdoptedTask, clock: Clock): Promise<void> {
       `status=${status}\nmaxrss_kb=0\nuser_us=0\nsystem_us=0\ndropped_log_bytes=0\noom_kills=0\n`,
     );
   } catch {
-    // the executor was killed: without a file of its end, the agent ends what is left of the task
+    // The executor was killed. Without an exit file, the agent kills what is left of the task.
   } finally {
     client.close();
     commands.destroy();
@@ -85,7 +86,7 @@ function obey(command: number, task: AdoptedTask, client: ExecutorClient): void 
     send(task.pid, command);
 }
 
-/** The ends that a supervisor holds. Both are opened for reading and writing: nobody has to be at the other end. */
+/** Creates the supervisor's FIFOs. Opening them read-write avoids blocking until there is a peer. */
 async function openPipes(stateDir: string): Promise<[alive: number, control: number]> {
   await mkdir(stateDir, { recursive: true, mode: 0o700 });
   for (const name of ['alive', 'ctl', 'pid', 'exit']) await rm(join(stateDir, name), { force: true });
@@ -111,25 +112,26 @@ function put(path: string, text: string): Promise<void> {
   return writeFileAtomic(path, text, { durable: false });
 }
 
-/** Ends a process of Nomad's that nobody needs any more. */
+/** Kills a Nomad process if it is still running. */
 export function endHelper(helper: NomadHelper | undefined): void {
   if (helper && isRunning(helper.pid, helper.startTicks)) send(helper.pid, 'SIGKILL');
 }
 
-/** What Nomad runs beside tasks, by the first argument of its program. */
+/** The subcommands of Nomad's per-task helper processes. */
 const helperNames: ReadonlySet<string> = new Set(['executor', 'logmon', 'docker_logger']);
 
-/** A process of Nomad's beside a task; undefined when it does not run, or its number belongs to somebody else by now. */
+/** Returns the Nomad executor or log collector with a PID, or undefined if it has exited or the PID was reused. */
 export function helperOf(pid: number): NomadHelper | undefined {
   const [, name = ''] = commandOf(pid);
   return helperNames.has(name) ? processOf(pid) : undefined;
 }
 
-/** The process that an executor holds; undefined when it has ended. */
+/** Returns the process with a PID if it is a running descendant of a Nomad executor. */
 export function childOf(executor: NomadHelper, pid: number): NomadHelper | undefined {
   return descendantsOf(executor.pid, maxDescendants).includes(pid) ? processOf(pid) : undefined;
 }
 
+/** Returns the PID and start time of a process, or undefined if it is not running. */
 export function processOf(pid: number): NomadHelper | undefined {
   const stat = readStat(pid);
   return stat && isRunning(pid, stat.startTicks) ? { pid, startTicks: stat.startTicks } : undefined;
@@ -147,6 +149,6 @@ function send(pid: number, signal: NodeJS.Signals | number): void {
   try {
     process.kill(pid, signal);
   } catch {
-    // gone already
+    // It has already exited.
   }
 }

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Speaks to the process by which Nomad holds a task ("nomad executor"), over gRPC on a socket of this machine. Only the parent of
-// a process learns how it ended, and that is the executor.
+// A gRPC client for a task's "nomad executor" process. As the task's parent, only the executor learns its exit status.
 
 import { AppError, type Clock } from '#base';
 import { decodeMessage, GrpcSession, intField, messageField } from '#grpc';
@@ -9,6 +8,7 @@ const service = '/hashicorp.nomad.plugins.executor.proto.Executor';
 /** Maximum size in bytes of a reply from an adopted Nomad executor, typically about 30. The excess is dropped. */
 const maxReplyBytes = 64 * 1024;
 
+/** A client for the Nomad executor that is the parent of a migrated task. */
 export class ExecutorClient {
   readonly #session: Promise<GrpcSession>;
 
@@ -20,14 +20,14 @@ export class ExecutorClient {
     this.#session.catch(() => {});
   }
 
-  /** How the process ended, as wait4() gives it. Resolves when it has. */
+  /** Waits for the task to exit, and returns its status as wait4() would. */
   async wait(): Promise<number> {
     const response = { process: messageField(1, { exitCode: intField(2), signal: intField(3) }) };
     const { exitCode = 0, signal = 0 } = decodeMessage(response, await this.#call('Wait')).process ?? {};
     return signal > 0 ? signal & 0x7f : (exitCode & 0xff) << 8;
   }
 
-  /** Ends all that is left of the task. */
+  /** Kills the task's remaining processes. */
   async shutdown(): Promise<void> {
     await this.#call('Shutdown');
   }
@@ -44,7 +44,7 @@ export class ExecutorClient {
     try {
       return await (await this.#session).call(`${service}/${method}`, Buffer.alloc(0), {});
     } catch (error) {
-      throw new AppError('unavailable', `Nomad's executor does not answer: ${AppError.from(error).message}`);
+      throw new AppError('unavailable', `Nomad's executor does not respond: ${AppError.from(error).message}`);
     }
   }
 }

@@ -88,7 +88,7 @@ test('a live cluster is switched to TLS and its tasks run on', { skip }, async (
   await t.test('it switches, step by step', async () => {
     const said = await cluster.server.ok('tls migrate', { env });
     t.diagnostic(said);
-    assert.match(said, /6\/6 Servers demand TLS/);
+    assert.match(said, /6\/6 Servers require TLS/);
     assert.match(said, /TLS is required by 1 servers and used by 3 clients/);
   });
 

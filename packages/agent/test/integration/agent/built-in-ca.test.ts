@@ -186,10 +186,7 @@ test('a token that was used is refused, and the agent says so and does not start
 
 test('without a token a client says how to get one', async (t) => {
   const options = await clientOptions(t, { rpc: '127.0.0.1:1' }, '');
-  await assert.rejects(
-    new Agent(options, () => {}).start(),
-    /no join token: make one with "serai join-token/,
-  );
+  await assert.rejects(new Agent(options, () => {}).start(), /no join token: run "serai join-token/);
 });
 
 test('a client that finds no server waits, and stops when it is told to', async (t) => {

@@ -58,7 +58,7 @@ test('files of TLS, the data directory and volumes are looked at before anything
     (await check({ dataDir: '/proc/x' })).errors.join(),
     /can't use the data directory "\/proc\/x"/,
   );
-  assert.match((await check({ dataDir: '/dev/null/x' })).errors.join(), /\/dev\/null is no directory/);
+  assert.match((await check({ dataDir: '/dev/null/x' })).errors.join(), /\/dev\/null is not a directory/);
   const hostVolumes = { data: { path: '/nowhere/data', readOnly: false } };
   const { errors, warnings } = await check({ client: options.client && { ...options.client, hostVolumes } });
   assert.deepEqual(errors, []);

@@ -64,7 +64,7 @@ test('one that ends is an error with its last words', async (t) => {
   );
   await assert.rejects(
     launch(of, { clock: systemClock, signal: never }),
-    /the agent ended at its start \(exit code 3\): Error starting agent: the port is taken/,
+    /the agent exited during startup \(exit code 3\): Error starting agent: the port is taken/,
   );
   assert.ok(!existsSync(of.pidFile));
 });

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// `import client -undo`: Nomad's client finds its tasks again.
+// `import client -undo`: returns the tasks to the Nomad client.
 
 import { join } from 'node:path';
 import { nullLogger, systemClock } from '#base';
@@ -8,14 +8,16 @@ import type { HeldTask } from '#migrate';
 import { thisProgram } from '../../agent/run-agent.ts';
 import type { CommandContext } from '../../command.ts';
 
+/** The options of `import client -undo`. */
 export interface UndoOptions {
   readonly config: CompiledConfig;
   readonly stateDir: string;
   readonly checkOnly: boolean;
-  /** tasks that Nomad does not know may end */
+  /** Allows stopping the tasks that Nomad does not know. */
   readonly restart: boolean;
 }
 
+/** Rolls back a client migration, prints what happens to each task, and returns the exit code. */
 export async function undo(context: CommandContext, options: UndoOptions): Promise<number> {
   const { config, stateDir, checkOnly, restart } = options;
   const { ui } = context;
@@ -27,12 +29,12 @@ export async function undo(context: CommandContext, options: UndoOptions): Promi
   const own = back.running.filter(({ isNomads }) => !isNomads).length;
   if (own > 0 && !restart) {
     ui.output(
-      `\nNothing was changed: ${own} of ${back.running.length} tasks were started since the takeover. With -restart they end, and Nomad starts them anew.`,
+      `\nNothing was changed: ${own} of ${back.running.length} tasks were started after the migration. With -restart they are stopped, and Nomad restarts them.`,
     );
     return 1;
   }
   if (checkOnly) {
-    ui.output('\nNothing was changed. Without -check the tasks are given back.');
+    ui.output('\nNothing was changed. Run without -check to return the tasks to Nomad.');
     return 0;
   }
   await endHolder(context, stateDir);
@@ -43,12 +45,12 @@ export async function undo(context: CommandContext, options: UndoOptions): Promi
     allocRoot: agent.client?.allocDir ?? join(dataDir, 'alloc'),
     cleanUp: () => endLeftTasks({ dataDir, clock: systemClock, log: nullLogger }),
   });
-  ui.output('\nThe tasks are given back. Start Nomad now: until then nobody looks after them.');
+  ui.output('\nThe tasks were returned to Nomad. Start Nomad now: until then, they are unmanaged.');
   return 0;
 }
 
 function lineOf({ allocId, job, task, driver, pid, isNomads }: HeldTask, restart: boolean): string {
   const what = `${allocId.slice(0, 8)} ${job}/${task} (${driver}${pid > 0 ? `, pid ${pid}` : ''})`;
-  if (isNomads) return `  ok   ${what} runs on`;
+  if (isNomads) return `  ok   ${what} keeps running`;
   return `  ${restart ? 'new ' : 'STOP'} ${what}: Nomad does not know it`;
 }

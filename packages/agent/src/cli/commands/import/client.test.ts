@@ -8,7 +8,7 @@ test('tasks that stay are named with the commands that move them', () => {
   const [a, b] = ['aaaaaaaa-1', 'bbbbbbbb-2'].map((allocId) => ({ allocId }));
   assert.ok(a && b);
   const text = wayOn([a, a, b], 9);
-  assert.match(text, /3 of 9 tasks can't be taken over/);
+  assert.match(text, /3 of 9 tasks cannot be migrated/);
   assert.deepEqual(text.match(/^ {2}serai .*$/gm), [
     '  serai node eligibility -disable -self',
     '  serai alloc stop aaaaaaaa',

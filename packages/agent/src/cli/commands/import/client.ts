@@ -12,20 +12,20 @@ import { undo } from './client-undo.ts';
 export const command: Command = {
   usage: 'import client -config=<path> [options]',
   help: `
-Takes the tasks of this machine's Nomad client over, and runs an agent for them: the same node, with the same configuration
-files and the same data directory. Stop the Nomad agent before; its tasks run on, and keep their processes or containers. What can't be
-taken over is named, and nothing is changed, unless -restart says that it may start anew.
+Migrates the running tasks of this machine's Nomad client and starts an agent for them, with the same node ID, configuration
+files and data directory. Stop the Nomad agent first; its tasks keep their processes and containers. If a task cannot be
+migrated, it is listed and nothing is changed, unless -restart allows restarting it.
 
-To go back, stop the agent, run the same command with -undo, and start Nomad: the tasks run on.
+To roll back, stop the agent, run the same command with -undo, and start Nomad. The tasks keep running.
 
 Options are those of "serai agent".`,
   flags: {
     ...agentFlags,
-    check: { kind: 'bool', help: 'Say what would happen to each task, and change nothing.' },
-    prepare: { kind: 'bool', help: 'Take the tasks over and end: an agent under systemd goes on with them.' },
-    restart: { kind: 'bool', help: 'End the tasks that can not be taken over; the agent starts them anew.' },
-    undo: { kind: 'bool', help: 'Give the tasks back to Nomad.' },
-    hold: { kind: 'text', help: 'Hold the processes that this file names.', hidden: true },
+    check: { kind: 'bool', help: 'Show what would happen to each task, and change nothing.' },
+    prepare: { kind: 'bool', help: 'Migrate the tasks and exit, so that systemd can start the agent.' },
+    restart: { kind: 'bool', help: 'Restart the tasks that cannot be migrated.' },
+    undo: { kind: 'bool', help: 'Return the tasks to Nomad.' },
+    hold: { kind: 'text', help: 'Supervise the processes listed in this file.', hidden: true },
   },
   usesApi: false,
   flagsAnywhere: true,
@@ -45,7 +45,7 @@ Options are those of "serai agent".`,
     const restart = flags.bool('restart');
     if (flags.bool('undo')) return await undo(context, { config, stateDir, checkOnly, restart });
     if (!existsSync(join(stateDir, 'state.db')) && existsSync(join(stateDir, 'state.db.nomad'))) {
-      context.ui.output('The tasks of this machine were taken over before.');
+      context.ui.output('The tasks of this machine were already migrated.');
       return checkOnly || flags.bool('prepare') ? 0 : await agentCommand.run(context, flags, []);
     }
     const place = { dataDir, stateDir };
@@ -60,35 +60,35 @@ Options are those of "serai agent".`,
     }
     if (checkOnly) {
       context.ui.output(
-        '\nNothing was changed. Without -check the tasks are taken over; -undo gives them back.',
+        '\nNothing was changed. Run without -check to migrate the tasks; -undo rolls that back.',
       );
       return 0;
     }
     await startHolder(context, stateDir, takeover);
     await takeover.commit(context.clock.nowMs());
     context.ui.output(
-      `\n${takeover.running.length - stays.length} tasks were taken over. To go back, stop this agent, and run this command with -undo.`,
+      `\n${takeover.running.length - stays.length} tasks were migrated. To roll back, stop this agent and run this command with -undo.`,
     );
     if (!flags.bool('prepare')) return await agentCommand.run(context, flags, []);
-    context.ui.output('Start the agent now: until then nobody looks after them.');
+    context.ui.output('Start the agent now: until then, the tasks are unmanaged.');
     return 0;
   },
 };
 
 function lineOf({ job, task, allocId, driver, pid, problem }: FoundTask, restart: boolean): string {
   const what = `${allocId.slice(0, 8)} ${job}/${task} (${driver}${pid > 0 ? `, pid ${pid}` : ''})`;
-  if (problem === undefined) return `  ok   ${what} runs on`;
-  return `  ${restart ? 'new ' : 'STOP'} ${what}${restart ? ' starts anew' : ''}: ${problem}`;
+  if (problem === undefined) return `  ok   ${what} keeps running`;
+  return `  ${restart ? 'new ' : 'STOP'} ${what}${restart ? ' restarts' : ''}: ${problem}`;
 }
 
-/** What to do about tasks that can't be taken over. Pure. */
+/** Returns the instructions for tasks that cannot be migrated, out of `count` tasks in total. */
 export function wayOn(stays: readonly Pick<FoundTask, 'allocId'>[], count: number): string {
   const allocs = [...new Set(stays.map(({ allocId }) => allocId.slice(0, 8)))];
-  return `Nothing was changed: ${stays.length} of ${count} tasks can't be taken over. Start Nomad again, and move them to other nodes:
+  return `Nothing was changed: ${stays.length} of ${count} tasks cannot be migrated. Start Nomad again, and move them to other nodes:
 
   serai node eligibility -disable -self
 ${allocs.map((id) => `  serai alloc stop ${id}`).join('\n')}
 
-Then stop Nomad and repeat this command. "serai node drain -enable -self" moves all tasks of this node. With -restart those that can't be
-taken over are ended, and start anew here.`;
+Then stop Nomad and repeat this command. "serai node drain -enable -self" moves all tasks of this node. With -restart, the tasks that
+cannot be migrated are restarted here.`;
 }

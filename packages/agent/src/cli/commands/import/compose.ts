@@ -15,24 +15,24 @@ const maxComposeBytes = 4 * 1024 * 1024;
 export const command: Command = {
   usage: 'import compose [options] <file>',
   help: `
-Writes a job file from a Compose file: services, ports, volumes, environment, health checks, configs, secrets, limits. Services
-find each other by name as before. What works in another way is said, and so is what has to be done before the job runs.
+Converts a Compose file to a job file: services, ports, volumes, environment, health checks, configs, secrets and limits. Services
+still find each other by name. The command lists what behaves differently, and what to do before running the job.
 
-Variables are taken from the environment and from .env beside the file.`,
+Variables come from the environment and from the .env file next to the Compose file.`,
   flags: {
     out: {
       kind: 'text',
       hint: 'path',
-      help: 'File to write; - for standard output. Default: <job>.nomad.hcl here.',
+      help: 'File to write, or - for standard output. Default: <job>.nomad.hcl.',
     },
     name: {
       kind: 'text',
       hint: 'job',
-      help: 'Name of the job. Default: that of the file, else of its folder.',
+      help: 'Name of the job. Default: the name in the file, or else its directory.',
     },
-    'env-file': { kind: 'text', hint: 'path', help: 'Another file than .env.' },
-    profile: { kind: 'list', hint: 'name', help: 'Also the services of this profile; * for all.' },
-    force: { kind: 'bool', help: 'Replace a file that is there.' },
+    'env-file': { kind: 'text', hint: 'path', help: 'File to read instead of .env.' },
+    profile: { kind: 'list', hint: 'name', help: 'Include the services of this profile; * for all.' },
+    force: { kind: 'bool', help: 'Overwrite an existing file.' },
   },
   usesApi: false,
   run: async (context, flags, args) => {
@@ -56,7 +56,7 @@ Variables are taken from the environment and from .env beside the file.`,
     const job = composeJobName(flags.text('name') || file.name || basename(directory));
     const stack = convertStack(file, job, projectFiles(directory, values));
     const hcl = jobFormat(stack.hcl, `${job}.nomad.hcl`);
-    // What is written must be readable, whatever was in the file.
+    // The output must parse, whatever the input contained.
     parseJob(
       {
         source: hcl,
@@ -72,16 +72,16 @@ Variables are taken from the environment and from .env beside the file.`,
     const out = await written(context, flags, { job, hcl });
     const say = (line: string): void =>
       out === undefined ? context.ui.error(line) : context.ui.output(line);
-    for (const name of missing) say(`mind  the variable ${name} has no value: it is empty`);
-    for (const remark of stack.remarks) say(`mind  ${remark}`);
+    for (const name of missing) say(`note  the variable ${name} has no value: it is empty`);
+    for (const remark of stack.remarks) say(`note  ${remark}`);
     if (stack.before.length > 0)
       say(`\nBefore it runs:\n${stack.before.map((line) => `  ${line}`).join('\n')}`);
-    if (out !== undefined) say(`\n${out} is written. Then: serai job run ${shellQuote(out)}`);
+    if (out !== undefined) say(`\nWrote ${out}. Run it with: serai job run ${shellQuote(out)}`);
     return 0;
   },
 };
 
-/** Returns the name of the file; undefined: it went to standard output. */
+/** Writes the job file and returns its name, or undefined if it went to standard output. */
 async function written(
   context: CommandContext,
   flags: Flags,
@@ -98,7 +98,7 @@ async function written(
     if ((error as NodeJS.ErrnoException).code !== 'EEXIST') throw error;
     throw new AppError(
       'conflict',
-      `${out} is there already: name another file with -out, or replace it with -force`,
+      `${out} already exists: choose another file with -out, or overwrite it with -force`,
     );
   }
   return out;

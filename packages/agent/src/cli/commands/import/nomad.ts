@@ -13,15 +13,18 @@ import { waitFlagMs } from '../../wait-flag.ts';
 export const command: Command = {
   usage: 'import nomad -address=<old cluster> [options]',
   help: `
-Takes a live cluster of Nomad 1.4 to 1.6 over, without stopping one task: jobs, allocations, variables, ACLs with their tokens, and the
-clients, which turn from their old servers to these. -address, -token and the TLS flags are for the old cluster; the new servers are
-those that other commands go to, or -to.
+Migrates a live Nomad 1.4 to 1.6 cluster without stopping any task: jobs, allocations, variables, ACLs and tokens. Its
+clients switch from the old servers to the new ones. -address, -token and the TLS flags apply to the old cluster. The new servers are
+those that other commands use, or -to.
 
-Checks come first, and -check ends after them. Each step says what it does and how to go back. When it is interrupted, run it again; -undo takes
-back what was done.`,
+Checks run first, and -check stops after them. Each step shows what it does and how to roll it back. If the command is interrupted,
+run it again, or roll back with -undo.`,
   flags: {
-    check: { kind: 'bool', help: 'Look at both sides, say what would happen, and change nothing.' },
-    undo: { kind: 'bool', help: 'Take an import back, as far as it had come.' },
+    check: {
+      kind: 'bool',
+      help: 'Check both clusters and show what would happen, without changing anything.',
+    },
+    undo: { kind: 'bool', help: 'Roll back a complete or partial migration.' },
     to: {
       kind: 'text',
       hint: 'addr',
@@ -30,25 +33,25 @@ back what was done.`,
     'to-token': {
       kind: 'text',
       hint: 'token',
-      help: 'Management token there. Default: that of the saved cluster.',
+      help: 'Management token of the new servers. Default: that of the saved cluster.',
     },
-    'to-ca-cert': { kind: 'text', hint: 'path', help: 'PEM file with the CA of its certificate.' },
+    'to-ca-cert': { kind: 'text', hint: 'path', help: 'PEM file with the CA of the new servers.' },
     keystore: {
       kind: 'text',
       hint: 'path',
-      help: 'Directory server/keystore of an old server: identities that tasks have stay valid.',
+      help: 'The server/keystore directory of an old server. Keeps existing workload identities valid.',
     },
     'by-hand': {
       kind: 'bool',
-      help: 'Go on although clients can not be told where the new servers are: you will.',
+      help: 'Continue even if some clients must be pointed at the new servers manually.',
     },
     journal: {
       kind: 'text',
       hint: 'path',
       default: 'serai-import.json',
-      help: 'File that remembers how far it has come.',
+      help: 'File that records the progress of the migration.',
     },
-    wait: { kind: 'text', default: '2m', help: 'How long a client may take until the new servers hear it.' },
+    wait: { kind: 'text', default: '2m', help: 'How long to wait for each client to reach the new servers.' },
   },
   usesApi: true,
   run: async (context, flags, args) => {
@@ -90,7 +93,7 @@ back what was done.`,
   },
 };
 
-/** Where the new servers are: what is set for the old cluster says nothing about them. */
+/** Returns the connection settings of the new servers. The NOMAD_* variables apply to the old cluster only. */
 function ownSettings(context: CommandContext, flags: Flags): ApiSettings {
   const env = Object.fromEntries(Object.entries(context.env).filter(([name]) => !name.startsWith('NOMAD_')));
   const given = [

@@ -5,7 +5,7 @@ import type { FlagSpec, FlagSpecs } from '../../flags.ts';
 
 const unused = (): FlagSpec => ({
   kind: 'text',
-  help: 'Taken and not used: Consul and Vault are not asked.',
+  help: 'Ignored: Consul and Vault are not queried.',
 });
 
 const text = (hint: string, fallback: string, help: string): FlagSpec => ({
@@ -15,25 +15,26 @@ const text = (hint: string, fallback: string, help: string): FlagSpec => ({
   help,
 });
 
+/** The flags of `operator debug`. */
 export const debugFlags: FlagSpecs = {
   duration: text('time', '2m', 'How long to collect.'),
-  interval: text('time', '30s', 'Pause between two looks at the lists.'),
-  'log-level': text('level', 'DEBUG', 'The least important log lines to collect.'),
+  interval: text('time', '30s', 'Interval between captures of the cluster state.'),
+  'log-level': text('level', 'DEBUG', 'Lowest log level to collect.'),
   'log-include-location': {
     kind: 'bool',
     default: true,
-    help: 'Also where in the code a line comes from, where the agent knows it.',
+    help: 'Include the source location of log lines, where available.',
   },
-  'max-nodes': { kind: 'int', default: 10, help: 'The most clients to look at; 0 for all.' },
-  'node-id': text('ids', 'all', 'Clients by the beginnings of their ids, with commas; "all", or "none".'),
+  'max-nodes': { kind: 'int', default: 10, help: 'Maximum number of clients to capture; 0 for all.' },
+  'node-id': text('ids', 'all', 'Comma-separated node ID prefixes, "all" or "none".'),
   'node-class': { kind: 'text', hint: 'class', help: 'Only clients of this class.' },
-  'server-id': text('names', 'all', 'Servers by name, with commas; "all", "leader", or "none".'),
+  'server-id': text('names', 'all', 'Comma-separated server names, "all", "leader" or "none".'),
   'event-topic': text('topics', 'none', 'Events to collect, like "Job,Node:*"; "all", or "none".'),
   'event-index': { kind: 'int', help: 'The index from which events are collected.' },
   'pprof-duration': text('time', '1s', 'Length of each profile.'),
-  'pprof-interval': text('time', '250ms', 'Pause between two rounds of profiles.'),
+  'pprof-interval': text('time', '250ms', 'Interval between rounds of profiles.'),
   output: { kind: 'text', hint: 'directory', help: 'Leave a directory here instead of writing an archive.' },
-  stale: { kind: 'bool', help: 'Any server may answer, also while there is no leader.' },
+  stale: { kind: 'bool', help: 'Allow any server to respond, even without a leader.' },
   verbose: { kind: 'bool', help: 'Accepted; the output is always complete.' },
   'consul-http-addr': unused(),
   'consul-token': unused(),

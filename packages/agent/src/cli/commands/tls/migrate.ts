@@ -9,35 +9,34 @@ import { waitFlagMs } from '../../wait-flag.ts';
 export const command: Command = {
   usage: 'tls migrate [options]',
   help: `
-Switches a cluster that runs without TLS to TLS, step by step, while its tasks run on. Before it, put certificates and the
-final tls block into the configuration of every agent (without rpc_upgrade_mode), and start nothing anew.
+Enables TLS in a running cluster without stopping its tasks. First add the certificates and the final tls block (without
+rpc_upgrade_mode) to every agent's configuration, but do not restart or reload any agent.
 
-It asks every agent whether its files are good and fit those of the others, and changes nothing unless all are. Then servers
-take both plain and encrypted connections and wait longer for heartbeats, clients are switched one after the other, and when
-nothing speaks plain any more the servers demand TLS. Each step says what it saw. When a step fails, nothing is undone: mend
-what it names and run the command again, it goes on where it stopped.
+The command checks that every agent's files are valid and compatible, and changes nothing unless all are. Then the servers
+accept both plaintext and TLS and extend their heartbeat grace, the clients switch one at a time, and finally the servers
+require TLS. If a step fails, nothing is rolled back: fix the reported problem and run the command again to resume.
 
--ca-cert, -client-cert and -client-key (or the variables) are those for the time after.`,
+Set -ca-cert, -client-cert and -client-key (or their variables) to the files that apply after the migration.`,
   usesApi: true,
   flags: {
     server: {
       kind: 'list',
       hint: 'address',
-      help: 'HTTP address of another server. May be repeated; the one of -address is always asked.',
+      help: 'HTTP address of a server besides -address. May be repeated.',
     },
     'heartbeat-grace': {
       kind: 'text',
       default: '1h',
       hint: 'duration',
-      help: 'How much longer servers wait for a heartbeat during the change.',
+      help: 'Extra time that servers wait for heartbeats during the migration.',
     },
     wait: {
       kind: 'text',
       default: '1m',
       hint: 'duration',
-      help: 'How long each agent may take to be well again.',
+      help: 'How long to wait for each agent to become healthy again.',
     },
-    'dry-run': { kind: 'bool', help: 'Check everything and say what would be done.' },
+    'dry-run': { kind: 'bool', help: 'Run the checks and show what would be done.' },
   },
   run: async (context, flags, args) => {
     exactArgs(args, 0, '');

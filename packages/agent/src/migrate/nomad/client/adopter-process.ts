@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The process that holds the tasks of a Nomad client until they end.
+// The adopter: a background process that supervises a migrated Nomad client's tasks until they exit.
 
 import { existsSync } from 'node:fs';
 import { readFile, rm, writeFile } from 'node:fs/promises';
@@ -11,7 +11,7 @@ import type { AdoptedTask } from '#supervisor';
 import { holdTasks } from '#supervisor';
 
 /**
- * Timeout in milliseconds for the process that takes over a Nomad client's tasks to start. It inspects each process
+ * Timeout in milliseconds for the process that adopts a Nomad client's tasks to start. It inspects each process
  * first, which usually takes a second. After the timeout, the step fails.
  */
 const startTimeoutMs = 30_000;
@@ -19,7 +19,7 @@ const lookMs = 20;
 
 const names = { pid: 'taken-over.pid', tasks: 'taken-over.json', errors: 'taken-over.err' } as const;
 
-/** In place of one that a command has left that was interrupted. */
+/** Starts the adopter process for migrated tasks, replacing one that an interrupted command left. */
 export async function startHolder(
   context: AdopterDependencies,
   stateDir: string,
@@ -43,7 +43,7 @@ export async function startHolder(
   );
 }
 
-/** The tasks run on. An agent of ours that runs would take them for lost. */
+/** Kills the adopter process. Its tasks keep running, but a running Serai agent would consider them lost. */
 export async function endHolder({ clock, signal }: LaunchDependencies, stateDir: string): Promise<void> {
   const pidFile = join(stateDir, names.pid);
   for (let known = await runningProcess(pidFile); known; known = await runningProcess(pidFile)) {

@@ -52,7 +52,7 @@ test('what only Nomad can end or enter is named', () => {
   const Driver = 'exec';
   assert.match(
     obstacle({ Driver }, { Networks: [make(NetworkResource, { Mode: 'bridge' })] }) ?? '',
-    /made its network \("bridge"\)/,
+    /created its network \("bridge"\)/,
   );
   assert.match(obstacle({ Driver: 'qemu' }) ?? '', /driver "qemu"/);
   assert.match(obstacle({ Driver }, {}, { isHeld: false }) ?? '', /executor/);

@@ -4,9 +4,9 @@
 import type { ServiceCheck, Task, TaskGroup } from '@serai/api';
 import type { NomadAlloc, NomadTask } from './nomad-state.ts';
 
-/** Drivers whose processes are held by Nomad's executor. */
+/** The drivers whose processes are children of Nomad's executor. */
 export const byExecutor: ReadonlySet<string> = new Set(['raw_exec', 'exec', 'java']);
-/** ... in a container, where nobody else can start anything. */
+/** The executor drivers that isolate the task, so that Serai cannot run commands inside it. */
 const inContainer: ReadonlySet<string> = new Set(['exec', 'java']);
 
 interface Definition {
@@ -14,6 +14,7 @@ interface Definition {
   readonly task: Task | undefined;
 }
 
+/** Looks up a task and its group in an allocation's job. */
 export function definitionOf({ alloc }: Pick<NomadAlloc, 'alloc'>, name: string): Definition {
   const group = alloc.Job?.TaskGroups?.find(({ Name }) => Name === alloc.TaskGroup);
   return { group, task: group?.Tasks?.find(({ Name }) => Name === name) };
@@ -31,16 +32,16 @@ export function obstacleOf(
   const { group, task } = definitionOf(alloc, name);
   const mode = group?.Networks?.[0]?.Mode ?? '';
   if (mode !== '' && mode !== 'host')
-    return `Nomad has made its network ("${mode}") and would have to remove it`;
+    return `Nomad created its network ("${mode}") and would have to remove it`;
   if (Object.values(group?.Volumes ?? {}).some((volume) => volume?.Type === 'csi'))
     return 'it uses a CSI volume that Nomad has mounted';
   const driverName = task?.Driver ?? '';
-  if (driverName === 'docker') return driver?.ContainerID ? undefined : 'nobody knows its container';
-  if (!byExecutor.has(driverName)) return `driver "${driverName}" can't take a task of Nomad's over`;
+  if (driverName === 'docker') return driver?.ContainerID ? undefined : 'its container is unknown';
+  if (!byExecutor.has(driverName)) return `driver "${driverName}" cannot migrate a running Nomad task`;
   if (inContainer.has(driverName) && runsScripts({ group, task }))
-    return 'its checks or templates run scripts in the container that Nomad has made for it';
+    return 'its checks or templates run scripts in the container that Nomad created for it';
   if (driver?.ReattachConfig?.Network !== 'unix' || !isHeld)
-    return "Nomad's executor, which knows how it ends, does not run any more";
+    return "Nomad's executor, which reports its exit status, is no longer running";
   return undefined;
 }
 

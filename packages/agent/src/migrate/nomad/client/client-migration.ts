@@ -13,8 +13,9 @@ import { type AdoptedTask, childOf, endHelper, helperOf, lookUpIdentity } from '
 import { byExecutor, definitionOf, obstacleOf } from './blockers.ts';
 import { type NomadAlloc, type NomadTask, readNomadState } from './nomad-state.ts';
 
+/** The directories of the client that is being migrated. */
 export interface TakeoverPlace {
-  /** of the agent */
+  /** The agent's data directory. */
   readonly dataDir: string;
   readonly stateDir: string;
 }
@@ -26,7 +27,7 @@ export interface FoundTask {
   readonly task: string;
   readonly driver: string;
   readonly pid: number;
-  /** why it can't go on under another agent; undefined: it can */
+  /** Why it cannot keep running under Serai; undefined if it can. */
   readonly problem: string | undefined;
   readonly found: NomadTask;
   readonly alloc: NomadAlloc;
@@ -35,6 +36,7 @@ export interface FoundTask {
 /** File name of a Nomad client's database in its state directory. `.nomad` is appended after the migration. */
 export const databaseName = 'state.db';
 
+/** The migration of a stopped Nomad client's running tasks to Serai, without restarting them. */
 export class NomadClientTakeover {
   readonly running: readonly FoundTask[];
   readonly #place: TakeoverPlace;
@@ -46,7 +48,7 @@ export class NomadClientTakeover {
     this.running = running;
   }
 
-  /** Changes nothing. @throws AppError when the old agent still runs, or there is none */
+  /** Reads Nomad's state and changes nothing. @throws AppError if there is none, or Nomad is still running */
   static async look(place: TakeoverPlace, drivers: DriverRegistry): Promise<NomadClientTakeover> {
     const path = join(place.stateDir, databaseName);
     if (!existsSync(path))
@@ -56,7 +58,7 @@ export class NomadClientTakeover {
     const refusalOf = async (driver: string): Promise<string | undefined> => {
       if (!drivers.names.includes(driver)) return `there is no driver "${driver}"`;
       const { health, description } = await drivers.get(driver).fingerprint(AbortSignal.timeout(10_000));
-      return health === 'healthy' ? undefined : `driver "${driver}" does not work here: ${description}`;
+      return health === 'healthy' ? undefined : `driver "${driver}" is not usable here: ${description}`;
     };
     const running: FoundTask[] = [];
     for (const alloc of allocs)
@@ -78,19 +80,19 @@ export class NomadClientTakeover {
     return new NomadClientTakeover(place, allocs, running);
   }
 
-  /** For `holdTasks`, which has to run before `commit`. */
+  /** The processes that the adopter must supervise before `commit`. */
   get processes(): readonly AdoptedTask[] {
     return this.running.flatMap((task) => this.#adopted(task) ?? []);
   }
 
-  /** Where the holder's note of each process is, once it holds it. */
+  /** The files that the adopter writes once it supervises each process. */
   get notes(): readonly string[] {
     return this.processes.map(({ stateDir }) => join(stateDir, 'pid'));
   }
 
   /**
-   * Ends what can't be taken over, and writes down the rest for the next agent. What Nomad has mounted stays: tasks have their secrets in
-   * there, and it goes with the directory of the allocation.
+   * Kills the tasks that cannot be migrated, and saves the others in Serai's client state. Nomad's mounts stay, because
+   * they contain the tasks' secrets; they are removed with the allocation directory.
    */
   async commit(nowMs: number): Promise<void> {
     const { stateDir } = this.#place;
@@ -119,7 +121,7 @@ export class NomadClientTakeover {
     const handle = process
       ? { version: 1, stateDir: process.stateDir, pid: process.pid, startTicks: process.startTicks }
       : containerOf(of, task, nowMs);
-    // the agent collects the output of containers by itself
+    // The agent collects container logs itself.
     if (!process) {
       endHelper(helperOf(task.loggerPid));
       endHelper(helperOf(task.driver?.ReattachConfig?.Pid ?? 0));
@@ -134,7 +136,7 @@ export class NomadClientTakeover {
     return {
       stateDir: join(this.#place.stateDir, 'tasks', allocId, found.name),
       pid: found.driver.Pid,
-      // 0: it has ended, and its executor knows how
+      // 0 if it has exited; its executor still has the exit status.
       startTicks: childOf(executor, found.driver.Pid)?.startTicks ?? 0,
       executor: { ...executor, socket: found.driver.ReattachConfig?.Addr ?? '' },
       logger: helperOf(found.loggerPid),
@@ -146,7 +148,7 @@ const isHeld = ({ driver }: NomadTask): boolean => helperOf(driver?.ReattachConf
 
 function containerOf(of: NomadAlloc, { driver, name }: NomadTask, atMs: number): unknown {
   const logs = definitionOf(of, name).task?.LogConfig;
-  if (!logs) throw new AppError('invalid', `task "${name}" has no settings for its logs`);
+  if (!logs) throw new AppError('invalid', `task "${name}" has no log configuration`);
   return adoptedContainer(driver?.ContainerID ?? '', { taskName: name, logs, atMs });
 }
 
@@ -155,7 +157,7 @@ async function setupOf({ env, user }: NomadTask): Promise<TaskSetup> {
   return { ...bareSetup, env, user: identity };
 }
 
-/** Its executor goes first, and says nothing any more. */
+/** Kills the executor first, so that it cannot report the task's exit. */
 function endProcess({ driver }: NomadTask): void {
   const executor = helperOf(driver?.ReattachConfig?.Pid ?? 0);
   const process = executor && childOf(executor, driver?.Pid ?? 0);

@@ -4,6 +4,7 @@
 import { existsSync } from 'node:fs';
 import { rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
+import { decode, int, str, struct } from '@serai/api';
 import { AppError, nullLogger } from '#base';
 import {
   AllocDir,
@@ -27,10 +28,10 @@ export interface HeldTask {
   readonly task: string;
   readonly driver: string;
   readonly pid: number;
-  /** false: it was started since, and Nomad knows nothing of it */
+  /** False if it was started after the migration, so that Nomad does not know it. */
   readonly isNomads: boolean;
   readonly record: DriverTaskRecord;
-  /** how it wants to end */
+  /** Its kill signal and timeout. */
   readonly stop: { readonly signal: string; readonly timeoutMs: number };
 }
 
@@ -55,14 +56,14 @@ export class NomadReturn implements Disposable {
     this.#lock = lock;
   }
 
-  /** Changes nothing. @throws AppError when nothing was taken over, or an agent runs */
+  /** Reads both states and changes nothing. @throws AppError if nothing was migrated, or an agent is running */
   static async look(place: TakeoverPlace): Promise<NomadReturn> {
     const { dataDir, stateDir } = place;
     const notes = join(stateDir, databaseName);
-    // both are there when a takeover or a return was interrupted
+    // Both exist if a migration or a rollback was interrupted.
     const path = existsSync(notes) && existsSync(join(stateDir, 'allocs')) ? notes : `${notes}.nomad`;
     if (!existsSync(path))
-      throw new AppError('not-found', `nothing was taken over from Nomad here: there is no ${path}`);
+      throw new AppError('not-found', `nothing was migrated from Nomad here: there is no ${path}`);
     const allocs = await readNomadState(path);
     const lock = await DirectoryLock.acquire(nodeDisk, dataDir);
     const { records } = await new AllocStore({ stateDir }, { log: nullLogger }).load();
@@ -73,7 +74,7 @@ export class NomadReturn implements Disposable {
     this.#lock.release();
   }
 
-  /** Ends what Nomad does not know. Nobody may hold its tasks any more; may be done again after an interruption. */
+  /** Restores Nomad's database and stops the tasks that it does not know. Stop the adopter first. Safe to repeat. */
   async commit(dependencies: RollbackDependencies): Promise<void> {
     const { stateDir } = this.#place;
     const notes = join(stateDir, databaseName);
@@ -102,7 +103,7 @@ export class NomadReturn implements Disposable {
   }
 }
 
-/** What runs, as an agent of ours has noted it, and whether Nomad has noted the same process. */
+/** Lists the running tasks in Serai's state, and whether Nomad's state has the same process. */
 function heldTasks(records: readonly AllocRecord[], allocs: readonly NomadAlloc[]): readonly HeldTask[] {
   const known = new Map(
     allocs.flatMap(({ alloc, tasks }) => tasks.map((task) => [`${alloc.ID}/${task.name}`, task.driver])),
@@ -121,7 +122,8 @@ function heldTasks(records: readonly AllocRecord[], allocs: readonly NomadAlloc[
   );
 }
 
+const ProcessHandle = struct('TaskHandle', { pid: int, containerId: str });
+
 function placeOf({ handle }: DriverTaskRecord): { readonly pid: number; readonly containerId: string } {
-  const { pid = 0, containerId = '' } = (handle ?? {}) as { pid?: number; containerId?: string };
-  return { pid, containerId };
+  return decode(ProcessHandle, handle);
 }

@@ -7,6 +7,7 @@ import {
   AllocDeploymentStatus,
   bool,
   bytes,
+  decode,
   int,
   map,
   ptr,
@@ -20,7 +21,7 @@ import { AppError, decodeMsgpack } from '#base';
 import { BoltFile } from '#engine';
 
 const Reattach = struct('ReattachConfig', { Network: str, Addr: str, Pid: int });
-/** Of the drivers that come with Nomad. */
+/** The handle of Nomad's built-in drivers. */
 const DriverState = struct('DriverState', { ReattachConfig: ptr(Reattach), Pid: int, ContainerID: str });
 const TaskConfig = struct('TaskConfig', { Env: map(str), User: str });
 const TaskHandle = struct('TaskHandle', { Config: ptr(TaskConfig), DriverState: bytes });
@@ -30,20 +31,23 @@ const LocalState = struct('LocalState', {
   TaskHandle: ptr(TaskHandle),
   RunComplete: bool,
 });
+const LoggerReattach = struct('ReattachConfig', { Pid: int });
 const AllocEntry = struct('allocEntry', { Alloc: ptr(Allocation) });
 const StatusEntry = struct('deployStatusEntry', { DeploymentStatus: ptr(AllocDeploymentStatus) });
 
+/** A task as a Nomad client's database records it. */
 export interface NomadTask {
   readonly name: string;
   readonly state: TaskState;
-  /** null: it has no process */
+  /** Null if it has no running process. */
   readonly driver: Static<typeof DriverState> | null;
   readonly env: Readonly<Record<string, string>>;
   readonly user: string;
-  /** of what moves its output into its log files; 0: none */
+  /** The PID of Nomad's log collector for the task; 0 if there is none. */
   readonly loggerPid: number;
 }
 
+/** An allocation and its tasks, as a Nomad client's database records them. */
 export interface NomadAlloc {
   readonly alloc: Allocation;
   readonly deploymentStatus: AllocDeploymentStatus | null;
@@ -72,7 +76,7 @@ async function readAlloc(database: BoltFile, id: string): Promise<NomadAlloc> {
     else if (key.toString('latin1').startsWith('task-')) tasks.push(key.toString('latin1'));
   }
   const alloc = read(AllocEntry, values.get('alloc'))?.Alloc;
-  if (!alloc?.Job) throw new AppError('invalid', `nothing is known of allocation ${id}`);
+  if (!alloc?.Job) throw new AppError('invalid', `Nomad's state has no job for allocation ${id}`);
   return {
     alloc,
     deploymentStatus: read(StatusEntry, values.get('deploy_status'))?.DeploymentStatus ?? null,
@@ -104,9 +108,7 @@ const read = <T>(schema: Schema<T>, value: Buffer | undefined): T | undefined =>
   value && decodeMsgpack(schema, value);
 
 function loggerOf(text: string | undefined): number {
-  if (text === undefined) return 0;
-  const { Pid } = JSON.parse(text) as { readonly Pid?: unknown };
-  return typeof Pid === 'number' ? Pid : 0;
+  return text === undefined ? 0 : decode(LoggerReattach, JSON.parse(text)).Pid;
 }
 
 /** Nomad locks the file for as long as it runs. */
@@ -118,6 +120,6 @@ async function checkUnused(path: string): Promise<void> {
   const pid = lock.trim().split(/\s+/)[4] ?? '';
   throw new AppError(
     'conflict',
-    `the Nomad agent of this machine still runs (pid ${pid}): stop it, for example by "systemctl stop nomad"; its tasks run on`,
+    `the Nomad agent on this machine is still running (pid ${pid}): stop it, for example with "systemctl stop nomad"; its tasks keep running`,
   );
 }

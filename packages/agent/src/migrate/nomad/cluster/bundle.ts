@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: MPL-2.0
-// Everything of a cluster of Nomad as lines for the servers that take it over (`importKinds`).
+// Exports a Nomad cluster as JSON lines for the new servers' import (`importKinds`).
 
 import type { ImportKind } from '@serai/api';
 import { inParallel, type Json, type OldApi, part, pathPart, text } from './nomad-api.ts';
 
+/** What an export of a Nomad cluster includes besides its API objects. */
 export interface BundleOptions {
   readonly region: string;
   readonly rootKeys: readonly { readonly KeyID: string; readonly Key: string }[];
@@ -11,7 +12,7 @@ export interface BundleOptions {
 
 type Add = (kind: ImportKind, value: unknown) => void;
 
-/** In memory as text: the old cluster is asked as quickly as it answers. */
+/** Exports all objects of a Nomad cluster as JSON lines, buffered in memory so that the export is quick. */
 export async function bundleOf(api: OldApi, options: BundleOptions): Promise<readonly Uint8Array[]> {
   const lines: Uint8Array[] = [];
   const add: Add = (kind, value) => lines.push(Buffer.from(`${JSON.stringify([kind, value])}\n`));
@@ -35,7 +36,7 @@ const inNamespace = (of: Json): string => `namespace=${pathPart(text(of['Namespa
 const versionKey = (job: unknown): string =>
   JSON.stringify(['Namespace', 'ID', 'CreateIndex', 'Version'].map((name) => part(job, name)));
 
-/** Returns which versions were sent. */
+/** Exports all jobs, and returns the keys of the exported versions. */
 async function addJobs(api: OldApi, add: Add): Promise<Set<string>> {
   const sent = new Set<string>();
   await inParallel(await api.list('jobs?namespace=*'), async (stub) => {
@@ -67,7 +68,7 @@ async function addNodes(api: OldApi, add: Add, versions: Set<string>): Promise<v
     add('node', node);
     for (const alloc of await api.list(`node/${text(ID)}/allocations`)) {
       const job = alloc['Job'] as Json | undefined;
-      // A version that is remembered for its allocations alone, or of a job that was purged.
+      // A version that only its allocations still refer to, or that of a purged job.
       if (job && !versions.has(versionKey(job))) {
         versions.add(versionKey(job));
         add('version', job);

@@ -23,7 +23,7 @@ const old: OldFacts = {
   scheduler: {},
 };
 
-function found(level: 'mind' | 'stop', change: Partial<OldFacts>, to: Partial<NewFacts> = {}): string {
+function found(level: 'note' | 'stop', change: Partial<OldFacts>, to: Partial<NewFacts> = {}): string {
   const findings = checksOf({ ...old, ...change }, { ...own, ...to }, [], {
     byHand: false,
     hasRootKeys: true,
@@ -33,7 +33,7 @@ function found(level: 'mind' | 'stop', change: Partial<OldFacts>, to: Partial<Ne
 
 test('a cluster that can be taken over has nothing to mend', () => {
   assert.equal(found('stop', {}), '');
-  assert.equal(found('mind', {}), '');
+  assert.equal(found('note', {}), '');
 });
 
 test('what would go wrong stops it, and says what to do', () => {
@@ -41,7 +41,11 @@ test('what would go wrong stops it, and says what to do', () => {
     servers: [{ name: 's1', version, status: 'alive' }],
   });
   for (const version of ['1.7.0', '1.10.2', '2.0.0', '1.3.9', ''])
-    assert.match(found('stop', server(version)), /s1 runs Nomad .*: 1\.4 to 1\.6 can be taken over/, version);
+    assert.match(
+      found('stop', server(version)),
+      /s1 runs Nomad .*: only 1\.4 to 1\.6 can be migrated/,
+      version,
+    );
   assert.match(found('stop', { tokenType: 'client' }), /-token/);
   assert.match(found('stop', { region: 'eu' }), /set region = "eu"/);
   assert.match(found('stop', { tls: true }), /tls block/);
@@ -61,8 +65,8 @@ test('jobs that use what is not here are named', () => {
     job('mesh', {}, { Services: [{ Connect: { SidecarService: {} } }] }),
     { ...job('over', { Driver: 'lxc' }), Stop: true },
   ];
-  const text = found('mind', { jobs, csiVolumes: 2 });
-  assert.match(text, /drivers of plugins \(box\)/);
+  const text = found('note', { jobs, csiVolumes: 2 });
+  assert.match(text, /plugin drivers \(box\)/);
   assert.match(text, /Vault \(safe\)/);
   assert.match(text, /Consul Connect \(mesh\)/);
   assert.match(text, /2 CSI volumes: .*volume register/);

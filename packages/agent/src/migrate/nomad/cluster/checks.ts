@@ -1,42 +1,45 @@
 // SPDX-License-Identifier: MPL-2.0
-// What speaks against taking a cluster over, and what will be different after it. Pure: from what was read to sentences.
+// Preflight checks of a cluster migration: what blocks it, and what will be different afterward. Pure.
 
 import { isIP } from 'node:net';
 import type { OldFacts, OldNode } from './inventory.ts';
 import { type Json, part, text } from './nomad-api.ts';
 
+/** The result of one preflight check of a cluster migration. */
 export interface Finding {
-  /** `stop`: nothing begins before it is mended */
-  readonly level: 'ok' | 'mind' | 'stop';
+  /** `stop` blocks the migration. */
+  readonly level: 'ok' | 'note' | 'stop';
   readonly text: string;
 }
 
-/** The region that takes over. */
+/** The settings of the Serai servers that a cluster migrates to. */
 export interface NewFacts {
   readonly region: string;
   readonly acls: boolean;
   readonly rpcTls: 'off' | 'both' | 'required';
-  /** `host:port` of the servers' RPC */
+  /** The servers' RPC addresses, as `host:port`. */
   readonly rpc: readonly string[];
 }
 
-/** How the agent of a client can be told where its servers are. */
+/** Whether a Nomad client can be pointed at the new servers through its API. */
 export interface Reach {
   readonly node: OldNode;
-  /** undefined: it can; else why not */
+  /** Why it cannot; undefined if it can. */
   readonly problem: string | undefined;
 }
 
+/** The operator's choices that affect the preflight checks of a migration. */
 export interface CheckOptions {
-  /** those that can't be told are pointed at the new servers by hand */
+  /** The operator will repoint unreachable clients manually. */
   readonly byHand: boolean;
   readonly hasRootKeys: boolean;
 }
 
 const stop = (line: string): Finding => ({ level: 'stop', text: line });
-const mind = (line: string): Finding => ({ level: 'mind', text: line });
+const note = (line: string): Finding => ({ level: 'note', text: line });
 const ok = (line: string): Finding => ({ level: 'ok', text: line });
 
+/** Runs the preflight checks of a cluster migration: versions, ACLs, TLS, clients and jobs. */
 export function checksOf(
   old: OldFacts,
   own: NewFacts,
@@ -52,9 +55,9 @@ export function checksOf(
   ];
 }
 
-/** Nomad's of which the wire is known here. */
+/** The newest Nomad version whose protocol Serai implements. */
 const newest = [1, 6] as const;
-/** The first that keeps services and variables. */
+/** The first Nomad version with native services and variables. */
 const oldest = [1, 4] as const;
 
 function versionFindings({ servers, nodes }: OldFacts): Finding[] {
@@ -68,7 +71,7 @@ function versionFindings({ servers, nodes }: OldFacts): Finding[] {
   });
   if (wrong.length > 0)
     return wrong.map(({ name, version }) =>
-      stop(`${name} runs Nomad ${version || 'of an unknown version'}: 1.4 to 1.6 can be taken over`),
+      stop(`${name} runs Nomad ${version || 'of an unknown version'}: only 1.4 to 1.6 can be migrated`),
     );
   return [ok(`Nomad ${[...new Set(all.map(({ version }) => version))].sort().join(', ')}`)];
 }
@@ -76,9 +79,11 @@ function versionFindings({ servers, nodes }: OldFacts): Finding[] {
 function stateFindings({ servers, acls, tokenType, jobs, running }: OldFacts): Finding[] {
   const found: Finding[] = [];
   for (const { name, status } of servers)
-    if (status === 'failed') found.push(mind(`server ${name} has failed; the others know as much`));
+    if (status === 'failed') found.push(note(`server ${name} has failed; the others have the same state`));
   if (acls && tokenType !== 'management')
-    found.push(stop('the token is none of a manager: not all could be read. Give one with -token'));
+    found.push(
+      stop('the token is not a management token, so not everything could be read: pass one with -token'),
+    );
   const tasks = [...running.values()].flat().length;
   found.push(ok(`${counted(jobs.length, 'job')}, ${counted(tasks, 'allocation')} running`));
   return found;
@@ -96,16 +101,16 @@ function ownFindings(old: OldFacts, own: NewFacts): Finding[] {
     found.push(stop('the old cluster has ACLs, the new servers have none: set acl { enabled = true } there'));
   if (!old.acls && own.acls)
     found.push(
-      mind('the new servers have ACLs, the old cluster has none: from now on requests need a token'),
+      note('the new servers have ACLs, the old cluster has none: from now on requests need a token'),
     );
   if (old.tls && own.rpcTls === 'off')
     found.push(
-      stop('the old clients speak TLS, the new servers do not: give them the tls block of the old servers'),
+      stop('the old clients use TLS, the new servers do not: give them the tls block of the old servers'),
     );
   if (!old.tls && own.rpcTls === 'required')
     found.push(
       stop(
-        'the old clients speak no TLS, the new servers demand it: set tls { rpc_upgrade_mode = true } there until all clients are replaced',
+        'the old clients do not use TLS, the new servers require it: set tls { rpc_upgrade_mode = true } there until all clients are replaced',
       ),
     );
   return found;
@@ -126,25 +131,25 @@ function clientFindings(
   if (local.length > 0 && old.nodes.some(({ address }) => !isLocal(address)))
     found.push(
       stop(
-        `the new servers say that they are at ${local.join(', ')}, where no other machine finds them: set advertise { rpc = "…" }`,
+        `the new servers advertise ${local.join(', ')}, which other machines cannot reach: set advertise { rpc = "…" }`,
       ),
     );
   const down = old.nodes.flatMap(({ name, status }) => (status === 'down' ? [name] : []));
   if (down.length > 0)
     found.push(
-      mind(`${counted(down.length, 'client')} down (${shortList(down)}): nothing there can be taken over`),
+      note(`${counted(down.length, 'client')} down (${shortList(down)}): their tasks cannot be migrated`),
     );
   for (const { node, problem } of reach) {
     if (problem === undefined) continue;
-    const how = `serai import nomad -by-hand goes on without it; within five minutes of the switch point it at ${own.rpc.join(', ')} yourself`;
+    const how = `serai import nomad -by-hand continues without it; then point it at ${own.rpc.join(', ')} yourself within five minutes of the switch`;
     found.push(
       byHand
-        ? mind(`client ${node.name}: ${problem}; it has to be moved by hand`)
+        ? note(`client ${node.name}: ${problem}; it has to be moved by hand`)
         : stop(`client ${node.name} would be left behind: ${problem}. ${how}`),
     );
   }
   const told = reach.filter(({ problem }) => problem === undefined).length;
-  if (told > 0) found.push(ok(`${counted(told, 'client')} can be told where the new servers are`));
+  if (told > 0) found.push(ok(`${counted(told, 'client')} can be pointed at the new servers`));
   return found;
 }
 
@@ -152,27 +157,27 @@ function jobFindings({ jobs, csiVolumes }: OldFacts, { hasRootKeys }: CheckOptio
   const found: Finding[] = [];
   const using = (what: string, has: (job: Json) => boolean, then: string): void => {
     const names = jobs.filter((job) => job['Stop'] !== true && has(job)).map((job) => text(job['ID']));
-    if (names.length > 0) found.push(mind(`${what} (${shortList(names)}): ${then}`));
+    if (names.length > 0) found.push(note(`${what} (${shortList(names)}): ${then}`));
   };
   using(
     'jobs with Consul Connect',
     (job) => says(job, 'Connect'),
-    'they run on, but can not be placed anew here',
+    'they keep running, but cannot be rescheduled here',
   );
   using(
-    'jobs with drivers of plugins',
+    'jobs with plugin drivers',
     (job) => driversOf(job).some((name) => !ownDrivers.has(name)),
-    'they run on under clients of Nomad, which have to stay for them',
+    'they keep running on Nomad clients, which you must keep for them',
   );
   using(
     'jobs with Vault',
     (job) => says(job, 'Vault'),
-    'the new servers and clients need the vault block, too; tokens that tasks have end by their own time, not with their tasks',
+    'the new servers and clients need the vault block, too; existing task tokens expire by their TTL instead of being revoked with their tasks',
   );
   if (csiVolumes > 0)
     found.push(
-      mind(
-        `${counted(csiVolumes, 'CSI volume')}: Nomad tells nobody their secrets and mount flags; where a volume has some, give them again with "serai volume register"`,
+      note(
+        `${counted(csiVolumes, 'CSI volume')}: Nomad does not export secrets and mount flags; set them again with "serai volume register"`,
       ),
     );
   using(
@@ -180,12 +185,12 @@ function jobFindings({ jobs, csiVolumes }: OldFacts, { hasRootKeys }: CheckOptio
     (job) => says(job, 'Identity') || /nomadVar|nomadService/.test(JSON.stringify(job)),
     hasRootKeys
       ? 'their tokens stay valid'
-      : 'their tokens become worthless until the tasks start anew: give -keystore=<server/keystore of an old server>, and they stay valid',
+      : 'their tokens are invalid until the tasks restart: pass -keystore=<server/keystore of an old server> to keep them valid',
   );
   return found;
 }
 
-/** Those that come with Serai. */
+/** The task drivers that Serai includes. */
 export const ownDrivers: ReadonlySet<string> = new Set(['docker', 'exec', 'java', 'qemu', 'raw_exec']);
 
 function driversOf(job: Json): readonly string[] {
@@ -196,7 +201,7 @@ function driversOf(job: Json): readonly string[] {
   );
 }
 
-/** A member of this name somewhere below that is not null. */
+/** Whether a value contains, at any depth, a non-null member with this name. */
 function says(value: unknown, name: string): boolean {
   if (typeof value !== 'object' || value === null) return false;
   return Object.entries(value).some(([key, below]) => (key === name && below !== null) || says(below, name));
@@ -207,7 +212,7 @@ function shortList(names: readonly string[]): string {
   return names.length > 5 ? `${shown} and ${names.length - 5} more` : shown;
 }
 
-/** `[::1]:4646` → the URL of that agent. */
+/** Returns the URL of a Nomad client's HTTP API. */
 export function urlOf({ address, secure }: Pick<OldNode, 'address' | 'secure'>): string {
   const host = isIP(address) === 6 ? `[${address}]` : address;
   return `${secure ? 'https' : 'http'}://${host}`;

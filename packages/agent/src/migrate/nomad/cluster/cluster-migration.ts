@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The steps by which a live cluster changes its servers. Each looks first at what is done already.
+// The steps that move a live Nomad cluster to Serai servers. Each skips what is already done.
 
 import { AppError, type Clock } from '#base';
 import { until } from '../../poll.ts';
@@ -8,17 +8,17 @@ import type { OldFacts, OldNode } from './inventory.ts';
 import type { Journal } from './journal.ts';
 import type { Json } from './nomad-api.ts';
 
-/** The old cluster, as the steps need it. */
+/** The operations that a cluster migration needs from the old Nomad cluster. */
 export interface OldDoor {
   readonly facts: OldFacts;
-  /** Whether changes are taken and evaluations worked on. */
+  /** Sets the scheduler configuration, which freezes or unfreezes the cluster. */
   schedule(config: Json): Promise<void>;
   bundle(): Promise<readonly Uint8Array[]>;
   servers(node: OldNode): Promise<readonly string[]>;
   setServers(node: OldNode, servers: readonly string[]): Promise<void>;
 }
 
-/** The servers that take over. */
+/** The operations that a cluster migration needs from the new Serai servers. */
 export interface NewDoor {
   readonly facts: NewFacts;
   import(
@@ -31,11 +31,12 @@ export interface NewDoor {
   save(path: string): Promise<void>;
   restore(path: string): Promise<void>;
   knows(node: OldNode): Promise<boolean>;
-  /** Resolves when the agent of the node answers through these servers. */
+  /** Resolves if the node's agent responds through these servers. */
   reach(node: OldNode): Promise<void>;
   running(): Promise<ReadonlySet<string>>;
 }
 
+/** The two clusters, the journal and the progress output of a cluster migration. */
 export interface MoveDependencies {
   readonly old: OldDoor;
   readonly own: NewDoor;
@@ -45,19 +46,21 @@ export interface MoveDependencies {
   readonly say: (line: string) => void;
 }
 
+/** The preflight results and settings of a cluster migration. */
 export interface MoveOptions {
   readonly findings: readonly Finding[];
   readonly reach: readonly Reach[];
   readonly checkOnly: boolean;
-  /** for each client to be heard by the new servers. Milliseconds */
+  /** How long to wait for each client to reach the new servers, in milliseconds. */
   readonly waitMs: number;
-  /** for the state of before */
+  /** Where to save the new servers' state before the import. */
   readonly snapshotPath: string;
 }
 
 const steps = 6;
-const signs = { ok: 'ok  ', mind: 'mind', stop: 'STOP' } as const;
+const signs = { ok: 'ok  ', note: 'note', stop: 'STOP' } as const;
 
+/** Migrates a live Nomad cluster: checks it, freezes it, imports its state and switches its clients. Resumable. */
 export class Move {
   readonly #deps: MoveDependencies;
   readonly #options: MoveOptions;
@@ -68,11 +71,11 @@ export class Move {
     this.#deps = dependencies;
   }
 
-  /** False: something must be mended first. */
+  /** Runs all steps. Returns false if a preflight check blocks the migration. */
   async run(): Promise<boolean> {
     if (!(await this.#check())) return false;
     if (this.#options.checkOnly) {
-      this.#deps.say('\nNothing was changed. Without -check the cluster is taken over.');
+      this.#deps.say('\nNothing was changed. Run without -check to migrate the cluster.');
       return true;
     }
     await this.#freeze();
@@ -92,24 +95,24 @@ export class Move {
     const stops = found.filter(({ level }) => level === 'stop').length;
     if (stops === 0) return true;
     say(
-      `\n${stops} ${stops === 1 ? 'thing has' : 'things have'} to be mended first. ${journal.hasBegun ? `What was begun stays as it is: "serai import nomad -undo" takes it back.` : 'Nothing was changed.'}`,
+      `\n${stops} ${stops === 1 ? 'problem' : 'problems'} must be fixed first. ${journal.hasBegun ? `The completed steps remain: "serai import nomad -undo" rolls them back.` : 'Nothing was changed.'}`,
     );
     return false;
   }
 
-  /** The new servers read everything and say what they think of it. */
+  /** Has the new servers validate the export without applying it. */
   async #trial(): Promise<Finding[]> {
     try {
       const { remarks } = await this.#deps.own.import(await this.#deps.old.bundle(), { trial: true });
-      const fine: Finding = { level: 'ok', text: 'the new servers understand all of it' };
-      return [fine, ...remarks.map((text): Finding => ({ level: 'mind', text }))];
+      const fine: Finding = { level: 'ok', text: 'the new servers can import everything' };
+      return [fine, ...remarks.map((text): Finding => ({ level: 'note', text }))];
     } catch (error) {
       return [{ level: 'stop', text: AppError.from(error).message }];
     }
   }
 
   async #freeze(): Promise<void> {
-    this.#title('The old cluster takes no more changes', 'tasks run on; -undo lets it take them again');
+    this.#title('Freeze the old cluster', 'tasks keep running; -undo unfreezes it');
     const { old, journal, say } = this.#deps;
     if (journal.progress.scheduler === undefined) await journal.note({ scheduler: old.facts.scheduler });
     await old.schedule({
@@ -117,19 +120,19 @@ export class Move {
       RejectJobRegistration: true,
       PauseEvalBroker: true,
     });
-    say('  ok   jobs are refused there, and nothing is placed');
+    say('  ok   job registration and scheduling are paused');
   }
 
   async #import(): Promise<void> {
-    this.#title('Everything goes to the new servers', '-undo gives them back the state of before');
+    this.#title('Import the state into the new servers', '-undo restores their previous state');
     const { old, own, journal, say } = this.#deps;
     const { progress } = journal;
     const [node] = old.facts.nodes;
-    // It may have been done when the command was interrupted.
+    // The import may have completed just as the command was interrupted.
     const isDone = progress.imported === 'begun' && node !== undefined && (await own.knows(node));
     if (progress.imported === 'done' || isDone) {
       if (isDone) await journal.note({ imported: 'done' });
-      say('  ok   done already');
+      say('  ok   already done');
       return;
     }
     const { snapshotPath } = this.#options;
@@ -145,7 +148,7 @@ export class Move {
   }
 
   async #switch(): Promise<void> {
-    this.#title('Clients turn to the new servers', '-undo turns them back');
+    this.#title('Switch the clients to the new servers', '-undo switches them back');
     const { old, own, journal, say, clock, signal } = this.#deps;
     const { reach, waitMs } = this.#options;
     const told = reach.filter(({ problem }) => problem === undefined).map(({ node }) => node);
@@ -167,30 +170,30 @@ export class Move {
     for (const { node, problem } of reach)
       if (problem !== undefined)
         say(
-          `  NOW  ${node.name}, by hand: set client { servers = [${quoted(own.facts.rpc)}] } and restart its agent; its tasks run on`,
+          `  NOW  ${node.name}, by hand: set client { servers = [${quoted(own.facts.rpc)}] } and restart its agent; its tasks keep running`,
         );
   }
 
   async #verify(): Promise<void> {
-    this.#title('Every allocation that ran runs', 'as the new servers see it');
+    this.#title('Verify that all allocations are still running', 'as the new servers see it');
     const { old, own, say } = this.#deps;
     const running = await own.running();
     const before = [...old.facts.running.values()].flat();
     const missing = before.filter((id) => !running.has(id));
     say(`  ok   ${before.length - missing.length} of ${before.length}`);
-    for (const id of missing) say(`  mind ${id} does not: "serai alloc status ${id.slice(0, 8)}" says why`);
+    for (const id of missing) say(`  note ${id} is not running: see "serai alloc status ${id.slice(0, 8)}"`);
   }
 
   #rest(): void {
-    this.#title('What is left to you', 'as soon as you like');
+    this.#title('Next steps', 'at any time');
     const { own, say, journal } = this.#deps;
     const servers = quoted(own.facts.rpc);
     say(
       [
-        '  Stop the old servers: nothing needs them any more.',
-        `  Write client { servers = [${servers}] } into the files of each client: without it an agent that starts anew looks for the old ones.`,
-        '  Replace the clients machine by machine: "serai import client" takes over what runs there.',
-        `  Remove ${journal.path} and the snapshot beside it once you will not go back.`,
+        '  Stop the old servers: they are no longer needed.',
+        `  Set client { servers = [${servers}] } on each client, or a restarted agent will look for the old servers.`,
+        '  Replace the clients one machine at a time: "serai import client" migrates their running tasks.',
+        `  Remove ${journal.path} and the snapshot next to it once you no longer need to roll back.`,
       ].join('\n'),
     );
   }
@@ -224,7 +227,7 @@ function wordOf(kind: string, count: number): string {
   return word.endsWith('y') ? `${word.slice(0, -1)}ies` : `${word}s`;
 }
 
-/** Back to the old servers, as far as it had come. */
+/** Rolls back the steps of a cluster migration that its journal records. */
 export async function undo({
   old,
   own,
@@ -233,13 +236,13 @@ export async function undo({
 }: Omit<MoveDependencies, 'clock' | 'signal'>): Promise<void> {
   const { clients, scheduler, snapshot, imported } = journal.progress;
   if (!journal.hasBegun) {
-    say('There is nothing to take back.');
+    say('There is nothing to roll back.');
     return;
   }
   const moved = old.facts.nodes.filter(({ id }) => clients[id] !== undefined);
   for (const node of moved) {
     await old.setServers(node, clients[node.id] ?? old.facts.rpc);
-    say(`  ok   client ${node.name} turns back to the old servers`);
+    say(`  ok   client ${node.name} uses the old servers again`);
   }
   if (imported === 'done')
     for (const { id, name } of old.facts.nodes)
@@ -254,20 +257,20 @@ export async function undo({
       PauseEvalBroker: false,
       ...flagsOf(scheduler),
     });
-    say('  ok   the old cluster takes changes again');
+    say('  ok   the old cluster accepts changes again');
   }
   if (snapshot !== undefined && imported !== undefined) {
     await own.restore(snapshot);
-    say('  ok   the new servers have the state of before');
+    say('  ok   the new servers have their previous state');
   }
   await journal.remove();
   if (moved.length > 0)
     say(
-      '\nRestart the agents of these clients: their tasks run on. Until then they run what they have, and take nothing new from the old servers, whose indexes are lower.',
+      '\nRestart the agents of these clients; their tasks keep running. Until then they ignore updates from the old servers, whose indexes are lower.',
     );
 }
 
-/** As they were, where they were set before. */
+/** Returns the freeze flags that were already set before the migration. */
 function flagsOf({ RejectJobRegistration, PauseEvalBroker }: Json): Json {
   return {
     ...(RejectJobRegistration === true ? { RejectJobRegistration } : {}),

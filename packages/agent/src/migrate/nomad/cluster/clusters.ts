@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Both clusters behind their HTTP APIs.
+// The source and target clusters of a migration, implemented over their HTTP APIs.
 
 import { type ApiClient, routes } from '@serai/api';
 import { AppError } from '#base';
@@ -13,6 +13,7 @@ import { inParallel, type Json, OldApi, part } from './nomad-api.ts';
 /** Timeout in milliseconds for a client agent's response during a migration from Nomad. After it, the request fails. */
 const agentTimeoutMs = 10_000;
 
+/** Reads a Nomad cluster's inventory and returns it as a migration source. `clientAt` connects to one of its clients. */
 export async function oldCluster(
   client: ApiClient,
   { rootKeys, clientAt }: Pick<BundleOptions, 'rootKeys'> & { readonly clientAt: (url: string) => ApiClient },
@@ -36,7 +37,7 @@ export async function oldCluster(
   };
 }
 
-/** Whether each client that is there can be told to turn elsewhere. */
+/** Checks whether each client that is not down can be pointed at other servers. */
 export async function reachOf({
   facts,
   agentOf,
@@ -48,15 +49,16 @@ export async function reachOf({
 async function problemOf(agent: OldApi): Promise<string | undefined> {
   try {
     const self = await agent.find<Json>('agent/self');
-    // It asks the server in its own process, whatever it is told.
+    // Such a client always uses the server in its own process.
     if (part(part(self, 'stats'), 'nomad') !== undefined)
       return 'its agent is a server, too: after the import restart it with server { enabled = false }';
     return undefined;
   } catch (error) {
-    return `its agent does not answer: ${AppError.from(error).message}`;
+    return `its agent does not respond: ${AppError.from(error).message}`;
   }
 }
 
+/** Reads a Serai cluster's settings and returns it as a migration target. */
 export async function newCluster(client: ApiClient): Promise<NewDoor> {
   const { config } = await client.value(routes.agent.self, {});
   const { RPC } = await client.value(routes.agent.tls, {});
@@ -90,7 +92,7 @@ export async function newCluster(client: ApiClient): Promise<NewDoor> {
   };
 }
 
-/** In pieces of some size: each is a frame on its way. */
+/** Joins lines into chunks of about 256 KiB, since each chunk becomes one frame. */
 async function* piecesOf(lines: readonly Uint8Array[]): AsyncGenerator<Uint8Array> {
   const pieceBytes = 256 * 1024;
   let waiting: Uint8Array[] = [];

@@ -8,6 +8,6 @@ const answering = (status: number, text: string) =>
   new OldApi({ raw: async () => ({ status, headers: {}, text: async () => text }) } as never);
 
 test('a wrong address is not taken for a cluster that has lost its quorum', async () => {
-  await assert.rejects(readFacts(answering(404, 'Not Found')), /is no Nomad agent: give -address/);
+  await assert.rejects(readFacts(answering(404, 'Not Found')), /is not a Nomad agent: set -address/);
   await assert.rejects(readFacts(answering(200, '""')), /has no leader/);
 });

@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: MPL-2.0
-// What has to be known of a cluster of Nomad before anything is done with it.
+// Reads the inventory of a Nomad cluster before a migration.
 
 import { AppError } from '#base';
 import { inParallel, type Json, type OldApi, part, pathPart, text } from './nomad-api.ts';
 
+/** A server of the Nomad cluster that is being migrated. */
 export interface OldServer {
   readonly name: string;
   readonly version: string;
@@ -11,6 +12,7 @@ export interface OldServer {
   readonly status: string;
 }
 
+/** A client of the Nomad cluster that is being migrated. */
 export interface OldNode {
   readonly id: string;
   readonly name: string;
@@ -21,26 +23,27 @@ export interface OldNode {
   readonly secure: boolean;
 }
 
+/** The servers, clients, jobs and security settings of the Nomad cluster that is being migrated. */
 export interface OldFacts {
   readonly region: string;
   readonly servers: readonly OldServer[];
-  /** `host:port` of their RPC */
+  /** The servers' RPC addresses, as `host:port`. */
   readonly rpc: readonly string[];
   readonly acls: boolean;
-  /** of the token that was given; '' : it has none here */
+  /** The type of the given token; empty without ACLs. */
   readonly tokenType: string;
-  /** RPC is encrypted */
+  /** RPC uses TLS. */
   readonly tls: boolean;
   readonly nodes: readonly OldNode[];
-  /** every job with all that it says */
+  /** The full definition of every job. */
   readonly jobs: readonly Json[];
-  /** allocations that run, by node id */
+  /** The IDs of the running allocations, by node ID. */
   readonly running: ReadonlyMap<string, readonly string[]>;
   readonly csiVolumes: number;
   readonly scheduler: Json;
 }
 
-/** @throws AppError `denied` when the token is not that of a manager, `unavailable` when nobody leads the cluster */
+/** Reads a Nomad cluster's inventory. @throws AppError without a management token, or `unavailable` without a leader */
 export async function readFacts(api: OldApi): Promise<OldFacts> {
   await checkLeader(api);
   const self = await api.find<Json>('agent/self').catch(refusedToken);
@@ -72,7 +75,7 @@ export async function readFacts(api: OldApi): Promise<OldFacts> {
   };
 }
 
-/** Without one nothing of it can be read. */
+/** Without a leader, nothing can be read. */
 async function checkLeader(api: OldApi): Promise<void> {
   const leader = await api.find('status/leader').catch((error: unknown) => {
     if (/no cluster leader/i.test(AppError.from(error).message)) return '';
@@ -81,12 +84,12 @@ async function checkLeader(api: OldApi): Promise<void> {
   if (leader === undefined)
     throw new AppError(
       'invalid',
-      'what answers at this address is no Nomad agent: give -address the HTTP port of one, as in http://old-server:4646',
+      'this address is not a Nomad agent: set -address to the HTTP port of one, as in http://old-server:4646',
     );
   if (text(leader) === '')
     throw new AppError(
       'unavailable',
-      'the old cluster has no leader, and gives no answers: bring back a majority of its servers, or let one go on alone (raft/peers.json, as Nomad describes it). Its tasks run on',
+      'the old cluster has no leader: restore a majority of its servers, or recover one with raft/peers.json as Nomad documents. Its tasks keep running',
     );
 }
 
@@ -95,7 +98,7 @@ function refusedToken(error: unknown): never {
   if (!/403|permission denied|token not found/i.test(message)) throw error;
   throw new AppError(
     code,
-    `${message}: this takes a management token of the old cluster (-token). When it is lost, "nomad acl bootstrap" there names a reset index; write that into the file server/acl-bootstrap-reset in the data directory of its leader, and the command gives a new one`,
+    `${message}: this requires a management token of the old cluster (-token). If it is lost, "nomad acl bootstrap" prints a reset index; write that to server/acl-bootstrap-reset in the leader's data directory and run it again`,
     { cause: error },
   );
 }

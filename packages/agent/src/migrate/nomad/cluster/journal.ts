@@ -1,22 +1,45 @@
 // SPDX-License-Identifier: MPL-2.0
-// How far an import has come, in a file: so that it can go on after it was interrupted, and be taken back.
+// Records a cluster migration's progress in a file, so that it can be resumed or rolled back.
 
 import { readFile, rm } from 'node:fs/promises';
+import { any, decode, list, map, str, struct } from '@serai/api';
 import { AppError, writeFileAtomic } from '#base';
 import type { Json } from './nomad-api.ts';
 
+/** The completed steps of a cluster migration, with what is needed to roll them back. */
 export interface Progress {
   /** URL of the old cluster */
   readonly from: string;
-  /** scheduler configuration as it was there; undefined: it still takes changes */
+  /** The old cluster's scheduler configuration before it was frozen. */
   readonly scheduler?: Json;
-  /** state of the new servers before it */
+  /** The path of the new servers' snapshot from before the import. */
   readonly snapshot?: string;
   readonly imported?: 'begun' | 'done';
-  /** node id → the servers that its agent had */
+  /** The previous servers of each switched client, by node ID. */
   readonly clients: Readonly<Record<string, readonly string[]>>;
 }
 
+const StoredProgress = struct('Progress', {
+  from: str,
+  scheduler: map(any),
+  snapshot: str,
+  imported: str,
+  clients: map(list(str)),
+});
+
+function parseProgress(json: string): Progress {
+  const { from, scheduler, snapshot, imported, clients } = decode(StoredProgress, JSON.parse(json));
+  if (imported !== '' && imported !== 'begun' && imported !== 'done') throw new Error('unknown import state');
+  return {
+    from,
+    ...(scheduler === null ? {} : { scheduler }),
+    ...(snapshot === '' ? {} : { snapshot }),
+    ...(imported === '' ? {} : { imported }),
+    clients: Object.fromEntries(Object.entries(clients ?? {}).map(([id, servers]) => [id, servers ?? []])),
+  };
+}
+
+/** The file that records a cluster migration's progress, so that it can be resumed or rolled back. */
 export class Journal {
   readonly path: string;
   #progress: Progress;
@@ -26,7 +49,7 @@ export class Journal {
     this.#progress = progress;
   }
 
-  /** @throws AppError `conflict` when the file is about another cluster */
+  /** Loads the journal, or starts an empty one. @throws AppError `conflict` if it belongs to another cluster */
   static async open(path: string, from: string): Promise<Journal> {
     const text = await readFile(path, 'utf8').catch((error: NodeJS.ErrnoException) => {
       if (error.code === 'ENOENT') return undefined;
@@ -35,17 +58,17 @@ export class Journal {
     if (text === undefined) return new Journal(path, { from, clients: {} });
     let progress: Progress;
     try {
-      progress = JSON.parse(text) as Progress;
+      progress = parseProgress(text);
     } catch {
       throw new AppError(
         'invalid',
-        `${path} is no journal of an import: remove it, or name another with -journal`,
+        `${path} is not an import journal: remove it, or choose another file with -journal`,
       );
     }
     if (progress.from !== from)
       throw new AppError(
         'conflict',
-        `${path} is about the import of ${progress.from}: end or undo that one, or name another file with -journal`,
+        `${path} belongs to the import of ${progress.from}: finish or undo that one, or choose another file with -journal`,
       );
     return new Journal(path, progress);
   }
@@ -59,7 +82,7 @@ export class Journal {
     return scheduler !== undefined || snapshot !== undefined || Object.keys(clients).length > 0;
   }
 
-  /** Before what it tells of is done. */
+  /** Durably records a step. Call it before performing the step. */
   async note(change: Partial<Progress>): Promise<void> {
     this.#progress = { ...this.#progress, ...change };
     await writeFileAtomic(this.path, `${JSON.stringify(this.#progress, null, 2)}\n`);

@@ -1,22 +1,19 @@
 // SPDX-License-Identifier: MPL-2.0
-// Root keys from the keystore of a server of Nomad. Each file holds a key and, beside it, what it is wrapped with.
+// Reads root keys from a Nomad server's keystore. Each file has a wrapped key and the key that wraps it.
 
 import { createDecipheriv } from 'node:crypto';
 import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { decode, ptr, str, struct } from '@serai/api';
 import { AppError } from '#base';
 
 const extension = '.nks.json';
 const nonceBytes = 12;
 const tagBytes = 16;
 
-interface KeyFile {
-  readonly Meta?: { readonly KeyID?: string };
-  readonly DEK?: string;
-  readonly KEK?: string;
-}
+const KeyFile = struct('KeyFile', { Meta: ptr(struct('KeyMeta', { KeyID: str })), DEK: str, KEK: str });
 
-/** @param path of the directory, or of one file @throws AppError `invalid` */
+/** Unwraps the root keys in a Nomad keystore directory or key file. @throws AppError `invalid` */
 export async function readKeystore(
   path: string,
 ): Promise<{ readonly KeyID: string; readonly Key: string }[]> {
@@ -26,14 +23,14 @@ export async function readKeystore(
   if (names.length === 0)
     throw new AppError(
       'invalid',
-      `${path} holds no root key: give the directory server/keystore of a server of the old cluster`,
+      `${path} contains no root key: pass the server/keystore directory of an old server`,
     );
   return await Promise.all(names.map(readKey));
 }
 
 async function readKey(path: string): Promise<{ readonly KeyID: string; readonly Key: string }> {
   try {
-    const { Meta, DEK = '', KEK = '' } = JSON.parse(await readFile(path, 'utf8')) as KeyFile;
+    const { Meta, DEK, KEK } = decode(KeyFile, JSON.parse(await readFile(path, 'utf8')));
     const wrapped = Buffer.from(DEK, 'base64');
     const end = wrapped.length - tagBytes;
     const cipher = createDecipheriv(
@@ -43,12 +40,12 @@ async function readKey(path: string): Promise<{ readonly KeyID: string; readonly
     );
     cipher.setAuthTag(wrapped.subarray(end));
     const key = Buffer.concat([cipher.update(wrapped.subarray(nonceBytes, end)), cipher.final()]);
-    if (!Meta?.KeyID) throw new Error('it names no key');
+    if (!Meta?.KeyID) throw new Error('it has no key ID');
     return { KeyID: Meta.KeyID, Key: key.toString('base64') };
   } catch (error) {
     throw new AppError(
       'invalid',
-      `${path} can not be read as a root key of Nomad 1.6: ${AppError.from(error).message}`,
+      `${path} cannot be read as a Nomad 1.6 root key: ${AppError.from(error).message}`,
     );
   }
 }

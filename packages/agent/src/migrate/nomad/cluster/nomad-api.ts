@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The HTTP API of Nomad as plain JSON: most of what it says goes on as it is.
+// Nomad's HTTP API as untyped JSON, since most objects are passed on unchanged.
 
 import { type ApiClient, ApiError, type ApiResponse, readMeta } from '@serai/api';
 import { AppError } from '#base';
@@ -12,11 +12,13 @@ const maxOpen = 16;
  */
 const answerTimeoutMs = 60_000;
 
+/** An object from Nomad's API that has not been decoded by a schema. */
 export type Json = Readonly<Record<string, unknown>>;
 
+/** An untyped client for the HTTP API of the Nomad cluster that is being migrated. */
 export class OldApi {
   readonly #client: ApiClient;
-  /** newest index that an answer had */
+  /** The highest index of any response so far. */
   index = 0;
 
   readonly #timeoutMs: number;
@@ -26,7 +28,7 @@ export class OldApi {
     this.#timeoutMs = timeoutMs;
   }
 
-  /** undefined: there is no such thing, or no such route. @throws ApiError */
+  /** Gets a path below /v1/. Returns undefined for a 404. @throws ApiError */
   async find<T>(path: string): Promise<T | undefined> {
     const { response, text } = await this.#ask({ method: 'GET', path: `/v1/${path}` });
     if (response.status === 404) return undefined;
@@ -35,7 +37,7 @@ export class OldApi {
     return text === '' ? undefined : (JSON.parse(text) as T);
   }
 
-  /** Nothing where the version does not know it yet. */
+  /** Gets a list, which is empty if this Nomad version lacks the route. */
   async list(path: string): Promise<readonly Json[]> {
     return (await this.find<readonly Json[]>(path)) ?? [];
   }
@@ -58,12 +60,12 @@ export class OldApi {
       return { response, text: await response.text() };
     } catch (error) {
       if (!signal.aborted) throw error;
-      throw new AppError('timeout', `no answer within ${this.#timeoutMs / 1000} s`);
+      throw new AppError('timeout', `no response within ${this.#timeoutMs / 1000} s`);
     }
   }
 }
 
-/** Some at a time; in the order of the items. */
+/** Maps items with up to 16 concurrent calls, keeping their order. */
 export async function inParallel<T, R>(
   items: readonly T[],
   work: (item: T) => Promise<R>,
@@ -77,9 +79,12 @@ export async function inParallel<T, R>(
   return results;
 }
 
+/** Returns a JSON value if it is a string, or else ''. */
 export const text = (value: unknown): string => (typeof value === 'string' ? value : '');
 
+/** Returns a member of a JSON object, or undefined if the value is not an object. */
 export const part = (value: unknown, name: string): unknown =>
   typeof value === 'object' && value !== null ? (value as Json)[name] : undefined;
 
+/** Escapes a name for use in a URL path or query. */
 export const pathPart = (name: string): string => encodeURIComponent(name);

@@ -149,7 +149,7 @@ async function changeKeys(region: Region): Promise<void> {
   await region.type('s3', 'serai down');
   const early = await region.try('s1', 'serai operator gossip keyring rotate');
   if (early.code !== 0) {
-    region.says(early.text, /try again once it is shown as failed/);
+    region.says(early.text, /retry once its status is failed/);
     await region.until('it is shown as failed', async () =>
       /^s3\.\S+ .* failed /m.test(await region.look('s1', 'serai server members')),
     );

@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: MPL-2.0
-// Actions in the words of a policy, as people write and read them: `submit-job on namespace "prod"`.
+// Formats and parses ACL actions in policy terms, such as `submit-job on namespace "prod"`.
 
 import { AppError } from '#base';
 import { didYouMean } from '#hcl';
 import { type Subject, vocabularies } from './capabilities.ts';
 import type { Action, Coarse } from './contract.ts';
 
+/** Formats an action as the permission that it requires, such as `submit-job on namespace "prod"`. */
 export function describeAction(action: Action): string {
   switch (action.on) {
     case 'namespace':
@@ -82,11 +83,11 @@ function objectOf(words: Words, defaultNamespace: string): ActionObject {
   }
   const coarse: readonly Coarse[] = ['agent', 'node', 'operator', 'quota', 'plugin', 'keyring', 'sentinel'];
   const on = coarse.find((each) => words.take(each));
-  return on ? { on } : words.fail(`${words.shown} is no object of a policy`);
+  return on ? { on } : words.fail(`${words.shown} is not a resource type`);
 }
 
 function anyNamespace(words: Words): string {
-  return words.take('namespace') ? '*' : words.fail('"any" stands before "namespace" or "variable"');
+  return words.take('namespace') ? '*' : words.fail('"any" must be followed by "namespace" or "variable"');
 }
 
 function namespaceOf(words: Words, defaultNamespace: string): string {
@@ -101,7 +102,7 @@ function checkWord(word: string, on: Subject, text: string): void {
   const known =
     capabilities.length > 0 ? capabilities : Object.keys(policies).filter((each) => each !== 'deny');
   if (known.includes(word)) return;
-  const hint = didYouMean(word, known) || ` There are: ${known.join(', ')}.`;
+  const hint = didYouMean(word, known) || ` Valid capabilities: ${known.join(', ')}.`;
   throw new AppError(
     'invalid',
     `invalid action ${JSON.stringify(text)}: ${on.replace('-', ' ')} has no capability ${JSON.stringify(word)}.${hint}`,
@@ -150,7 +151,7 @@ class Words {
   }
 
   end(action: Action): Action {
-    return this.atEnd ? action : this.fail(`${this.shown} is too much`);
+    return this.atEnd ? action : this.fail(`unexpected ${this.shown} at the end`);
   }
 
   fail(reason: string): never {
@@ -161,7 +162,7 @@ class Words {
     try {
       return String(JSON.parse(word));
     } catch {
-      return this.fail(`${word} is not quoted as a string is`);
+      return this.fail(`${word} is not a valid quoted string`);
     }
   }
 }

@@ -5,10 +5,11 @@ import { AppError } from '#base';
 import { parseAction } from './action-text.ts';
 import type { UsedRight } from './generate.ts';
 
+/** The fields of an audit log line that describe which permissions the call needed. */
 export interface LoggedNeed {
-  /** what the caller needed and had; empty where another agent decided */
+  /** The permissions that the caller used. Empty if another agent authorized the call. */
   readonly rights: readonly string[];
-  /** what the operation needs in general: `namespace:submit-job` */
+  /** The capability that the operation declares, such as `namespace:submit-job`. */
   readonly capability: string;
   readonly namespace: string;
 }

@@ -16,6 +16,7 @@ export const deny = 'deny';
 /** The kind of resource that an ACL rule applies to. */
 export type Subject = 'namespace' | 'variable' | 'node-pool' | 'host-volume' | Coarse;
 
+/** The values that one type of policy block accepts. */
 export interface Vocabulary {
   /** Values of `policy = "…"` with what they grant. */
   readonly policies: Readonly<Record<string, readonly string[]>>;
@@ -57,7 +58,7 @@ const namespaceScale = [
   'scale-job',
 ] as const satisfies readonly NamespaceCapability[];
 
-/** No coarse word stands for these: who needs them names them. */
+/** Capabilities that no `policy` value implies. They must be listed explicitly. */
 const neverImplied = [
   'alloc-node-exec',
   'csi-register-plugin',
@@ -79,6 +80,7 @@ const readOrWrite: Vocabulary = {
   capabilities: [],
 };
 
+/** The valid `policy` values and capabilities of each type of policy block. */
 export const vocabularies: Readonly<Record<Subject, Vocabulary>> = {
   namespace: {
     policies: { deny: [deny], read: namespaceRead, write: namespaceWrite, scale: namespaceScale },
@@ -105,7 +107,7 @@ export const vocabularies: Readonly<Record<Subject, Vocabulary>> = {
   },
 };
 
-/** Words of Nomad 1.11 for single things that a right of this version holds together. */
+/** Fine-grained capabilities of Nomad 1.11, by the broader capability that includes them here. */
 const partsOf: Readonly<Record<string, readonly string[]>> = {
   'submit-job': [
     'register-job',

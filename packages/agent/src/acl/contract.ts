@@ -17,7 +17,7 @@ export type { Coarse, HostVolumeCapability, NamespaceCapability, NodePoolCapabil
  */
 export type Action =
   | { readonly on: 'namespace'; readonly namespace: string; readonly capability: NamespaceCapability }
-  /** whether anything at all may be done in the namespace: to see that it exists */
+  /** Any capability in the namespace, which is enough to see that it exists. */
   | { readonly on: 'any-of-namespace'; readonly namespace: string }
   | {
       readonly on: 'variable';
@@ -28,14 +28,15 @@ export type Action =
   | { readonly on: 'node-pool'; readonly name: string; readonly capability: NodePoolCapability }
   | { readonly on: 'host-volume'; readonly name: string; readonly capability: HostVolumeCapability }
   | { readonly on: Coarse; readonly access: 'list' | 'read' | 'write' }
-  /** only a management token may */
+  /** Requires a management token. */
   | { readonly on: 'management' };
 
+/** An authorization decision with its explanation. */
 export interface Decision {
   readonly allowed: boolean;
-  /** what the action needs, in the words of a policy: `submit-job on namespace "prod"` */
+  /** The required permission, such as `submit-job on namespace "prod"`. */
   readonly needed: string;
-  /** the rule that decided, with its policy; undefined: no rule speaks of it, so it is refused */
+  /** The deciding rule and its policy. Undefined if no rule matches, which denies the action. */
   readonly rule:
     | {
         readonly policy: string;
@@ -45,8 +46,8 @@ export interface Decision {
       }
     | undefined;
   /**
-   * A policy that would allow it when it is added; for an action on one object it takes nothing else away. Where a rule
-   * denies, a comment that says what to remove. '' when it is allowed, or when only a management token may.
+    * A policy that would allow the action, or a comment naming the deny rule to remove. For an action on one object, it
+    * removes no other permission. Empty if the action is allowed or requires a management token.
    */
   readonly remedy: string;
 }

@@ -20,7 +20,7 @@ class Used {
   readonly nodePools = new Map<string, Set<string>>();
   readonly hostVolumes = new Map<string, Set<string>>();
   readonly coarse = new Map<Coarse, (typeof levels)[number]>();
-  /** Questions about all namespaces or variables: any right of the kind is enough, so they come last. */
+  /** Actions on all namespaces or variables. Any matching grant satisfies them, so they are handled last. */
   readonly aboutAll: Action[] = [];
   management = false;
 
@@ -54,7 +54,7 @@ class Used {
     }
   }
 
-  /** What a question about all still needs when the rest is granted. */
+  /** Adds a grant for a wildcard action unless an existing one satisfies it. */
   settle(action: Action): void {
     if (action.on === 'variable') {
       this.#settleVariable(action);
@@ -89,7 +89,7 @@ class Used {
   }
 }
 
-/** Where a right goes that is about no namespace in particular. */
+/** The namespace that receives the grant for an action on any namespace. */
 const placeOf = (namespace: string): string => (namespace === '*' ? 'default' : namespace);
 
 const grantsWord = (words: ReadonlySet<string>, word: string): boolean =>
@@ -102,7 +102,7 @@ const grantsWord = (words: ReadonlySet<string>, word: string): boolean =>
 export function generatePolicy(rights: Iterable<UsedRight>): string {
   const used = new Used();
   for (const each of rights) used.add(each);
-  // Those about something first: they may answer the others.
+  // Narrower actions go first, since their grants may satisfy broader ones.
   const questions = used.aboutAll.map((action) => ({
     action,
     key: `${breadth(action)} ${describeAction(action)}`,
@@ -125,7 +125,7 @@ export function generatePolicy(rights: Iterable<UsedRight>): string {
     ),
   ];
   if (used.management)
-    blocks.unshift('# Some of what was done needs a management token: no policy can allow it.\n');
+    blocks.unshift('# Some of the recorded actions need a management token: no policy can allow them.\n');
   return blocks.join('\n');
 }
 
@@ -136,7 +136,7 @@ function breadth(action: Action): number {
   );
 }
 
-/** Who may read a variable may list it. */
+/** Drops `list` if `read`, which implies it, is present. */
 function shortest(words: ReadonlySet<string>): string[] {
   return [...words].filter((word) => word !== 'list' || !words.has('read')).sort();
 }

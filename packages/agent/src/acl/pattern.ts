@@ -3,6 +3,7 @@
 
 import { Glob } from '#base';
 
+/** The name or path glob of an ACL rule, with its specificity. */
 export class Pattern extends Glob {
   /** The pattern with repeated `*` collapsed. */
   readonly text: string;

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Formats ACL rules as HCL.
 
+/** The contents of a `namespace` block in an ACL policy. */
 export interface NamespaceText {
   readonly name: string;
   readonly capabilities: readonly string[];
@@ -8,6 +9,7 @@ export interface NamespaceText {
   readonly variables: ReadonlyMap<string, readonly string[]>;
 }
 
+/** Formats the `namespace` block of an ACL policy as HCL. */
 export function namespaceText({ name, capabilities, variables }: NamespaceText): string {
   const lines = capabilities.length > 0 ? [`  ${capabilitiesText(capabilities)}`] : [];
   if (variables.size > 0) {
@@ -25,6 +27,7 @@ export function namedText(type: string, name: string, capabilities: readonly str
   return `${type} ${JSON.stringify(name)} {\n  ${capabilitiesText(capabilities)}\n}\n`;
 }
 
+/** Formats a policy block that has only a `policy` value, such as `node` or `agent`, as HCL. */
 export function coarseText(type: string, policy: string): string {
   return `${type} {\n  policy = ${JSON.stringify(policy)}\n}\n`;
 }

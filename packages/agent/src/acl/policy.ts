@@ -3,22 +3,24 @@
 
 import type { Subject } from './capabilities.ts';
 
+/** An ACL policy parsed into rules. */
 export interface ParsedPolicy {
   readonly name: string;
   readonly rules: readonly PolicyRule[];
-  /** What was taken in another way than it is written. One text each, with file, line and column. */
+  /** Warnings about rules that were reinterpreted, each with file, line and column. */
   readonly warnings: readonly string[];
 }
 
+/** One rule of an ACL policy: a resource pattern and the capabilities granted on it. */
 export interface PolicyRule {
   readonly on: Subject;
   /** Name or pattern of the namespace, node pool or host volume; '' where there is none. */
   readonly name: string;
   /** Path or pattern of a variable; '' for everything else. */
   readonly path: string;
-  /** Capabilities; `deny` stands alone. Coarse words are already taken apart. */
+  /** The capabilities, with `policy` values expanded. If it contains `deny`, it contains nothing else. */
   readonly grants: ReadonlySet<string>;
-  /** As the policy has it: `namespace "prod"`. */
+  /** The block's header, such as `namespace "prod"`. */
   readonly block: string;
   /** From 1. */
   readonly line: number;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What a task may do with its own identity.
+// The permissions that a task has through its workload identity.
 
 import { compileAcl } from './compile/compile-acl.ts';
 import type { Acl } from './contract.ts';
@@ -8,7 +8,7 @@ import type { ParsedPolicy, PolicyRule } from './policy.ts';
 /** The claims of a verified workload identity that determine its permissions. */
 export interface WorkloadClaims {
   readonly namespace: string;
-  /** Of the parent, when a dispatched or periodic job runs. */
+  /** For a dispatched or periodic job, the ID of its parent. */
   readonly jobId: string;
   /** Absent where the identity belongs to more than one group or task. */
   readonly group?: string;

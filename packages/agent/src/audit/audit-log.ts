@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The audit log of an agent: makes lines of calls, chains them and hands them to the sinks.
+// An agent's audit log: formats calls as lines, hash-chains them and writes them to the sinks.
 
 import { createPublicKey, type KeyObject } from 'node:crypto';
 import {
@@ -23,16 +23,17 @@ import { SinkQueue } from './sinks/sink-queue.ts';
 /** Interval in milliseconds between signature lines in the audit log, while there are unsigned lines. */
 export const sealIntervalMs = 5_000;
 
+/** A destination of the audit log, with its delivery guarantee. */
 export interface AuditSink {
   readonly sink: Sink;
-  /** a call that this sink can't record is refused; else a line may be lost */
+  /** Whether a call is rejected if this sink can't record it. Otherwise lines may be lost. */
   readonly enforced: boolean;
-  /** where its lines can be read again, to go on with the chain; undefined: nowhere */
+  /** The file from which the hash chain is resumed at startup, if the sink can be read back. */
   readonly path?: string;
 }
 
 export interface AuditLogOptions {
-  /** of the key and of where the chain stands */
+  /** The directory for the signing key and the chain's head. */
   readonly directory: string;
   /** name of the agent */
   readonly agent: string;
@@ -47,6 +48,7 @@ export interface AuditLogDependencies {
   readonly metrics: Metrics;
 }
 
+/** The Auditor that writes hash-chained, periodically signed lines to the configured sinks. */
 export class AuditLog implements Auditor, Startable {
   readonly #options: AuditLogOptions;
   readonly #dependencies: AuditLogDependencies;
@@ -67,7 +69,7 @@ export class AuditLog implements Auditor, Startable {
     );
   }
 
-  /** @throws when a sink that must not fail can't be opened */
+  /** @throws if an enforced sink can't be opened */
   async start(): Promise<void> {
     const { directory, sinks } = this.#options;
     this.#key = await loadSigningKey(directory);
@@ -90,17 +92,17 @@ export class AuditLog implements Auditor, Startable {
     for (const queue of this.#queues) await queue.close();
   }
 
-  /** What is left out from now on. */
+  /** Replaces the filters. */
   configure({ filters }: Pick<AuditLogOptions, 'filters'>): void {
     this.#filters = new Filters(filters);
   }
 
-  /** Why calls are refused now; undefined: they are not. */
+  /** The reason why calls are currently rejected, or undefined if all enforced sinks work. */
   get trouble(): string | undefined {
     return this.#queues.find((queue) => queue.enforced && queue.failed)?.trouble;
   }
 
-  /** Files that were moved away are left alone from now on. */
+  /** Reopens the log files, for external log rotation. */
   async reopen(): Promise<void> {
     await Promise.all(this.#queues.map((queue) => queue.reopen()));
   }
@@ -109,7 +111,7 @@ export class AuditLog implements Auditor, Startable {
     if (call.weight === 'none') return this.#onlyRefused(call);
     const text = callText(this.#dependencies.random.uuid(), call);
     const ready = this.#received(call, text);
-    // Whoever does not wait is not disturbed.
+    // Avoids an unhandled rejection if the caller does not await it.
     ready?.catch(() => {});
     let last = { call, text };
     const about = (subject: AuditedSubject): void => {
@@ -119,7 +121,7 @@ export class AuditLog implements Auditor, Startable {
     return { id: text.id, ready, about, end: (outcome) => this.#complete(last.call, last.text, outcome) };
   }
 
-  /** What everybody may ask at any time is worth a line only when somebody may not. */
+  /** Records an otherwise unaudited call only if it is denied. */
   #onlyRefused(call: AuditedCall): AuditRecord {
     const end = (outcome: AuditedOutcome): void => {
       if (outcome.failure !== 'denied' && outcome.failure !== 'unauthenticated') return;
@@ -154,7 +156,7 @@ export class AuditLog implements Auditor, Startable {
     for (const queue of this.#queues) queue.add(line);
   }
 
-  /** Settles with the sinks that must not miss anything. */
+  /** Writes a line and waits for the enforced sinks. */
   #record(line: string, durable: boolean): Promise<void> | undefined {
     const waits: Promise<void>[] = [];
     for (const queue of this.#queues) {
@@ -164,14 +166,14 @@ export class AuditLog implements Auditor, Startable {
     return waits.length > 1 ? Promise.all(waits).then(() => {}) : waits[0];
   }
 
-  /** Goes on where the log ends, and says so if lines are gone. */
+  /** Resumes the hash chain at the end of the log, and reports missing lines. */
   async #begin(saved: ChainHead, tails: readonly LogTail[]): Promise<void> {
     const { clock, log } = this.#dependencies;
     const last = tails.reduce<ChainHead>((best, { head }) => (head.seq > best.seq ? head : best), emptyChain);
     const lost = saved.seq > last.seq && tails.some(({ empty }) => !empty);
     this.#chain = new Chain(saved.seq > last.seq ? saved : last);
     if (lost) log.warn('audit log has lost lines', { from: last.seq + 1, to: saved.seq });
-    // A line without an end must not swallow the next one.
+    // Terminate a partial line so that it does not merge with the next one.
     if (tails.some(({ torn }) => torn)) this.#add('\n');
     const text = {
       created_at: clock.nowIso(),
@@ -184,7 +186,7 @@ export class AuditLog implements Auditor, Startable {
       const sinks = this.#options.sinks.filter(({ enforced }) => enforced).map(({ sink }) => sink.name);
       throw new AppError(
         'invalid',
-        `the audit log ${sinks.join(', ')} can't be written: the line above says why`,
+        `the audit log ${sinks.join(', ')} can't be written: see the previous log line for the cause`,
         {
           cause,
         },

@@ -4,18 +4,20 @@
 
 import type { AuditedCall, AuditedOutcome, AuditedSubject } from './call.ts';
 
+/** The handle of one call in the audit log, from `Auditor.begin` until its outcome is recorded. */
 export interface AuditRecord {
-  /** names the call in the log and to the caller */
+  /** Identifies the call in the log and to the caller. */
   readonly id: string;
   /** To be awaited before the call runs: a rejection means that it can't be recorded and must not happen. */
   readonly ready: Promise<void> | undefined;
-  /** What the call is about, where that is known later than that it came. */
+  /** Sets the call's object and namespace, if they only become known after it began. */
   about(subject: AuditedSubject): void;
   /** Reports that a session was authorized and is now running. */
   running?(): void;
   end(outcome: AuditedOutcome): void;
 }
 
+/** Records calls for auditing. */
 export interface Auditor {
   begin(call: AuditedCall): AuditRecord;
 }

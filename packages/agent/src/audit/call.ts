@@ -6,15 +6,15 @@ import type { ErrorCode } from '#base';
 
 /** The caller of an audited request, as far as it is known when the request arrives. */
 export interface AuditedCaller {
-  /** public half of the token; '' for the anonymous identity */
+  /** The token's accessor ID, or '' for the anonymous identity. */
   readonly accessorId: string;
   readonly name?: string;
   readonly policies?: readonly string[];
   readonly roles?: readonly string[];
-  /** of a management token */
+  /** Whether the token is a management token. */
   readonly management?: boolean;
   readonly global?: boolean;
-  /** what the other end proved to be by its certificate: `client.global.nomad` */
+  /** The name in the peer's verified certificate, such as `client.global.nomad`. */
   readonly certificate?: string;
   /** node or server that the certificate was issued to */
   readonly holder?: string;
@@ -22,24 +22,26 @@ export interface AuditedCaller {
   readonly userAgent?: string;
 }
 
+/** The object that an audited call acts on. */
 export interface AuditedSubject {
   /** id or name; '' for lists */
   readonly object: string;
   readonly namespace: string;
 }
 
+/** An HTTP request or RPC as the audit log records it. */
 export interface AuditedCall extends AuditedSubject {
-  /** the door it came in by */
+  /** The interface that received the call. */
   readonly entry: 'http' | 'rpc' | 'task-api';
   /**
-   * `none`: only when it was refused; `critical`: has to be on the disk before anything happens; `rescue`: recorded as soon as
-   * that is possible, and never refused for it, since it is how an operator finds out what is wrong and helps
+    * How the call is recorded. `none`: only if denied. `critical`: flushed to disk before it runs. `rescue`: recorded
+    * when possible but never rejected, because operators need it to diagnose and fix a failing audit log.
    */
   readonly weight: 'none' | 'read' | 'write' | 'critical' | 'rescue';
   /** `job.register` */
   readonly operation: string;
   readonly capability: string;
-  /** that is run in a task, without its arguments: these may be secret */
+  /** The command of an exec session, without its arguments, which may be secret. */
   readonly program?: string;
   /** ID of the job in which an exec session runs. */
   readonly job?: string;
@@ -50,13 +52,14 @@ export interface AuditedCall extends AuditedSubject {
   readonly caller: AuditedCaller;
 }
 
+/** The result of an audited call. */
 export interface AuditedOutcome {
   readonly status: number;
-  /** undefined: it succeeded */
+  /** The error code, or undefined on success. */
   readonly failure?: ErrorCode;
-  /** under which the decision can be explained */
+  /** The ID with which `acl explain` can look up a denial. */
   readonly explanation?: string;
-  /** what the caller needed and had, in the words of policies; missing where another agent decided */
+  /** The permissions that the caller used, in policy terms. Absent if another agent authorized the call. */
   readonly rights?: readonly string[];
 }
 
@@ -78,5 +81,6 @@ export const failureTexts: Readonly<Record<ErrorCode, string>> = {
   internal: 'internal error',
 };
 
+/** The values of an audit event's `stage` field. */
 export const stages = { received: 'OperationReceived', complete: 'OperationComplete' } as const;
 export type Stage = (typeof stages)[keyof typeof stages];

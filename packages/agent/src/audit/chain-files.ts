@@ -7,7 +7,9 @@ import { join } from 'node:path';
 import { AppError, makeDurableDirectory, writeFileAtomic } from '#base';
 import { type ChainHead, emptyChain, readLink, readPrivateKey } from './chain.ts';
 
+/** File name of the private key that signs the audit log. */
 export const keyFile = 'signing-key.pem';
+/** File name of the public key that verifies the audit log. */
 export const publicKeyFile = 'public-key.pem';
 const headFile = 'head.json';
 
@@ -22,7 +24,7 @@ export async function loadSigningKey(directory: string): Promise<KeyObject> {
   const path = join(directory, keyFile);
   const known = await readFile(path, 'utf8').catch((error: NodeJS.ErrnoException) => {
     if (error.code === 'ENOENT') return undefined;
-    throw new AppError('internal', `the key of the audit log can't be read: ${error.message}`);
+    throw new AppError('internal', `the audit signing key can't be read: ${error.message}`);
   });
   if (known?.replaceAll('\0', '') === '') {
     throw new AppError(
@@ -41,29 +43,33 @@ export async function loadSigningKey(directory: string): Promise<KeyObject> {
   return privateKey;
 }
 
+/** Stores the head of the audit hash chain, so that a later truncation of the log is detectable. */
 export async function saveHead(directory: string, head: ChainHead): Promise<void> {
   await writeFileAtomic(join(directory, headFile), `${JSON.stringify(head)}\n`);
 }
 
+/** Loads the stored head of the audit hash chain. Returns an empty chain if the file is missing or invalid. */
 export async function loadHead(directory: string): Promise<ChainHead> {
   const text = await readFile(join(directory, headFile), 'utf8').catch(() => '');
   try {
-    const { seq, hash } = JSON.parse(text) as Partial<ChainHead>;
+    const { seq, hash }: Partial<Record<keyof ChainHead, unknown>> = JSON.parse(text);
     if (typeof seq === 'number' && typeof hash === 'string') return { seq, hash };
   } catch {
-    // A new chain, or one that lost this file: the log itself tells.
+    // The chain is new or this file was lost. The head is then recovered from the log.
   }
   return emptyChain;
 }
 
+/** The state of the end of an audit log file. */
 export interface LogTail {
-  /** of the last line that belongs to a chain */
+  /** The position of the last line that belongs to a hash chain. */
   readonly head: ChainHead;
   readonly empty: boolean;
-  /** the last line has no end: the agent was killed, or the disk was full */
+  /** Whether the last line is incomplete, because the agent was killed or the disk was full. */
   readonly torn: boolean;
 }
 
+/** Reads the end of an audit log file to find where its hash chain continues. */
 export async function readTail(path: string): Promise<LogTail> {
   const file = await open(path, 'r').catch(() => undefined);
   if (!file) return { head: emptyChain, empty: true, torn: false };

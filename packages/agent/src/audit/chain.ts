@@ -5,14 +5,17 @@
 
 import { createPrivateKey, createPublicKey, hash, type KeyObject, sign, verify } from 'node:crypto';
 
+/** The position of the last line in the audit log's hash chain. */
 export interface ChainHead {
-  /** of the last line; 0: there is none */
+  /** The line's sequence number, or 0 if the chain is empty. */
   readonly seq: number;
-  /** of the last line; '' where there is none */
+  /** The line's hash, or '' if the chain is empty. */
   readonly hash: string;
 }
+/** The head of an audit hash chain that has no lines. */
 export const emptyChain: ChainHead = { seq: 0, hash: '' };
 
+/** The hash chain fields of one audit line. `prev` is the previous line's hash. */
 export interface ChainLink extends ChainHead {
   readonly prev: string;
 }
@@ -39,15 +42,16 @@ export class Chain {
   }
 }
 
-export function hashOf(body: string): string {
+function hashOf(body: string): string {
   return hash('sha256', body, 'base64url');
 }
 
 const ending = /,"seq":(\d{1,15}),"prev":"([\w-]{43}|)","hash":"([\w-]{43})"\}$/;
 
+/** The hash chain fields parsed from an audit line. */
 export interface ReadLink {
   readonly link: ChainLink;
-  /** the line is what it was when its hash was made */
+  /** Whether the line still matches its hash. */
   readonly whole: boolean;
 }
 
@@ -63,10 +67,12 @@ export function readLink(line: string): ReadLink | undefined {
 /** What is signed: everything up to the last line, by its number and hash. */
 const signedText = (head: ChainHead): Buffer => Buffer.from(`serai audit ${head.seq} ${head.hash}`);
 
+/** Signs the head of the audit hash chain, and returns the signature in base64url. */
 export function signHead(head: ChainHead, key: KeyObject): string {
   return sign(null, signedText(head), key).toString('base64url');
 }
 
+/** Verifies a signature made by `signHead`. */
 export function isSigned(head: ChainHead, signature: string, publicKey: KeyObject): boolean {
   return verify(null, signedText(head), publicKey, Buffer.from(signature, 'base64url'));
 }
@@ -77,9 +83,11 @@ export function keyId(publicKey: KeyObject): string {
   return hash('sha256', der, 'base64url').slice(0, 16);
 }
 
+/** Parses a PEM private key. */
 export function readPrivateKey(pem: string): KeyObject {
   return createPrivateKey(pem);
 }
+/** Parses a PEM public key. */
 export function readPublicKey(pem: string): KeyObject {
   return createPublicKey(pem);
 }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// A call as one JSON object, in the shape of Nomad's audit log with `action` added. Only what is written out here gets
-// into a line: a field that is added to a call is not recorded until it is named below.
+// Formats a call as a JSON event in the shape of Nomad's audit log, plus `action`. Fields are an allowlist: a new field
+// of a call is not recorded until it is added here.
 
 import { type AuditedCall, type AuditedOutcome, failureTexts, stages } from './call.ts';
 
@@ -26,6 +26,7 @@ export interface CallText {
   readonly middle: string;
 }
 
+/** Formats the part of the JSON that both of a call's audit events contain. */
 export function callText(id: string, call: AuditedCall): CallText {
   const { caller } = call;
   const auth =
@@ -52,6 +53,7 @@ export function receivedText(call: CallText, at: string): string {
   return `${head(call, stages.received, at)},${call.middle}}`;
 }
 
+/** Formats the audit event for a completed call, without the closing brace. */
 export function completeText(call: CallText, at: string, outcome: AuditedOutcome): string {
   const { failure, explanation, status, rights } = outcome;
   const error = failure === undefined ? '' : `,"error":"${failureTexts[failure]}"`;

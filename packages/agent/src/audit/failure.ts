@@ -4,7 +4,7 @@
 import { AppError, type ErrorCode } from '#base';
 import type { AuditedOutcome } from './call.ts';
 
-/** Texts by which a token is refused, from here or from a server. */
+/** The messages with which this agent or a server rejects a token. */
 const badToken = /ACL token (not found|expired|is invalid)$/;
 const codeOf: Readonly<Record<number, ErrorCode>> = {
   401: 'unauthenticated',

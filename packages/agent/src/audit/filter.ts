@@ -14,6 +14,7 @@ export interface AuditFilter {
 
 type Matcher = (text: string) => boolean;
 
+/** Compiled audit filters, which decide whether an event is left out of the log. */
 export class Filters {
   readonly #filters: readonly { endpoint: Matcher; stage: Matcher; operation: Matcher }[];
 

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// How an operation is called in the log: the same name whether it came as HTTP route (`jobs.register`) or as RPC method
-// (`Job.Register`).
+// Operation names in the audit log. An HTTP route (`jobs.register`) and its RPC method (`Job.Register`) share one name.
 
 const nouns: Readonly<Record<string, string>> = {
   jobs: 'job',
@@ -23,7 +22,7 @@ const nouns: Readonly<Record<string, string>> = {
   'file-system': 'fs',
 };
 
-/** Where the two doors have different words for one thing. */
+/** Aliases for operations whose route and RPC method have different names. */
 const sameThing: Readonly<Record<string, string>> = {
   'job.update': 'job.register',
   'token.put': 'token.update',

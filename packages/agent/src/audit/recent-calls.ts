@@ -9,12 +9,13 @@ import { type LoggedCall, readCall } from './reading/search.ts';
 /** Maximum number of recent audited calls kept in memory. The oldest are dropped first. */
 export const maxRecentCalls = 5_000;
 
-/** Reads that show something secret, or go into a machine. */
+/** Reads that expose secrets or access a node. */
 const notable =
   /^(variable\.(read|get)|alloc\.exec|job\.action|fs\.|client\.exec|operator\.snapshot|token\.get)/;
-/** Asked with a body, and nothing changes. */
+/** Read-only operations that use a write method because they take a body. */
 const questions = /^(acl\.(may|check|explain)|job\.(plan|parse|validate)|search\.)/;
 
+/** An Auditor that keeps notable recent calls in memory and passes every call on to another Auditor. */
 export class RecentCalls implements Auditor {
   readonly #auditor: Auditor;
   readonly #clock: Clock;
@@ -31,7 +32,7 @@ export class RecentCalls implements Auditor {
     return this.#calls.toReversed();
   }
 
-  /** Lines of the log from before the agent started, oldest first. */
+  /** Loads calls from audit log lines written before the agent started, oldest first. */
   load(lines: Iterable<string>): void {
     const before: LoggedCall[] = [];
     for (const line of lines) {
@@ -118,7 +119,7 @@ function resultOf({
 
 const isWrite = (verb: string): boolean => verb !== 'GET' && verb !== 'HEAD';
 
-/** A line of the log does not say whether it was a read. */
+/** Whether a logged call is worth keeping. Log lines do not record whether a call was a read. */
 function isWorthIt({ operation, verb, error }: LoggedCall): boolean {
   if (error !== '' || notable.test(operation)) return true;
   return isWrite(verb) && verb !== 'RPC' && !questions.test(operation);

@@ -13,13 +13,14 @@ export const maxRefusalLines = 20;
 const windowMs = 1_000;
 
 export interface SecurityWatchDependencies {
-  /** gets every call first */
+  /** The Auditor to which every call is passed on. */
   readonly auditor: Auditor;
   readonly clock: Clock;
   readonly log: Logger;
   readonly metrics: Metrics;
 }
 
+/** An Auditor that counts and logs denied calls, and passes every call on to another Auditor. */
 export class SecurityWatch implements Auditor {
   readonly #dependencies: SecurityWatchDependencies;
   #windowEndsMs = 0;
@@ -28,7 +29,7 @@ export class SecurityWatch implements Auditor {
 
   constructor(dependencies: SecurityWatchDependencies) {
     this.#dependencies = dependencies;
-    // An alert compares with what was before, so there must have been a zero.
+    // Start at zero so that alerts on an increase see the first event.
     const { metrics } = dependencies;
     metrics.incr('nomad.client.acl.auth_failure', 0);
     metrics.incr('nomad.client.job.register_failure', 0);
@@ -71,7 +72,7 @@ export class SecurityWatch implements Auditor {
     const { clock, log } = this.#dependencies;
     const nowMs = clock.monotonicMs();
     if (nowMs >= this.#windowEndsMs) {
-      if (this.#suppressed > 0) log.warn('further calls were refused', { count: this.#suppressed });
+      if (this.#suppressed > 0) log.warn('further calls were denied', { count: this.#suppressed });
       this.#windowEndsMs = nowMs + windowMs;
       this.#lines = 0;
       this.#suppressed = 0;

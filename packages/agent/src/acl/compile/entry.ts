@@ -11,19 +11,20 @@ export interface SourceRule {
   readonly rule: PolicyRule;
 }
 
+/** The merged ACL rules of all of an identity's policies for one name and path pattern. */
 export class Entry {
   readonly name: Pattern;
   readonly path: Pattern;
   readonly sources: readonly SourceRule[];
-  /** One of the policies denies: the others no longer count. */
+  /** Whether any policy denies, which overrides all grants. */
   readonly denied: boolean;
   /** Empty when denied. */
   readonly grants: ReadonlySet<string>;
 
-  /** How near the patterns are to what they match. */
+  /** The number of non-wildcard characters. More means more specific. */
   readonly literals: number;
   readonly exact: boolean;
-  /** The same for all that speak of the same pattern. */
+  /** Identifies the pattern. Entries with the same key are merged. */
   readonly key: string;
 
   /** All rules are for the same pattern; there is at least one. */
@@ -45,14 +46,14 @@ const nothing: ReadonlySet<string> = new Set();
 
 function grantsOf(rules: readonly PolicyRule[], denied: boolean): ReadonlySet<string> {
   if (denied) return nothing;
-  // Most patterns stand in one policy only; its set is shared by all who have that policy.
+  // Most patterns occur in only one policy, whose set is then shared by all its identities.
   if (rules.length === 1) return rules[0]?.grants ?? nothing;
   return new Set(rules.flatMap((each) => [...each.grants]));
 }
 
 const known = new WeakMap<ParsedPolicy, readonly Entry[]>();
 
-/** Those of one policy, made once: most identities share their policies with others. */
+/** Returns a policy's entries. They are cached, because many identities share a policy. */
 function entriesOfPolicy(policy: ParsedPolicy): readonly Entry[] {
   let entries = known.get(policy);
   if (!entries) {

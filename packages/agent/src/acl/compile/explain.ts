@@ -7,6 +7,7 @@ import type { Entry, SourceRule } from './entry.ts';
 import { remedyFor } from './remedy.ts';
 import type { RuleBook } from './rule-set.ts';
 
+/** Decides an action and reports the deciding rule and, if denied, a policy that would allow it. */
 export function explainAction(action: Action, book: RuleBook): Decision {
   const allowed = book.grants(action);
   const source = sourceOf(book.deciding(action), action);
@@ -23,7 +24,7 @@ export function explainAction(action: Action, book: RuleBook): Decision {
   };
 }
 
-/** Of the policies that speak of the same pattern: who denies, else who grants it, else the first. */
+/** Picks the rule to report among those for one pattern: a denial, else a grant of the action, else the first. */
 function sourceOf(entry: Entry | undefined, action: Action): SourceRule | undefined {
   if (!entry) return undefined;
   const word = 'capability' in action ? action.capability : 'access' in action ? action.access : '';

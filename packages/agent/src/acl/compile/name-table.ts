@@ -7,6 +7,7 @@ import { type Entry, nearestFirst } from './entry.ts';
 /** Maximum number of names per identity whose matching ACL pattern is cached. When the cache is full, it is cleared. */
 const maxNamesRemembered = 1000;
 
+/** Looks up the most specific ACL rule for the name of a namespace, node pool or host volume. */
 export class NameTable {
   readonly entries: readonly Entry[];
   readonly #exact = new Map<string, Entry>();

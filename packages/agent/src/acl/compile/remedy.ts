@@ -10,6 +10,7 @@ import type { RuleBook } from './rule-set.ts';
 
 type ActionOn<On extends Action['on']> = Extract<Action, { on: On }>;
 
+/** Returns the policy text that would allow a denied action, or a comment that names the deny rules to remove. */
 export function remedyFor(action: Action, book: RuleBook): string {
   const rule = book.deciding(action) ?? wildcardRule(action, book);
   if (rule?.denied) return removal(rule);
@@ -40,7 +41,7 @@ export function remedyFor(action: Action, book: RuleBook): string {
   }
 }
 
-/** A question about all is answered by a rule for `*`, which may be there and deny. */
+/** Finds a deny rule for `*`, which decides an action on all namespaces or variables. */
 function wildcardRule(action: Action, book: RuleBook): Entry | undefined {
   const isDenied = (each: Entry, path: string): boolean =>
     each.denied && 'namespace' in action && each.name.text === action.namespace && each.path.text === path;
@@ -62,7 +63,7 @@ function removal(rule: Entry): string {
   return lines.join('');
 }
 
-/** Of the words that there are those that are granted now, and the one that is missing. */
+/** Returns the capabilities that are granted now, plus the missing one. */
 function merged(
   action: ActionOn<'namespace' | 'variable' | 'node-pool' | 'host-volume'>,
   book: RuleBook,
@@ -72,7 +73,7 @@ function merged(
   );
 }
 
-/** What a pattern grants in a namespace that gets a rule of its own. */
+/** Returns the capabilities from a wildcard rule that an exact rule for the namespace would shadow. */
 function hiddenBy(namespace: string, book: RuleBook): string[] {
   const rule = namespace === '*' ? undefined : book.namespaces.find(namespace);
   return rule && !rule.exact ? [...rule.grants] : [];

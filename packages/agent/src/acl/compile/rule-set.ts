@@ -12,13 +12,14 @@ import { VariableTable } from './variable-table.ts';
 
 type ActionOn<On extends Action['on']> = Extract<Action, { on: On }>;
 
+/** All ACL rules of one identity, indexed by resource type. */
 export class RuleBook {
   readonly namespaces: NameTable;
   readonly #nodePools: NameTable;
   readonly #hostVolumes: NameTable;
   readonly variables: VariableTable;
   readonly #coarse = new Map<string, Entry>();
-  /** Rights that come with the identity itself; a rule for the very path replaces them, a denying one ends them. */
+  /** Permissions implied by a workload identity. A policy rule for the exact path or a deny rule overrides them. */
   readonly #own: VariableTable;
 
   constructor(policies: readonly ParsedPolicy[], own?: ParsedPolicy) {
@@ -32,7 +33,7 @@ export class RuleBook {
     for (const [on, [entry]] of entries) if (entry) this.#coarse.set(on, entry);
   }
 
-  /** The rule that speaks of it. It may grant or refuse: ask `grants`. */
+  /** Returns the rule that applies to an action. Use `grants` to find out whether it allows the action. */
   deciding(action: Action): Entry | undefined {
     switch (action.on) {
       case 'namespace':
@@ -96,7 +97,7 @@ export class RuleBook {
     return this.#own.find(action.namespace, action.path) ?? rule;
   }
 
-  /** Whether there may be one: the nearest rule that grants it. */
+  /** Returns the most specific rule that grants the capability on any matching variable. */
   #someVariable(action: ActionOn<'variable'>): Entry | undefined {
     const { namespace, path } = action;
     return [...this.variables.entries, ...this.#own.entries].find(
@@ -114,7 +115,7 @@ export class RuleBook {
   }
 }
 
-/** Only plugins know a right to list alone. */
+/** Maps `list` to `read`, since only plugins have a separate list permission. */
 function wordOf(access: 'list' | 'read' | 'write'): string {
   return access === 'list' ? 'read' : access;
 }

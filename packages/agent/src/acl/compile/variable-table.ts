@@ -15,6 +15,7 @@ interface NamespaceRules {
   readonly globs: readonly Entry[];
 }
 
+/** Looks up the most specific ACL rule for a variable's namespace and path. */
 export class VariableTable {
   readonly entries: readonly Entry[];
   readonly #remembered = new Map<string, NamespaceRules>();
@@ -29,7 +30,7 @@ export class VariableTable {
     return rules.exact.get(path) ?? rules.globs.find((each) => each.path.matches(path));
   }
 
-  /** All that may apply in a namespace. */
+  /** Returns all rules that may apply in a namespace. */
   within(namespace: string): readonly Entry[] {
     const { exact, globs } = this.#rulesOf(namespace);
     return [...exact.values(), ...globs];

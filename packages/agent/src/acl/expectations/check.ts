@@ -8,6 +8,7 @@ import type { ParsedPolicy } from '../policy.ts';
 import { workloadAcl } from '../workload.ts';
 import type { Expectation, ExpectationFile, PolicyTest } from './parse-expectations.ts';
 
+/** An expectation of a policy test that failed, with the actual decision. */
 export interface BrokenExpectation {
   readonly test: string;
   readonly expectation: Expectation;
@@ -49,12 +50,12 @@ export function formatBroken(broken: BrokenExpectation, fileName: string): strin
 /** Describes which rule made an ACL decision, as a sentence without a final period. */
 export function reasonOf(decision: Decision): string {
   const { rule } = decision;
-  if (!rule) return decision.allowed ? 'management tokens may do everything' : 'no rule speaks of it';
+  if (!rule) return decision.allowed ? 'management tokens may do everything' : 'no rule matches';
   const place = rule.line > 0 ? `${rule.policy}, line ${rule.line}` : rule.policy;
   return `${rule.block} (${place}) ${grantsText(rule.grants)}`;
 }
 
-/** What the word of a policy stands for is shown as that word. */
+/** Formats capabilities, abbreviating them to a `policy` value where possible. */
 function grantsText(grants: readonly string[]): string {
   if (grants.includes(deny)) return 'denies everything';
   if (grants.length === 0) return 'grants nothing';

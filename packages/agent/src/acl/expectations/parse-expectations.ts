@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// A file that says what policies must allow and must refuse:
+// Parses policy test files, which state what policies must allow and deny:
 //
 //   test "a deployer" {
 //     policies = ["deployer-policy.hcl"]
@@ -23,20 +23,23 @@ import { parseAction } from '../action-text.ts';
 import type { Action } from '../contract.ts';
 import type { WorkloadClaims } from '../workload.ts';
 
+/** A parsed ACL policy test file. */
 export interface ExpectationFile {
   readonly name: string;
   readonly tests: readonly PolicyTest[];
 }
 
+/** One `test` block of an ACL policy test file. */
 export interface PolicyTest {
   readonly name: string;
-  /** As the file names them: paths relative to it. */
+  /** Paths of the policy files, relative to the test file. */
   readonly policies: readonly string[];
-  /** The policies are attached to this job; it also has the rights that come with its identity. */
+  /** The workload that the policies are attached to. Its identity's implicit permissions apply too. */
   readonly workload: WorkloadClaims | undefined;
   readonly expectations: readonly Expectation[];
 }
 
+/** An action that a policy test expects to be allowed or denied. */
 export interface Expectation {
   readonly allowed: boolean;
   readonly action: Action;
@@ -68,7 +71,7 @@ function readTest(block: Block): PolicyTest {
   const workload = content.block('workload');
   const expectations = [...readActions(content, 'allow'), ...readActions(content, 'deny')];
   if (expectations.length === 0) {
-    const detail = 'It expects nothing: write allow = […] or deny = […].';
+    const detail = 'The test has no expectations. Add allow = […] or deny = […].';
     block.body.scope.diagnostics.error('Empty test', detail, block.headRange);
   }
   return {

@@ -16,8 +16,9 @@ import {
 import type { ParsedPolicy } from '../policy.ts';
 import { RuleReader } from './rule-reader.ts';
 
+/** Identifies the policy that is being parsed. */
 export interface PolicySource {
-  /** Of the policy; messages name the text by it. */
+  /** The policy's name, used as the file name in errors. */
   readonly name: string;
 }
 
@@ -36,7 +37,7 @@ const schema: BodySchema = {
   ],
 };
 
-/** Blocks by which one sees whose policy it is; guides have them side by side. */
+/** Block types that identify a Consul or Vault policy, which are easily passed by mistake. */
 const foreign: Readonly<Record<string, RegExp>> = {
   Consul:
     /^(key|node|service|session|query|event|identity)_prefix$|^(key|service|session|query|event|mesh|peering)$/,
@@ -47,8 +48,8 @@ function refuseForeign(body: RawBody, diagnostics: Diagnostics): void {
   for (const { type, typeRange } of body.everything().blocks) {
     const owner = Object.keys(foreign).find((each) => foreign[each]?.test(type));
     if (owner === undefined) continue;
-    const detail = `A block ${type} belongs into a policy of ${owner}: give this file to that program.`;
-    diagnostics.error(`Policy of ${owner}`, detail, typeRange);
+    const detail = `The block ${type} belongs in a ${owner} policy. Pass this file to ${owner} instead.`;
+    diagnostics.error(`${owner} policy`, detail, typeRange);
     diagnostics.throwIfErrors();
   }
 }
@@ -57,7 +58,7 @@ function refuseForeign(body: RawBody, diagnostics: Diagnostics): void {
 export function parsePolicy(text: string, source: PolicySource): ParsedPolicy {
   const diagnostics = new Diagnostics();
   const file = parseHcl({ name: source.name, text }, { diagnostics, limits: policyLimits, dialect: 'hcl1' });
-  // What the first HCL let pass with a warning (a key given twice) is a mistake here.
+  // HCL1 only warns about a duplicate key, but in a policy that is an error.
   const doubtful = diagnostics.warnings;
   for (const each of doubtful) diagnostics.add({ ...each, severity: 'error' });
   diagnostics.throwIfErrors();
@@ -66,7 +67,7 @@ export function parsePolicy(text: string, source: PolicySource): ParsedPolicy {
   const reader = new RuleReader(diagnostics);
   reader.read(body.content(schema).blocks);
   if (reader.rules.length === 0 && text.trim() !== '' && !diagnostics.hasErrors()) {
-    diagnostics.error('Invalid policy', 'It has no rules. Only an empty text may have none.', body.range);
+    diagnostics.error('Invalid policy', 'It has no rules. Only an empty policy may have none.', body.range);
   }
   diagnostics.throwIfErrors();
   return { name: source.name, rules: reader.rules, warnings: diagnostics.warnings.map(formatHeadline) };

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Blocks of a policy → rules.
+// Converts the HCL blocks of an ACL policy into rules.
 
 import { type Attribute, type Block, type Content, type Diagnostics, didYouMean, schemaOf } from '#hcl';
 import { deny, type Subject, vocabularies, wholeOf } from '../capabilities.ts';
@@ -25,9 +25,10 @@ interface Place {
   readonly path: string;
 }
 
-/** In which a path counts, by whether it denies. */
+/** Returns the namespaces in which a variable rule applies, which depends on whether it denies. */
 type Namespaces = (denies: boolean) => readonly string[];
 
+/** Converts the HCL blocks of an ACL policy into rules, and reports errors as diagnostics. */
 export class RuleReader {
   readonly rules: PolicyRule[] = [];
   readonly #diagnostics: Diagnostics;
@@ -109,7 +110,7 @@ export class RuleReader {
       );
     }
     const grants = this.#capabilities(rule.content, 'variable');
-    // Who reads a variable may also know that it is there.
+    // `read` implies `list`.
     if (grants.includes('read')) grants.push('list');
     for (const name of rule.namespaces(grants.includes(deny)))
       this.#add({ on: 'variable', name, path: rule.path }, block, grants);
@@ -117,26 +118,26 @@ export class RuleReader {
 
   #checkPath(path: string, range: Block['headRange']): void {
     if (path === '') {
-      this.#diagnostics.error('Invalid variable path', 'The path is empty. "*" stands for all.', range);
+      this.#diagnostics.error('Invalid variable path', 'The path is empty. Use "*" to match all paths.', range);
     } else if (path.startsWith('/')) {
       this.#diagnostics.error(
         'Invalid variable path',
-        `${JSON.stringify(path)} begins with "/", which no variable does: it would never apply.`,
+        `${JSON.stringify(path)} can never match, because variable paths do not start with "/".`,
         range,
       );
     }
   }
 
-  /** Nomad has variables within a namespace only, so at the top it is a guess which one is meant. */
+  /** Reads a top-level variables block. Nomad only allows one inside a namespace, so the namespace is inferred. */
   #readTopVariables(block: Block): void {
     const namespaces = this.#namespacesOfTopVariables();
     const granted = namespaces(false);
     this.#diagnostics.warning(
       'Unusual block',
-      `Variables belong into a namespace: namespace "…" { variables { path "…" { capabilities = […] } } }. ${
+      `Variables belong in a namespace: namespace "…" { variables { path "…" { capabilities = […] } } }. ${
         granted.length === 0
-          ? 'This grants nothing: it is taken for "default" only, which the policy does not open.'
-          : 'This is taken for "default" only.'
+          ? 'This block grants nothing: it applies only to "default", to which the policy grants no access.'
+          : 'This block applies only to "default".'
       }`,
       block.typeRange,
     );
@@ -150,13 +151,13 @@ export class RuleReader {
     } else if (content.blocksOf('path').length === 0) {
       this.#diagnostics.error(
         'Missing required argument',
-        'A path is needed; "*" stands for all.',
+        'A path is required. Use "*" to match all paths.',
         block.headRange,
       );
     }
   }
 
-  /** What grants counts in `default`, if anywhere; what denies in all that the policy opens. */
+  /** Grants apply at most in `default`. Denials apply in every namespace to which the policy grants access. */
   #namespacesOfTopVariables(): Namespaces {
     const opened = this.rules.flatMap((each) =>
       each.on === 'namespace' && !each.grants.has(deny) ? [each.name] : [],
@@ -172,19 +173,19 @@ export class RuleReader {
     const { policies } = vocabularies[on];
     if (Object.hasOwn(policies, word)) return [...(policies[word] ?? [])];
     if (word === 'none') {
-      attribute.warning('Unusual policy', '"none" is called "deny" here; it is taken as that.');
+      attribute.warning('Unusual policy', '"none" is treated as "deny".');
       return [deny];
     }
     if (word === 'scale') {
       attribute.warning(
         'Unusual policy',
-        '"scale" means something for namespaces only. It grants nothing here.',
+        '"scale" applies only to namespaces. It grants nothing here.',
       );
       return [];
     }
     attribute.error(
       `Invalid ${on.replace('-', ' ')} policy`,
-      `${JSON.stringify(word)} is none of ${quotedList(Object.keys(policies))}.${didYouMean(word, Object.keys(policies))}`,
+      `${JSON.stringify(word)} is not one of ${quotedList(Object.keys(policies))}.${didYouMean(word, Object.keys(policies))}`,
     );
     return [];
   }
@@ -203,7 +204,7 @@ export class RuleReader {
     if (before) {
       this.#diagnostics.error(
         'Duplicate block',
-        `${title} was already set at ${before.headRange}. Join the two.`,
+        `${title} was already set at ${before.headRange}. Merge the two blocks.`,
         block.headRange,
       );
       return;
@@ -221,18 +222,18 @@ function checkCapability(word: string, on: Subject, attribute: Attribute): void 
   const title = `Invalid ${on.replace('-', ' ')} capability`;
   const whole = on === 'namespace' ? wholeOf(word) : undefined;
   if (whole !== undefined) {
-    const detail = `${JSON.stringify(word)} can not be granted alone here: it is a part of ${JSON.stringify(whole)}.`;
+    const detail = `${JSON.stringify(word)} cannot be granted separately: it is part of ${JSON.stringify(whole)}.`;
     attribute.error(title, detail);
     return;
   }
   attribute.error(
     title,
-    `${JSON.stringify(word)} is none of ${quotedList(known)}.${didYouMean(word, known)}`,
+    `${JSON.stringify(word)} is not one of ${quotedList(known)}.${didYouMean(word, known)}`,
   );
 }
 
 /** Returns the label of a rule for messages and explanations, such as `namespace "prod"`. */
-export function titleOf(place: Place): string {
+function titleOf(place: Place): string {
   const name = JSON.stringify(place.name);
   switch (place.on) {
     case 'namespace':

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The catalog's part of an agent: what is registered at it, and who may change that.
+// Wires up an agent's Consul-compatible services: local registrations, agent tokens, ACL resolution and DNS.
 
 import { join } from 'node:path';
 import type { Clock, Lifecycle, LogHub, Random } from '#base';
@@ -23,13 +23,14 @@ import type { RpcCaller } from '#rpc';
 import { MovableListener } from '../movable-listener.ts';
 import type { AgentOptions } from '../options.ts';
 
-/** As the user wrote it, or by the shell that he named. */
+/** Runs a script check directly, or through the shell that the check names. */
 const runScript: RunProgram = async (args, { shell }) => {
   const [file = '', ...rest] = shell === '' ? args : [shell, '-c', args.join(' ')];
   const { exitCode, stdout, stderr } = await runProgram({ file, args: rest });
   return { exitCode, output: stdout + stderr };
 };
 
+/** The dependencies of `startCatalogAgent`. */
 export interface CatalogAgentParts {
   readonly options: AgentOptions;
   readonly hub: LogHub;
@@ -38,17 +39,19 @@ export interface CatalogAgentParts {
   readonly lifecycle: Lifecycle;
   readonly rpc: RpcCaller;
   readonly nodeId: () => string;
-  /** by which the servers know this agent; '' : it has none */
+  /** Returns the token that identifies this agent to the servers, or '' if it has none. */
   readonly ownToken: () => Promise<string>;
   /** Whether the region's own ACLs are enabled. */
   readonly regionHasAcls: () => boolean;
 }
 
+/** A started catalog agent, which can be reconfigured on reload. */
 export interface RunningCatalog extends CatalogAgent {
   /** Applies tokens, DNS settings and listeners, services and checks. @throws AppError; apply the old options then */
   readonly configure: (catalog: CatalogOptions) => Promise<void>;
 }
 
+/** Starts the agent's local catalog and DNS server, and registers the services from its configuration. */
 export async function startCatalogAgent(
   { options, hub, clock, random, lifecycle, rpc, nodeId, ownToken, regionHasAcls }: CatalogAgentParts,
   catalog: CatalogOptions,
@@ -65,7 +68,7 @@ export async function startCatalogAgent(
     { log },
   );
   await tokens.load();
-  // The default token is for others: it may read no more than DNS needs.
+  // The default token is the last resort, since it may allow no more than DNS needs.
   const ownOrGiven = async (): Promise<string> =>
     tokens.get('agent') || (await ownToken()) || tokens.get('default');
   const path = options.temporaryData ? undefined : join(directory, 'registrations.json');
@@ -122,7 +125,7 @@ export async function startCatalogAgent(
   };
 }
 
-/** For who has to mend an agent while no server answers. */
+/** The permissions of the recovery token, which lets an operator fix an agent while no server responds. */
 function recoveryRights(node: string): Authorizer {
   const rule = { line: 0, block: 'agent_recovery' } as const;
   const rules: readonly Rule[] = [

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The lines of a log, from its oldest file to the one that is written now.
+// Reads the lines of an audit log across its rotated files.
 
 import { createReadStream } from 'node:fs';
 import { open } from 'node:fs/promises';
@@ -7,6 +7,7 @@ import { createInterface } from 'node:readline';
 import { closedFiles } from '../sinks/file-sink.ts';
 import type { LinePlace } from './verify.ts';
 
+/** An audit log line with its file and line number. */
 export interface PlacedLine extends LinePlace {
   readonly text: string;
 }
@@ -16,6 +17,7 @@ export async function filesOf(path: string): Promise<string[]> {
   return [...(await closedFiles(path)), path];
 }
 
+/** Streams the lines of audit log files in order. */
 export async function* linesOf(files: readonly string[]): AsyncGenerator<PlacedLine> {
   for (const file of files) {
     let line = 0;
@@ -33,7 +35,7 @@ export async function* linesOf(files: readonly string[]): AsyncGenerator<PlacedL
  */
 const maxTailBytes = 4 * 1024 * 1024;
 
-/** The newest lines of a file, oldest first; none where it can't be read. */
+/** Returns the last lines of a file, oldest first, or none if it can't be read. */
 export async function lastLines(path: string): Promise<readonly string[]> {
   try {
     await using file = await open(path, 'r');
@@ -41,7 +43,7 @@ export async function lastLines(path: string): Promise<readonly string[]> {
     const from = Math.max(0, size - maxTailBytes);
     const { buffer, bytesRead } = await file.read(Buffer.alloc(size - from), 0, size - from, from);
     const lines = buffer.toString('utf8', 0, bytesRead).split('\n');
-    // The first one is a part of one.
+    // The first line is partial.
     return from > 0 ? lines.slice(1) : lines;
   } catch {
     return [];

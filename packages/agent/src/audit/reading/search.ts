@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Finds calls in a log.
+// Parses and searches the calls in an audit log.
 
 import { glob } from '../filter.ts';
 
@@ -27,10 +27,11 @@ export interface LoggedCall {
   /** '' when it succeeded */
   readonly error: string;
   readonly explanationId: string;
-  /** what the caller needed and had; empty where that is not known */
+  /** The permissions that the caller used. Empty if unknown. */
   readonly rights: readonly string[];
 }
 
+/** Filters for searching the audit log. A call must match all that are set. */
 export interface SearchCriteria {
   readonly sinceMs?: number | undefined;
   readonly untilMs?: number | undefined;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Follows the chain through a log and says which lines were changed, removed or moved.
+// Verifies an audit log's hash chain and reports lines that were changed, removed or moved.
 
 import type { KeyObject } from 'node:crypto';
 import { type ChainHead, type ChainLink, isSigned, keyId, readLink } from '../chain.ts';
@@ -11,43 +11,46 @@ export interface LinePlace {
   readonly line: number;
 }
 
+/** A problem that verification found at a line of the audit log. */
 export interface Finding extends LinePlace {
   readonly kind: 'changed' | 'removed' | 'moved' | 'foreign' | 'not signed' | 'other key' | 'lost';
   readonly text: string;
-  /** false: worth knowing, but nobody has tampered */
+  /** Whether it indicates tampering. Otherwise it is informational. */
   readonly fault: boolean;
 }
 
+/** The result of verifying an audit log. */
 export interface Verdict {
   readonly findings: readonly Finding[];
   readonly lines: number;
   /** the first and the last line that were seen */
   readonly first: number;
   readonly last: number;
-  /** up to this line somebody with the key has signed what is here; 0: nothing */
+  /** The last sequence number covered by a valid signature, or 0 if there is none. */
   readonly signedTo: number;
 }
 
+/** What an audit log is verified against. */
 export interface VerifyOptions {
-  /** undefined: signatures are not looked at */
+  /** The key to check signatures with. Without it, they are not checked. */
   readonly publicKey?: KeyObject | undefined;
-  /** where the chain stood when it was sealed last: finds lines that were cut off at the end */
+  /** The head at the last seal, which reveals lines removed from the end. */
   readonly end?: ChainHead | undefined;
-  /** the file that is written now: it may hold nothing */
+  /** The path of the active log file, which may be empty. */
   readonly current?: string | undefined;
 }
 
 interface Previous extends LinePlace {
   readonly link: ChainLink;
 }
-/** Numbers that were jumped over. */
+/** A range of missing sequence numbers. */
 interface Gap {
   readonly from: number;
   readonly to: number;
   /** the line after them */
   readonly place: LinePlace;
   readonly noticed: boolean;
-  /** those that stand further down */
+  /** The numbers of the range that appear later in the log. */
   readonly moved: Set<number>;
 }
 
@@ -61,7 +64,7 @@ export class Verifier {
   #lines = 0;
   #first = 0;
   #signedTo = 0;
-  /** a line without an end, until the next one tells why */
+  /** An incomplete line. The next line shows whether a restart explains it. */
   #torn: LinePlace | undefined;
 
   constructor(options: VerifyOptions = {}) {
@@ -82,7 +85,7 @@ export class Verifier {
     const event = eventOf(line);
     // An agent that was killed in the middle of a line begins with a new one.
     if (this.#torn && whole && event?.event_type === 'start') {
-      this.#note('lost', this.#torn, 'this line has no end: the agent was stopped while it wrote it', false);
+      this.#note('lost', this.#torn, 'this line is incomplete: the agent stopped while writing it', false);
       this.#torn = undefined;
     }
     this.#settleTorn();
@@ -111,7 +114,7 @@ export class Verifier {
     };
   }
 
-  /** False for a line that stands too late: the next one is compared with the line before it. */
+  /** Checks a line against its predecessor. Returns false for a line that is out of order. */
   #follow(link: ChainLink, place: LinePlace, event: LogEvent | undefined): boolean {
     const previous = this.#previous;
     if (!previous) {
@@ -134,7 +137,7 @@ export class Verifier {
       return true;
     }
     this.#gaps.find(({ from, to }) => from <= link.seq && link.seq <= to)?.moved.add(link.seq);
-    this.#note('moved', place, `line ${link.seq} stands after line ${before.seq}`);
+    this.#note('moved', place, `line ${link.seq} appears after line ${before.seq}`);
     return false;
   }
 
@@ -162,12 +165,12 @@ export class Verifier {
       this.#note(
         'not signed',
         place,
-        `the signature does not match: what stands before line ${link.seq} was made anew`,
+        `the signature does not match: the lines before line ${link.seq} were rewritten`,
       );
   }
 
   #settleTorn(): void {
-    if (this.#torn) this.#note('foreign', this.#torn, 'this is no line of an audit log, or one that was cut');
+    if (this.#torn) this.#note('foreign', this.#torn, 'this line is truncated or is not an audit log line');
     this.#torn = undefined;
   }
 

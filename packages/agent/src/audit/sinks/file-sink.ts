@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Lines in a file that only its owner reads. Closed files are numbered: `audit.log`, `audit-<unix ns>.log`.
+// The audit sink that writes to a file. Rotation renames `audit.log` to `audit-<unix ns>.log`.
 
 import { constants, writeSync } from 'node:fs';
 import { type FileHandle, open, readdir, rename, rm, stat } from 'node:fs/promises';
@@ -7,26 +7,28 @@ import { basename, dirname, extname, join } from 'node:path';
 import { type Clock, makeDirectory, must } from '#base';
 import type { Sink } from './sink.ts';
 
+/** The path, mode and rotation settings of an audit log file. */
 export interface FileSinkOptions {
   readonly path: string;
   readonly mode: number;
-  /** a file that grew to this size is closed and numbered, in bytes; 0: never */
+  /** The size in bytes at which the file is rotated; 0: never. */
   readonly rotateBytes: number;
-  /** … or that is this old, in milliseconds; 0: never */
+  /** The age in milliseconds at which the file is rotated; 0: never. */
   readonly rotateMs: number;
-  /** closed files kept; 0: all */
+  /** The number of rotated files to keep; 0: all. */
   readonly maxFiles: number;
 }
 
 /** Maximum size in bytes of an audit log write that is made synchronously. Larger writes go to the thread pool. */
 const maxDirectBytes = 256 * 1024;
-/** A write that held up the agent for so many milliseconds … */
+/** A synchronous write that takes longer than this many milliseconds counts as slow. */
 const slowWriteMs = 50;
-/** … leaves the next ones to another thread for so long. */
+/** Milliseconds for which writes use the thread pool after a slow write. */
 const slowPauseMs = 2_000;
 
 const flags = constants.O_APPEND | constants.O_CREAT | constants.O_RDWR | constants.O_NOFOLLOW;
 
+/** An audit sink that appends to a file and rotates it by size and age. */
 export class FileSink implements Sink {
   readonly name: string;
   readonly #options: FileSinkOptions;
@@ -36,7 +38,7 @@ export class FileSink implements Sink {
   #bytes = 0;
   #openedMs = 0;
   #slowUntilMs = 0;
-  /** bytes of the lines now being written that are in the file already: a disk may fill up in the middle */
+  /** Bytes of the current batch that are already written, since a disk may fill up partway. */
   #written = 0;
 
   constructor(options: FileSinkOptions, clock: Clock) {
@@ -51,7 +53,7 @@ export class FileSink implements Sink {
     this.#file = await open(path, flags, mode);
     const found = await this.#file.stat();
     const { size, ino, birthtimeMs } = found;
-    // The mode counts for a file that was there, too; a device belongs to the machine.
+    // Apply the mode to an existing file too, but not to a device.
     if (found.isFile()) await this.#file.chmod(mode);
     this.#inode = ino;
     this.#bytes = size;
@@ -70,7 +72,7 @@ export class FileSink implements Sink {
     this.#written = 0;
   }
 
-  /** Into the memory of the kernel, which takes 4 µs; by another thread 70, so that is only for a disk that is held up. */
+  /** Writes synchronously (4 µs), or through the thread pool (70 µs) while the disk is slow. */
   #writeSome(bytes: Buffer): number | Promise<number> {
     const file = must(this.#file, 'file');
     const startMs = this.#clock.monotonicMs();
@@ -86,7 +88,7 @@ export class FileSink implements Sink {
     await this.#file?.datasync();
   }
 
-  /** Somebody else may have moved the file away, or removed it. */
+  /** Reopens the path if the file was moved or removed externally. */
   async reopen(): Promise<void> {
     const there = await stat(this.#options.path).catch(() => undefined);
     if (there?.ino === this.#inode || this.#written > 0) return;
@@ -111,7 +113,7 @@ export class FileSink implements Sink {
     const latest = (await closedFiles(path)).at(-1);
     const after = latest === undefined ? 0n : BigInt(numberOf(path, latest)) + 1n;
     const now = BigInt(this.#clock.nowNs());
-    // Never the name of another one, and always the last in order, whatever the clock says.
+    // The name must be unique and sort last, even if the clock went backward.
     await rename(path, join(directory, `${stem}-${now > after ? now : after}${extension}`));
     await this.open();
     await this.#removeOld();

@@ -19,7 +19,7 @@ const notRecorded = 'so this call was refused';
 export const wasNotRecorded = (error: unknown): boolean => AppError.from(error).message.includes(notRecorded);
 
 export interface SinkQueueOptions {
-  /** what can't be recorded must not happen */
+  /** Whether calls that can't be recorded are rejected. */
   readonly enforced: boolean;
 }
 export interface SinkQueueDependencies {
@@ -35,6 +35,7 @@ interface Waiter {
   readonly reject: (error: AppError) => void;
 }
 
+/** Batches and retries the writes to one audit sink. */
 export class SinkQueue {
   readonly enforced: boolean;
   readonly #dependencies: SinkQueueDependencies;
@@ -65,19 +66,19 @@ export class SinkQueue {
     return this.#reason !== undefined;
   }
 
-  /** What is wrong; undefined: the last lines were written. */
+  /** A description of the current write failure, or undefined if the last write succeeded. */
   get trouble(): string | undefined {
     return this.#reason === undefined
       ? undefined
       : `the audit log (${this.#name}) can't be written: ${this.#reason}`;
   }
 
-  /** What a caller is told whose call can't be recorded. */
+  /** Returns the error for a call that can't be recorded. */
   refusal(): AppError {
-    const why = this.#reason ?? 'too much waits for it';
+    const why = this.#reason ?? 'its queue is full';
     return new AppError(
       'unavailable',
-      `the audit log (${this.#name}) can't be written, ${notRecorded}: ${why}. Put that right, or ask another server`,
+      `the audit log (${this.#name}) can't be written, ${notRecorded}: ${why}. Fix the audit log, or use another server`,
       { status: 503 },
     );
   }
@@ -113,7 +114,7 @@ export class SinkQueue {
     await this.#syncing;
   }
 
-  /** Between two batches. */
+  /** Reopens the sink between two batches. */
   async reopen(): Promise<void> {
     this.#reopen = true;
     if (this.#retry) return;

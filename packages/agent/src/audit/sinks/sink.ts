@@ -1,17 +1,18 @@
 // SPDX-License-Identifier: MPL-2.0
 // The interface of audit log destinations (sinks).
 
+/** A destination for audit log lines. */
 export interface Sink {
   readonly name: string;
   open(): Promise<void>;
   /**
-   * Whole lines. After a rejection it is called again with the same lines in front: what had got out already is
-   * remembered by the sink and not written twice.
+    * Writes whole lines. After a rejection, the next call starts with the same lines, and the sink must skip the part
+    * that it already wrote.
    */
   write(lines: readonly string[]): Promise<void>;
   /** Resolves when what was written survives a loss of power. */
   sync(): Promise<void>;
-  /** Takes up a file that was moved or removed from outside. */
+  /** Reopens a file that was moved or removed externally. */
   reopen(): Promise<void>;
   close(): Promise<void>;
 }

@@ -3,6 +3,7 @@
 
 import type { Sink } from './sink.ts';
 
+/** An audit sink that writes to standard output. */
 export class StreamSink implements Sink {
   readonly name = 'stdout';
   readonly #write: (text: string) => Promise<void>;

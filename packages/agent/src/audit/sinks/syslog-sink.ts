@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Lines to the syslog of this machine, each one message. The form is that of RFC 3164, which is what listeners on
-// /dev/log read: `<134>Jan  2 15:04:05 serai[123]: {…}`.
+// The audit sink that sends each line to the local syslog, in the RFC 3164 format that listeners on /dev/log expect:
+// `<134>Jan  2 15:04:05 serai[123]: {…}`.
 
 import type { Clock } from '#base';
 import type { Sink } from './sink.ts';
@@ -44,12 +44,13 @@ export interface MessageSocket {
   close(): Promise<void>;
 }
 
+/** An audit sink that sends each line to the local syslog. */
 export class SyslogSink implements Sink {
   readonly name = 'syslog';
   readonly #options: SyslogSinkOptions;
   readonly #socket: MessageSocket;
   readonly #clock: Clock;
-  /** of the lines now being written: those that are out */
+  /** The number of lines of the current batch that were already sent. */
   #sent = 0;
 
   constructor(
@@ -71,7 +72,7 @@ export class SyslogSink implements Sink {
       .slice(this.#sent)
       .map((line) => this.#socket.send(Buffer.from(head + line.trimEnd())));
     const results = await Promise.allSettled(waiting);
-    // What comes after the first failure is sent again: twice is better than never, and the numbers tell.
+    // Everything after the first failure is resent. Sequence numbers reveal duplicates.
     const failed = results.findIndex(({ status }) => status === 'rejected');
     this.#sent = failed < 0 ? 0 : this.#sent + failed;
     const result = results[failed];

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What the commands of `consul` share: Consul's flags and variables, and its HTTP API as they mean it.
+// Shared by the `consul` commands: Consul's connection flags and environment variables, and a client for its HTTP API.
 
 import type { ApiRequest, ApiResponse, ApiTransport } from '@serai/api';
 import { AppError } from '#base';
@@ -9,6 +9,7 @@ import { type FlagSpecs, type Flags, goBool } from '../flags.ts';
 
 const text = (hint: string, help: string): FlagSpecs[string] => ({ kind: 'text', hint, help });
 
+/** The connection flags that every `consul` API command accepts. */
 export const consulFlags: FlagSpecs = {
   'http-addr': text(
     'address',
@@ -16,19 +17,19 @@ export const consulFlags: FlagSpecs = {
   ),
   token: text(
     'secret',
-    'Secret ID of a token. Default: CONSUL_HTTP_TOKEN, else what the agent has for such requests.',
+    'Secret ID of a token. Default: CONSUL_HTTP_TOKEN, else the agent’s default token.',
   ),
   'token-file': text('path', 'File with the secret ID, instead of -token. Default: CONSUL_HTTP_TOKEN_FILE.'),
-  datacenter: text('name', 'Datacenter to ask. Default: that of the agent.'),
-  stale: { kind: 'bool', help: 'Any server may answer, also without a leader.' },
+  datacenter: text('name', 'Datacenter to query. Default: the agent’s datacenter.'),
+  stale: { kind: 'bool', help: 'Allow any server to respond, even without a leader.' },
   'ca-file': text(
     'path',
     'PEM file with the CAs that may have signed the agent’s certificate. Default: CONSUL_CACERT.',
   ),
-  'ca-path': text('path', 'Directory of such files. Default: CONSUL_CAPATH.'),
+  'ca-path': text('path', 'Directory of CA certificate files. Default: CONSUL_CAPATH.'),
   'client-cert': text(
     'path',
-    'PEM file with a certificate to show to the agent. Default: CONSUL_CLIENT_CERT.',
+    'PEM file with the client certificate. Default: CONSUL_CLIENT_CERT.',
   ),
   'client-key': text('path', 'PEM file with its private key. Default: CONSUL_CLIENT_KEY.'),
   'tls-server-name': text(
@@ -37,8 +38,10 @@ export const consulFlags: FlagSpecs = {
   ),
 };
 
+/** Query parameters of a Consul API request. Empty, false and undefined values are omitted. */
 export type Query = Readonly<Record<string, string | readonly string[] | boolean | undefined>>;
 
+/** The optional parts of a Consul API request. */
 export interface Sent {
   readonly query?: Query;
   /** sent as JSON unless it is text or bytes */
@@ -46,7 +49,7 @@ export interface Sent {
   readonly signal?: AbortSignal;
 }
 
-/** An agent that says no. */
+/** An error response from a Consul-compatible agent. The message includes a hint for common causes. */
 export class ConsulError extends Error {
   override readonly name = 'ConsulError';
   readonly status: number;
@@ -61,17 +64,18 @@ export class ConsulError extends Error {
 
 function hintFor(status: number, text: string): string {
   if (text.includes('ACL bootstrap no longer allowed'))
-    return 'The first token exists: whoever made it has its secret. "serai consul acl bootstrap -help" says how to make another one.';
+    return 'ACLs are already bootstrapped. If the token is lost, see "serai consul acl bootstrap -help" for how to reset.';
   if (text.includes('ACL system must be bootstrapped'))
-    return 'There is no token yet: "consul acl bootstrap" makes the first one.';
+    return 'There is no token yet: "consul acl bootstrap" creates the first one.';
   if (text.includes('ACL not found'))
     return 'The catalog does not know the token in -token or CONSUL_HTTP_TOKEN.';
-  if (status === 403) return 'Give a token that may do this with -token or CONSUL_HTTP_TOKEN.';
+  if (status === 403) return 'Pass a token with the required permissions in -token or CONSUL_HTTP_TOKEN.';
   if (text.includes('HTTP request to an HTTPS server'))
-    return 'This port speaks TLS: write https:// in -http-addr or CONSUL_HTTP_ADDR, and name the CA with -ca-file or CONSUL_CACERT.';
+    return 'This port uses TLS: use https:// in -http-addr or CONSUL_HTTP_ADDR, and set the CA with -ca-file or CONSUL_CACERT.';
   return '';
 }
 
+/** The CLI's client for Consul's HTTP API. Paths are relative to /v1/. */
 export class ConsulApi {
   readonly #send: ApiTransport;
   readonly #token: () => Promise<string>;
@@ -88,7 +92,7 @@ export class ConsulApi {
     this.#send = send;
   }
 
-  /** Any answer below 400. @throws ConsulError for others */
+  /** Sends a request and returns the response. @throws ConsulError if the status is 400 or above */
   async send(
     method: ApiRequest['method'],
     path: string,
@@ -120,7 +124,7 @@ export class ConsulApi {
   }
 }
 
-/** Some answers are empty: they say no more than that it was done. */
+/** Parses a JSON response body. An empty body yields null. */
 async function bodyOf<T>(response: ApiResponse): Promise<T> {
   const body = await response.text();
   return (body.trim() === '' ? null : JSON.parse(body)) as T;
@@ -137,7 +141,7 @@ function queryText(query: Query): string {
   return written === '' ? '' : `?${written}`;
 }
 
-/** Of a path: `/` parts keys, everything else is data. */
+/** URL-encodes a KV key for use in a path, keeping its slashes. */
 export const pathOf = (name: string): string => name.split('/').map(encodeURIComponent).join('/');
 
 function unreachable(error: unknown): Error {
@@ -145,17 +149,18 @@ function unreachable(error: unknown): Error {
   if (code !== 'unavailable') return error as Error;
   const nobody = context['code'] === 'ECONNREFUSED' || context['code'] === 'ENOENT';
   const hint = nobody
-    ? '\nDoes an agent with catalog { enabled = true } run there? -http-addr or CONSUL_HTTP_ADDR names another.'
+    ? '\nIs an agent with catalog { enabled = true } running there? Set -http-addr or CONSUL_HTTP_ADDR to use another address.'
     : '';
   return new AppError('unavailable', message + hint, { cause: error });
 }
 
+/** What a `consul` command receives when it runs: its flags, arguments and an API client. */
 export interface ConsulCall {
   readonly context: CommandContext;
   readonly flags: Flags;
   readonly args: readonly string[];
   readonly api: ConsulApi;
-  /** a line of the result */
+  /** Prints a line to standard output. */
   readonly say: (line: string) => void;
 }
 
@@ -164,6 +169,7 @@ interface ConsulCommand extends Pick<Command, 'usage' | 'help' | 'flagsAnywhere'
   readonly run: (call: ConsulCall) => Promise<number>;
 }
 
+/** Defines a `consul` subcommand that has the common connection flags and an API client. */
 export function consulCommand({ flags = {}, run, ...command }: ConsulCommand): Command {
   return {
     ...command,
@@ -226,13 +232,13 @@ function addressOf(given: string, secure: boolean): string {
   return /^[a-z]+:\/\//.test(address) ? address : `${secure ? 'https' : 'http'}://${address}`;
 }
 
-/** A value, `@file`, or `-` for standard input. */
+/** Resolves an argument that is a literal value, `@file`, or `-` for standard input. */
 export async function given(context: CommandContext, value: string): Promise<string> {
   if (value === '-') return await context.readInput('-');
   return value.startsWith('@') ? await context.readInput(value.slice(1)) : value;
 }
 
-/** The same for what need not be text. */
+/** Resolves an argument that is a literal value, `@file`, or `-` for standard input, as bytes. */
 export async function givenBytes(context: CommandContext, value: string): Promise<Uint8Array> {
   if (value === '-') return await context.readBytes('-');
   return value.startsWith('@') ? await context.readBytes(value.slice(1)) : Buffer.from(value, 'utf8');

@@ -41,7 +41,7 @@ export const nodes = consulCommand({
   help: 'Lists the nodes of a datacenter.',
   flags: {
     ...nodeMeta,
-    detailed: { kind: 'bool', help: 'Full IDs, all addresses and metadata.' },
+    detailed: { kind: 'bool', help: 'Show full IDs, all addresses and metadata.' },
     filter: { kind: 'text', hint: 'expression', help: 'Only what this filter expression matches.' },
     near: {
       kind: 'text',

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Consul's forms of output: programs read them.
+// Consul's CLI output formats, which scripts parse.
 
 import { UsageError } from '../command.ts';
 import type { FlagSpecs } from '../flags.ts';
@@ -7,7 +7,7 @@ import { formatJson } from '../output/format.ts';
 import { visibleLength } from '../output/width.ts';
 import type { ConsulCall } from './api.ts';
 
-/** Columns with this much space between them; an empty cell stays empty. */
+/** Formats rows as aligned columns with `space` spaces between them. Empty cells stay empty. */
 export function columns(rows: readonly (readonly string[])[], space = 2): string {
   const widths: number[] = [];
   for (const row of rows)
@@ -24,12 +24,13 @@ export function columns(rows: readonly (readonly string[])[], space = 2): string
 /** `2026-12-23T05:37:52.05Z` as Go prints it: `2026-12-23 05:37:52.05 +0000 UTC` */
 export const goTime = (iso: string): string => iso.replace('T', ' ').replace(/Z$/, ' +0000 UTC');
 
+/** The -format and -meta flags of the `consul acl` commands. */
 export const formatFlags: FlagSpecs = {
   format: { kind: 'text', default: 'pretty', hint: 'form', help: 'How the result is shown: pretty or json.' },
   meta: { kind: 'bool', help: 'Also show the hash and the indexes.' },
 };
 
-/** Prints the value as JSON, or in its own form. */
+/** Prints a value as JSON or with `pretty`, according to the -format flag. */
 export function show<T>(
   { flags, say }: ConsulCall,
   value: T,
@@ -41,12 +42,14 @@ export function show<T>(
   if (written !== '') say(written.replace(/\n$/, ''));
 }
 
+/** The hash and Raft indexes of a Consul object. */
 export interface Indexed {
   readonly Hash?: string;
   readonly CreateIndex: number;
   readonly ModifyIndex: number;
 }
 
+/** Formats the hash and indexes that the -meta flag adds to the output. */
 export const metaLines = ({ Hash, CreateIndex, ModifyIndex }: Indexed, indent = ''): string[] => [
   ...(Hash === undefined ? [] : [`${indent}Hash:         ${Buffer.from(Hash, 'base64').toString('hex')}`]),
   `${indent}Create Index: ${CreateIndex}`,

@@ -1,20 +1,21 @@
 // SPDX-License-Identifier: MPL-2.0
-// Locks as Consul's own clients take them, so that both exclude each other: a session that holds `<prefix>/.lock`; for several
-// holders the sessions lie below the prefix, and that key lists who is in.
+// Locks and semaphores that are compatible with Consul's clients. A lock is a session that holds `<prefix>/.lock`. For a
+// semaphore, each contender has a key below the prefix, and `.lock` lists the holders.
 
 import { type ConsulApi, type ConsulCall, ConsulError, pathOf } from './api.ts';
 
-/** Marks of Consul's clients in the flags of keys. */
+/** The KV flags with which Consul's clients mark locks and semaphores. */
 const lockFlags = '3304740253564472344';
 const semaphoreFlags = '16210313421097356768';
 
 const sessionTtl = '15s';
-/** Of a session: a third of its time. */
+/** The session renewal interval: a third of the TTL. */
 const renewMs = 5_000;
 const waitTime = '15s';
-/** Between two looks after a failure. */
+/** The delay before checking the lock again after a failure. */
 const retryMs = 1_000;
 
+/** An acquired Consul lock or semaphore slot. */
 export interface HeldLock {
   /** aborted when it is lost */
   readonly lost: AbortSignal;
@@ -25,7 +26,7 @@ interface Wanted {
   readonly prefix: string;
   readonly holders: number;
   readonly name: string;
-  /** 0: for ever */
+  /** How long to wait for the lock; 0: indefinitely. */
   readonly timeoutMs: number;
   readonly retries: number;
 }
@@ -37,7 +38,7 @@ interface Pair {
   readonly Flags: number;
 }
 
-/** undefined: somebody else held it all the time */
+/** Acquires a Consul lock or semaphore slot. Returns undefined on timeout. */
 export async function acquireLock(call: ConsulCall, wanted: Wanted): Promise<HeldLock | undefined> {
   const { api, context } = call;
   const { ID: session } = await api.put<{ ID: string }>('session/create', {
@@ -48,7 +49,7 @@ export async function acquireLock(call: ConsulCall, wanted: Wanted): Promise<Hel
   const end = async (): Promise<void> => {
     over.abort();
     await renewing;
-    // The signal of the command may be aborted: what was taken is given back all the same.
+    // Use a fresh signal so that the session is destroyed even if the command was interrupted.
     await api.put(`session/destroy/${session}`, { signal: new AbortController().signal }).catch(() => {});
   };
   const place = new Place(api, { wanted, session });
@@ -140,7 +141,7 @@ class Place {
     const { pair, holders, limit } = await this.#semaphore();
     if (limit !== this.#wanted.holders)
       throw new Error(
-        `the lock at ${this.#wanted.prefix} is for ${limit} holders, and -n says ${this.#wanted.holders}`,
+        `the lock at ${this.#wanted.prefix} has a limit of ${limit} holders, but -n is ${this.#wanted.holders}`,
       );
     if (holders.length >= limit) return false;
     return await this.#write([...holders, this.#session], pair);
@@ -179,7 +180,7 @@ class Place {
     await this.#api.delete(this.#contender, { signal });
   }
 
-  /** Resolves when the lock looks different, or after a while. */
+  /** Resolves when the lock key changes or the wait times out. */
   async changed(withinMs: number | undefined, signal?: AbortSignal): Promise<void> {
     const wait = withinMs === undefined ? waitTime : `${Math.max(1, Math.ceil(withinMs))}ms`;
     await this.#read(this.#key, { index: this.#index, wait }, signal);
@@ -200,7 +201,7 @@ class Place {
     }
   }
 
-  /** Only sessions that still are there hold it. */
+  /** Reads the semaphore, ignoring holders whose sessions no longer exist. */
   async #semaphore(): Promise<{ pair: Pair | undefined; holders: readonly string[]; limit: number }> {
     const pair = await this.#read(this.#key, {});
     const text = Buffer.from(pair?.Value ?? '', 'base64').toString('utf8');

@@ -52,14 +52,14 @@ function detailed(pair: Pair, flags: Flags): string {
 }
 
 export const get = consulCommand({
-  usage: 'kv get [options] [key or start of keys]',
-  help: 'Prints the value of a key, or with -recurse and -keys what lies below the start of a key.',
+  usage: 'kv get [options] [key or prefix]',
+  help: 'Prints the value of a key, or with -recurse or -keys the entries under a prefix.',
   flags: {
     base64: { kind: 'bool', help: 'Print values in base64.' },
     detailed: { kind: 'bool', help: 'Also print indexes, flags and who holds the lock.' },
     keys: { kind: 'bool', help: 'Print the names only, up to the next separator.' },
-    recurse: { kind: 'bool', help: 'Print all keys that begin so.' },
-    separator: { kind: 'text', default: '/', hint: 'text', help: 'What parts names, for -keys.' },
+    recurse: { kind: 'bool', help: 'Print all keys with the prefix.' },
+    separator: { kind: 'text', default: '/', hint: 'text', help: 'Separator for -keys.' },
   },
   run: async ({ api, flags, args, say, context }) => {
     const key = keyOf(args[0]);
@@ -92,8 +92,8 @@ export const get = consulCommand({
 });
 
 const casFlags: FlagSpecs = {
-  cas: { kind: 'bool', help: 'Only when the key is as it was at -modify-index.' },
-  'modify-index': { kind: 'int', help: 'What -cas compares. 0: the key must not be there.' },
+  cas: { kind: 'bool', help: 'Check-and-set: proceed only if the key is unchanged since -modify-index.' },
+  'modify-index': { kind: 'int', help: 'Index that -cas compares with. 0 means that the key must not exist.' },
 };
 
 function casOf(flags: Flags): string | undefined {
@@ -107,9 +107,9 @@ export const put = consulCommand({
   flags: {
     ...casFlags,
     base64: { kind: 'bool', help: 'The value is in base64.' },
-    flags: { kind: 'text', default: '0', hint: 'number', help: 'A number that is kept with the key.' },
-    acquire: { kind: 'bool', help: 'Take the lock on the key, for -session.' },
-    release: { kind: 'bool', help: 'Give the lock back, for -session.' },
+    flags: { kind: 'text', default: '0', hint: 'number', help: 'A number to store with the key.' },
+    acquire: { kind: 'bool', help: 'Acquire the key’s lock for -session.' },
+    release: { kind: 'bool', help: 'Release the key’s lock held by -session.' },
     session: { kind: 'text', hint: 'id', help: 'Session that the lock belongs to.' },
   },
   run: async ({ api, flags, args, say, context }) => {
@@ -142,9 +142,9 @@ export const put = consulCommand({
 });
 
 export const remove = consulCommand({
-  usage: 'kv delete [options] <key or start of keys>',
-  help: 'Deletes a key, or with -recurse all keys that begin so.',
-  flags: { ...casFlags, recurse: { kind: 'bool', help: 'Delete all keys that begin so.' } },
+  usage: 'kv delete [options] <key or prefix>',
+  help: 'Deletes a key, or with -recurse all keys with a prefix.',
+  flags: { ...casFlags, recurse: { kind: 'bool', help: 'Delete all keys with the prefix.' } },
   run: async ({ api, flags, args, say }) => {
     const key = keyOf(args[0]);
     const recurse = flags.bool('recurse');
@@ -167,8 +167,8 @@ interface Exported {
 }
 
 export const exportKeys = consulCommand({
-  usage: 'kv export [start of keys]',
-  help: 'Prints all keys that begin so as JSON, for "kv import".',
+  usage: 'kv export [prefix]',
+  help: 'Prints all keys with a prefix as JSON, for "kv import".',
   run: async ({ api, args, say }) => {
     const found = await pairs(api, keyOf(args[0]), { recurse: true });
     const written: Exported[] = found.map(({ Key, Flags: flags, Value }) => ({
@@ -190,7 +190,7 @@ export const importKeys = consulCommand({
     let entries: readonly Exported[];
     try {
       entries = JSON.parse(text) as readonly Exported[];
-      if (!Array.isArray(entries)) throw new Error('it is no list');
+      if (!Array.isArray(entries)) throw new Error('expected a JSON array');
     } catch (error) {
       throw new Error(`Cannot unmarshal data: ${error instanceof Error ? error.message : String(error)}`);
     }

@@ -6,27 +6,27 @@ import { UsageError } from '../command.ts';
 import { type ConsulCall, consulCommand } from './api.ts';
 import { acquireLock, type HeldLock } from './held-lock.ts';
 
-/** After SIGTERM the child has this long, in milliseconds. */
+/** Milliseconds between sending the child SIGTERM and SIGKILL. */
 const graceMs = 5_000;
 
 export const lock = consulCommand({
   usage: 'lock [options] <prefix> <command …>',
   help: `
-Runs a command while it holds a lock at this place among the keys, so that of several such commands one runs at a time, or with -n
-so many. When the lock is lost the command gets SIGTERM, and after five seconds SIGKILL.`,
+Runs a command while holding a lock at a KV prefix, so that only one such command runs at a time, or up to -n. If the lock is lost,
+the command receives SIGTERM, then SIGKILL after five seconds.`,
   flags: {
-    n: { kind: 'int', default: 1, help: 'How many may hold it at the same time.' },
-    name: { kind: 'text', hint: 'name', help: 'Name of the session. Default: made of the command.' },
+    n: { kind: 'int', default: 1, help: 'Maximum number of simultaneous lock holders.' },
+    name: { kind: 'text', hint: 'name', help: 'Name of the session. Default: derived from the command.' },
     timeout: { kind: 'duration', help: 'How long to wait for the lock. Default: as long as it takes.' },
     'monitor-retry': {
       kind: 'int',
       default: 3,
-      help: 'How often a failed look at the lock is tried again before it counts as lost.',
+      help: 'Number of retries after a failed check of the lock before it is considered lost.',
     },
     'child-exit-code': { kind: 'bool', help: 'Exit with 2 when the command failed.' },
-    'pass-stdin': { kind: 'bool', help: 'The command reads what this one is given.' },
+    'pass-stdin': { kind: 'bool', help: 'Pass standard input to the command.' },
     shell: { kind: 'bool', default: true, help: 'Run the command in a shell, when it is one argument.' },
-    verbose: { kind: 'bool', help: 'Say what is done.' },
+    verbose: { kind: 'bool', help: 'Print progress messages.' },
   },
   run: async (call) => {
     const { flags, args, say } = call;
@@ -44,7 +44,7 @@ so many. When the lock is lost the command gets SIGTERM, and after five seconds 
       timeoutMs: flags.durationMs('timeout'),
       retries: flags.int('monitor-retry'),
     });
-    if (!held) throw new Error('Lock acquisition failed: somebody else holds it');
+    if (!held) throw new Error('Lock acquisition failed: another session holds the lock');
     try {
       tell('Starting handler');
       const failure = await runHolding(call, program, held);
@@ -58,7 +58,7 @@ so many. When the lock is lost the command gets SIGTERM, and after five seconds 
   },
 });
 
-/** Why the command failed; undefined: it did not. */
+/** Runs the command while the lock is held. Returns why it failed, or undefined on success. */
 async function runHolding(
   { flags, context }: ConsulCall,
   [program = '', ...rest]: readonly string[],

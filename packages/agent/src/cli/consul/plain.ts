@@ -8,7 +8,7 @@ import { consulVersion, versionText } from '../version.ts';
 
 export const keygen: Command = {
   usage: 'consul keygen',
-  help: 'Makes a key for gossip: 32 random bytes in base64, for encrypt in the configuration.',
+  help: 'Generates a gossip encryption key for the encrypt setting: 32 random bytes in base64.',
   flags: {},
   usesApi: false,
   run: async (context, _flags, args) => {
@@ -20,7 +20,7 @@ export const keygen: Command = {
 
 export const version: Command = {
   usage: 'consul version [options]',
-  help: 'Prints which Consul this program speaks, and its own version.',
+  help: 'Prints the Consul version that Serai is compatible with, and Serai’s own version.',
   flags: {
     format: {
       kind: 'text',

@@ -10,7 +10,7 @@ interface Service {
   readonly Name?: string;
 }
 
-/** Of configuration files, as the HTTP API takes them. */
+/** Reads service definitions from configuration files, in the HTTP API's format. */
 async function servicesIn({ context, args }: ConsulCall): Promise<readonly Service[]> {
   const { readConsulServices } = await import('#consul');
   const texts = await Promise.all(args.map(async (name) => ({ name, text: await context.readInput(name) })));
@@ -37,7 +37,7 @@ function tagged(items: readonly string[]): Record<string, { Address: string; Por
 
 export const register = consulCommand({
   usage: 'services register [options] [file …]',
-  help: 'Registers services at the agent: those of files in the form of the configuration, or one that the flags describe.',
+  help: 'Registers services with the agent, from configuration files or from flags.',
   flags: {
     name: { kind: 'text', hint: 'name', help: 'Name of the service.' },
     id: { kind: 'text', hint: 'id', help: 'ID of this instance. Default: the name.' },
@@ -48,9 +48,9 @@ export const register = consulCommand({
     'tagged-address': {
       kind: 'list',
       hint: 'tag=address',
-      help: 'A further address, such as lan=10.0.0.7:80.',
+      help: 'An additional address, such as lan=10.0.0.7:80.',
     },
-    kind: { kind: 'text', hint: 'kind', help: 'What it is to a mesh, such as connect-proxy.' },
+    kind: { kind: 'text', hint: 'kind', help: 'Kind of service, such as connect-proxy.' },
   },
   run: async (call) => {
     const { api, flags, args, say } = call;

@@ -14,7 +14,7 @@ interface Explanation {
   readonly AccessorID: string;
   readonly Description: string;
   readonly Policies: readonly { readonly Name: string }[] | null;
-  /** `key_prefix "app/"`; '' when no rule speaks of it */
+  /** The deciding rule, such as `key_prefix "app/"`, or '' if none matches. */
   readonly Rule: string;
   readonly Policy: string;
   readonly Line: number;
@@ -24,32 +24,32 @@ interface Explanation {
 export const explain = consulCommand({
   usage: 'acl explain [options] <read|list|write> <resource> [name]',
   help: `
-Says whether a token may do something in the catalog, which rule of which policy decides, and what would allow it:
+Explains whether a token may perform an action in the catalog, which policy rule decides, and what would allow it:
 
     consul acl explain write key traefik/acme
     consul acl explain -accessor 3b2c read service web
     consul acl explain write operator
 
-It is about the token that the command uses (-token, CONSUL_HTTP_TOKEN), or about the one with the given accessor, for which that
-token needs acl = "read".
+By default it checks the command's own token (-token, CONSUL_HTTP_TOKEN). Checking another token with -accessor requires
+acl = "read".
 
 Exits with 0 when it is allowed, with 2 when it is not.`,
   flagsAnywhere: true,
   flags: {
-    accessor: { kind: 'text', hint: 'id', help: 'Accessor ID of the token that it is about, or its start.' },
-    json: { kind: 'bool', help: 'The answer as JSON.' },
+    accessor: { kind: 'text', hint: 'id', help: 'Accessor ID or ID prefix of the token to check.' },
+    json: { kind: 'bool', help: 'Output the result as JSON.' },
   },
   run: async (call) => {
     const { api, flags, args, say } = call;
     const [access = '', resource = '', name, ...rest] = args;
     if (resource === '' || rest.length > 0)
-      throw new UsageError('Say what to do and with what, such as "write key traefik/acme"');
+      throw new UsageError('Specify an access level and a resource, such as "write key traefik/acme"');
     const { namedResources } = await import('#consul');
     if (name === undefined && namedResources.some((each) => each === resource))
-      throw new UsageError(`Say which ${resource}: "${access} ${resource} <name>"`);
+      throw new UsageError(`Specify which ${resource}: "${access} ${resource} <name>"`);
     const query = { access, resource, name, accessor: await accessorOf(call) };
     const found = await attempting(
-      'Error explaining the rights',
+      'Error explaining the permissions',
       api.get<Explanation>('acl/explain', { query }),
     );
     say(flags.bool('json') ? formatJson(found) : explanationText(found));
@@ -68,10 +68,10 @@ function explanationText(found: Explanation): string {
   const { Allowed, AccessorID, Description, Policies, Rule, Policy, Line, Remedy } = found;
   const place = Line === 0 ? '' : ` (policy ${Policy}, line ${Line})`;
   const facts = formatKeyValue([
-    ['Decision', Allowed ? 'allowed' : 'refused'],
+    ['Decision', Allowed ? 'allowed' : 'denied'],
     ['Token', Description === '' ? AccessorID : `${AccessorID} (${Description})`],
     ['Policies', (Policies ?? []).map(({ Name }) => Name).join(', ')],
-    ['Rule', Rule === '' ? 'none speaks of it: the default policy decides' : `${Rule}${place}`],
+    ['Rule', Rule === '' ? 'no rule matches: the default policy decides' : `${Rule}${place}`],
   ]);
   return Remedy === '' ? facts : `${facts}\n\nA rule that would allow it:\n\n${Remedy}`;
 }

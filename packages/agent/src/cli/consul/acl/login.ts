@@ -43,12 +43,12 @@ const methodText = (method: AuthMethod, meta: boolean): string =>
 
 const methodFlags: FlagSpecs = {
   name: { kind: 'text', hint: 'name', help: 'Name of the auth method.' },
-  description: { kind: 'text', hint: 'text', help: 'Who logs in with it.' },
-  'max-token-ttl': { kind: 'duration', help: 'How long tokens of a login are valid.' },
+  description: { kind: 'text', hint: 'text', help: 'Description of the auth method.' },
+  'max-token-ttl': { kind: 'duration', help: 'Lifetime of the tokens that a login creates.' },
   config: {
     kind: 'text',
     hint: 'json',
-    help: 'Settings of the type as JSON, @file for those in a file, or - for standard input.',
+    help: 'Configuration as JSON, @file to read it from a file, or - for standard input.',
   },
 };
 
@@ -77,9 +77,9 @@ const nameOf = ({ flags }: ConsulCall): string => {
 
 export const createMethod = consulCommand({
   usage: 'acl auth-method create -name=<name> -type=<type> [options]',
-  help: 'Creates a way to log in: who proves elsewhere who he is gets a token here.',
+  help: 'Creates an auth method, which lets users exchange credentials from an identity provider for a token.',
   flags: {
-    type: { kind: 'text', hint: 'type', help: 'Kind of proof: jwt.' },
+    type: { kind: 'text', hint: 'type', help: 'Type of the auth method: jwt.' },
     ...methodFlags,
     ...formatFlags,
   },
@@ -122,7 +122,7 @@ export const listMethods = consulCommand({
 });
 export const updateMethod = consulCommand({
   usage: 'acl auth-method update -name=<name> [options]',
-  help: 'Changes an auth method. What is not given stays as it is.',
+  help: 'Updates an auth method. Omitted settings keep their values.',
   flags: { ...methodFlags, ...formatFlags },
   run: async (call) => {
     const path = `acl/auth-method/${encodeURIComponent(nameOf(call))}`;
@@ -163,17 +163,17 @@ const ruleText = (rule: BindingRule, meta: boolean): string =>
 
 const ruleFlags: FlagSpecs = {
   description: { kind: 'text', hint: 'text', help: 'What the rule is for.' },
-  'bind-type': { kind: 'text', hint: 'type', help: 'What a login gets: service, node or role.' },
-  'bind-name': { kind: 'text', hint: 'name', help: 'Name of that; ${claim} is filled in.' },
-  selector: { kind: 'text', hint: 'expression', help: 'Which logins the rule is for. Default: all.' },
+  'bind-type': { kind: 'text', hint: 'type', help: 'Type of binding: service, node or role.' },
+  'bind-name': { kind: 'text', hint: 'name', help: 'Name to bind to. ${claim} is interpolated.' },
+  selector: { kind: 'text', hint: 'expression', help: 'Selects the logins that the rule applies to. Default: all.' },
 };
-const ruleId: FlagSpecs = { id: { kind: 'text', hint: 'id', help: 'ID of the rule, or the start of it.' } };
+const ruleId: FlagSpecs = { id: { kind: 'text', hint: 'id', help: 'ID or ID prefix of the rule.' } };
 const ruleOf = async ({ api, flags }: ConsulCall): Promise<string> =>
   await attempting('Error determining binding rule ID', idByPrefix(api, 'binding-rule', flags.text('id')));
 
 export const createRule = consulCommand({
   usage: 'acl binding-rule create [options]',
-  help: 'Says what a login with an auth method may do.',
+  help: 'Creates a binding rule, which determines the permissions of a login.',
   flags: {
     method: { kind: 'text', hint: 'name', help: 'The auth method.' },
     ...ruleFlags,
@@ -228,7 +228,7 @@ export const listRules = consulCommand({
 });
 export const updateRule = consulCommand({
   usage: 'acl binding-rule update -id=<id> [options]',
-  help: 'Changes a binding rule. What is not given stays as it is.',
+  help: 'Updates a binding rule. Omitted settings keep their values.',
   flags: { ...ruleId, ...ruleFlags, ...formatFlags },
   run: async (call) => {
     const { flags, api } = call;
@@ -270,9 +270,9 @@ export const login = consulCommand({
   help: 'Logs in with an auth method and writes the secret of the new token to a file that only you can read.',
   flags: {
     method: { kind: 'text', hint: 'name', help: 'The auth method.' },
-    'bearer-token-file': { kind: 'text', hint: 'path', help: 'File with the proof, such as a JWT.' },
+    'bearer-token-file': { kind: 'text', hint: 'path', help: 'File with the bearer token, such as a JWT.' },
     'token-sink-file': { kind: 'text', hint: 'path', help: 'File that the secret is written to.' },
-    meta: { kind: 'list', hint: 'key=value', help: 'Something that is noted with the token.' },
+    meta: { kind: 'list', hint: 'key=value', help: 'Metadata to store with the token.' },
   },
   run: async ({ api, flags, context }) => {
     for (const flag of ['method', 'token-sink-file', 'bearer-token-file'])
@@ -295,7 +295,7 @@ export const login = consulCommand({
 });
 export const logout = consulCommand({
   usage: 'logout',
-  help: 'Deletes the token of this request, which a login has made.',
+  help: 'Deletes the current token, which must have been created by a login.',
   run: async ({ api }) => {
     await attempting('Error destroying token', api.send('POST', 'acl/logout'));
     return 0;

@@ -1,30 +1,34 @@
 // SPDX-License-Identifier: MPL-2.0
-// Objects of /v1/acl as commands see them, and how they are named on the command line.
+// The objects of Consul's /v1/acl API, and how commands resolve them from flags.
 
 import type { FlagSpecs, Flags } from '../../flags.ts';
 import type { ConsulApi } from '../api.ts';
 import type { Indexed } from '../format.ts';
 
+/** A reference to a Consul ACL policy or role, by ID or name. */
 export interface Link {
   readonly ID?: string;
   readonly Name?: string;
 }
+/** A Consul ACL service identity, which lets a token register one service and discover others. */
 export interface ServiceIdentity {
   readonly ServiceName: string;
   readonly Datacenters?: readonly string[] | null;
 }
+/** A Consul ACL node identity, which lets a token register one node. */
 export interface NodeIdentity {
   readonly NodeName: string;
   readonly Datacenter: string;
 }
 
-/** What tokens and roles have in common. */
+/** The policies and identities attached to a Consul ACL token or role. */
 export interface Grants {
   readonly Policies?: readonly Link[] | null;
   readonly ServiceIdentities?: readonly ServiceIdentity[] | null;
   readonly NodeIdentities?: readonly NodeIdentity[] | null;
 }
 
+/** A Consul ACL token as the HTTP API returns it. */
 export interface Token extends Grants, Indexed {
   readonly AccessorID: string;
   readonly SecretID?: string;
@@ -35,11 +39,13 @@ export interface Token extends Grants, Indexed {
   readonly CreateTime: string;
   readonly ExpirationTime?: string | null;
 }
+/** A Consul ACL role as the HTTP API returns it. */
 export interface Role extends Grants, Indexed {
   readonly ID: string;
   readonly Name: string;
   readonly Description: string;
 }
+/** A Consul ACL policy as the HTTP API returns it. */
 export interface Policy extends Indexed {
   readonly ID: string;
   readonly Name: string;
@@ -50,21 +56,23 @@ export interface Policy extends Indexed {
 
 const many = (hint: string, help: string): FlagSpecs[string] => ({ kind: 'list', hint, help });
 
+/** The flags that attach policies and identities to a token or role. */
 export const grantFlags: FlagSpecs = {
-  'policy-id': many('id', 'A policy, by its ID or the start of it.'),
-  'policy-name': many('name', 'A policy, by its name.'),
+  'policy-id': many('id', 'ID or ID prefix of a policy to attach.'),
+  'policy-name': many('name', 'Name of a policy to attach.'),
   'service-identity': many(
     'name[:dc,…]',
-    'A service that may be registered and may find others, in all or in these datacenters.',
+    'Service identity to attach, for all datacenters or those listed. It may register the service and discover others.',
   ),
-  'node-identity': many('name:dc', 'A node whose agent may register it and what runs on it.'),
+  'node-identity': many('name:dc', 'Node identity to attach. It may register the node.'),
 };
+/** The flags that attach roles to a token. */
 export const roleFlags: FlagSpecs = {
-  'role-id': many('id', 'A role, by its ID or the start of it.'),
-  'role-name': many('name', 'A role, by its name.'),
+  'role-id': many('id', 'ID or ID prefix of a role to attach.'),
+  'role-name': many('name', 'Name of a role to attach.'),
 };
 
-/** What the flags name, beside `before` where it is to be kept. */
+/** Resolves the policies, roles and identities that the flags name, and adds them to those in `before`. */
 export async function grantsOf(
   api: ConsulApi,
   flags: Flags,
@@ -86,7 +94,7 @@ export async function grantsOf(
       ...(before.ServiceIdentities ?? []),
       ...flags.list('service-identity').map(serviceIdentity),
     ],
-    // Older Consuls don't know the word.
+    // Older Consul versions reject this field.
     ...(NodeIdentities.length > 0 ? { NodeIdentities } : {}),
   };
 }
@@ -114,7 +122,7 @@ const lists = {
 type Kind = keyof typeof lists;
 const fullId = /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/i;
 
-/** People give the first characters. @throws Error when none or several begin so */
+/** Resolves an ID prefix to the full ID of a Consul ACL object. @throws Error if none or several match */
 export async function idByPrefix(api: ConsulApi, kind: Kind, id: string): Promise<string> {
   if (fullId.test(id)) return id;
   if (id === '') throw new Error('Cannot find an empty ID');
@@ -125,18 +133,18 @@ export async function idByPrefix(api: ConsulApi, kind: Kind, id: string): Promis
   throw new Error(
     found.length === 0
       ? `No such ${what} with prefix: ${id}`
-      : `More than one ${what} has the prefix ${id}: give more of it`,
+      : `More than one ${what} has the prefix ${id}: use a longer prefix`,
   );
 }
 
-export async function idByName(api: ConsulApi, kind: 'policy' | 'role', name: string): Promise<string> {
+async function idByName(api: ConsulApi, kind: 'policy' | 'role', name: string): Promise<string> {
   const all = (await api.get<readonly Role[] | null>(lists[kind])) ?? [];
   const found = all.find(({ Name }) => Name === name);
   if (!found) throw new Error(`No such ${kind} with name ${name}`);
   return found.ID;
 }
 
-/** By -id or -name. */
+/** Resolves the -id or -name flag to the ID of a Consul ACL policy or role. */
 export async function idOf(api: ConsulApi, kind: 'policy' | 'role', flags: Flags): Promise<string> {
   const [id, name] = [flags.text('id'), flags.text('name')];
   if (id === '' && name === '') throw new Error(`Must specify either the -id or -name parameters`);

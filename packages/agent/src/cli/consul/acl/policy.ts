@@ -14,34 +14,34 @@ const contentFlags: FlagSpecs = {
   rules: {
     kind: 'text',
     hint: 'rules',
-    help: 'The rules, @file for those in a file, or - for standard input.',
+    help: 'The rules, @file to read them from a file, or - for standard input.',
   },
   'valid-datacenter': {
     kind: 'list',
     hint: 'name',
-    help: 'Datacenter where the policy counts. Default: all.',
+    help: 'Datacenter in which the policy is valid. Default: all.',
   },
 };
 const placeFlags: FlagSpecs = {
-  id: { kind: 'text', hint: 'id', help: 'ID of the policy, or the start of it.' },
+  id: { kind: 'text', hint: 'id', help: 'ID or ID prefix of the policy.' },
   name: { kind: 'text', hint: 'name', help: 'Name of the policy.' },
 };
 
-/** The rules, after saying what in them matches something else than it seems to. */
+/** Reads the -rules flag and prints lint warnings for it. */
 async function rulesOf({ context, flags }: ConsulCall): Promise<string> {
   const rules = await given(context, flags.text('rules'));
   const { parseRules } = await import('#consul');
   try {
     for (const warning of parseRules(rules, 'rules').warnings) context.ui.warn(`==> WARNING: ${warning}`);
   } catch {
-    // The agent says what is wrong, in its own words.
+    // The agent reports syntax errors.
   }
   return rules;
 }
 
 export const create = consulCommand({
   usage: 'acl policy create -name=<name> [options]',
-  help: 'Creates a policy. Says where a rule matches something else than its author will have meant.',
+  help: 'Creates a policy, and warns about rules that probably do not match what was intended.',
   flags: { ...contentFlags, ...formatFlags },
   run: async (call) => {
     const { api, flags } = call;
@@ -92,12 +92,12 @@ export const list = consulCommand({
 
 export const update = consulCommand({
   usage: 'acl policy update -id=<id>|-name=<name> [options]',
-  help: 'Changes a policy. What is not given stays as it is, unless -no-merge is there.',
+  help: 'Updates a policy. Omitted settings keep their values unless -no-merge is set.',
   flags: {
     ...contentFlags,
     ...placeFlags,
     ...formatFlags,
-    'no-merge': { kind: 'bool', help: 'Replace everything but the ID by what is given.' },
+    'no-merge': { kind: 'bool', help: 'Replace all settings except the ID instead of merging.' },
   },
   run: async (call) => {
     const { api, flags } = call;
@@ -123,7 +123,7 @@ export const update = consulCommand({
 
 export const remove = consulCommand({
   usage: 'acl policy delete -id=<id>|-name=<name>',
-  help: 'Deletes a policy. Tokens and roles that name it lose what it allowed.',
+  help: 'Deletes a policy. Tokens and roles that reference it lose its permissions.',
   flags: placeFlags,
   run: async ({ api, flags, say }) => {
     const id = await attempting('Error determining policy ID', idOf(api, 'policy', flags));

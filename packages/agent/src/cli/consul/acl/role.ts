@@ -9,14 +9,14 @@ import { grantFlags, grantsOf, idOf, type Role } from './objects.ts';
 import { rolesText, roleText } from './show.ts';
 
 const placeFlags: FlagSpecs = {
-  id: { kind: 'text', hint: 'id', help: 'ID of the role, or the start of it.' },
+  id: { kind: 'text', hint: 'id', help: 'ID or ID prefix of the role.' },
   name: { kind: 'text', hint: 'name', help: 'Name of the role.' },
 };
 const description: FlagSpecs = { description: { kind: 'text', hint: 'text', help: 'What the role is for.' } };
 
 export const create = consulCommand({
   usage: 'acl role create -name=<name> [options]',
-  help: 'Creates a role: policies and identities under one name, for tokens.',
+  help: 'Creates a role: a named set of policies and identities to attach to tokens.',
   flags: {
     name: { kind: 'text', hint: 'name', help: 'Name of the role.' },
     ...description,
@@ -60,13 +60,13 @@ export const list = consulCommand({
 
 export const update = consulCommand({
   usage: 'acl role update -id=<id>|-name=<name> [options]',
-  help: 'Changes a role. Policies and identities are added to those that it has, unless -no-merge is there.',
+  help: 'Updates a role. Policies and identities are added to the existing ones unless -no-merge is set.',
   flags: {
     ...placeFlags,
     ...description,
     ...grantFlags,
     ...formatFlags,
-    'no-merge': { kind: 'bool', help: 'Replace everything but the ID by what is given.' },
+    'no-merge': { kind: 'bool', help: 'Replace all settings except the ID instead of merging.' },
   },
   run: async (call) => {
     const { api, flags } = call;
@@ -90,7 +90,7 @@ export const update = consulCommand({
 
 export const remove = consulCommand({
   usage: 'acl role delete -id=<id>|-name=<name>',
-  help: 'Deletes a role. Tokens that name it lose what it allowed.',
+  help: 'Deletes a role. Tokens that reference it lose its permissions.',
   flags: placeFlags,
   run: async ({ api, flags, say }) => {
     const id = await attempting('Error determining role ID', idOf(api, 'role', flags));

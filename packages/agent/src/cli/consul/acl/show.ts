@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Tokens, roles and policies as text, to the letter as Consul writes them.
+// Formats ACL tokens, roles and policies exactly as Consul's CLI does.
 
 import { goTime, metaLines } from '../format.ts';
 import type { Grants, Link, Policy, Role, Token } from './objects.ts';

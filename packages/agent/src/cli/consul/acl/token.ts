@@ -13,7 +13,7 @@ const description: FlagSpecs = {
   description: { kind: 'text', hint: 'text', help: 'What the token is for.' },
 };
 const place: FlagSpecs = {
-  id: { kind: 'text', hint: 'id', help: 'Accessor ID of the token, or the start of it.' },
+  id: { kind: 'text', hint: 'id', help: 'Accessor ID or ID prefix of the token.' },
 };
 
 async function tokenId(api: ConsulApi, flags: Flags): Promise<string> {
@@ -24,14 +24,14 @@ async function tokenId(api: ConsulApi, flags: Flags): Promise<string> {
 
 export const create = consulCommand({
   usage: 'acl token create [options]',
-  help: 'Creates a token. Its secret is shown now and, unless the servers keep secrets readable, never again.',
+  help: 'Creates a token. Its secret is shown only once, unless the servers keep secrets readable.',
   flags: {
     ...description,
     ...grantFlags,
     ...roleFlags,
     ...formatFlags,
-    local: { kind: 'bool', help: 'The token counts in this datacenter only.' },
-    'expires-ttl': { kind: 'duration', help: 'How long the token is valid. Default: for ever.' },
+    local: { kind: 'bool', help: 'Make the token valid in this datacenter only.' },
+    'expires-ttl': { kind: 'duration', help: 'How long the token is valid. Default: it never expires.' },
     accessor: { kind: 'text', hint: 'uuid', help: 'Accessor ID of the token. Default: a new one.' },
     secret: {
       kind: 'text',
@@ -100,8 +100,8 @@ const merges = ['policies', 'roles', 'service-identities', 'node-identities'] as
 export const update = consulCommand({
   usage: 'acl token update -id=<id> [options]',
   help: `
-Changes a token. Policies, roles and identities that are not given are taken from it, as by Consul: -merge-policies and the
-like keep those that it has.`,
+Updates a token. As in Consul, policies, roles and identities that are not specified are removed. Use -merge-policies and the
+other -merge flags to keep them.`,
   flags: {
     ...place,
     ...description,
@@ -148,7 +148,7 @@ like keep those that it has.`,
 
 export const clone = consulCommand({
   usage: 'acl token clone -id=<id> [options]',
-  help: 'Creates a token with the rights of another one.',
+  help: 'Creates a token with the same permissions as another one.',
   flags: { ...place, ...description, ...formatFlags },
   run: async (call) => {
     const { api, flags } = call;
@@ -167,7 +167,7 @@ const anonymousId = '00000000-0000-0000-0000-000000000002';
 
 export const remove = consulCommand({
   usage: 'acl token delete -id=<id>',
-  help: 'Deletes a token: from now on nobody gets anything with it.',
+  help: 'Deletes a token, which revokes it immediately.',
   flags: place,
   run: async ({ api, flags, say }) => {
     const id = await tokenId(api, flags);
@@ -186,8 +186,8 @@ for standard input.
 If the region has ACLs enabled, as after "serai up", this requires a management token of the region in CONSUL_HTTP_TOKEN. That
 token already manages the catalog, so a bootstrap is optional there.
 
-When the token is lost, the refusal names an index. Write it into the file acl-bootstrap-reset in the directory catalog of the
-leader's data directory, and bootstrap again.`,
+If the token is lost, the bootstrap error names a reset index. Write it to catalog/acl-bootstrap-reset in the leader's data
+directory, and bootstrap again.`,
   flags: formatFlags,
   run: async (call) => {
     const [source] = call.args;
@@ -211,10 +211,10 @@ const agentTokens: Readonly<Record<string, string>> = {
 export const setAgentToken = consulCommand({
   usage: 'acl set-agent-token <kind> <secret>',
   help: `
-Gives the agent a token. Kinds: default (for requests and DNS questions that bring none), agent (for what the agent itself does),
-recovery (for /v1/agent while no server answers), replication, config-file-registration.
+Sets one of the agent's tokens. Kinds: default (for requests without a token and DNS queries), agent (for the agent's own
+operations), recovery (for /v1/agent while no server responds), replication, config-file-registration.
 
-It is forgotten when the agent ends, unless acl.enable_token_persistence is set.`,
+The token is lost when the agent exits, unless acl.enable_token_persistence is set.`,
   run: async ({ api, args, say }) => {
     const [kind = '', Token] = args;
     if (Token === undefined || args.length !== 2)

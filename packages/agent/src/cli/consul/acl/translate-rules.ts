@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// `consul acl translate-rules`: the words that rules had before Consul 1.4.
+// `consul acl translate-rules`: converts the legacy rule syntax from before Consul 1.4.
 
 import type { Range } from '#hcl';
 import { UsageError } from '../../command.ts';
@@ -8,8 +8,8 @@ import { consulCommand, given } from '../api.ts';
 export const translateRules = consulCommand({
   usage: 'acl translate-rules <rules|@file|->',
   help: `
-Prints rules of the time before Consul 1.4 as they are written today. Then, key "app" was about every key that begins with app:
-that is key_prefix "app" now. Everything else in the text stays as it is.`,
+Translates legacy rules from before Consul 1.4 into the current syntax. For example, key "app" matched every key with that prefix
+and becomes key_prefix "app". Everything else is left unchanged.`,
   run: async ({ context, args, say }) => {
     const [source = '', ...rest] = args;
     if (source === '' || rest.length > 0)
@@ -19,7 +19,7 @@ that is key_prefix "app" now. Everything else in the text stays as it is.`,
   },
 });
 
-/** @throws AppError `invalid` for what are no rules */
+/** Converts legacy Consul ACL rules to the `_prefix` syntax. @throws AppError `invalid` if they can't be parsed */
 export async function translate(text: string): Promise<string> {
   const { namedResources, parseRules } = await import('#consul');
   const { Diagnostics, parseHcl } = await import('#hcl');
@@ -31,7 +31,7 @@ export async function translate(text: string): Promise<string> {
     ...blocks.map(({ type, typeRange }): [string, Range] => [type, typeRange]),
   ];
   let translated = text;
-  // From the end: what stands before keeps its place.
+  // Replace from the end so that earlier offsets stay valid.
   for (const [name, range] of names.sort(([, a], [, b]) => b.start - a.start))
     if (namedResources.some((each) => each === name))
       translated =

@@ -13,17 +13,17 @@ import type { FlagSpec, FlagSpecs, Flags } from '../../flags.ts';
 import { severalConsuls } from './several-consuls.ts';
 
 interface KeyFlag extends FlagSpec {
-  /** in the configuration; parts of a path are parted by dots */
+  /** The configuration key that the flag sets, as a dotted path. */
   readonly key: string;
 }
 
 const key = (name: string, kind: FlagSpec['kind'], help: string): KeyFlag => ({ kind, help, key: name });
 
 const keyFlags: Readonly<Record<string, KeyFlag>> = {
-  advertise: key('advertise_addr', 'text', 'Address that others are told.'),
+  advertise: key('advertise_addr', 'text', 'Address to advertise to other agents.'),
   'alt-domain': key('alt_domain', 'text', 'A second domain for DNS.'),
   bind: key('bind_addr', 'text', 'Address for other agents.'),
-  bootstrap: key('bootstrap', 'bool', 'The only server.'),
+  bootstrap: key('bootstrap', 'bool', 'Run as the only server.'),
   'bootstrap-expect': key(
     'bootstrap_expect',
     'int',
@@ -32,21 +32,21 @@ const keyFlags: Readonly<Record<string, KeyFlag>> = {
   client: key('client_addr', 'text', 'Address for HTTP and DNS.'),
   'data-dir': key('data_dir', 'text', 'Directory for the agent’s state.'),
   datacenter: key('datacenter', 'text', 'Datacenter of the agent.'),
-  'dns-port': key('ports.dns', 'int', 'Port of DNS. -1: off.'),
+  'dns-port': key('ports.dns', 'int', 'DNS port, or -1 to disable DNS.'),
   domain: key('domain', 'text', 'Domain for DNS.'),
-  'enable-script-checks': key('enable_script_checks', 'bool', 'Checks may run programs.'),
-  encrypt: key('encrypt', 'text', 'Key of gossip, see "consul keygen".'),
-  'http-port': key('ports.http', 'int', 'Port of HTTP. -1: off.'),
+  'enable-script-checks': key('enable_script_checks', 'bool', 'Allow health checks that run commands.'),
+  encrypt: key('encrypt', 'text', 'Gossip encryption key. See "consul keygen".'),
+  'http-port': key('ports.http', 'int', 'HTTP port, or -1 to disable HTTP.'),
   join: key('start_join', 'list', 'Address of another agent.'),
   'log-file': key('log_file', 'text', 'File for the log.'),
   'log-json': key('log_json', 'bool', 'Log lines as JSON.'),
   'log-level': key('log_level', 'text', 'One of trace, debug, info, warn and error.'),
   node: key('node_name', 'text', 'Name of the agent. Default: the host’s name.'),
   'node-id': key('node_id', 'text', 'ID of the agent, at its first start. Default: a random one.'),
-  recursor: key('recursors', 'list', 'DNS server for names of other domains.'),
-  'retry-join': key('retry_join', 'list', 'Address of another agent, tried until it works.'),
-  'serf-lan-port': key('ports.serf_lan', 'int', 'Port of gossip.'),
-  server: key('server', 'bool', 'Run as server: hold the state.'),
+  recursor: key('recursors', 'list', 'Upstream DNS server for other domains.'),
+  'retry-join': key('retry_join', 'list', 'Address of an agent to join, with retries.'),
+  'serf-lan-port': key('ports.serf_lan', 'int', 'Gossip port.'),
+  server: key('server', 'bool', 'Run in server mode.'),
   'server-port': key('ports.server', 'int', 'Port for other agents.'),
   ui: key('ui', 'bool', 'Turn the web UI on.'),
 };
@@ -60,7 +60,7 @@ const fileFlags: FlagSpecs = {
   'config-file': {
     kind: 'list',
     hint: 'path',
-    help: 'Configuration file; later ones win, flags win over all.',
+    help: 'Configuration file. Later files override earlier ones, and flags override files.',
   },
 };
 
@@ -83,7 +83,7 @@ function configOf(flags: Flags): Record<string, unknown> {
   return config;
 }
 
-/** `-dev`: one server on this machine, and nothing is kept. */
+/** The settings of `-dev`: a single local server without persistent state. */
 const dev = {
   server: true,
   bootstrap: true,
@@ -92,7 +92,7 @@ const dev = {
   log_level: 'debug',
 };
 
-/** @param temporary directory of an agent whose state is not kept; '' : it is */
+/** @param temporary the temporary data directory of a `-dev` agent, or '' */
 function load(context: CommandContext, flags: Flags, temporary: string): ConsulConfig {
   return loadConsulConfig({
     paths: flags.given.filter(({ name }) => name in fileFlags).map(({ value }) => value),
@@ -116,22 +116,21 @@ async function takeNodeId({ ui }: CommandContext, config: CompiledConfig, nodeId
   const { dataDir, server } = config;
   const known = await giveNodeId({ dataDir, isServer: server.enabled }, nodeId);
   if (known !== nodeId)
-    ui.warn(`==> WARNING: node_id has no effect: others know this agent as ${known} already.`);
+    ui.warn(`==> WARNING: node_id has no effect: this agent already has the ID ${known}.`);
 }
 
 export const agent: Command = {
   usage: 'consul agent [options]',
   help: `
-Runs an agent that carries the catalog alone, from files and flags in the form of Consul's: a server, or without -server a client.
-Keys that have no effect here are named at the start. SIGHUP reads the files again: services, checks, tokens, dns_config, the log
-level and certificates change without a restart.
+Runs a catalog-only agent from Consul configuration files and flags: a server with -server, otherwise a client. Ignored keys are
+listed at startup. SIGHUP reloads services, checks, tokens, dns_config, the log level and certificates without a restart.
 
-To have the catalog beside jobs, in one agent, write catalog { enabled = true } into its configuration instead.`,
+To run the catalog and jobs in one agent, set catalog { enabled = true } in that agent's configuration instead.`,
   flags: {
     ...fileFlags,
     ...Object.fromEntries(Object.entries(keyFlags).map(([name, { key: _, ...spec }]) => [name, spec])),
     ...downgradeFlag,
-    dev: { kind: 'bool', help: 'A server alone on this machine, whose state is not kept.' },
+    dev: { kind: 'bool', help: 'Run a single local server without persistent state.' },
   },
   usesApi: false,
   flagsAnywhere: true,
@@ -165,8 +164,8 @@ To have the catalog beside jobs, in one agent, write catalog { enabled = true } 
 
 export const validate: Command = {
   usage: 'consul validate [options] <file or directory> …',
-  help: 'Checks configuration in the form of Consul’s, and says what of it has no effect here.',
-  flags: { quiet: { kind: 'bool', help: 'Say nothing when it is valid.' } },
+  help: 'Validates Consul configuration files and lists the keys that Serai ignores.',
+  flags: { quiet: { kind: 'bool', help: 'Print nothing if the configuration is valid.' } },
   usesApi: false,
   run: async (context, flags, args) => {
     if (args.length === 0) throw new UsageError('Must specify at least one config file or directory');

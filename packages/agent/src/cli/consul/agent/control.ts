@@ -7,7 +7,7 @@ import { consulCommand } from '../api.ts';
 
 export const info = consulCommand({
   usage: 'info',
-  help: 'Prints what the agent knows of itself, for operators.',
+  help: 'Prints diagnostic information about the agent.',
   run: async ({ api, say }) => {
     type Stats = Readonly<Record<string, Readonly<Record<string, string>>>>;
     const { Stats } = await attempting('Error querying agent', api.get<{ Stats: Stats }>('agent/self'));
@@ -24,7 +24,7 @@ export const info = consulCommand({
 
 export const reload = consulCommand({
   usage: 'reload',
-  help: 'Makes the agent read its configuration again, as SIGHUP does.',
+  help: 'Reloads the agent’s configuration, like SIGHUP.',
   run: async ({ api, say }) => {
     await attempting('Error reloading', api.put('agent/reload'));
     say('Configuration reload triggered');
@@ -44,11 +44,11 @@ const serviceMaintenance = '_service_maintenance:';
 
 export const maint = consulCommand({
   usage: 'maint [options]',
-  help: 'Takes the node or one of its services out of every answer, and puts it back. Without options it lists what is out.',
+  help: 'Controls maintenance mode, which excludes the node or a service from query results. Without options, lists what is in maintenance.',
   flags: {
-    enable: { kind: 'bool', help: 'Take it out.' },
-    disable: { kind: 'bool', help: 'Put it back.' },
-    reason: { kind: 'text', hint: 'text', help: 'Why, for others.' },
+    enable: { kind: 'bool', help: 'Enable maintenance mode.' },
+    disable: { kind: 'bool', help: 'Disable maintenance mode.' },
+    reason: { kind: 'text', hint: 'text', help: 'Reason for the maintenance.' },
     service: { kind: 'text', hint: 'id', help: 'This service instead of the whole node.' },
   },
   run: async ({ api, flags, say }) => {
@@ -94,12 +94,12 @@ export const monitor = consulCommand({
 
 export const event = consulCommand({
   usage: 'event -name=<name> [options] [payload]',
-  help: 'Sends an event to the agents of the datacenter. Watches of type event hear it.',
+  help: 'Fires an event in the datacenter. Watches of type event receive it.',
   flags: {
     name: { kind: 'text', hint: 'name', help: 'Name of the event.' },
     node: { kind: 'text', hint: 'regex', help: 'Only for nodes whose name this expression matches.' },
-    service: { kind: 'text', hint: 'regex', help: 'Only for nodes with such a service.' },
-    tag: { kind: 'text', hint: 'regex', help: 'Only for services with such a tag; needs -service.' },
+    service: { kind: 'text', hint: 'regex', help: 'Only for nodes with a matching service.' },
+    tag: { kind: 'text', hint: 'regex', help: 'Only for services with a matching tag. Requires -service.' },
   },
   run: async ({ api, flags, args, say }) => {
     const name = flags.text('name');
@@ -132,7 +132,7 @@ function distance(a: Coordinate, b: Coordinate): number {
 
 export const rtt = consulCommand({
   usage: 'rtt <node> [node]',
-  help: 'Estimates how long a packet takes between two nodes, or between a node and that of the agent.',
+  help: 'Estimates the round-trip time between two nodes, or between a node and the agent.',
   run: async ({ api, args, say }) => {
     if (args.length < 1 || args.length > 2) throw new UsageError('One or two node names must be specified');
     interface NodeCoordinate {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// `consul debug`: what helps to find out what is wrong with an agent, in one archive.
+// `consul debug`: collects an agent's diagnostics into an archive.
 
 import { open, rm, writeFile } from 'node:fs/promises';
 import { basename, dirname, join, resolve } from 'node:path';
@@ -10,7 +10,7 @@ import { attempting, isCanceled } from '../../failure.ts';
 import type { Flags } from '../../flags.ts';
 import { type ConsulCall, consulCommand } from '../api.ts';
 
-/** What is asked once: the file's name, and the path. */
+/** The API paths that are captured once, by file name. */
 const once = { agent: 'agent/self', host: 'agent/host', members: 'agent/members' } as const;
 const captures = [...Object.keys(once), 'metrics', 'logs'];
 /** Maximum number of log bytes that the Consul-compatible `debug` command captures. The rest is omitted. */
@@ -19,32 +19,31 @@ const maxLogBytes = 64 * 1024 * 1024;
 export const debug = consulCommand({
   usage: 'debug [options]',
   help: `
-Watches an agent for some time, and writes what helps to find out what is wrong with it to an archive: what it knows of itself and of its
-machine, the members, its metrics at each interval, and its log. Tokens that this command knows are left out. Look through the archive all
-the same before you give it to somebody.
+Monitors an agent for some time and writes a debug archive with its agent and host information, the members, metrics at each
+interval, and its log. Tokens known to this command are redacted, but review the archive before you share it.
 
 "serai operator debug" also collects jobs, allocations and profiles.`,
   flags: {
     duration: { kind: 'duration', default: '5m', help: 'How long to watch.' },
-    interval: { kind: 'duration', default: '30s', help: 'Pause between two looks at the metrics.' },
+    interval: { kind: 'duration', default: '30s', help: 'Interval between metrics captures.' },
     capture: {
       kind: 'list',
       hint: 'what',
-      help: `Only this: ${captures.join(', ')}. Default: all of them.`,
+      help: `What to capture: ${captures.join(', ')}. Default: all.`,
     },
     output: {
       kind: 'text',
       hint: 'path',
       help: 'Where to write it, without .tar.gz. Default: consul-debug-<time> in this directory.',
     },
-    archive: { kind: 'bool', default: true, help: 'An archive; with -archive=false a directory.' },
+    archive: { kind: 'bool', default: true, help: 'Write an archive. With -archive=false, write a directory.' },
   },
   run: async (call) => {
     const { context, flags, say } = call;
     const wanted = wantedOf(flags);
     const [durationMs, intervalMs] = [flags.durationMs('duration'), flags.durationMs('interval')];
     if (intervalMs <= 0 || durationMs < intervalMs)
-      throw new UsageError('-interval must be longer than nothing, and no longer than -duration');
+      throw new UsageError('-interval must be greater than zero and no longer than -duration');
     const seconds = Math.floor(context.clock.nowMs() / 1_000);
     const path = resolve(context.cwd, flags.text('output') || `consul-debug-${seconds}`);
     const isArchive = flags.bool('archive');
@@ -73,9 +72,9 @@ the same before you give it to somebody.
 function wantedOf(flags: Flags): readonly string[] {
   const given = flags.list('capture').map((each) => (each === 'cluster' ? 'members' : each));
   if (given.includes('pprof'))
-    throw new UsageError('Profiles come with "serai operator debug", and are those of Node');
+    throw new UsageError('pprof is not supported. Use "serai operator debug" to capture Node.js profiles');
   const unknown = given.find((each) => !captures.includes(each));
-  if (unknown !== undefined) throw new UsageError(`-capture ${unknown}: there is ${captures.join(', ')}`);
+  if (unknown !== undefined) throw new UsageError(`-capture ${unknown}: expected one of ${captures.join(', ')}`);
   return given.length > 0 ? given : captures;
 }
 
@@ -93,7 +92,7 @@ class Watcher {
     this.#redactor = new Redactor([flags.text('token'), ...variables.map(([, value]) => value ?? '')]);
   }
 
-  /** Returns what could not be had. */
+  /** Runs the captures and returns a message for each one that failed. */
   async run(
     wanted: readonly string[],
     { durationMs, intervalMs }: { readonly durationMs: number; readonly intervalMs: number },
@@ -105,7 +104,7 @@ class Watcher {
     await Promise.all([
       wanted.includes('logs') ? this.#follow(over.signal) : undefined,
       wanted.includes('metrics') ? this.#metrics(intervalMs, over.signal) : undefined,
-      // Whoever interrupts it wants what there is.
+      // On an interrupt, keep what has been captured so far.
       clock
         .sleep(durationMs, signal)
         .catch(() => {})
@@ -155,7 +154,7 @@ class Watcher {
     try {
       await work();
     } catch (error) {
-      // The time is over, and so is the log.
+      // The log stream is aborted when the duration ends, which is not a failure.
       if (!isCanceled(error) && !over?.aborted)
         this.#failed.push(`Could not capture ${file}: ${(error as Error).message}`);
     }

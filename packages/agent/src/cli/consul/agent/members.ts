@@ -45,7 +45,7 @@ const tagText = ({ Tags: tags }: Member): string =>
 
 export const members = consulCommand({
   usage: 'members [options]',
-  help: 'Lists the agents of the catalog as the agent that is asked sees them. Ends with 2 when there are none.',
+  help: 'Lists the catalog’s agents as seen by the queried agent. Exits with 2 if there are none.',
   flags: {
     detailed: { kind: 'bool', help: 'Print all tags.' },
     segment: { kind: 'text', default: '_all', hint: 'name', help: 'Only those of this network segment.' },
@@ -86,7 +86,7 @@ export const members = consulCommand({
 
 export const join = consulCommand({
   usage: 'join [options] <address> …',
-  help: 'Makes the agent join others. One address of them is enough.',
+  help: 'Joins the agent to a cluster. The address of one member is enough.',
   flags: { wan: { kind: 'bool', help: 'Servers of another datacenter.' } },
   run: async ({ api, flags, args, say, context }) => {
     if (args.length === 0) throw new UsageError('At least one address to join must be specified.');
@@ -111,7 +111,7 @@ export const join = consulCommand({
 
 export const leave = consulCommand({
   usage: 'leave',
-  help: 'Makes the agent leave the others and end.',
+  help: 'Makes the agent leave the cluster gracefully and shut down.',
   run: async ({ api, say }) => {
     await attempting('Error leaving', api.put('agent/leave'));
     say('Graceful leave complete');
@@ -121,8 +121,8 @@ export const leave = consulCommand({
 
 export const forceLeave = consulCommand({
   usage: 'force-leave [options] <node>',
-  help: 'Says that a node that failed will not come back.',
-  flags: { prune: { kind: 'bool', help: 'Take it off the list as well.' } },
+  help: 'Marks a failed node as having left the cluster.',
+  flags: { prune: { kind: 'bool', help: 'Also remove it from the member list.' } },
   run: async ({ api, flags, args }) => {
     if (args.length !== 1) throw new UsageError('A single node name must be specified to force leave.');
     const query = { prune: flags.bool('prune') };

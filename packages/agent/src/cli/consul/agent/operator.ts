@@ -36,7 +36,7 @@ export const listPeers = consulCommand({
 
 export const removePeer = consulCommand({
   usage: 'operator raft remove-peer -id=<id>|-address=<address>',
-  help: 'Takes a server that will not come back off the list of those that hold the state.',
+  help: 'Removes a permanently failed server from the peer set.',
   flags: {
     id: { kind: 'text', hint: 'id', help: 'ID of the server.' },
     address: { kind: 'text', hint: 'address', help: 'Its address, ip:port.' },
@@ -57,7 +57,7 @@ export const removePeer = consulCommand({
 
 export const getAutopilot = consulCommand({
   usage: 'operator autopilot get-config',
-  help: 'Shows how servers are looked after.',
+  help: 'Shows the Autopilot configuration.',
   run: async ({ api, say }) => {
     const found = await attempting(
       'Error querying Autopilot configuration',
@@ -102,13 +102,13 @@ const changes = [
 export const keyring = consulCommand({
   usage: 'keyring -list|-install=<key>|-use=<key>|-remove=<key>',
   help: `
-Looks after the keys of gossip. To change the key without a break: install the new one, use it, and remove the old one.`,
+Manages the gossip encryption keys. To rotate the key without downtime, install the new one, use it, then remove the old one.`,
   flags: {
     list: { kind: 'bool', help: 'List the keys, and how many agents know them.' },
     'list-primary': { kind: 'bool', help: 'List the keys that agents encrypt with.' },
-    install: { kind: 'text', hint: 'key', help: 'Give all agents a further key.' },
-    use: { kind: 'text', hint: 'key', help: 'Encrypt with this key, which all must know.' },
-    remove: { kind: 'text', hint: 'key', help: 'Forget this key, which nobody may encrypt with.' },
+    install: { kind: 'text', hint: 'key', help: 'Install a new key on all agents.' },
+    use: { kind: 'text', hint: 'key', help: 'Make this installed key the primary key.' },
+    remove: { kind: 'text', hint: 'key', help: 'Remove this key. It must not be the primary key.' },
   },
   run: async ({ api, flags, say }) => {
     const change = changes.find(({ flag }) => flags.has(flag));
@@ -122,7 +122,7 @@ Looks after the keys of gossip. To change the key without a break: install the n
     }
     const primary = flags.bool('list-primary');
     if (!primary && !flags.bool('list'))
-      throw new UsageError('say what to do: -list, -install, -use or -remove');
+      throw new UsageError('specify one of -list, -install, -use or -remove');
     say(`==> Gathering installed ${primary ? 'primary ' : ''}encryption keys...`);
     for (const ring of (await attempting('error', api.get<Ring[] | null>('operator/keyring'))) ?? []) {
       const keys = Object.entries((primary ? ring.PrimaryKeys : ring.Keys) ?? {});

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: MPL-2.0
-// What several servers need that Consul does without, in the words of its configuration.
+// Checks a Consul configuration for the gossip key and certificates that Serai, unlike Consul, requires of multiple servers.
 
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import type { CompiledConfig } from '#config';
 
-/** undefined: nothing is missing, or this is no server among several */
+/** Describes what a multi-server Consul configuration lacks. Returns undefined if it is complete or has one server. */
 export function severalConsuls({
   server,
   join: { server: others },
@@ -17,11 +17,11 @@ export function severalConsuls({
     server.enabled && (server.bootstrapExpect > 1 || others.retryJoin.length + others.startJoin.length > 0);
   if (!isOneOfSeveral) return undefined;
   const needsKey = !gossipKey && !existsSync(join(dataDir, 'server', 'serf.keyring'));
-  // The only one keeps its state in files of its own.
+  // A single server uses embedded storage, which needs no certificate.
   const needsCertificate = tls.certFile === '' && server.bootstrapExpect !== 1;
   if (!needsKey && !needsCertificate) return undefined;
   return [
-    'several servers share secrets and state, so this configuration lacks:',
+    'a cluster with multiple servers requires settings that this configuration lacks:',
     ...(needsKey ? ['  - the same key on all agents: encrypt = "…"\n      consul keygen'] : []),
     ...(needsCertificate
       ? [

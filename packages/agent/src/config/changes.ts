@@ -17,7 +17,7 @@ export function changedKeys(before: AgentSettings, after: AgentSettings): string
   return [...keys].filter((key) => !isDeepStrictEqual(old.get(key), now.get(key))).sort();
 }
 
-/** Sorted names of the keys whose value is not the default. */
+/** Returns the sorted names of the configuration keys whose value differs from the default. */
 export function customizedKeys(settings: AgentSettings): string[] {
   return Array.from(settingsOf(agentShape, settings, ''), ([key]) => key).sort();
 }

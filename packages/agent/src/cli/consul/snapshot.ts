@@ -19,7 +19,7 @@ const fileOf = (args: readonly string[], cwd: string): string => {
 
 export const save = consulCommand({
   usage: 'snapshot save [options] <file>',
-  help: 'Saves the whole state of the servers to a file, which holds secrets: only you can read it.',
+  help: 'Saves a snapshot of the servers’ state to a file. It contains secrets, so only you can read it.',
   run: async ({ api, args, say, context }) => {
     const path = fileOf(args, context.cwd);
     const response = await attempting('Error saving snapshot', api.send('GET', 'snapshot'));
@@ -36,7 +36,7 @@ export const save = consulCommand({
 
 export const restore = consulCommand({
   usage: 'snapshot restore [options] <file>',
-  help: 'Replaces the whole state of the servers by that of a file.',
+  help: 'Restores a snapshot, replacing all of the servers’ state.',
   run: async ({ api, args, say, context }) => {
     const body = await context.readBytes(fileOf(args, context.cwd), Number.MAX_SAFE_INTEGER);
     await attempting('Error restoring snapshot', api.send('PUT', 'snapshot', { body }));
@@ -56,7 +56,7 @@ interface Facts {
 
 export const inspect = consulCommand({
   usage: 'snapshot inspect [options] <file>',
-  help: 'Checks a saved state file and shows what is in it, also one that Consul has saved.',
+  help: 'Verifies a snapshot file from Serai or Consul and shows its contents.',
   run: async ({ args, say, context }) => {
     const path = fileOf(args, context.cwd);
     const found = await attempting(`Error reading snapshot ${JSON.stringify(path)}`, inspectFile(path));
@@ -86,7 +86,7 @@ async function inspectFile(path: string): Promise<Facts> {
   return theirs;
 }
 
-/** A gzipped tar with meta.json, state.bin and their sums. */
+/** Reads the metadata of a Consul snapshot: a gzipped tar with meta.json, state.bin and their checksums. */
 async function consulFacts(path: string): Promise<Facts | undefined> {
   const content = createGunzip();
   const file = createReadStream(path).on('error', (error) => content.destroy(error));

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
 // size: the list of all commands
-// Commands of `consul`. A program that is called by that name has only these.
+// The `consul` subcommands. When the binary is invoked as `consul`, it has only these.
 
 import type { CommandEntry } from '../command-table.ts';
 
@@ -11,6 +11,7 @@ const entry = (name: string, synopsis: string, load: CommandEntry['load']): Comm
   load,
 });
 
+/** The command table entries of all `consul` subcommands, each loaded on demand. */
 export const consulCommands: readonly CommandEntry[] = [
   entry(
     'acl auth-method create',
@@ -62,10 +63,10 @@ export const consulCommands: readonly CommandEntry[] = [
     'Change a binding rule',
     async () => (await import('./acl/login.ts')).updateRule,
   ),
-  entry('acl bootstrap', 'Make the first token', async () => (await import('./acl/token.ts')).bootstrap),
+  entry('acl bootstrap', 'Create the first management token', async () => (await import('./acl/token.ts')).bootstrap),
   entry(
     'acl explain',
-    'Say whether a token may do something, and why',
+    'Explain whether a token may perform an action',
     async () => (await import('./acl/explain.ts')).explain,
   ),
   entry('acl policy create', 'Create a policy', async () => (await import('./acl/policy.ts')).create),
@@ -80,12 +81,12 @@ export const consulCommands: readonly CommandEntry[] = [
   entry('acl role update', 'Change a role', async () => (await import('./acl/role.ts')).update),
   entry(
     'acl set-agent-token',
-    'Give the agent a token',
+    'Set one of the agent’s tokens',
     async () => (await import('./acl/token.ts')).setAgentToken,
   ),
   entry(
     'acl token clone',
-    'Create a token like another one',
+    'Clone a token',
     async () => (await import('./acl/token.ts')).clone,
   ),
   entry('acl token create', 'Create a token', async () => (await import('./acl/token.ts')).create),
@@ -95,7 +96,7 @@ export const consulCommands: readonly CommandEntry[] = [
   entry('acl token update', 'Change a token', async () => (await import('./acl/token.ts')).update),
   entry(
     'acl translate-rules',
-    'Write old rules as they are written today',
+    'Translate legacy rules into the current syntax',
     async () => (await import('./acl/translate-rules.ts')).translateRules,
   ),
   entry(
@@ -112,21 +113,21 @@ export const consulCommands: readonly CommandEntry[] = [
   entry('catalog services', 'List the services', async () => (await import('./catalog.ts')).services),
   entry(
     'debug',
-    'Collect what helps to find out what is wrong with an agent',
+    'Record a debug archive of an agent',
     async () => (await import('./agent/debug.ts')).debug,
   ),
   entry('event', 'Send an event', async () => (await import('./agent/control.ts')).event),
   entry(
     'force-leave',
-    'Say that a failed node will not come back',
+    'Mark a failed node as having left',
     async () => (await import('./agent/members.ts')).forceLeave,
   ),
-  entry('info', 'Show what the agent knows of itself', async () => (await import('./agent/control.ts')).info),
-  entry('join', 'Make the agent join others', async () => (await import('./agent/members.ts')).join),
-  entry('keygen', 'Make a key for gossip', async () => (await import('./plain.ts')).keygen),
+  entry('info', 'Show diagnostic information about the agent', async () => (await import('./agent/control.ts')).info),
+  entry('join', 'Join the agent to a cluster', async () => (await import('./agent/members.ts')).join),
+  entry('keygen', 'Generate a gossip encryption key', async () => (await import('./plain.ts')).keygen),
   entry(
     'keyring',
-    'Look after the keys of gossip',
+    'Manage gossip encryption keys',
     async () => (await import('./agent/operator.ts')).keyring,
   ),
   entry('kv delete', 'Delete keys', async () => (await import('./kv.ts')).remove),
@@ -134,20 +135,20 @@ export const consulCommands: readonly CommandEntry[] = [
   entry('kv get', 'Print the value of a key', async () => (await import('./kv.ts')).get),
   entry('kv import', 'Write keys that were exported', async () => (await import('./kv.ts')).importKeys),
   entry('kv put', 'Write a key', async () => (await import('./kv.ts')).put),
-  entry('leave', 'Make the agent leave and end', async () => (await import('./agent/members.ts')).leave),
+  entry('leave', 'Leave the cluster and shut down', async () => (await import('./agent/members.ts')).leave),
   entry('lock', 'Run a command while holding a lock', async () => (await import('./lock.ts')).lock),
   entry('login', 'Log in with an auth method', async () => (await import('./acl/login.ts')).login),
   entry('logout', 'Delete the token of a login', async () => (await import('./acl/login.ts')).logout),
   entry(
     'maint',
-    'Take a node or service out of all answers',
+    'Control maintenance mode of a node or service',
     async () => (await import('./agent/control.ts')).maint,
   ),
   entry('members', 'List the agents', async () => (await import('./agent/members.ts')).members),
   entry('monitor', 'Follow the log of the agent', async () => (await import('./agent/control.ts')).monitor),
   entry(
     'operator autopilot get-config',
-    'Show how servers are looked after',
+    'Show the Autopilot configuration',
     async () => (await import('./agent/operator.ts')).getAutopilot,
   ),
   entry(
@@ -157,15 +158,15 @@ export const consulCommands: readonly CommandEntry[] = [
   ),
   entry(
     'operator raft remove-peer',
-    'Take a lost server off the list',
+    'Remove a failed server from the peer set',
     async () => (await import('./agent/operator.ts')).removePeer,
   ),
   entry(
     'reload',
-    'Make the agent read its configuration again',
+    'Reload the agent’s configuration',
     async () => (await import('./agent/control.ts')).reload,
   ),
-  entry('rtt', 'Estimate the time between two nodes', async () => (await import('./agent/control.ts')).rtt),
+  entry('rtt', 'Estimate the round-trip time between two nodes', async () => (await import('./agent/control.ts')).rtt),
   entry(
     'services deregister',
     'Remove services from the agent',
@@ -173,23 +174,23 @@ export const consulCommands: readonly CommandEntry[] = [
   ),
   entry(
     'services register',
-    'Register services at the agent',
+    'Register services with the agent',
     async () => (await import('./services.ts')).register,
   ),
-  entry('snapshot inspect', 'Check a saved state file', async () => (await import('./snapshot.ts')).inspect),
+  entry('snapshot inspect', 'Inspect a snapshot file', async () => (await import('./snapshot.ts')).inspect),
   entry(
     'snapshot restore',
-    'Replace the state by a saved one',
+    'Restore a snapshot',
     async () => (await import('./snapshot.ts')).restore,
   ),
-  entry('snapshot save', 'Save the state to a file', async () => (await import('./snapshot.ts')).save),
-  entry('tls ca create', 'Make a certificate authority', async () => (await import('./tls.ts')).createCa),
+  entry('snapshot save', 'Save a snapshot', async () => (await import('./snapshot.ts')).save),
+  entry('tls ca create', 'Create a certificate authority', async () => (await import('./tls.ts')).createCa),
   entry(
     'tls cert create',
-    'Make a certificate for an agent or a user',
+    'Create a certificate for an agent or a user',
     async () => (await import('./tls.ts')).createCertificate,
   ),
   entry('validate', 'Check configuration files', async () => (await import('./agent/agent.ts')).validate),
-  entry('version', 'Show which Consul this speaks', async () => (await import('./plain.ts')).version),
-  entry('watch', 'Print what changes in the catalog', async () => (await import('./watch.ts')).watch),
+  entry('version', 'Show the compatible Consul version', async () => (await import('./plain.ts')).version),
+  entry('watch', 'Watch the catalog for changes', async () => (await import('./watch.ts')).watch),
 ];

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// `consul tls ca create` and `consul tls cert create`: files, names and texts as Consul's.
+// `consul tls ca create` and `consul tls cert create`, with the same files, names and output as Consul.
 
 import { X509Certificate } from 'node:crypto';
 import { existsSync } from 'node:fs';
@@ -19,15 +19,15 @@ const leafDays = 365;
  * rejected.
  */
 const maxDays = 36_500;
-/** Clocks that are a little late accept it. Milliseconds. */
+/** Milliseconds by which certificates are backdated to tolerate clock skew. */
 const backdateMs = 60_000;
 
-/** `-d` stands in many guides, but never was a flag of Consul's. */
-const shortDays: FlagSpec = { kind: 'int', hidden: true, help: 'What guides write for -days.' };
+/** `-d` appears in many guides, although Consul never had that flag. */
+const shortDays: FlagSpec = { kind: 'int', hidden: true, help: 'Alias for -days.' };
 
 function daysOf(context: CommandContext, flags: Flags): number {
   const short = flags.has('d') && !flags.has('days');
-  if (short) context.ui.warn('==> WARNING: -d is taken as -days. Consul itself refuses -d: write -days.');
+  if (short) context.ui.warn('==> WARNING: -d is treated as -days. Consul itself rejects -d: use -days.');
   const days = flags.int(short ? 'd' : 'days');
   if (days < 1 || days > maxDays) throw new UsageError(`-days must be between 1 and ${maxDays}`);
   return days;
@@ -36,8 +36,8 @@ function daysOf(context: CommandContext, flags: Flags): number {
 export const createCa: Command = {
   usage: 'consul tls ca create [options]',
   help: `
-Makes a certificate authority for the agents of a catalog: <domain>-agent-ca.pem for every machine, and <domain>-agent-ca-key.pem
-for nobody but you. Files that exist are left alone.`,
+Creates a certificate authority for the catalog's agents. Distribute <domain>-agent-ca.pem to every machine, and keep
+<domain>-agent-ca-key.pem private. Existing files are not overwritten.`,
   usesApi: false,
   flags: {
     days: { kind: 'int', default: caDays, help: 'Days the CA is valid.' },
@@ -118,8 +118,8 @@ const roles = ['server', 'client', 'cli'] as const;
 export const createCertificate: Command = {
   usage: 'consul tls cert create -server|-client|-cli [options]',
   help: `
-Makes a key and a certificate for an agent or a user of a catalog, signed by the CA that "tls ca create" made. The files are
-<datacenter>-<role>-<domain>-<number>.pem and …-key.pem; each call takes the next free number.`,
+Creates a key and a certificate for an agent or a user, signed by the CA from "tls ca create". The files are
+<datacenter>-<role>-<domain>-<number>.pem and …-key.pem, with the next unused number.`,
   usesApi: false,
   flags: {
     server: { kind: 'bool', help: 'For a server. Keep it on servers.' },
@@ -162,7 +162,7 @@ Makes a key and a certificate for an agent or a user of a catalog, signed by the
     const name = `${role}.${dc}.${domain}`;
     const addresses = flags.list('additional-ipaddress');
     const wrong = addresses.find((each) => isIP(each) === 0);
-    if (wrong !== undefined) throw new UsageError(`-additional-ipaddress ${wrong}: no IP address`);
+    if (wrong !== undefined) throw new UsageError(`-additional-ipaddress ${wrong}: not an IP address`);
     const nowMs = context.clock.nowMs();
     const { validFromDate, validToDate } = new X509Certificate(ca.issuer.certificatePem);
     const key = newKey();

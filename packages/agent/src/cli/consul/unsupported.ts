@@ -1,27 +1,28 @@
 // SPDX-License-Identifier: MPL-2.0
-// Commands of Consul that are not there, each with what to use instead.
+// Consul commands that Serai does not implement.
 
 const mesh = 'the catalog runs no service mesh.';
 
+/** Consul commands that Serai does not implement, each with the reason and an alternative. */
 export const absentFromConsul: ReadonlyMap<string, string> = new Map([
   [
     'consul config',
-    `${mesh} What is to be known of a service stands in its registration: "consul services register".`,
+    `${mesh} Put a service's settings in its registration: "consul services register".`,
   ],
   [
     'consul connect',
-    `${mesh} Services find each other by DNS and "consul catalog services", and bring TLS of their own.`,
+    `${mesh} Services discover each other through DNS and "consul catalog services", and handle TLS themselves.`,
   ],
   [
     'consul exec',
-    'a job of the type sysbatch runs a command on every machine, with the rights and logs of a job: "serai job run".',
+    'use a sysbatch job to run a command on every machine, with the permissions and logs of a job: "serai job run".',
   ],
   [
     'consul intention',
-    `${mesh} Who reaches a service is up to the network of its group: mode = "bridge", and rules in the chain NOMAD-ADMIN.`,
+    `${mesh} Restrict access to a service in its group's network: mode = "bridge", and rules in the chain NOMAD-ADMIN.`,
   ],
   [
     'consul peering',
-    'regions that know each other answer for one another: -datacenter names another region in every command.',
+    'federated regions forward requests to each other: pass another region in -datacenter with any command.',
   ],
 ]);

@@ -10,7 +10,7 @@ import { type ConsulCall, ConsulError, consulCommand, pathOf, type Query } from 
 interface View {
   readonly path: string;
   readonly query?: Query;
-  /** what is shown of the answer */
+  /** Selects the part of the response to output. */
   readonly pick?: (value: unknown) => unknown;
 }
 
@@ -43,19 +43,19 @@ const views: Readonly<Record<string, (flags: Flags) => View>> = {
   }),
 };
 
-/** Between two attempts while the agent says no, in milliseconds. */
+/** The delay in milliseconds before retrying a failed query. */
 const retryMs = 5_000;
 const waitTime = '5m';
 
 export const watch = consulCommand({
   usage: 'watch -type=<type> [options] [command …]',
   help: `
-Prints what the catalog knows of something. With a command it goes on and runs the command after each change, with the news as
-JSON on standard input and their index in CONSUL_INDEX.`,
+Prints data from the catalog. With a command, it keeps watching and runs the command after each change, with the data as JSON on
+standard input and its index in CONSUL_INDEX.`,
   flags: {
     type: { kind: 'text', hint: 'type', help: `One of ${Object.keys(views).join(', ')}.` },
     key: { kind: 'text', hint: 'key', help: 'The key, for -type=key.' },
-    prefix: { kind: 'text', hint: 'text', help: 'The start of keys, for -type=keyprefix.' },
+    prefix: { kind: 'text', hint: 'text', help: 'The key prefix, for -type=keyprefix.' },
     service: { kind: 'text', hint: 'name', help: 'The service, for service, checks and connect_leaf.' },
     tag: { kind: 'list', hint: 'tag', help: 'Only instances with this tag.' },
     passingonly: { kind: 'text', hint: 'true|false', help: 'Only instances whose checks all pass.' },
@@ -125,11 +125,11 @@ async function handle({ args, flags, context }: ConsulCall, text: string, index:
     shell: flags.bool('shell') && rest.length === 0,
     env: { ...context.env, CONSUL_INDEX: index },
   });
-  // A command that does not read its input is no mistake.
+  // The command need not read its input.
   child.stdin.on('error', () => {});
   child.stdin.end(text);
   const code = await new Promise<number | null>((resolve, reject) => {
-    child.once('error', (error) => reject(new Error(`the command can not be run: ${error.message}`)));
+    child.once('error', (error) => reject(new Error(`cannot run the command: ${error.message}`)));
     child.once('exit', resolve);
   });
   if (code !== 0) context.ui.error(`Error executing handler: exit status ${code}`);

@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: MPL-2.0
-// Kinds of IP addresses.
+// Classifies IP addresses, and joins and splits `host:port`.
 
 import { isIP } from 'node:net';
 import { cidrContains, parseCidr, parseIp } from '#base';
 
 type Family = 'ipv4' | 'ipv6';
 
+/** Returns the family of an IP address, or undefined if the string is not one. */
 export function familyOf(address: string): Family | undefined {
   const version = isIP(address);
   return version === 4 ? 'ipv4' : version === 6 ? 'ipv6' : undefined;
@@ -13,7 +14,7 @@ export function familyOf(address: string): Family | undefined {
 
 /**
  * Private networks (RFC 1918, RFC 6598, unique local IPv6) and those that RFC 6890 sets aside for documentation and
- * tests: the template functions of the original count all of these as private.
+  * tests. go-sockaddr's template functions count all of these as private.
  */
 const privateNetworks = [
   '10.0.0.0/8',
@@ -29,18 +30,22 @@ const privateNetworks = [
   '2001:db8::/32',
 ];
 
+/** Whether an IP address is in a private or reserved network. */
 export function isPrivate(address: string): boolean {
   return privateNetworks.some((network) => inNetwork(address, network));
 }
 
+/** Whether an IP address is link-local. */
 export function isLinkLocal(address: string): boolean {
   return ['169.254.0.0/16', 'fe80::/10'].some((network) => inNetwork(address, network));
 }
 
+/** Whether a host is a loopback address or `localhost`. */
 export function isLoopback(address: string): boolean {
   return address.startsWith('127.') || address === '::1' || address === 'localhost';
 }
 
+/** Whether an address means all interfaces: `0.0.0.0`, `::` or ''. */
 export function isUnspecified(address: string): boolean {
   return address === '0.0.0.0' || address === '::' || address === '';
 }

@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: MPL-2.0
-// The addresses of this machine, as the configuration sees them.
+// This machine's network interfaces, as input for address templates and defaults.
 
 import { readFileSync } from 'node:fs';
 import { hostname, networkInterfaces } from 'node:os';
 
+/** An IP address of a local network interface. */
 export interface InterfaceAddress {
   /** eth0 */
   readonly name: string;
@@ -14,6 +15,7 @@ export interface InterfaceAddress {
   readonly loopback: boolean;
 }
 
+/** This machine's host name and network addresses. */
 export interface NetworkInfo {
   readonly hostName: string;
   readonly addresses: readonly InterfaceAddress[];
@@ -33,7 +35,7 @@ export function systemNetwork(): NetworkInfo {
   return { hostName: hostname(), addresses, defaultInterface: defaultInterface() };
 }
 
-/** From the kernel's routing table; on other systems than Linux there is none to read. */
+/** Reads the default interface from the kernel's routing table. Returns '' on systems other than Linux. */
 function defaultInterface(): string {
   try {
     return defaultRouteOf(readFileSync('/proc/net/route', 'latin1'));
@@ -42,7 +44,7 @@ function defaultInterface(): string {
   }
 }
 
-/** The interface of the route to 0.0.0.0/0 with the lowest metric. */
+/** Returns the interface of the default route with the lowest metric, given the contents of /proc/net/route. */
 export function defaultRouteOf(table: string): string {
   const routes = table
     .split('\n')

@@ -18,7 +18,7 @@ interface Call {
   readonly args: readonly string[];
 }
 
-/** Text with its templates replaced. Text without `{{` comes back as it is. */
+/** Expands go-sockaddr templates such as `{{ GetPrivateIP }}` in a string. @throws TemplateError */
 export function expandAddressTemplate(text: string, network: NetworkInfo): string {
   if (!text.includes('{{')) return text.trim();
   const expanded = text.replace(/\{\{-?\s*(.*?)\s*-?\}\}/gs, (_, body: string) => run(body, network));
@@ -106,10 +106,12 @@ function usable(network: NetworkInfo): InterfaceAddress[] {
     .sort((a, b) => rank(a) - rank(b));
 }
 
+/** Returns this machine's private addresses, those of the default interface and IPv4 first. */
 export function privateOf(network: NetworkInfo): InterfaceAddress[] {
   return usable(network).filter((each) => isPrivate(each.address));
 }
 
+/** Returns this machine's public addresses, those of the default interface and IPv4 first. */
 export function publicOf(network: NetworkInfo): InterfaceAddress[] {
   return usable(network).filter((each) => isPublic(each.address));
 }
@@ -186,7 +188,7 @@ function matches(each: InterfaceAddress, what: string, argument: string): boolea
     case 'network': {
       const inside = inNetwork(each.address, argument);
       if (inside === undefined)
-        throw new TemplateError(`${JSON.stringify(argument)} is no network, e.g. 10.0.0.0/8`);
+        throw new TemplateError(`${JSON.stringify(argument)} is not a network such as 10.0.0.0/8`);
       return inside;
     }
     case 'type':

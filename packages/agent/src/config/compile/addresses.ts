@@ -7,6 +7,7 @@ import { expandAddressTemplate, privateOf, publicOf, TemplateError } from '../ad
 import type { AgentSettings } from '../schema/agent.ts';
 import type { Problems } from './problems.ts';
 
+/** The local addresses on which the agent listens for HTTP, RPC and gossip. */
 export interface BindAddresses {
   /** One or several. */
   readonly http: readonly string[];
@@ -28,6 +29,7 @@ interface Context {
   readonly dev: boolean;
 }
 
+/** Resolves the agent's bind addresses from `bind_addr` and the `addresses` block. */
 export function bindAddresses(context: Context): BindAddresses {
   const { settings } = context;
   const fallback = expandOne('bind_addr', settings.bindAddr, context);
@@ -41,6 +43,7 @@ export function bindAddresses(context: Context): BindAddresses {
   };
 }
 
+/** Resolves the agent's advertise addresses from the `advertise` block, defaulting to the bind addresses. */
 export function advertiseAddresses(bind: BindAddresses, context: Context): AdvertiseAddresses {
   const { ports } = context.settings;
   // Of several, one that others can reach.
@@ -112,7 +115,7 @@ function explicitAddress(path: string, given: { text: string; port: number }, co
   if (!parts || parts.host === '') {
     context.problems.error(
       path,
-      `${path} ${JSON.stringify(given.text)} is no address: write host or host:port`,
+      `${path} ${JSON.stringify(given.text)} is not an address: use host or host:port`,
     );
     return '';
   }

@@ -13,6 +13,7 @@ import { checkWithoutEffect } from './without-effect.ts';
 
 type Check = (settings: AgentSettings, problems: Problems, mode: Mode) => void;
 
+/** The run mode that configuration checks take into account. */
 export interface Mode extends TlsCheckOptions {
   readonly dev: boolean;
 }
@@ -210,7 +211,7 @@ function checkUi(settings: AgentSettings, problems: Problems): void {
       'ui.address opens a port without client certificates, so it needs ACLs: set acl { enabled = true }',
     );
   if (!tls.http && !tls.auto)
-    problems.error('ui.address', 'ui.address needs tls { http = true }: tokens would go in the clear');
+    problems.error('ui.address', 'ui.address needs tls { http = true }: tokens would be sent in cleartext');
 }
 
 function checkTelemetry(settings: AgentSettings, problems: Problems): void {
@@ -244,7 +245,7 @@ function checkDebug(settings: AgentSettings, problems: Problems, mode: Mode): vo
   if (settings.enableDebug && !settings.acl.enabled && !mode.dev) {
     problems.warning(
       'enable_debug',
-      'enable_debug without ACLs opens profiling to everyone who reaches the agent; turn it off in production',
+      'enable_debug without ACLs exposes profiling to anyone who can reach the agent; turn it off in production',
     );
   }
 }

@@ -32,31 +32,33 @@ export interface CompiledConfig extends AgentSettings {
   readonly name: string;
   /** Where to listen: addresses of this machine, templates expanded. */
   readonly bind: BindAddresses;
-  /** What others are told, `host:port`. */
+  /** The addresses advertised to other agents, as `host:port`. */
   readonly advertised: AdvertiseAddresses;
   /** Servers to join, old and new keys together. */
   readonly join: { readonly server: JoinConfig; readonly client: JoinConfig };
-  /** The key of gossip, wherever it was written. */
+  /** The gossip encryption key, from whichever block sets it. */
   readonly gossipKey: Secret | null;
-  /** A Consul is there: a `consul` block names it, or says that it is at its usual place. */
+  /** Whether the configuration has a `consul` block, so that an external Consul agent is used. */
   readonly usesConsul: boolean;
   /** `client.reserved.reserved_ports` as a list. */
   readonly reservedPorts: readonly number[];
   /** Files that were read, in order. */
   readonly files: readonly string[];
-  /** What the agent offers in the catalog, where the files are in the form of Consul's; with the names of its API. */
+  /** Services and checks defined in Consul-format configuration files, with the HTTP API's field names. */
   readonly offers?: {
     readonly services: readonly { readonly [key: string]: unknown }[];
     readonly checks: readonly { readonly [key: string]: unknown }[];
   };
 }
 
+/** The inputs of configuration compilation that do not come from the configuration. */
 export interface CompileDependencies {
   readonly network: NetworkInfo;
   /** floor of tls.leaf_ttl in milliseconds, for tests; undefined: the normal one */
   readonly minLeafTtlMs?: number | undefined;
 }
 
+/** The compiled configuration, or the errors that prevented it. */
 export interface CompileResult {
   /** Present when nothing is wrong. */
   readonly config: CompiledConfig | undefined;
@@ -79,7 +81,7 @@ export function checkConfig(raw: RawConfig, dependencies: CompileDependencies): 
   };
 }
 
-/** By file, then from top to bottom; what has no place comes last. */
+/** Sorts diagnostics by file and position. Those without a position go last. */
 function inFileOrder(diagnostics: readonly Diagnostic[]): Diagnostic[] {
   const names = [...new Set(diagnostics.map((each) => each.subject?.source.name))];
   const rank = (each: Diagnostic): number =>
@@ -134,43 +136,43 @@ function build(raw: RawConfig, context: Context): CompiledConfig {
     advertised: advertiseAddresses(bind, addresses),
     join: { server: serverJoin(settings, problems), client: clientJoin(settings, problems) },
     gossipKey,
-    // Beside a catalog, CONSUL_HTTP_TOKEN and its like are set for commands that ask this very agent.
+    // With the catalog enabled, CONSUL_HTTP_TOKEN and similar variables are meant for commands to this agent.
     usesConsul: settings.catalog.enabled ? raw.namesConsul : raw.root.blocks.has('consul'),
     reservedPorts: typeof reserved === 'string' ? [] : reserved,
     files: raw.files,
   };
 }
 
-/** People write the key at the top, or for clients, too, though only servers gossip. */
+/** Finds the gossip key, which is often misplaced at the top level or in the `client` block. */
 function gossipKeyOf(settings: AgentSettings, problems: Problems): Secret | null {
   if (settings.encrypt) {
     problems.warning(
       'encrypt',
-      'encrypt belongs into the server block: server { encrypt = "…" }. It is taken as if it stood there.',
+      'encrypt belongs in the server block: server { encrypt = "…" }. It is treated as if it were there.',
     );
   }
   if (settings.client.encrypt) {
     const effect =
       settings.server.enabled && !settings.server.encrypt
-        ? 'It is taken as if it stood there.'
+        ? 'It is treated as if it were there.'
         : 'It has no effect here.';
     problems.warning(
       'client.encrypt',
-      `Clients take no part in gossip; encrypt belongs into the server block: server { encrypt = "…" }. ${effect}`,
+      `Clients do not gossip; encrypt belongs in the server block: server { encrypt = "…" }. ${effect}`,
     );
   }
   const fallback = settings.server.enabled ? settings.client.encrypt : null;
   return settings.server.encrypt ?? settings.encrypt ?? fallback;
 }
 
-/** Where nothing else is said the catalog is as guarded as everything else. */
+/** Returns the `catalog` block, with `catalog.acl.enabled` defaulting to `acl.enabled`. */
 function catalogOf({ acl, catalog }: AgentSettings, problems: Problems): AgentSettings['catalog'] {
   if (!problems.isSet('catalog.acl.enabled'))
     return { ...catalog, acl: { ...catalog.acl, enabled: acl.enabled } };
   if (catalog.enabled && acl.enabled && !catalog.acl.enabled)
     problems.warning(
       'catalog.acl.enabled',
-      'Everybody who reaches the catalog may change it, though ACLs are on: remove catalog.acl.enabled = false.',
+      'Anyone who can reach the catalog may change it, although ACLs are enabled: remove catalog.acl.enabled = false.',
     );
   return catalog;
 }

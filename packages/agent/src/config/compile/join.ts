@@ -4,14 +4,16 @@
 import type { AgentSettings } from '../schema/agent.ts';
 import type { Problems } from './problems.ts';
 
+/** The addresses of servers to join, and how often to retry. */
 export interface JoinConfig {
   readonly startJoin: readonly string[];
   readonly retryJoin: readonly string[];
-  /** 0: for ever */
+  /** 0: unlimited */
   readonly retryMax: number;
   readonly retryIntervalMs: number;
 }
 
+/** Compiles a server's join settings from `server_join` or the legacy keys, and reports conflicts. */
 export function serverJoin(settings: AgentSettings, problems: Problems): JoinConfig {
   const { server } = settings;
   const block = server.serverJoin;
@@ -43,6 +45,7 @@ export function serverJoin(settings: AgentSettings, problems: Problems): JoinCon
   return join;
 }
 
+/** Validates and returns a client's `server_join` settings. */
 export function clientJoin(settings: AgentSettings, problems: Problems): JoinConfig {
   const join = settings.client.serverJoin;
   if (join.startJoin.length > 0) {
@@ -55,7 +58,7 @@ export function clientJoin(settings: AgentSettings, problems: Problems): JoinCon
   return join;
 }
 
-/** Nomad can ask clouds for addresses. Said at the start: an agent that never finds the others would look healthy. */
+/** Rejects cloud auto-join at startup, since an agent that never finds its peers would look healthy. */
 function refuseClouds(agent: 'server' | 'client', join: JoinConfig, problems: Problems): void {
   for (const [key, addresses] of [
     ['start_join', join.startJoin],
@@ -66,7 +69,7 @@ function refuseClouds(agent: 'server' | 'client', join: JoinConfig, problems: Pr
     const block = `${agent}.server_join.${key}`;
     problems.error(
       problems.isSet(block) ? block : `${agent}.${key}`,
-      `${JSON.stringify(asked)}: clouds are not asked for addresses; write the addresses of servers, or a DNS name that has them`,
+      `${JSON.stringify(asked)}: cloud auto-join is not supported; use the servers' addresses, or a DNS name that resolves to them`,
     );
   }
 }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Names that were replaced but still work: the value moves to the new name.
+// Deprecated configuration names that still work. Their values move to the current names.
 
 import type { AgentSettings } from '../schema/agent.ts';
 import type { Problems } from './problems.ts';
@@ -13,7 +13,7 @@ const optionNames: Readonly<Record<string, string>> = {
   'user.blacklist': 'user.denylist',
 };
 
-/** client.options with today's names. A value under the new name wins. */
+/** Returns `client.options` with deprecated names replaced. A value under the current name wins. */
 export function currentOptions(
   settings: AgentSettings,
   problems: Problems,
@@ -32,7 +32,7 @@ export function currentOptions(
   return options;
 }
 
-/** client.template.function_denylist, also under its old name. */
+/** Returns `client.template.function_denylist`, falling back to the deprecated `function_blacklist`. */
 export function functionDenylist(settings: AgentSettings, problems: Problems): readonly string[] {
   const { template } = settings.client;
   if (template.functionBlacklist.length === 0) return template.functionDenylist;

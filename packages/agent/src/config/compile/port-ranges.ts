@@ -7,7 +7,7 @@ export function parsePorts(text: string): readonly number[] | string {
   for (const part of text.split(',').map((each) => each.trim())) {
     if (part === '') continue;
     const match = /^(\d{1,5})(?:-(\d{1,5}))?$/.exec(part);
-    if (!match) return `${JSON.stringify(part)} is no port and no range of ports`;
+    if (!match) return `${JSON.stringify(part)} is not a port or port range`;
     const low = Number(match[1]);
     const high = match[2] === undefined ? low : Number(match[2]);
     if (low > high) return `invalid range: starting value (${low}) greater than ending (${high}) value`;

@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: MPL-2.0
-// A tree of values with every default filled in and every value checked.
+// Applies defaults to loaded configuration values and validates them.
 
 import type { Diagnostics } from '#hcl';
 import { ConfigNode } from '../load/node.ts';
 import { type AnyField, type Compiled, compiledName, type Shape } from '../schema/field.ts';
 
+/** Converts a loaded configuration block into typed settings, applying defaults and each key's check. */
 export function compileShape<S extends Shape>(
   node: ConfigNode,
   shape: S,

@@ -10,6 +10,7 @@ import type { Compiled } from '../schema/field.ts';
 import { snapshotAgentShape } from '../schema/snapshot-agent.ts';
 import { compileShape } from './settings.ts';
 
+/** The compiled configuration of `operator snapshot agent`. */
 export type SnapshotAgentConfig = Compiled<typeof snapshotAgentShape>;
 
 /**

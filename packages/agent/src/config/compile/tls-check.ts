@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// The tls block, as far as it can be judged without opening files. Whether missing files are an error depends on who
-// issues the certificates, so that is left to the TLS setup.
+// Validates the `tls` block without opening files. Whether missing files are an error depends on who issues the
+// certificates, so that is left to the TLS setup.
 
 import type { AgentSettings } from '../schema/agent.ts';
 import type { Problems } from './problems.ts';
@@ -23,7 +23,7 @@ function both(cipher: string): string[] {
   return [`TLS_ECDHE_RSA_WITH_${cipher}`, `TLS_ECDHE_ECDSA_WITH_${cipher}`];
 }
 
-/** Shorter lives leave no room for a renewal that fails twice. Milliseconds. */
+/** Minimum `leaf_ttl` in milliseconds. A shorter lifetime leaves no time for a renewal that fails twice. */
 const minLeafTtlMs = 5 * 60_000;
 /** Maximum `leaf_ttl` in milliseconds, which keeps certificates short-lived. Higher values are rejected. */
 const maxLeafTtlMs = 365 * 86_400_000;
@@ -74,7 +74,7 @@ function warnOfOverrides(tls: AgentSettings['tls'], problems: Problems): void {
   }
 }
 
-/** Everything on: who asks for certificates wants them to be used and checked. */
+/** Returns the settings that `tls.auto` forces: TLS and verification everywhere. */
 function automatic(tls: AgentSettings['tls']): AgentSettings['tls'] {
   return {
     ...tls,
@@ -101,6 +101,7 @@ function checkAuto(settings: AgentSettings, problems: Problems, options: TlsChec
   }
 }
 
+/** Validates the configuration's `tls` block. */
 export function checkTls(settings: AgentSettings, problems: Problems, options: TlsCheckOptions = {}): void {
   const { tls } = settings;
   checkAuto(settings, problems, options);
@@ -116,7 +117,7 @@ export function checkTls(settings: AgentSettings, problems: Problems, options: T
   if (files && !tls.http && !tls.rpc) {
     problems.warning(
       'tls.ca_file',
-      'the tls block names files, but neither http nor rpc is on, so TLS is off',
+      'the tls block names files, but neither http nor rpc is enabled, so TLS is off',
     );
   }
   if (tls.verifyHttpsClient && !tls.http) {

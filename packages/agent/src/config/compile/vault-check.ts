@@ -6,9 +6,10 @@ import type { Problems } from './problems.ts';
 
 type VaultSettings = AgentSettings['vault'];
 
-/** Tokens of tasks live for at least so long. Milliseconds. */
+/** Minimum `task_token_ttl` in milliseconds. */
 const leastTokenTtlMs = 300_000;
 
+/** Validates the configuration's `vault` blocks. */
 export function checkVault(settings: AgentSettings, problems: Problems): void {
   const isServer = settings.server.enabled;
   checkOne(settings.vault, 'vault', { problems, isServer });
@@ -27,11 +28,11 @@ function checkOne(
   else if (!/^https?:\/\/[^/\s]/i.test(address.trim())) {
     problems.error(
       `${path}.address`,
-      `${JSON.stringify(address)} is no address of a vault: write "https://${address.trim().replace(/^.*:\/\//, '')}"`,
+      `${JSON.stringify(address)} is not a valid Vault address: use "https://${address.trim().replace(/^.*:\/\//, '')}"`,
     );
   }
   if ((vault.certFile === '') !== (vault.keyFile === ''))
-    problems.error(`${path}.cert_file`, 'cert_file and key_file go together: the other one is missing');
+    problems.error(`${path}.cert_file`, 'cert_file and key_file must be set together');
   if (!isServer) return;
   if (vault.taskTokenTtlMs < leastTokenTtlMs)
     problems.error(`${path}.task_token_ttl`, 'ChildTokenTTL is less than minimum allowed of 5m0s');
@@ -44,13 +45,13 @@ function checkWay(vault: VaultSettings, path: string, problems: Problems): void 
   if (hasToken && hasIdentity) {
     problems.warning(
       `${path}.default_identity`,
-      'tasks log in to Vault by their identity (default_identity); token, allow_unauthenticated and task_token_ttl count only for jobs that were submitted before. Submit those again, then remove the token.',
+      'tasks log in to Vault with their workload identity (default_identity); token, allow_unauthenticated and task_token_ttl apply only to jobs that were submitted earlier. Resubmit those jobs, then remove the token.',
     );
   }
   if (!hasToken && !hasIdentity) {
     problems.warning(
       `${path}.enabled`,
-      'no Vault token is set (vault.token or VAULT_TOKEN), so tasks log in by their identity, with audience "vault.io". `serai vault setup` prepares Vault for that. To have servers make the tokens instead, give them one.',
+      'no Vault token is set (vault.token or VAULT_TOKEN), so tasks log in with their workload identity, with audience "vault.io". `serai vault setup` prepares Vault for that. To have the servers create tokens instead, set a token.',
     );
   }
 }

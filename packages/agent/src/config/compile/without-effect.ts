@@ -7,22 +7,23 @@ import type { Problems } from './problems.ts';
 
 /** Configuration keys that have no effect, each with advice on what to use instead. */
 export const withoutEffect: Readonly<Record<string, string>> = {
-  enable_syslog: 'write the log to a file (log_file), or let systemd keep it',
+  enable_syslog: 'write the log to a file (log_file), or use the systemd journal',
   'telemetry.statsd_address':
-    'ask the agent: telemetry { prometheus_metrics = true }, /v1/metrics?format=prometheus',
+    'scrape the agent: telemetry { prometheus_metrics = true }, /v1/metrics?format=prometheus',
   'telemetry.statsite_address':
-    'ask the agent: telemetry { prometheus_metrics = true }, /v1/metrics?format=prometheus',
+    'scrape the agent: telemetry { prometheus_metrics = true }, /v1/metrics?format=prometheus',
   'telemetry.datadog_address':
-    'ask the agent: telemetry { prometheus_metrics = true }, /v1/metrics?format=prometheus',
+    'scrape the agent: telemetry { prometheus_metrics = true }, /v1/metrics?format=prometheus',
   'client.drain_on_shutdown.deadline': 'drain first: serai node drain -enable -self',
-  'catalog.acl.token_ttl': 'a change of a token counts at once',
-  'catalog.acl.policy_ttl': 'a change of a policy counts at once',
-  'catalog.acl.role_ttl': 'a change of a role counts at once',
+  'catalog.acl.token_ttl': 'changes to tokens take effect immediately',
+  'catalog.acl.policy_ttl': 'changes to policies take effect immediately',
+  'catalog.acl.role_ttl': 'changes to roles take effect immediately',
   'catalog.acl.enable_token_replication': 'each region has its own tokens',
-  'catalog.acl.enable_key_list_policy': 'who may read keys may list them',
+  'catalog.acl.enable_key_list_policy': 'read access to keys includes listing them',
   'client.default_ineligible': 'serai node eligibility -disable, after the first start',
 };
 
+/** Warns about each configuration key that is set but has no effect. */
 export function checkWithoutEffect(_settings: AgentSettings, problems: Problems): void {
   for (const [key, instead] of Object.entries(withoutEffect))
     if (problems.isSet(key)) problems.warning(key, `${key} has no effect in this version; ${instead}`);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
-// What -dev means, written as a configuration that files and flags come on top of.
+// The defaults of development mode.
 
+/** The HCL configuration that `-dev` applies before files and flags. */
 export const devConfig = `
 bind_addr            = "127.0.0.1"
 log_level            = "DEBUG"

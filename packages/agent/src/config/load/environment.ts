@@ -6,6 +6,7 @@ import { agentShape } from '../schema/agent.ts';
 import { ConfigNode } from './node.ts';
 import { setText } from './text-layer.ts';
 
+/** Environment variables by name. */
 export type Environment = Readonly<Record<string, string | undefined>>;
 
 const variables: Readonly<Record<string, string>> = {
@@ -30,6 +31,7 @@ const variables: Readonly<Record<string, string>> = {
 /** The keys that environment variables can set. */
 export const environmentKeys: readonly string[] = Object.values(variables);
 
+/** Converts environment variables into the lowest configuration layer. */
 export function environmentLayer(environment: Environment, scope: Scope): ConfigNode {
   const root = new ConfigNode();
   for (const [name, path] of Object.entries(variables)) {

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: MPL-2.0
-// Which files a -config option means, and their text.
+// Finds and reads the files that a -config path refers to.
 
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { AppError } from '#base';
 
-/** The file system as the loader sees it; tests give another one. */
+/** The file system interface of the configuration loader, which tests replace. */
 export interface ConfigFiles {
   kind(path: string): 'file' | 'directory' | 'none';
   /** Names in a directory. */
@@ -19,6 +19,7 @@ const maxFileBytes = 1024 * 1024;
 /** Maximum number of configuration files in one directory. A directory with more is rejected. */
 const maxFiles = 1000;
 
+/** The ConfigFiles implementation that reads from disk. */
 export const diskFiles: ConfigFiles = {
   kind(path) {
     const stat = statSync(path, { throwIfNoEntry: false });
@@ -38,10 +39,11 @@ export const diskFiles: ConfigFiles = {
   },
 };
 
+/** The configuration files found at a `-config` path. */
 export interface FoundFiles {
-  /** in the order in which they count */
+  /** The paths to load, in order. */
   readonly files: readonly string[];
-  /** in the directory as well, and most likely meant to count */
+  /** Names in the directory that look like configuration but have an unsupported extension. */
   readonly passedOver: readonly string[];
 }
 
@@ -68,21 +70,22 @@ export function configFilesOf(path: string, files: ConfigFiles): FoundFiles {
   };
 }
 
-/** Without its target a link would be one setting less, and nobody knew: ACLs, say. */
+/** Rejects dangling symlinks, which would otherwise silently drop settings such as ACLs. */
 function isFile(path: string, files: ConfigFiles): boolean {
   const kind = guarded(path, () => files.kind(path));
   if (kind === 'none')
-    throw new AppError('invalid', `${path} is a link to a file that does not exist: mend or remove it`);
+    throw new AppError('invalid', `${path} is a link to a file that does not exist: fix or remove it`);
   return kind === 'file';
 }
 
+/** Reads a configuration file. @throws AppError `invalid` that names the path */
 export function readConfigFile(path: string, files: ConfigFiles): Uint8Array {
   return guarded(path, () => files.read(path));
 }
 
-/** By editors and by macOS: they don't count. */
+/** Temporary files of editors and macOS, which are ignored. */
 const leftBehind = /~$|^\.#|^#.*#$|^\._|\.sw[a-p]$/;
-/** `acl.hcl.txt`, `acl.conf`: not `acl.hcl.bak` and the like, which somebody put aside. */
+/** Matches `acl.hcl.txt` and `acl.conf`, but not deliberately disabled files such as `acl.hcl.bak`. */
 const misnamed = /\.(hcl|json)(\.txt|\.hcl\d|\s+)$|\.(conf|cfg|ya?ml|toml|nomad|hcl\d)$/i;
 
 function guarded<T>(path: string, run: () => T): T {

@@ -14,7 +14,7 @@ import { setText } from './text-layer.ts';
  */
 export type AgentFlags = Readonly<Record<string, string | boolean | readonly string[]>>;
 
-/** Flags that are no configuration keys. */
+/** Flags that do not map directly to a configuration key. */
 const otherFlags = new Set([
   'config',
   'dev',

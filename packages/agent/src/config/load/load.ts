@@ -13,6 +13,7 @@ import { ConfigNode } from './node.ts';
 import { readShape } from './read.ts';
 import { hideSecrets } from './secret-text.ts';
 
+/** The sources of the agent's configuration. */
 export interface LoadOptions {
   /** Values of -config, in order. */
   readonly paths: readonly string[];
@@ -26,11 +27,11 @@ export interface RawConfig {
   /** -dev or -dev-connect was given. */
   readonly dev: boolean;
   readonly devConnect: boolean;
-  /** A file or a flag speaks of a Consul, not the environment alone. */
+  /** Whether a file or flag configures Consul. The environment alone does not count. */
   readonly namesConsul: boolean;
   /** The files that were read, in order. */
   readonly files: readonly string[];
-  /** Mistakes and warnings so far. */
+  /** Errors and warnings from loading. */
   readonly diagnostics: Diagnostics;
 }
 
@@ -50,7 +51,7 @@ export function loadConfig(options: LoadOptions, files: ConfigFiles = diskFiles)
     const { files: found, passedOver } = configFilesOf(path, files);
     for (const name of passedOver)
       diagnostics.warning(
-        'File passed over',
+        'File skipped',
         `${join(path, name)} is not read: only names that end in .hcl or .json are. Rename it, or remove it from the directory.`,
       );
     if (found.length === 0) diagnostics.warning('Empty path', `No configuration loaded from ${path}.`);

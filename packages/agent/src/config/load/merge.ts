@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// One layer over another: later files, then flags, win.
+// Merges configuration layers. Later files override earlier ones, and flags override files.
 
 import type { Diagnostics } from '#hcl';
 import type { AnyValueField, Shape } from '../schema/field.ts';

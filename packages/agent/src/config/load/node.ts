@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: MPL-2.0
-// What files, environment and flags say, before defaults: a tree of values that know where they come from.
+// The loaded configuration before defaults: a tree of values with their source positions.
 
 import type { Range } from '#hcl';
 
+/** A loaded configuration value with the position where it was set. */
 export interface Entry {
   readonly value: unknown;
-  /** A place in a file, or in the text of an option or a variable. */
+  /** The position in a file, flag or environment variable. */
   readonly range: Range;
 }
 

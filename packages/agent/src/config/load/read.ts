@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// From a parsed body to a tree of values, by the description of its keys.
+// Reads a parsed HCL body into a tree of configuration values, according to the schema.
 
 import {
   Attribute,
@@ -195,7 +195,7 @@ class ShapeReader {
     const audit = target.node.block('audit');
     this.#scope.diagnostics.warning(
       'Unusual option',
-      `Nomad's audit block has no type; this is taken as audit { enabled = true  sink ${JSON.stringify(type)} { type = ${JSON.stringify(type)} … } }.`,
+      `Nomad's audit block has no type; this is treated as audit { enabled = true  sink ${JSON.stringify(type)} { type = ${JSON.stringify(type)} … } }.`,
       typeAttribute.nameRange,
     );
     audit.values.set('enabled', { value: true, range: typeAttribute.range });

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Hides secrets in the text of a file before anything is shown of it: a syntax error may stand on the same line.
+// Redacts secrets in configuration source text, since a syntax error may quote the line that contains one.
 
 import type { Source } from '#hcl';
 import { agentShape } from '../schema/agent.ts';
@@ -7,6 +7,7 @@ import type { Shape } from '../schema/field.ts';
 
 let pattern: RegExp | undefined;
 
+/** Marks the values of secret configuration keys in a source so that diagnostics redact them. */
 export function hideSecrets(source: Source): void {
   pattern ??= new RegExp(
     `\\b(?:${[...secretKeys(agentShape)].join('|')})"?[ \\t]*[=:][ \\t]*("?[^\\n]*)`,

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Values that come as text from elsewhere than a file: flags and the environment.
+// Configuration values that arrive as strings from flags and the environment.
 
 import { Attribute, type Expression, type Range, type Scope, Source } from '#hcl';
 import type { Shape } from '../schema/field.ts';
@@ -12,7 +12,7 @@ export interface TextValue {
   readonly value: string | boolean | readonly string[] | ReadonlyMap<string, string>;
 }
 
-/** Puts a value at a path of the tree, converted by the field there. */
+/** Sets a configuration key from a flag or environment value, converting it to the key's type. */
 export function setText(root: ConfigNode, given: TextValue, context: { shape: Shape; scope: Scope }): void {
   const keys = given.path.split('.');
   const last = keys.pop() ?? '';

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The whole file: top-level keys and blocks. The one table that reading, merging, compiling and the types follow.
+// The top-level keys and blocks of the agent configuration.
 
 import { catalog } from './catalog.ts';
 import { client } from './client.ts';
@@ -40,6 +40,7 @@ const logging = {
 
 const perAddress = { http: text(''), rpc: text(''), serf: text('') } satisfies Shape;
 
+/** The schema of the agent configuration. Reading, merging, defaults and types all derive from it. */
 export const agentShape = {
   region: text('global'),
   datacenter: text('dc1'),
@@ -88,4 +89,5 @@ export const agentShape = {
   encrypt: secret(),
 } satisfies Shape;
 
+/** The agent configuration with defaults applied, before derived values are added. */
 export type AgentSettings = Compiled<typeof agentShape>;

@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: MPL-2.0
-// catalog { acl { … } }: who may do what in the catalog, by Consul's tokens and policies.
+// The `catalog { acl { … } }` block, which configures Consul-compatible ACLs.
 
 import { block, choice, flag, type Shape, secret, span } from './field.ts';
 
 const second = 1000;
 
+/** The schema of the `catalog.acl` configuration block. */
 export const catalogAcl = {
-  /** left out: as acl.enabled of the agent */
+  /** Defaults to the agent's `acl.enabled`. */
   enabled: flag(false, { explicit: true }),
   default_policy: choice(['allow', 'deny'], 'deny'),
   down_policy: choice(['allow', 'deny', 'extend-cache', 'async-cache'], 'extend-cache'),
@@ -14,16 +15,16 @@ export const catalogAcl = {
   policy_ttl: span(30 * second),
   role_ttl: span(30 * second),
   enable_key_list_policy: flag(false),
-  /** tokens that are given to the agent while it runs outlive it */
+  /** Whether tokens set through the API survive a restart. */
   enable_token_persistence: flag(false),
   enable_token_replication: flag(false),
   tokens: block({
-    /** for requests and DNS questions that bring none */
+    /** For requests without a token, and DNS queries. */
     default: secret(),
-    /** for what the agent does itself */
+    /** For the agent's own operations. */
     agent: secret(),
     agent_recovery: secret(),
-    /** made at the first start */
+    /** Created at the first start. */
     initial_management: secret(),
     replication: secret(),
     config_file_service_registration: secret(),

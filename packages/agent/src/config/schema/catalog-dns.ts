@@ -6,6 +6,7 @@ import { between, block, choice, flag, integer, type Shape, span, textMap, texts
 const second = 1000;
 const hour = 3_600 * second;
 
+/** The schema of the `catalog.dns_config` configuration block. */
 export const catalogDns = {
   allow_stale: flag(true),
   max_stale: span(87_600 * hour),
@@ -29,7 +30,7 @@ export const catalogDns = {
     expire: integer(86_400),
     min_ttl: integer(0),
   }),
-  /** Not Consul's: who may ask for names of other domains, and gets long answers over UDP. */
+  /** Not in Consul: the networks that may use recursion and receive large UDP responses. */
   clients: texts(
     [
       '127.0.0.0/8',
@@ -43,6 +44,6 @@ export const catalogDns = {
     ],
     'replace',
   ),
-  /** Not Consul's: questions a second from one address, this machine's aside. 0: any number. */
+  /** Not in Consul: queries per second from one non-local address; 0: unlimited. */
   rate_per_address: integer(1_000, { explicit: true, check: between(0) }),
 } satisfies Shape;

@@ -8,13 +8,14 @@ import { between, block, flag, integer, type Shape, text, textMap, texts } from 
 /** -1: off */
 const port = between(-1, 65_535);
 
+/** The schema of the `catalog` configuration block. */
 export const catalog = {
   enabled: flag(false),
-  /** Programs of this machine may be started for checks that are registered over the API. */
+  /** Allows script checks, including those registered through the API. */
   enable_script_checks: flag(false),
-  /** The same for checks of the configuration alone. */
+  /** Allows script checks from configuration files only. */
   enable_local_script_checks: flag(false),
-  /** Several are parted by spaces. '' : this machine alone can reach them. */
+  /** Space-separated bind addresses; '': loopback only. */
   addresses: block({ http: text(''), https: text(''), dns: text('') }),
   ports: block({
     http: integer(8500, { explicit: true, check: port }),
@@ -23,15 +24,15 @@ export const catalog = {
     dns: integer(8600, { explicit: true, check: port }),
   }),
   http_config: block({
-    /** Starts of paths that nobody gets, such as "/v1/agent". */
+    /** Path prefixes that are blocked for everyone, such as "/v1/agent". */
     block_endpoints: texts(),
-    /** Networks from which something may be changed. Left out: all. */
+    /** Networks from which writes are allowed. Default: all. */
     allow_write_http_from: texts(),
   }),
   /** Metadata of this agent's node in the catalog, beside that of its client. */
   node_meta: textMap(),
   domain: text('consul'),
-  /** a second one */
+  /** An additional DNS domain. */
   alt_domain: text(''),
   /** DNS servers for names of other domains */
   recursors: texts(),

@@ -76,6 +76,7 @@ const artifact = {
 /** What a task without its own root file system sees of the host: source to destination. '' : the built-in list. */
 const chroot = textMap();
 
+/** The schema of the `client` configuration block. */
 export const client = {
   enabled: flag(false),
   servers: texts(),
@@ -162,7 +163,7 @@ export const client = {
   }),
   default_ineligible: flag(false),
   log_file: text(''),
-  /** Silently ignored by the original, too. */
+  /** Nomad silently ignores it too. */
   stats: block({ data_points: integer(0), collection_interval: span(0) }, { lenient: true }),
   encrypt: secret(),
   /** Not Nomad's: see the notice. */
@@ -170,7 +171,7 @@ export const client = {
     { tls: flag(false) },
     {
       notice:
-        'Nomad has no auto_encrypt (it is an option of Consul). It is kept and means tls { auto = true }: this client gets its certificate from the servers, the first one by the token in tls.join_token_file.',
+        'Nomad has no auto_encrypt (it is a Consul option). It is treated as tls { auto = true }: this client gets its certificate from the servers, initially with the token in tls.join_token_file.',
     },
   ),
 } satisfies Shape;

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// How a configuration key is described: what it holds, its default, how two files merge. Reading, merging, compiling and
-// the types of the result all follow from these descriptions.
+// Declarations of configuration keys: type, default and merge rule. Reading, merging, compiling and the types of the
+// result all derive from them.
 
 import { parseSize, Secret } from '#base';
 import type { Attribute, HclObject } from '#hcl';
@@ -14,19 +14,20 @@ export interface ValueField<T, Suffix extends string = ''> {
   readonly kind: 'value';
   readonly suffix: Suffix;
   readonly default: T;
-  /** Undefined after a mistake, which is reported. */
+  /** Returns undefined after reporting an error. */
   readonly read: (attribute: Attribute) => T | undefined;
   readonly merge: (before: T, after: T) => T;
-  /** Whether the value is like not set: it neither overrides an earlier file nor the default. */
+  /** Whether a value counts as unset, so that it overrides neither an earlier file nor the default. */
   readonly isUnset: (value: T) => boolean;
   /** Reports what is wrong with a value, or returns undefined. Without a period. */
   readonly check?: (value: T) => string | undefined;
-  /** A warning for keys that Nomad doesn't have or has given up: what was done, and the exact name. */
+  /** Returns a warning for a key that Nomad lacks or has removed, saying how it is treated. */
   readonly notice?: (value: T) => string | undefined;
   /** The user may also write it as a block (`meta { a = "b" }`). */
   readonly asBlock: boolean;
 }
 
+/** Describes a nested configuration block. */
 export interface BlockField<S extends Shape> {
   readonly kind: 'block';
   readonly shape: S;
@@ -41,7 +42,7 @@ export interface BlockField<S extends Shape> {
 export interface NamedField<S extends Shape> {
   readonly kind: 'named';
   readonly shape: S;
-  /** Filled by the reader from elsewhere; no key of the file. */
+  /** Filled in by the reader. It can't be written as a key in a file. */
   readonly hidden: boolean;
 }
 
@@ -53,8 +54,10 @@ export interface OpaqueField {
 // biome-ignore lint/suspicious/noExplicitAny: the table of a block holds fields of every type
 export type AnyValueField = ValueField<any, string>;
 
+/** The declaration of any configuration key or block. */
 export type AnyField = AnyValueField | BlockField<Shape> | NamedField<Shape> | OpaqueField;
 
+/** The schema of a configuration block: its keys' declarations by name. */
 export interface Shape {
   readonly [key: string]: AnyField;
 }
@@ -78,7 +81,7 @@ type CompiledValue<F> =
         ? Readonly<Record<string, Compiled<S>>>
         : HclObject;
 
-/** A block with all defaults filled in; names are camel case with units. */
+/** The type of a compiled configuration block: all defaults applied, and names in camel case with units. */
 export type Compiled<S extends Shape> = {
   readonly [K in keyof S as CompiledKey<K, S[K]>]: CompiledValue<S[K]>;
 };
@@ -92,7 +95,7 @@ export function compiledName(key: string, field: AnyField): string {
 interface Extra<T> {
   readonly check?: (value: T) => string | undefined;
   readonly notice?: (value: T) => string | undefined;
-  /** Zero, false and "" count as set (the original holds these behind a pointer). */
+  /** Zero, false and "" count as set. Nomad stores such keys as pointers. */
   readonly explicit?: boolean;
 }
 
@@ -120,6 +123,7 @@ function value<T, Suffix extends string>(
   };
 }
 
+/** Declares a string configuration key. */
 export function text(initial = '', extra: Extra<string> = {}): ValueField<string> {
   return value(
     '',
@@ -136,9 +140,10 @@ export function choice(words: readonly string[], initial: string): ValueField<st
   return text(initial, { check });
 }
 
+/** Declares a configuration key that holds a secret, which diagnostics redact. */
 export function secret(): ValueField<Secret | null> {
   const read = (attribute: Attribute): Secret | undefined => {
-    // No message about this file may show it, also not one about something else on the same line.
+    // Redact it in every diagnostic that quotes this line.
     attribute.valueRange.source.hide(attribute.valueRange);
     const plain = attribute.string();
     return typeof plain === 'string' ? new Secret(plain) : undefined;
@@ -146,6 +151,7 @@ export function secret(): ValueField<Secret | null> {
   return value('', null, { read, isZero: (each: Secret | null) => !each || each.reveal() === '' }, {});
 }
 
+/** Declares a boolean configuration key. */
 export function flag(initial = false, extra: Extra<boolean> = {}): ValueField<boolean> {
   // What is on by default could otherwise never be turned off.
   const explicit = extra.explicit ?? initial;
@@ -153,11 +159,13 @@ export function flag(initial = false, extra: Extra<boolean> = {}): ValueField<bo
   return value('', initial, how, { ...extra, explicit });
 }
 
+/** Declares an integer configuration key. */
 export function integer(initial: number, extra: Extra<number> = {}): ValueField<number> {
   const how = { read: (attribute: Attribute) => attribute.integer(), isZero: (each: number) => each === 0 };
   return value('', initial, how, extra);
 }
 
+/** Declares a configuration key that holds any number. */
 export function float(initial: number, extra: Extra<number> = {}): ValueField<number> {
   const how = { read: (attribute: Attribute) => attribute.number(), isZero: (each: number) => each === 0 };
   return value('', initial, how, extra);
@@ -190,6 +198,7 @@ export function size(initialBytes: number, extra: Extra<number> = {}): ValueFiel
   );
 }
 
+/** Declares a key that holds a list of strings. `how` says whether a later layer appends to or replaces it. */
 export function texts(
   initial: readonly string[] = [],
   how: 'append' | 'replace' = 'append',
@@ -221,6 +230,7 @@ export function textMap(
   return value('', initial, how, extra);
 }
 
+/** Declares a nested configuration block. */
 export function block<S extends Shape>(
   shape: S,
   options: { lenient?: boolean; labelled?: boolean; notice?: string } = {},
@@ -234,10 +244,12 @@ export function block<S extends Shape>(
   return options.notice === undefined ? base : { ...base, notice: options.notice };
 }
 
+/** Declares repeatable configuration blocks that are labeled with a name, such as `host_volume "data"`. */
 export function named<S extends Shape>(shape: S, options: { hidden?: boolean } = {}): NamedField<S> {
   return { kind: 'named', shape, hidden: options.hidden ?? false };
 }
 
+/** Declares a configuration block whose content is not validated here. */
 export function opaque(): OpaqueField {
   return { kind: 'opaque' };
 }

@@ -27,6 +27,7 @@ const consulChecks = {
   checks_use_advertise: flag(false, { explicit: true }),
 } satisfies Shape;
 
+/** The schema of the `consul` configuration block. */
 export const consul = {
   name: text('default'),
   address: text('127.0.0.1:8500'),
@@ -56,6 +57,7 @@ export const consul = {
   task_identity: block(identity),
 } satisfies Shape;
 
+/** The schema of the `vault` configuration block. */
 export const vault = {
   name: text('default'),
   enabled: flag(false, { explicit: true }),
@@ -91,6 +93,7 @@ const circonus = {
   circonus_broker_select_tag: text(''),
 } satisfies Shape;
 
+/** The schema of the `telemetry` configuration block. */
 export const telemetry = {
   collection_interval: span(second),
   in_memory_collection_interval: span(10 * second),
@@ -124,15 +127,16 @@ export const telemetry = {
   /** Not Nomad's: see the notice. */
   enable_hostname_label: flag(false, {
     notice: () =>
-      'Nomad has no telemetry.enable_hostname_label. It is kept and puts the host name on every metric as the label "host".',
+      'Nomad has no telemetry.enable_hostname_label. Serai accepts it and adds the host name to every metric as the label "host".',
   }),
 } satisfies Shape;
 
 const sources = (initial: readonly string[]): ReturnType<typeof texts> => texts(initial, 'replace');
 
+/** The schema of the `ui` configuration block. */
 export const ui = {
   enabled: flag(true),
-  /** `host:port` of a port of its own for browsers, which have a token and no certificate; '': none. Not in Nomad. */
+  /** Not in Nomad: `host:port` of a separate port for browsers, with tokens and no client certificates; '': none. */
   address: text(''),
   show_cli_hints: flag(true),
   consul: block({ ui_url: text('') }),
@@ -149,6 +153,7 @@ export const ui = {
   }),
 } satisfies Shape;
 
+/** The schema of the `limits` configuration block. */
 export const limits = {
   /** 0: off */
   https_handshake_timeout: span(5 * second, { explicit: true, check: between(0) }),
@@ -158,12 +163,13 @@ export const limits = {
     explicit: true,
     check: (each) => (each === 0 || each > 25 ? undefined : 'must be 0 (off) or greater than 25'),
   }),
-  /** These three are not Nomad's. Units a second, far above what people, scripts and dashboards need; 0: off. */
+  /** These three are not in Nomad. Rate limits in cost units per second, far above normal use; 0: off. */
   rate_per_token: integer(5_000, { explicit: true, check: between(0) }),
   rate_per_address: integer(10_000, { explicit: true, check: between(0) }),
   rate_exempt_management: flag(false),
 } satisfies Shape;
 
+/** The schema of the `autopilot` configuration block. */
 export const autopilot = {
   cleanup_dead_servers: flag(true),
   last_contact_threshold: span(200),
@@ -175,10 +181,11 @@ export const autopilot = {
   enable_custom_upgrades: flag(false, { explicit: true }),
 } satisfies Shape;
 
-/** Shortest time, in milliseconds, that a connection may be told to wait. */
+/** Minimum value in milliseconds of the timeouts and intervals in the `rpc` block. */
 const minWaitMs = 100;
 const wait = (fallbackMs: number) => span(fallbackMs, { check: between(minWaitMs) });
 
+/** The schema of the `rpc` configuration block. */
 export const rpc = {
   accept_backlog: integer(256, { check: between(1) }),
   keep_alive_interval: wait(30 * second),

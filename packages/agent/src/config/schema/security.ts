@@ -17,8 +17,10 @@ export const protectionKeys = [
   'catalog.acl.enabled',
   'catalog.acl.default_policy',
 ] as const;
+/** A security setting that can only be turned off again with `allow_security_downgrade`. */
 export type Protection = (typeof protectionKeys)[number];
 
+/** The schema of the `acl` configuration block. */
 export const acl = {
   enabled: flag(false),
   token_ttl: span(30 * second),
@@ -26,25 +28,26 @@ export const acl = {
   role_ttl: span(30 * second),
   replication_token: secret(),
   token_min_expiration_ttl: span(minute),
-  /** Nomad: a day. A month is what people ask for, and tokens that never expire are allowed anyway. */
+  /** Nomad's default is a day. A month is a common need, and non-expiring tokens are allowed anyway. */
   token_max_expiration_ttl: span(720 * hour),
-  /** Not Nomad's, where they always are: Terraform reads the secrets of its tokens again. */
+  /** Not in Nomad, where secrets are always readable. Terraform needs to read them back. */
   token_secrets_readable: flag(false),
   /** These two are Consul's. */
   default_policy: text('', {
     check: (each) =>
       each === 'deny' || each === ''
         ? undefined
-        : 'must be "deny": with ACLs enabled, what no policy allows is always denied. Allow it with the policy named anonymous',
+        : 'must be "deny": with ACLs enabled, anything that no policy allows is denied. To allow unauthenticated access, use the policy named anonymous',
     notice: () =>
-      'Nomad has no acl.default_policy (it is an option of Consul). With acl.enabled = true everything is denied that no policy allows, so nothing is lost. Remove it.',
+      'Nomad has no acl.default_policy (it is a Consul option). With acl.enabled = true, anything that no policy allows is already denied. Remove it.',
   }),
   enable_token_persistence: flag(false, {
     notice: () =>
-      'Nomad has no acl.enable_token_persistence (it is an option of Consul). Tokens are always kept in the state of the servers. Remove it.',
+      'Nomad has no acl.enable_token_persistence (it is a Consul option). The servers always store tokens. Remove it.',
   }),
 } satisfies Shape;
 
+/** The schema of the `tls` configuration block. */
 export const tls = {
   http: flag(false),
   rpc: flag(false),
@@ -71,10 +74,11 @@ export const tls = {
 
 const facility = /^(KERN|USER|MAIL|DAEMON|AUTH|SYSLOG|LPR|NEWS|UUCP|CRON|AUTHPRIV|FTP|LOCAL[0-7])$/i;
 
+/** The schema of an `audit.sink` configuration block. */
 export const auditSink = {
   /** Nomad has `file` only. */
   type: choice(['file', 'syslog', 'stdout'], 'file'),
-  /** '' : enforced, but for syslog */
+  /** '': enforced, except for syslog */
   delivery_guarantee: choice(['enforced', 'best-effort'], ''),
   format: choice(['json'], 'json'),
   /** '' : below data_dir */
@@ -87,7 +91,7 @@ export const auditSink = {
   rotate_max_files: integer(0),
   /** For type syslog, which Nomad doesn't have. */
   facility: text('LOCAL0', {
-    check: (each) => (facility.test(each) ? undefined : 'must be a facility of syslog, e.g. "LOCAL0"'),
+    check: (each) => (facility.test(each) ? undefined : 'must be a syslog facility, e.g. "LOCAL0"'),
   }),
   /** '' : the one of this machine */
   socket: text(''),
@@ -100,18 +104,20 @@ const auditFilter = {
   operations: texts(),
 } satisfies Shape;
 
+/** The schema of the `audit` configuration block. */
 export const audit = {
   enabled: flag(false, { explicit: true }),
   sink: named(auditSink),
   filter: named(auditFilter),
 } satisfies Shape;
 
+/** The schema of the `sentinel` configuration block. */
 export const sentinel = {
   import: named({ path: text(''), args: texts() }),
   additional_enabled_modules: texts(),
 } satisfies Shape;
 
-/** One block per way of wrapping root keys (aead, awskms, azurekeyvault, gcpckms, transit), with the keys of all of them. */
+/** The schema of a `keyring` block, with the keys of all providers: aead, awskms, azurekeyvault, gcpckms, transit. */
 export const keyring = {
   name: text(''),
   active: flag(false, { explicit: true }),
@@ -144,6 +150,7 @@ export const keyring = {
   tls_skip_verify: text(''),
 } satisfies Shape;
 
+/** The schema of the `reporting` configuration block. */
 export const reporting = {
   address: text(''),
   export_interval: span(15 * minute),

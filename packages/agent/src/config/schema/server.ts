@@ -22,10 +22,10 @@ const second = 1000;
 const minute = 60 * second;
 const hour = 60 * minute;
 
-/** Addresses to join. `start_join` is for servers only; the check is in compile/join.ts. */
+/** The schema of a `server_join` block. `start_join` is for servers only; the check is in compile/join.ts. */
 export const serverJoin = {
   retry_join: texts(),
-  /** 0: for ever */
+  /** 0: unlimited */
   retry_max: integer(0),
   retry_interval: span(30 * second),
   start_join: texts(),
@@ -63,7 +63,7 @@ const gc = {
   csi_volume_claim_gc_threshold: span(5 * minute),
   csi_plugin_gc_threshold: span(hour, {
     notice: () =>
-      'server.csi_plugin_gc_threshold has no effect: a plugin is known as long as a node or a job has it. Remove it.',
+      'server.csi_plugin_gc_threshold has no effect: a plugin exists as long as a node or job uses it. Remove it.',
   }),
   acl_token_gc_threshold: span(hour),
   root_key_gc_interval: span(10 * minute),
@@ -90,6 +90,7 @@ const raft = {
   }),
 } satisfies Shape;
 
+/** The schema of the `server` configuration block. */
 export const server = {
   enabled: flag(false),
   bootstrap_expect: integer(0, { check: between(0) }),
@@ -102,7 +103,7 @@ export const server = {
     check: (each) => (each === 0 || each >= hour ? undefined : 'must be at least 1h'),
   }),
   server_join: block(serverJoin),
-  /** The older place of server_join's keys. */
+  /** The legacy location of the `server_join` keys. */
   start_join: texts(),
   retry_join: texts(),
   retry_max: integer(0),
@@ -148,7 +149,7 @@ export const server = {
   }),
   default_scheduler_config: block(schedulerConfig),
   oidc_issuer: text(''),
-  /** in base64; without it a file in the data directory has it */
+  /** In base64. Without it, the key is kept in a file in the data directory. */
   sealing_key: secret(),
   start_timeout: span(30 * second),
   client_introduction: block({
@@ -156,7 +157,7 @@ export const server = {
     default_identity_ttl: span(5 * minute),
     max_identity_ttl: span(30 * minute),
   }),
-  /** Not Nomad's: where the state of the region lies. */
+  /** Not in Nomad: the region's storage. */
   state: block(state),
   non_production: flag(false),
   log_file: text(''),
@@ -165,7 +166,7 @@ export const server = {
     { allow_registration: flag(false), allow_tls: flag(false) },
     {
       notice:
-        'Nomad has no auto_encrypt (it is an option of Consul). It is kept and means tls { auto = true }: this server has a CA and gives certificates to clients that join by a token.',
+        'Nomad has no auto_encrypt (it is a Consul option). It is treated as tls { auto = true }: this server runs a CA and issues certificates to clients that join with a token.',
     },
   ),
 } satisfies Shape;

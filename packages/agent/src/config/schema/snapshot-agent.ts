@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: MPL-2.0
-// Configuration of `operator snapshot agent`, by the names that Nomad's has.
+// The configuration of `operator snapshot agent`, with Nomad's key names.
 
 import { between, block, flag, integer, type Shape, secret, span, text } from './field.ts';
 
 const hour = 3_600_000;
 
+/** The schema of the snapshot agent's configuration file. */
 export const snapshotAgentShape = {
   nomad: block({
     address: text(''),
@@ -17,17 +18,17 @@ export const snapshotAgentShape = {
     tls_server_name: text(''),
   }),
   snapshot: block({
-    /** 0: one snapshot, and the command ends */
+    /** 0: take one snapshot and exit */
     interval: span(hour, { explicit: true }),
     /** snapshots that are kept; 0: all */
     retain: integer(30, { explicit: true, check: between(0) }),
     stale: flag(false),
-    /** in a row, before the command ends with an error */
+    /** Consecutive failures after which the command exits with an error. */
     max_failures: integer(3, { check: between(1) }),
     /** names start with it */
     prefix: text('nomad', {
       check: (each) =>
-        /^[\w.-]+$/.test(each) ? undefined : 'may hold letters, digits, dots, dashes and underscores',
+        /^[\w.-]+$/.test(each) ? undefined : 'may contain only letters, digits, dots, dashes and underscores',
     }),
     /** Not Nomad's: encrypts them with the key in this file. */
     key_file: text(''),

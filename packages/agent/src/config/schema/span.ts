@@ -25,7 +25,7 @@ export function readDurationMs(attribute: Attribute): number | null | undefined 
   }
   attribute.warning(
     'Unit of duration',
-    `Durations have no unit for days or weeks; ${JSON.stringify(written)} is taken as "${hours}h". Write ${attribute.name} = "${hours}h".`,
+    `Durations have no unit for days or weeks; ${JSON.stringify(written)} is treated as "${hours}h". Write ${attribute.name} = "${hours}h".`,
   );
   return hours * 3_600_000;
 }

@@ -5,10 +5,11 @@ import { between, choice, integer, type Shape, size, text, texts } from './field
 
 const mebibyte = 1024 * 1024;
 
+/** The schema of the `server.state` configuration block. */
 export const state = {
   /** '' : embedded for one server, etcd for more */
   engine: choice(['', 'embedded', 'etcd'], ''),
-  /** program that the agent starts, when no endpoints are given */
+  /** The binary that the agent starts if no endpoints are set. */
   etcd_binary: text('etcd'),
   /** on which etcd listens for its peers, once there are any */
   peer_port: integer(4650, { check: between(1, 65_535) }),
@@ -16,7 +17,7 @@ export const state = {
   peer_address: text(''),
   /** largest database of the managed etcd */
   quota: size(8 * 1024 * mebibyte, { check: between(16 * mebibyte) }),
-  /** an etcd that somebody else runs */
+  /** The endpoints of an external etcd cluster. */
   endpoints: texts(),
   ca_file: text(''),
   cert_file: text(''),

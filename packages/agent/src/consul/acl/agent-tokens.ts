@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: MPL-2.0
-// Tokens that an agent has itself: from its configuration, or given to it while it runs.
+// An agent's own Consul tokens, from its configuration or set through the API.
 
 import { readFile } from 'node:fs/promises';
 import { AppError, type Logger, Secret, writeFileAtomic } from '#base';
 
+/** The purposes for which a Consul agent has its own token. */
 export const agentTokenKinds = [
   'default',
   'agent',
@@ -22,14 +23,16 @@ const older: Readonly<Record<string, AgentTokenKind>> = {
   acl_replication_token: 'replication',
 };
 
+/** The agent tokens from the configuration, by kind. */
 export type ConfiguredTokens = Readonly<Partial<Record<AgentTokenKind, Secret | null>>>;
 
 export interface AgentTokensOptions {
   readonly configured: ConfiguredTokens;
-  /** where those that are given are kept; undefined: they are forgotten with the agent */
+  /** The file that persists tokens set through the API. Without it, they are lost on restart. */
   readonly path: string | undefined;
 }
 
+/** Holds an agent's own Consul tokens. Those set through the API override the configured ones. */
 export class AgentTokens {
   readonly #path: string | undefined;
   readonly #log: Logger;
@@ -45,31 +48,31 @@ export class AgentTokens {
   async load(): Promise<void> {
     if (this.#path === undefined) return;
     try {
-      const kept = JSON.parse(await readFile(this.#path, 'utf8')) as Record<string, unknown>;
+      const kept: Record<string, unknown> = JSON.parse(await readFile(this.#path, 'utf8'));
       for (const kind of agentTokenKinds) {
         const value = kept[kind];
         if (typeof value === 'string') this.#given[kind] = new Secret(value);
       }
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code !== 'ENOENT')
-        this.#log.warn('kept tokens can not be read', {
+        this.#log.warn('failed to read persisted agent tokens', {
           path: this.#path,
           error: AppError.from(error).message,
         });
     }
   }
 
-  /** After a reload; what was given goes on counting. */
+  /** Replaces the configured tokens on reload. Tokens set through the API still override them. */
   configure(configured: ConfiguredTokens): void {
     this.#configured = configured;
   }
 
-  /** '' : none */
+  /** Returns the token's secret, or '' if none is set. */
   get(kind: AgentTokenKind): string {
     return (this.#given[kind] ?? this.#configured[kind])?.reveal() ?? '';
   }
 
-  /** @throws AppError `not-found` for another kind */
+  /** Sets a token and persists it. @throws AppError `not-found` for an unknown kind */
   async set(kind: string, token: string): Promise<void> {
     const known =
       agentTokenKinds.find((each) => each === kind) ?? (Object.hasOwn(older, kind) ? older[kind] : undefined);

@@ -22,7 +22,7 @@ const callTimeoutMs = 10_000;
 
 export interface KnownRightsOptions {
   readonly region: string;
-  /** What counts while no server answers: `extend-cache` what was known, `allow`, `deny`. */
+  /** Consul's `down_policy`, which applies while no server responds: `extend-cache`, `allow` or `deny`. */
   readonly downPolicy: string;
 }
 
@@ -35,6 +35,7 @@ interface Known {
 
 const mayAllButAcl: Authorizer = { ...allowAll, acl: () => 'deny' };
 
+/** Resolves Consul tokens to authorizers through the servers, with a short-lived cache. */
 export class KnownRights {
   readonly #options: KnownRightsOptions;
   readonly #rpc: RpcCaller;
@@ -47,7 +48,7 @@ export class KnownRights {
     this.#clock = dependencies.clock;
   }
 
-  /** Rejects with an AppError `denied` for a token that nobody has. */
+  /** Returns a token's authorizer. Rejects with an AppError `denied` for an unknown token. */
   async of(token: string): Promise<Authorizer> {
     const nowMs = this.#clock.monotonicMs();
     const known = this.#known.get(token);

@@ -7,13 +7,14 @@
  */
 export type Level = 'deny' | 'read' | 'list' | 'write';
 
+/** The permissions of one Consul token. Each method returns the access level granted on a resource. */
 export interface Authorizer {
-  /** of the token, for refusals; left out: it is not known */
+  /** The token's accessor ID for denial messages, if known. */
   readonly accessorId?: string;
   service(name: string): Level;
   node(name: string): Level;
   key(path: string): Level;
-  /** the weakest of all that may lie below it: a whole tree is deleted only by who may write everywhere in it */
+  /** The lowest level of any key under a prefix. Deleting a tree requires write access to all of it. */
   keyPrefix(prefix: string): Level;
   /** of sessions of this node */
   session(node: string): Level;

@@ -11,13 +11,14 @@ export interface Decision {
   readonly rule?: Rule & { readonly policy: string };
 }
 
+/** An Authorizer compiled from Consul policies, which can also report the rule that decided. */
 export interface CompiledRights extends Authorizer {
   decide(on: Resource, name: string): Decision;
 }
 
 type OwnedRule = Rule & { readonly policy: string };
 
-/** Of one resource. */
+/** The rules for one resource type. */
 interface Table {
   readonly exact: Map<string, OwnedRule>;
   readonly prefixes: Map<string, OwnedRule>;
@@ -53,7 +54,7 @@ export function compileRights(rights: readonly Rights[], fallback: Authorizer = 
   const byDefault = (on: Resource, name: string): Level =>
     on === 'mesh' || on === 'peering' ? fallback.operator() : fallback[on](name);
   const decide = (on: Resource, name: string): Decision => {
-    // Who has no rule for these is judged by that for the operator.
+    // Without a rule of their own, `mesh` and `peering` follow `operator`.
     const rule = find(on, name) ?? (on === 'mesh' || on === 'peering' ? find('operator', '') : undefined);
     return rule ? { level: rule.level, rule } : { level: byDefault(on, name) };
   };
@@ -97,7 +98,7 @@ function tablesOf(rights: readonly Rights[]): ReadonlyMap<Resource, Table> {
   return tables;
 }
 
-/** The weakest of what the prefix has and of all rules below it. */
+/** Returns the lowest of a prefix's own level and the levels of all rules under it. */
 function below(table: Table | undefined, prefix: string, own: Level): Level {
   let level = own;
   for (const names of [table?.exact, table?.prefixes])

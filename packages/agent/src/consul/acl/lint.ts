@@ -22,12 +22,12 @@ export function slipOf(on: Resource, name: string): string | undefined {
   const written = `${on} ${JSON.stringify(name)}`;
   const many = plural[on] ?? on;
   if (name === '')
-    return `${written} matches nothing: no name is empty. For all ${many} write ${on}_prefix "".`;
+    return `${written} matches nothing: no name is empty. To match all ${many}, use ${on}_prefix "".`;
   if (name.includes('*')) {
     const start = name.slice(0, name.indexOf('*'));
-    return `${written} matches that very name: "*" stands for itself. For all ${many} that begin so write ${on}_prefix ${JSON.stringify(start)}.`;
+    return `${written} matches only that exact name: "*" is not a wildcard. To match all ${many} with that prefix, use ${on}_prefix ${JSON.stringify(start)}.`;
   }
   if (on === 'key' && (!name.includes('/') || name.endsWith('/')))
-    return `${written} matches that one key and none below it. For all ${many} that begin so write key_prefix ${JSON.stringify(name)}.`;
+    return `${written} matches that one key and none below it. To match all ${many} with that prefix, use key_prefix ${JSON.stringify(name)}.`;
   return undefined;
 }

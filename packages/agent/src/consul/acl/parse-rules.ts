@@ -34,13 +34,13 @@ const schema: BodySchema = {
 const ruleSchema = schemaOf(['policy', 'intentions']);
 const known = new Set<string>([...blocks, ...wholeResources]);
 
-/** Of Consul's paid editions, or of a later version: they grant nothing here. */
+/** Resources of Consul Enterprise, which grant nothing here. */
 const others: Readonly<Record<string, string>> = {
   namespace:
-    'Namespaces are there in Consul Enterprise only. If this is a policy of Nomad, give it to "serai acl policy apply"',
-  namespace_prefix: 'Namespaces are there in Consul Enterprise only',
-  partition: 'Partitions are there in Consul Enterprise only',
-  partition_prefix: 'Partitions are there in Consul Enterprise only',
+    'Namespaces exist only in Consul Enterprise. If this is a Nomad policy, pass it to "serai acl policy apply"',
+      namespace_prefix: 'Namespaces exist only in Consul Enterprise',
+      partition: 'Partitions exist only in Consul Enterprise',
+      partition_prefix: 'Partitions exist only in Consul Enterprise',
 };
 
 /** Parses a Consul policy's rules. @throws AppError `invalid` with Consul's message and, as in Consul, status 500 */
@@ -117,7 +117,7 @@ class RuleReader {
     const list = at.levels.map((each) => JSON.stringify(each)).join(', ');
     const { line } = attribute.range.startPosition;
     throw refused(
-      `Invalid ${at.block} policy: ${JSON.stringify(word)} in line ${line} is none of ${list}.${didYouMean(word ?? '', at.levels)}`,
+      `Invalid ${at.block} policy: ${JSON.stringify(word)} in line ${line} is not one of ${list}.${didYouMean(word ?? '', at.levels)}`,
     );
   }
 
@@ -144,7 +144,7 @@ class RuleReader {
       if (name === 'policy' || (name === 'intentions' && block.type.startsWith('service'))) continue;
       const detail =
         name === 'sentinel'
-          ? 'Sentinel rules of keys are there in Consul Enterprise only: this one is not checked.'
+          ? 'Sentinel rules for keys exist only in Consul Enterprise: this one is not enforced.'
           : `${name} has no effect in ${block.type}.${didYouMean(name, ['policy', 'intentions'])}`;
       this.#diagnostics.warning('Argument without effect', detail, block.headRange);
     }

@@ -21,6 +21,7 @@ export function demand(rights: Authorizer, right: Right, name = ''): void {
   if (!hasRight(rights, right, name)) throw new AppError('denied', refusal(rights, right, name));
 }
 
+/** Formats Consul's "Permission denied" message for a missing permission. */
 export function refusal({ accessorId = '' }: Authorizer, right: Right, name = ''): string {
   const isAnonymous = accessorId === anonymousId;
   const who = accessorId === '' ? 'provided token' : `token with AccessorID '${accessorId}'`;

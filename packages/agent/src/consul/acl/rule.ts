@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Rules of Consul's policies as values.
+// The types of parsed Consul ACL rules.
 
 import type { Level } from './authorizer.ts';
 
@@ -9,31 +9,34 @@ export type NamedResource = (typeof namedResources)[number];
 /** The Consul policy resources whose rules take no name: `operator = "read"`. */
 export const wholeResources = ['acl', 'operator', 'keyring', 'mesh', 'peering'] as const;
 export type WholeResource = (typeof wholeResources)[number];
+/** A type of resource that a Consul ACL rule applies to. */
 export type Resource = NamedResource | WholeResource;
 
+/** One rule of a Consul ACL policy, such as `service_prefix "web" { policy = "read" }`. */
 export interface Rule {
   readonly on: Resource;
-  /** '' for what is there once */
+  /** '' for resources without names, such as `operator`. */
   readonly name: string;
-  /** of everything whose name begins so */
+  /** Whether `name` is a prefix rather than an exact name. */
   readonly isPrefix: boolean;
   readonly level: Level;
-  /** of a service: who may say which others reach it */
+  /** For a service, the access level on its intentions. */
   readonly intentions?: Level;
   /** for explanations: `service_prefix "we"` */
   readonly block: string;
-  /** from 1; 0 for what nobody wrote */
+  /** The line in the policy, from 1. It is 0 for built-in rules. */
   readonly line: number;
 }
 
 /** A named set of catalog ACL rules: a parsed policy, or the rules of a service or node identity. */
 export interface Rights {
-  /** of the policy */
+  /** The name of the policy or identity. */
   readonly name: string;
   readonly rules: readonly Rule[];
 }
 
+/** A parsed Consul ACL policy with its lint warnings. */
 export interface ParsedRights extends Rights {
-  /** what matches something else than its author will have meant */
+  /** Warnings about rules that probably do not match what was intended. */
   readonly warnings: readonly string[];
 }

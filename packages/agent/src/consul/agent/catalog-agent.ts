@@ -5,17 +5,18 @@ import type { Authorizer } from '../acl/authorizer.ts';
 import type { Asked } from './http-access.ts';
 import type { LocalCatalog } from './local-catalog.ts';
 
+/** The agent's local registrations, tokens and ACL resolution, as the Consul-compatible HTTP API uses them. */
 export interface CatalogAgent {
   readonly local: LocalCatalog;
-  /** this agent is a server, too */
+  /** Whether this agent is also a server. */
   readonly isServer: boolean;
-  /** @throws AppError `denied` for a request that is not to be answered, whoever asks */
+  /** Applies `http_config`. @throws AppError `denied` for a blocked request, regardless of its token */
   readonly admit: (asked: Asked) => void;
-  /** counts for who brings no token; '' : none */
+  /** Returns the token for requests that carry none, or ''. */
   readonly defaultToken: () => string;
-  /** Tokens of the agent itself. Rejects with an AppError `not-found` for a kind that there is not. */
+  /** Sets one of the agent's own tokens. Rejects with an AppError `not-found` for an unknown kind. */
   readonly setToken: (kind: string, token: string) => Promise<void>;
-  /** of a token, for what this agent answers by itself. Rejects with an AppError for one that nobody has. */
+  /** Resolves a token for requests that this agent serves itself. Rejects with an AppError if it is unknown. */
   readonly rights: (token: string) => Promise<Authorizer>;
   /** What a token's own policies grant, without any default. Undefined in a region without ACLs, where defaults apply. */
   readonly explicitRights: (token: string) => Promise<Authorizer | undefined>;

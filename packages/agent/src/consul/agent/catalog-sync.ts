@@ -24,14 +24,15 @@ const retryMs = 2_000;
  */
 const callTimeoutMs = 10_000;
 
+/** The catalog node under which an agent registers its services and checks. */
 export interface AgentIdentity {
   readonly node: string;
   readonly region: string;
   readonly datacenter: string;
   readonly address: string;
-  /** '' as long as it has none */
+  /** Returns '' until the agent has an ID. */
   readonly nodeId: () => string;
-  /** of its node, on top of what the servers know */
+  /** Node metadata, merged over what the servers have. */
   readonly meta?: Readonly<Record<string, string>>;
 }
 
@@ -45,23 +46,24 @@ export interface CatalogSyncDependencies {
   readonly rpc: RpcCaller;
   readonly clock: Clock;
   readonly log: Logger;
-  /** of the agent: where a registration brings none */
+  /** Returns the agent's token, for registrations without their own. */
   readonly token: () => Promise<string>;
 }
 
 const checkMark = 'check/';
 
+/** Keeps the servers' catalog in sync with this agent's services and checks (Consul's anti-entropy). */
 export class CatalogSync {
   readonly #self: AgentIdentity;
   readonly #items: SyncedItems;
   readonly #deps: CatalogSyncDependencies;
   readonly #work: TaskSet;
   readonly #dirty = new Set<string>();
-  /** with the token that each was registered with */
+  /** Pending deregistrations, each with the token that it was registered with. */
   readonly #removed = new Map<string, string>();
-  /** of these, what the servers did not allow; tried again with the next full round */
+  /** Deregistrations that the servers denied. They are retried in the next full sync. */
   readonly #refused = new Map<string, string>();
-  /** something is on its way to the servers */
+  /** Whether a sync is in progress. */
   #busy = false;
   #waiting: (() => void)[] = [];
   #wake: () => void = () => {};
@@ -73,7 +75,7 @@ export class CatalogSync {
     this.#work = new TaskSet(dependencies.log);
   }
 
-  /** What the servers have not heard of yet. */
+  /** The deregistrations that have not reached the servers yet. */
   get removed(): readonly string[] {
     return [...this.#removed.keys(), ...this.#refused.keys()];
   }
@@ -102,7 +104,7 @@ export class CatalogSync {
     this.#wake();
   }
 
-  /** Resolves when the servers have heard of everything, or after this time. */
+  /** Resolves when all changes are synced, or after `maxMs`. */
   async settled(maxMs: number): Promise<void> {
     if (!this.#busy && this.#dirty.size + this.#removed.size === 0) return;
     await new Promise<void>((resolve) => {
@@ -128,7 +130,7 @@ export class CatalogSync {
         for (const done of this.#waiting.splice(0)) done();
       } catch (error) {
         if (signal.aborted) return;
-        log.debug('the servers have not heard of the services of this agent', {
+        log.debug('failed to sync the services of this agent to the servers', {
           error: AppError.from(error).message,
         });
         pauseMs = retryMs;
@@ -162,7 +164,7 @@ export class CatalogSync {
       this.#removed.delete(key);
     }
     if (isFull) await this.#tellMeta(signal);
-    // What changes from here on is said once more.
+    // Changes made from here on are sent in the next sync.
     const wanted = new Set(this.#dirty);
     this.#dirty.clear();
     try {
@@ -173,7 +175,7 @@ export class CatalogSync {
     }
   }
 
-  /** @param wanted left out: all */
+  /** @param wanted the keys to sync, or undefined for all */
   async #sayItems(wanted: ReadonlySet<string> | undefined, signal: AbortSignal): Promise<void> {
     const isNews = (keys: readonly string[]): boolean => !wanted || keys.some((key) => wanted.has(key));
     const checks = [...this.#items.checks()];
@@ -197,7 +199,7 @@ export class CatalogSync {
     const options = { signal, timeoutMs: callTimeoutMs };
     const asked = make(Catalog_NodeServices.request, { ...common, Node: name });
     const { Node: node } = await this.#deps.rpc.call(Catalog_NodeServices, asked, options);
-    // The servers put it there: it is told again soon.
+    // The servers register the node. The sync is retried shortly.
     if (!node) throw new AppError('unavailable', 'this node is not in the catalog yet');
     const Node = { ...node, Meta: { ...node.Meta, ...meta } };
     await this.#deps.rpc.call(Catalog_Register, make(Catalog_Register.request, { ...common, Node }), options);
@@ -226,9 +228,9 @@ export class CatalogSync {
     try {
       await rpc.call(Catalog_Register, args, { signal, timeoutMs: callTimeoutMs });
     } catch (error) {
-      // It would be refused again: the next full round tries once more.
+      // An immediate retry would be denied too, so wait for the next full sync.
       if (isRefusal(error)) {
-        this.#deps.log.warn('the catalog refuses a registration of this agent', {
+        this.#deps.log.warn('the catalog denied a registration of this agent', {
           service: of.service?.Service ?? '',
           reason: AppError.from(error).message,
         });
@@ -239,7 +241,7 @@ export class CatalogSync {
     }
   }
 
-  /** Others may have changed them in the catalog, and were allowed to. */
+  /** Keeps the catalog's tags for a service with `EnableTagOverride`. */
   async #withTagsOf(service: CatalogService, signal: AbortSignal): Promise<CatalogService> {
     const args = make(Catalog_NodeServices.request, {
       ...(await this.#common('')),
@@ -265,7 +267,7 @@ export class CatalogSync {
       if (!isRefusal(error)) throw error;
       this.#refused.set(key, token);
       const reason = AppError.from(error).message;
-      this.#deps.log.warn('the catalog refuses to forget what this agent offers no more', { id, reason });
+      this.#deps.log.warn('the catalog denied a deregistration of this agent', { id, reason });
     }
   }
 

@@ -30,7 +30,7 @@ const spreadMs = 1_000;
 /** Shortest time between two probes, in milliseconds. */
 const minIntervalMs = 1_000;
 
-/** Runs a program on this machine. */
+/** Runs the command of a script check on this machine. */
 export type RunProgram = (
   args: readonly string[],
   options: { readonly shell: string; readonly signal: AbortSignal },

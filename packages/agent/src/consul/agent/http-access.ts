@@ -4,17 +4,19 @@
 import { AppError } from '#base';
 import { Networks } from '../dns/networks.ts';
 
+/** The access restrictions of Consul's `http_config`. */
 export interface HttpAccessOptions {
-  /** starts of paths that nobody gets, such as `/v1/agent` */
+  /** Path prefixes that are blocked for everyone, such as `/v1/agent`. */
   readonly blocked: readonly string[];
-  /** networks from which something may be changed; none: all */
+  /** Networks from which writes are allowed. Empty means all. */
   readonly writers: readonly string[];
 }
 
+/** The properties of a request that `http_config` restricts. */
 export interface Asked {
   readonly path: string;
   readonly writes: boolean;
-  /** address of who asks */
+  /** The client's IP address. */
   readonly from: string;
 }
 

@@ -19,13 +19,13 @@ import { type AgentIdentity, CatalogSync, type CatalogSyncDependencies } from '.
 import { type RunnerDependencies, runCheck } from './check-runner.ts';
 import { LocalStore } from './local-store.ts';
 
-/** Registrations wait so long for the servers: who looks right afterwards finds the service. Milliseconds. */
+/** Milliseconds that a registration waits to be synced, so that an immediate lookup finds the service. */
 const syncPatienceMs = 1_000;
 /** Interval in milliseconds between checks for services that have been critical for too long. */
 export const reapMs = 30_000;
 /** Shortest `DeregisterCriticalServiceAfter`, in milliseconds. */
 export const minReapAfterMs = 60_000;
-/** What a part of a name in DNS may be here. */
+/** Matches names that are valid as a DNS label. */
 const dnsLabel = /^[A-Za-z0-9-]{1,63}$/;
 /**
  * Maximum number of services, and separately of checks, registered with one agent. Further registrations are rejected.
@@ -33,11 +33,11 @@ const dnsLabel = /^[A-Za-z0-9-]{1,63}$/;
 export const maxLocalItems = 20_000;
 
 export interface LocalCatalogOptions extends AgentIdentity {
-  /** file that outlives the agent; undefined: nothing does */
+  /** The file that persists registrations across restarts, if any. */
   readonly path?: string | undefined;
-  /** programs may be started for checks that come over the API */
+  /** Whether script checks may be registered through the API. */
   readonly scripts: boolean;
-  /** the same for those of the configuration; left out: as for the others */
+  /** Whether configuration files may define script checks even if `scripts` is false. */
   readonly localScripts?: boolean;
 }
 
@@ -61,6 +61,7 @@ const maintenanceText = (what: string): string =>
 const nodeMaintenance = '_node_maintenance';
 const serviceMaintenance = '_service_maintenance:';
 
+/** The services and checks registered with this agent. It persists them, runs the checks and syncs to the servers. */
 export class LocalCatalog implements Startable {
   readonly options: LocalCatalogOptions;
   readonly #deps: LocalCatalogDependencies;
@@ -71,7 +72,7 @@ export class LocalCatalog implements Startable {
   readonly #checks = new Map<string, LocalCheck>();
   readonly #watchers = new Set<() => void>();
   #reaping: { cancel(): void } | undefined;
-  /** `service/` or `check/` and the ID of what stands in the configuration */
+  /** The keys (`service/<id>`, `check/<id>`) of registrations from configuration files. */
   #configured: ReadonlySet<string> = new Set();
 
   constructor(options: LocalCatalogOptions, dependencies: LocalCatalogDependencies) {
@@ -124,7 +125,7 @@ export class LocalCatalog implements Startable {
     return this.#checks.get(id)?.check;
   }
 
-  /** Resolves at the next change of anything here, after this time, or when aborted. */
+  /** Resolves at the next change, after `maxMs`, or when aborted. */
   async nextChange(maxMs: number, signal: AbortSignal): Promise<void> {
     await new Promise<void>((resolve) => {
       const end = (): void => {
@@ -139,7 +140,7 @@ export class LocalCatalog implements Startable {
     });
   }
 
-  /** Registers what stands in the configuration, and takes back what stood there and no longer does. */
+  /** Registers the services and checks from the configuration, and deregisters those removed from it. */
   async configure({ services, checks }: Offers): Promise<void> {
     const ofServices = services.flatMap((service) => {
       const id = service.ID || service.Name;
@@ -165,11 +166,11 @@ export class LocalCatalog implements Startable {
       register();
     } catch (error) {
       const reason = AppError.from(error).message;
-      this.#deps.log.error('what the configuration offers is not registered', { name, reason });
+      this.#deps.log.error('failed to register a service or check from the configuration', { name, reason });
     }
   }
 
-  /** @throws AppError for what can't be registered */
+  /** @throws AppError if the definition is invalid */
   async registerService(
     definition: ServiceDefinition,
     { replaceChecks = false }: { readonly replaceChecks?: boolean } = {},
@@ -189,7 +190,7 @@ export class LocalCatalog implements Startable {
     const { ID: id, Service, Tags } = this.#putService(definition);
     const hidden = [Service, ...(Tags ?? [])].filter((name) => !dnsLabel.test(name));
     if (hidden.length > 0)
-      this.#deps.log.warn('service or tag can not be found by DNS: names have letters, digits and dashes', {
+      this.#deps.log.warn('service or tag is not discoverable through DNS: use only letters, digits and dashes', {
         service: id,
         names: hidden.join(' '),
       });
@@ -212,7 +213,7 @@ export class LocalCatalog implements Startable {
     await this.#changed();
   }
 
-  /** @throws AppError for what can't be registered */
+  /** @throws AppError if the definition is invalid */
   async registerCheck(definition: CheckDefinition): Promise<void> {
     this.#offerCheck(definition);
     await this.#changed();
@@ -239,7 +240,7 @@ export class LocalCatalog implements Startable {
     await this.#changed();
   }
 
-  /** Of a check that others do. @throws AppError when it is none */
+  /** Updates the status of a TTL check. @throws AppError if it is unknown or not a TTL check */
   async report(id: string, found: CheckOutcome): Promise<void> {
     const local = this.#checks.get(id);
     if (!local)
@@ -256,7 +257,7 @@ export class LocalCatalog implements Startable {
     await this.#changed();
   }
 
-  /** A critical check stands for it; of the node without a service. @throws AppError `not-found` */
+  /** Turns maintenance mode, a critical check, on or off for a service or else the node. @throws AppError `not-found` */
   async maintain(on: boolean, of: { readonly service?: string; readonly reason?: string }): Promise<void> {
     const service = of.service === undefined ? undefined : this.service(of.service);
     if (of.service !== undefined && !service)
@@ -296,7 +297,7 @@ export class LocalCatalog implements Startable {
     const isMaintenance = id === nodeMaintenance || id.startsWith(serviceMaintenance);
     const row = checkRow(definition, { node: this.options.node, service });
     const fresh = isMaintenance ? { ...row, Type: 'maintenance' } : row;
-    // What it found before counts until it is tried again.
+    // The previous result stands until the check runs again.
     const check = known ? { ...fresh, Status: known.check.Status, Output: known.check.Output } : fresh;
     const local: LocalCheck = { definition, check, criticalSinceMs: undefined, stop: () => {} };
     this.#checks.set(id, local);
@@ -318,7 +319,7 @@ export class LocalCatalog implements Startable {
     }
     const end = new AbortController();
     local.stop = () => end.abort();
-    // One that came over the API may be left from a time when it was allowed.
+    // A persisted API check may date from when script checks were still enabled.
     const isOwn = this.#configured.has(`check/${idOf(definition)}`);
     const { runProgram, ...rest } = this.#deps;
     const dependencies = this.options.scripts || (isOwn && this.#mayRunOwn) ? { ...rest, runProgram } : rest;
@@ -332,7 +333,7 @@ export class LocalCatalog implements Startable {
     });
   }
 
-  /** Without a word within its time it is critical. */
+  /** Restarts a TTL check's timer, which marks it critical on expiry. */
   #expect(local: LocalCheck): void {
     const { TTL } = local.definition;
     local.stop();
@@ -363,7 +364,7 @@ export class LocalCatalog implements Startable {
     local.check = { ...local.check, Status: status, Output: output };
     if (status !== 'critical') local.criticalSinceMs = undefined;
     else local.criticalSinceMs ??= this.#deps.clock.monotonicMs();
-    // Other words for the same state wait for the next full round.
+    // A change of output alone waits for the next full sync.
     if (isNews) this.#sync.changed('check', id);
   }
 

@@ -3,26 +3,37 @@
 // user may read them.
 
 import { readFile } from 'node:fs/promises';
+import { decode, list, str, struct } from '@serai/api';
 import { AppError, writeFileAtomic } from '#base';
-import type { CheckDefinition, ServiceDefinition } from '../catalog/input/definitions.ts';
+import { CheckDefinition, ServiceDefinition } from '../catalog/input/definitions.ts';
 
+/** A persisted check with its last result. */
 export interface StoredCheck {
   readonly definition: CheckDefinition;
   readonly status: string;
   readonly output: string;
 }
 
+/** The contents of the file that persists an agent's services and checks. */
 export interface StoredRegistrations {
   readonly services: readonly ServiceDefinition[];
   readonly checks: readonly StoredCheck[];
-  /** what the servers have not heard of yet: service, or `check/` and a check */
+  /** Deregistrations that have not reached the servers yet, as `service/<id>` or `check/<id>`. */
   readonly removed: readonly string[];
-  /** `service/` or `check/` and the ID of what came from configuration files */
+  /** The keys (`service/<id>`, `check/<id>`) of registrations from configuration files. */
   readonly configured?: readonly string[];
 }
 
 const nothing: StoredRegistrations = { services: [], checks: [], removed: [] };
 
+const fileSchema = struct('StoredRegistrations', {
+  services: list(ServiceDefinition),
+  checks: list(struct('StoredCheck', { definition: CheckDefinition, status: str, output: str })),
+  removed: list(str),
+  configured: list(str),
+});
+
+/** Reads and writes the file that persists an agent's services and checks. */
 export class LocalStore {
   readonly #path: string;
   #writing: Promise<void> = Promise.resolve();
@@ -40,17 +51,18 @@ export class LocalStore {
       throw error;
     }
     try {
-      return { ...nothing, ...(JSON.parse(text) as StoredRegistrations) };
+      const { services, checks, removed, configured } = decode(fileSchema, JSON.parse(text));
+      return { services: services ?? [], checks: checks ?? [], removed: removed ?? [], configured: configured ?? [] };
     } catch (cause) {
       throw new AppError(
         'internal',
-        `${this.#path} is damaged: remove it, and register the services of this agent again`,
+        `${this.#path} is corrupt: remove it, and register the services of this agent again`,
         { cause },
       );
     }
   }
 
-  /** One after another; a crash leaves the one before. */
+  /** Writes are serialized and atomic, so a crash leaves the previous contents. */
   write(registrations: StoredRegistrations): Promise<void> {
     const text = JSON.stringify(registrations);
     this.#writing = this.#writing

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// How far nodes are from each other, by the coordinates that they have measured.
+// Estimates round-trip times between nodes from their network coordinates.
 
 import type { Coordinate, NodeCoordinate } from '@serai/api';
 

@@ -16,9 +16,9 @@ import type { Answer, CatalogSource, ReadOptions } from './source.ts';
 
 export interface RpcSourceOptions {
   readonly region: string;
-  /** goes by the name of the region, too */
+  /** This agent's datacenter, which is treated as an alias of its region. */
   readonly datacenter: string;
-  /** this agent's */
+  /** This agent's node name. */
   readonly node: string;
 }
 
@@ -28,6 +28,7 @@ export interface RpcSourceOptions {
  */
 const callTimeoutMs = 10_000;
 
+/** Creates a CatalogSource that reads from the servers over RPC. */
 export function rpcSource(options: RpcSourceOptions, { rpc }: { readonly rpc: RpcCaller }): CatalogSource {
   const ask = async <R extends QueryMeta, T>(
     read: ReadOptions,

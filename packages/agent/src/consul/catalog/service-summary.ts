@@ -4,6 +4,7 @@
 import { decodeKnown } from './input/decode.ts';
 import { CheckDefinition, ServiceDefinition } from './input/definitions.ts';
 
+/** The services and checks defined in an agent's configuration files. */
 export interface Offers {
   readonly services: readonly ServiceDefinition[];
   readonly checks: readonly CheckDefinition[];

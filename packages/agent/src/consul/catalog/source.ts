@@ -5,35 +5,37 @@ import type { CatalogInstance, CatalogNode, CatalogService, PreparedQueryResult 
 
 /** Options of a catalog read: the caller's token, the datacenter, and the consistency and blocking settings. */
 export interface ReadOptions {
-  /** secret; '' : nobody in particular */
+  /** The token's secret, or '' for the anonymous token. */
   readonly token: string;
-  /** '' or left out: this one */
+  /** Default: the local datacenter. */
   readonly datacenter?: string;
-  /** any server may answer at once, however far behind it is */
+  /** Allows any server to respond, however far behind it is. */
   readonly stale?: boolean;
-  /** … unless it is farther behind than this: then it is asked again, consistently. Milliseconds. */
+  /** A stale read that lags by more than this many milliseconds is repeated as a consistent read. */
   readonly maxStaleMs?: number;
-  /** an answer of this age is as good as a new one. Milliseconds; left out: none is. */
+  /** The maximum age in milliseconds of a cached result. Default: no caching. */
   readonly maxAgeMs?: number;
-  /** answer once the result's index is larger; left out: at once */
+  /** Makes this a blocking query that waits for an index greater than this. */
   readonly index?: number;
-  /** … or after this time, in milliseconds; left out: the server's longest */
+  /** How long a blocking query waits, in milliseconds. Default: the server's maximum. */
   readonly waitMs?: number;
   readonly signal?: AbortSignal;
 }
 
+/** The result of a catalog read, with its index and staleness. */
 export interface Answer<T> {
   readonly value: T;
   /** never 0 */
   readonly index: number;
-  /** since the answering server heard from the leader */
+  /** Milliseconds since the responding server last had contact with the leader. */
   readonly lastContactMs: number;
   readonly knownLeader: boolean;
 }
 
+/** Selects the instances of a service in the catalog. */
 export interface InstanceQuery {
   readonly service: string;
-  /** an instance has all of them */
+  /** An instance must have all of these tags. */
   readonly tags?: readonly string[];
   /** only those whose checks all pass */
   readonly passing?: boolean;
@@ -41,17 +43,19 @@ export interface InstanceQuery {
   readonly connect?: boolean;
 }
 
+/** A catalog node with its services. */
 export interface NodeServices {
   readonly node: CatalogNode;
   readonly services: readonly CatalogService[];
 }
 
+/** A request to execute a prepared query. */
 export interface QueryCall {
-  /** of a prepared query; a template may answer to a name */
+  /** The name or ID of a prepared query, or a name that a template matches. */
   readonly nameOrId: string;
   /** 0 or left out: all */
   readonly limit?: number;
-  /** node from which distances count; '' or left out: as the query says */
+  /** The node to sort by distance from. Default: the query's own setting. */
   readonly near?: string;
   readonly connect?: boolean;
 }

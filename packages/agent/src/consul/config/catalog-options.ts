@@ -9,27 +9,28 @@ import type { DnsServerOptions } from '../dns/dns-server.ts';
 import { dnsOptions } from './dns-options.ts';
 import { type Address, listeners, loopback } from './listeners.ts';
 
+/** The settings of an agent's Consul-compatible HTTP API, DNS server and local registrations. */
 export interface CatalogOptions {
   readonly http: readonly Address[];
-  /** served where the agent has a certificate */
+  /** Empty unless the agent has a certificate. */
   readonly https: readonly Address[];
   readonly datacenter: string;
-  /** that the catalog shows for this agent */
+  /** This agent's address in the catalog. */
   readonly address: string;
-  /** of the node of this agent */
+  /** This agent's node metadata. */
   readonly meta: Readonly<Record<string, string>>;
-  /** programs may be started for checks that are registered over the API */
+  /** Whether script checks may be registered through the API. */
   readonly scripts: boolean;
-  /** the same for checks of the configuration */
+  /** Whether configuration files may define script checks. */
   readonly localScripts: boolean;
   readonly access: HttpAccessOptions;
   readonly dns: DnsServerOptions;
   readonly tokens: ConfiguredTokens;
-  /** tokens that are given to the agent while it runs outlive it */
+  /** Whether tokens set through the API survive a restart. */
   readonly keepsTokens: boolean;
-  /** what counts for an agent while no server answers */
+  /** Consul's `down_policy`, which applies while no server responds. */
   readonly downPolicy: string;
-  /** services and checks of the configuration */
+  /** The services and checks from configuration files. */
   readonly offers?: Offers;
 }
 

@@ -8,6 +8,7 @@ import type { DnsServerOptions } from '../dns/dns-server.ts';
 import type { DnsSettings } from '../dns/settings.ts';
 import { listeners } from './listeners.ts';
 
+/** Returns the DNS server's options from the `catalog` configuration block. */
 export function dnsOptions(config: CompiledConfig): DnsServerOptions {
   const { catalog } = config;
   const { dnsConfig: dns } = catalog;
@@ -53,7 +54,7 @@ function secondsOf(service: string, text: string): number {
   if (ttl === undefined || ttl < 0)
     throw new AppError(
       'invalid',
-      `catalog.dns_config.service_ttl: ${JSON.stringify(text)} of ${service} is no duration such as "10s"`,
+      `catalog.dns_config.service_ttl: ${JSON.stringify(text)} of ${service} is not a duration such as "10s"`,
     );
   return Math.floor(ttl / 1e9);
 }

@@ -3,15 +3,16 @@
 // that nobody would miss.
 
 const mesh = 'there is no mesh';
-const paid = 'it is of Consul Enterprise';
+const paid = 'it is a Consul Enterprise feature';
 const oneRegion = 'a region is one datacenter';
-const ownPace = 'the servers choose their own pace';
+const ownPace = 'these timings are not configurable';
 const writtenAtOnce = 'the state is written continuously';
 const nothingSent = 'nothing is sent anywhere';
 
+/** Consul configuration keys that Serai ignores, each with the reason for its warning, or '' for no warning. */
 export const ignoredKeys: Readonly<Record<string, string>> = {
   // Servers
-  autopilot: '"serai operator autopilot set-config" changes how servers are looked after',
+  autopilot: 'use "serai operator autopilot set-config"',
   gossip_lan: ownPace,
   performance: ownPace,
   protocol: 'there is one protocol',
@@ -21,16 +22,16 @@ export const ignoredKeys: Readonly<Record<string, string>> = {
   raft_snapshot_interval: writtenAtOnce,
   raft_snapshot_threshold: writtenAtOnce,
   raft_trailing_logs: writtenAtOnce,
-  reconnect_timeout: 'members that fail are forgotten after their time',
+  reconnect_timeout: 'failed members are removed after a fixed time',
   rpc: '',
-  serf_lan_allowed_cidrs: 'who has no key of gossip stays out: set encrypt',
+  serf_lan_allowed_cidrs: 'restrict membership with a gossip key: set encrypt',
   server_rejoin_age_max: '',
   snapshot_agent: '"serai operator snapshot agent" saves the state regularly',
   // Other datacenters
   advertise_addr_wan: oneRegion,
   advertise_addr_wan_ipv4: oneRegion,
   advertise_addr_wan_ipv6: oneRegion,
-  advertise_reconnect_timeout: 'members that fail are forgotten after their time',
+  advertise_reconnect_timeout: 'failed members are removed after a fixed time',
   enable_acl_replication: oneRegion,
   gossip_wan: oneRegion,
   primary_datacenter: oneRegion,
@@ -55,22 +56,22 @@ export const ignoredKeys: Readonly<Record<string, string>> = {
   xds: mesh,
   // Reads and checks
   cache: '',
-  check_output_max_size: 'of the output of a check 4 KiB are kept',
-  check_update_interval: 'what a check finds is told at once',
-  default_query_time: 'who waits says how long; without a word it is five minutes',
+  check_output_max_size: 'check output is limited to 4 KiB',
+  check_update_interval: 'check results are synced immediately',
+  default_query_time: 'blocking queries wait five minutes unless they set wait',
   disable_coordinates: '',
-  disable_http_unprintable_char_filter: 'names with characters that can not be printed are refused',
+  disable_http_unprintable_char_filter: 'names with unprintable characters are always rejected',
   discard_check_output: 'the output of checks is shown',
-  discovery_max_stale: 'who reads says how old an answer may be',
-  enable_agent_tls_for_checks: 'checks show no certificate',
-  max_query_time: 'who waits is answered after ten minutes at most',
-  session_ttl_min: 'the shortest time of a session is 10 seconds',
+  discovery_max_stale: 'each request sets its own staleness limit',
+  enable_agent_tls_for_checks: 'checks do not present a client certificate',
+  max_query_time: 'blocking queries wait at most ten minutes',
+  session_ttl_min: 'the minimum session TTL is 10 seconds',
   use_streaming_backend: '',
   watches: '"consul watch" runs a command after each change',
   // The process
   auto_reload_config: '"consul reload" and SIGHUP read the files again',
   disable_anonymous_signature: nothingSent,
-  disable_host_node_id: 'IDs of nodes are random',
+  disable_host_node_id: 'node IDs are random',
   disable_keyring_file: '',
   disable_remote_exec: '',
   disable_update_check: nothingSent,
@@ -80,19 +81,19 @@ export const ignoredKeys: Readonly<Record<string, string>> = {
   encrypt_verify_outgoing: '',
   experiments: '',
   limits: 'the limits are those of docs/reference/limits.md',
-  pid_file: 'your supervisor of services knows the process',
+  pid_file: 'use your service manager to track the process',
   server_name: '',
   syslog_facility: 'the log goes to standard output, and to log_file',
   telemetry: 'metrics are at /v1/agent/metrics',
   tls_prefer_server_cipher_suites: '',
   ui_config: '',
-  unix_sockets: 'the catalog listens at addresses of the network only',
+  unix_sockets: 'the catalog listens only on network addresses',
   version: '',
-  // Services of the company
+  // HashiCorp's cloud services
   cloud: nothingSent,
   reporting: nothingSent,
-  // The paid edition
-  audit: `${paid}. "serai audit" searches the log that an audit block of Serai's own configuration makes`,
+  // Consul Enterprise
+  audit: `${paid}. Use the audit block of Serai's own configuration, and search its log with "serai audit"`,
   license_path: paid,
   locality: paid,
   non_voting_server: paid,

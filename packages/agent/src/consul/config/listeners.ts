@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: MPL-2.0
-// Where the ports of the catalog listen.
+// Resolves the listen addresses of the catalog's ports.
 
 import { expandAddressTemplate, systemNetwork } from '#config';
 
+/** A host and port to listen on. */
 export interface Address {
   readonly host: string;
   readonly port: number;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Files and flags of `consul agent` → a configuration that the loader of our own reads like any other file.
+// Translates the files and flags of `consul agent` into a configuration that Serai's own loader reads.
 
 import { AppError } from '#base';
 import { type ConfigFiles, type LoadOptions, loadConfig, type RawConfig } from '#config';
@@ -7,20 +7,21 @@ import { merge, type PlainObject, readConsulFiles } from './read.ts';
 import { type ConsulService, checksOf, servicesOf } from './services.ts';
 import { translateConsul } from './translate.ts';
 
+/** A Consul agent configuration, loaded and translated to Serai's. */
 export interface ConsulConfig {
   readonly raw: RawConfig;
   readonly files: readonly string[];
   readonly warnings: readonly string[];
-  /** of the node; '' : it is random */
+  /** The configured node ID, or '' for a random one. */
   readonly nodeId: string;
-  /** to be registered at the agent once it runs */
+  /** The services to register at startup. */
   readonly services: readonly ConsulService[];
   readonly checks: readonly PlainObject[];
 }
 
 export interface ConsulLoadOptions {
   readonly paths: readonly string[];
-  /** keys of the configuration that flags set; they win */
+  /** The configuration keys set by flags, which override files. */
   readonly flags: PlainObject;
   readonly environment?: LoadOptions['environment'];
   /** Flags of `serai agent` that Consul has no key for. */

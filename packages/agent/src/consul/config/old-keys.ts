@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Keys of older Consuls, and what they are called today.
+// Deprecated Consul configuration keys and their current names.
 
 import { isPlainObject, type Plain, type PlainObject } from './read.ts';
 
@@ -35,6 +35,7 @@ const moved: Readonly<Record<string, string>> = {
 
 type Mutable = { [key: string]: Plain | Mutable };
 
+/** Moves the values of deprecated Consul configuration keys to their current names, with a warning for each. */
 export function currentKeys(config: PlainObject, warn: (text: string) => void): PlainObject {
   const result = structuredClone(config) as Mutable;
   for (const [old, current] of Object.entries(moved)) {
@@ -42,7 +43,7 @@ export function currentKeys(config: PlainObject, warn: (text: string) => void): 
     if (value === undefined) continue;
     warn(`The '${old}' field is deprecated. Use the '${current}' field instead.`);
     put(result, current.split('.'), value);
-    // Who named a datacenter for ACLs turned them on by it.
+    // Setting `acl_datacenter` used to enable ACLs.
     if (old === 'acl_datacenter') put(result, ['acl', 'enabled'], true);
   }
   return result as PlainObject;

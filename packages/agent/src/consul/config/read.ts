@@ -7,18 +7,21 @@ import { type ConfigFiles, configFilesOf, diskFiles, hideSecrets, readConfigFile
 import { Body, Diagnostics, isObject, opaqueValue, parseHcl, Scope, type Value } from '#hcl';
 import { tidyConfig } from './tidy.ts';
 
+/** A JSON value in a Consul configuration. */
 export type Plain = null | boolean | number | string | readonly Plain[] | PlainObject;
+/** A JSON object in a Consul configuration. */
 export interface PlainObject {
   readonly [key: string]: Plain;
 }
 
+/** The merged contents of Consul configuration files, with their paths and warnings. */
 export interface ConsulFiles {
   readonly config: PlainObject;
   readonly files: readonly string[];
   readonly warnings: readonly string[];
 }
 
-/** Blocks that are there several times; all others are one, however often they are written. */
+/** Blocks that may repeat. Repetitions of any other block are merged. */
 const lists = new Set([
   'service',
   'services',
@@ -53,6 +56,7 @@ export function readConsulFiles(paths: readonly string[], files: ConfigFiles = d
   return { config, files: read, warnings };
 }
 
+/** Parses one Consul configuration file in HCL or JSON. @throws AppError `invalid` */
 export function parseConsul(file: {
   readonly name: string;
   readonly text: string;
@@ -64,7 +68,7 @@ export function parseConsul(file: {
   const value = opaqueValue(new Body(parsed.body, Scope.root({ diagnostics, unknown: 'text' })));
   diagnostics.throwIfErrors();
   const config = plain(value, '');
-  if (!isPlainObject(config)) throw new AppError('invalid', `${file.name} holds no configuration`);
+  if (!isPlainObject(config)) throw new AppError('invalid', `${file.name} contains no configuration`);
   return { config, warnings: slips.map((slip) => `${file.name}: ${slip}`) };
 }
 

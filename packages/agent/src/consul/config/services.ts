@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: MPL-2.0
-// Services and checks of configuration files in the form of the HTTP API.
+// Converts the services and checks in Consul configuration files to the HTTP API's format.
 
 import { AppError } from '#base';
 import { isPlainObject, type Plain, type PlainObject, parseConsul } from './read.ts';
 
-/** The keys of these are the user's own; files have these names in any case, with and without underscores. */
+/** Objects whose keys are user data and must not be renamed, in lowercase without underscores. */
 const ownKeys = new Set(['meta', 'header', 'taggedaddresses', 'config']);
 
+/** A service from a Consul configuration file, with the HTTP API's field names. */
 export interface ConsulService {
   readonly Name: string;
   readonly ID?: string;
@@ -40,7 +41,7 @@ export function servicesOf(config: PlainObject): ConsulService[] {
   });
 }
 
-/** Inside a service the API has another word for the ID of a check. */
+/** Renames a check's `ID` to `CheckID`, as the API requires inside a service. */
 const ofService = ({ ID, ...check }: PlainObject): PlainObject =>
   ID === undefined ? check : { CheckID: ID, ...check };
 

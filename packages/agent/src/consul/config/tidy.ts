@@ -4,30 +4,32 @@
 
 const blank = (text: string): string => text.replace(/[^\n]/g, ' ');
 
+/** Configuration text with common mistakes corrected. */
 export interface Tidied {
   readonly text: string;
-  /** what was passed over */
+  /** A warning for each kind of mistake that was corrected. */
   readonly slips: readonly string[];
 }
 
+/** Corrects comments and trailing commas in JSON, and colons in HCL, keeping line numbers. */
 export function tidyConfig(text: string): Tidied {
   return /^\s*[[{]/.test(text.replace(comment, blank)) ? tidyJson(text) : tidyHcl(text);
 }
 
-/** Texts in quotes come first, so that what stands inside them is left alone. */
+/** Matches quoted strings first, so that comment markers inside them are left alone. */
 const comment = /"(?:[^"\\\n]|\\.)*"|\/\/[^\n]*|#[^\n]*|\/\*[\s\S]*?\*\//g;
 
 function tidyJson(text: string): Tidied {
   const slips: string[] = [];
   const plain = text.replace(comment, (found) => {
     if (found.startsWith('"')) return found;
-    slips.push('JSON has no comments: this one is passed over');
+    slips.push('JSON does not allow comments: they are ignored');
     return blank(found);
   });
   const trailing = /"(?:[^"\\\n]|\\.)*"|,(?=\s*[}\]])/g;
   const tidied = plain.replace(trailing, (found) => {
     if (found !== ',') return found;
-    slips.push('JSON permits no comma after the last member: it is passed over');
+    slips.push('JSON does not allow trailing commas: they are ignored');
     return ' ';
   });
   return { text: tidied, slips: [...new Set(slips)] };
@@ -44,6 +46,6 @@ function tidyHcl(text: string): Tidied {
   );
   return {
     text: tidied,
-    slips: name === '' ? [] : [`${name}: … is taken as ${name} = …, which is how HCL writes it`],
+    slips: name === '' ? [] : [`${name}: … is treated as ${name} = …, which is the HCL syntax`],
   };
 }

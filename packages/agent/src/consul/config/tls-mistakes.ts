@@ -7,6 +7,7 @@ import { isPlainObject, type Plain } from './read.ts';
 const listeners = ['defaults', 'https', 'internal_rpc', 'grpc'];
 const switches = ['verify_incoming', 'verify_outgoing', 'verify_server_hostname'];
 
+/** Returns an error message for each misspelled key or invalid verification setting in Consul's `tls` block. */
 export function tlsMistakes(tls: Plain | undefined): string[] {
   if (!isPlainObject(tls)) return [];
   return Object.entries(tls).flatMap(([listener, block]) => {

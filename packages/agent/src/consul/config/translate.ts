@@ -8,8 +8,9 @@ import { currentKeys } from './old-keys.ts';
 import { isPlainObject, type Plain, type PlainObject } from './read.ts';
 import { tlsMistakes } from './tls-mistakes.ts';
 
+/** The result of translating a Consul configuration. */
 export interface Translated {
-  /** in the words of our own configuration */
+  /** The equivalent Serai configuration. */
   readonly config: PlainObject;
   readonly warnings: readonly string[];
   readonly errors: readonly string[];
@@ -113,7 +114,7 @@ class Reader {
   }
 }
 
-/** Only what says something: an empty text would win over a default. */
+/** Drops empty values, which would override defaults. */
 const given = (object: { readonly [key: string]: Plain }): PlainObject =>
   Object.fromEntries(
     Object.entries(object).filter(
@@ -124,6 +125,7 @@ const given = (object: { readonly [key: string]: Plain }): PlainObject =>
     ),
   );
 
+/** Translates a Consul agent configuration into that of a catalog-only Serai agent. */
 export function translateConsul(config: PlainObject): Translated {
   const warnings: string[] = [];
   const errors: string[] = [];
@@ -139,27 +141,27 @@ export function translateConsul(config: PlainObject): Translated {
   const from = new Reader(current);
   const isServer = from.flag('server');
   if (from.flag('ui_config.enabled'))
-    warnings.push(`The web UI is that of the agent's own API: http://127.0.0.1:${ownApiPort}/ui/`);
+    warnings.push(`The web UI is served on the agent's own API port: http://127.0.0.1:${ownApiPort}/ui/`);
   if (!isServer && needsCertificate(from))
     errors.push(
-      'verify_outgoing: agents prove to each other who they are, clients as well: give this one cert_file and key_file, made with "consul tls cert create -client".',
+      'verify_outgoing: all agents use mutual TLS, including clients: set cert_file and key_file, created with "consul tls cert create -client".',
     );
   if (from.flag('acl.enabled') && from.text('acl.default_policy') === '')
-    warnings.push('acl.default_policy is not set, so everybody may do what no policy denies: write "deny".');
+    warnings.push('acl.default_policy is not set, so anything that no policy denies is allowed: set it to "deny".');
   const nodeId = from.text('node_id');
   if (nodeId !== '' && !uuid.test(nodeId))
-    errors.push(`node_id: ${JSON.stringify(nodeId)} is no UUID. Without node_id the agent makes one.`);
+    errors.push(`node_id: ${JSON.stringify(nodeId)} is not a UUID. Omit node_id to have one generated.`);
   const datacenter = from.text('datacenter', 'dc1');
   const port = (name: keyof typeof ports): number => from.number(`ports.${name}`, ports[name]);
   const bound = from.text('bind_addr');
-  // Who listens on loopback means a cluster on this machine, where each agent may have an address of its own.
+  // Binding to loopback implies a local cluster, in which each agent may have its own loopback address.
   const isLocal = isLoopback(bound);
   const advertised =
     ['advertise_addr', 'advertise_addr_ipv4', 'advertise_addr_ipv6']
       .map((key) => from.text(key))
       .find(Boolean) ?? (isLocal ? bound : '');
   const own = isLocal ? bound : '127.0.0.1';
-  // As which the catalog has a client; servers are there by their RPC.
+  // The catalog lists a client under its HTTP address, and a server under its RPC address.
   const shown = advertised || (isUnspecified(bound) ? '{{ GetPrivateIP }}' : bound);
   const result = given({
     name: from.text('node_name'),
@@ -179,7 +181,7 @@ export function translateConsul(config: PlainObject): Translated {
       log_rotate_max_files: from.text('log_rotate_max_files'),
     }),
     http_api_response_headers: from.object('http_config.response_headers'),
-    // A client that ends is gone, a server comes back: Consul's defaults.
+    // Consul's defaults: a client leaves when it exits, and a server does not.
     leave_on_terminate: from.flag('leave_on_terminate', !isServer),
     leave_on_interrupt: !from.flag('skip_leave_on_interrupt', isServer),
     server: isServer ? serverOf(from, port) : { enabled: false },
@@ -190,17 +192,17 @@ export function translateConsul(config: PlainObject): Translated {
   return { config: result, warnings, errors };
 }
 
-/** Several agents on one machine have their own ports, and this one, too. */
+/** Derives Serai's API port from Consul's HTTP port, so that several agents can share a machine. */
 const ownPort = (http: number): number => (http === ports.http || http < 0 ? ownApiPort : http + 5_000);
 
-/** Consul names agents by their port of gossip; where another one is given it stays. */
+/** Adds a default port to addresses that have none. */
 const withPort = (addresses: readonly string[], port: number): string[] =>
   addresses.map((address) => {
     const split = /\bprovider=/.test(address) ? undefined : splitHostPort(address);
     return split ? joinHostPort(split.host, split.port ?? port) : address;
   });
 
-/** The state of several servers takes the port that Consul has for other datacenters: firewalls know it. */
+/** The etcd peer port. It reuses Consul's WAN gossip port, which firewalls already allow. */
 const statePort = (port: (name: keyof typeof ports) => number): number =>
   port('serf_wan') > 0 ? port('serf_wan') : port('server') + 2;
 
@@ -220,8 +222,8 @@ function serverOf(from: Reader, port: (name: keyof typeof ports) => number): Pla
 }
 
 /**
- * It gossips with nobody: it finds servers where others find them, and asks them. No driver: jobs are for other agents. Its address is
- * the one that it advertises, whatever networks the machine has.
+  * Returns the `client` block. Clients do not gossip, so they contact the join addresses over RPC. Drivers are disabled
+  * because this agent runs no jobs, and so is network fingerprinting, because the advertised address is used.
  */
 function clientOf(from: Reader, rpcPort: number): PlainObject {
   const hosts = from.list('retry_join').map((address) => splitHostPort(address)?.host ?? address);
@@ -233,7 +235,7 @@ function clientOf(from: Reader, rpcPort: number): PlainObject {
   });
 }
 
-/** A client that wants TLS, and has nothing to show: servers would refuse it again and again. */
+/** Whether a client requires TLS but has no certificate, so that the servers would always reject it. */
 function needsCertificate(from: Reader): boolean {
   const has = (key: string): boolean =>
     from.text(`tls.internal_rpc.${key}`, from.text(`tls.defaults.${key}`)) !== '';
@@ -245,7 +247,7 @@ function tlsOf(from: Reader, https: boolean): PlainObject {
   const pick = (key: string): string =>
     from.text(`tls.internal_rpc.${key}`) || from.text(`tls.defaults.${key}`);
   if (pick('cert_file') === '') return {};
-  // Without it nobody lets another server join: anybody with a certificate could be one.
+  // Servers always verify host names. Otherwise anyone with a certificate could join as a server.
   const isServer = from.flag('server');
   const verifies = from.flag('tls.https.verify_incoming') || from.flag('tls.defaults.verify_incoming');
   return given({
@@ -284,7 +286,7 @@ function catalogOf(from: Reader, port: (name: keyof typeof ports) => number): Pl
       allow_write_http_from: from.list('http_config.allow_write_http_from'),
     }),
     dns_config: dns,
-    // As in Consul, where nothing is said.
+    // Consul's defaults.
     acl: { enabled: false, default_policy: 'allow', ...acl },
   });
 }

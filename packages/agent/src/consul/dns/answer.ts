@@ -29,17 +29,18 @@ import {
   responseCode,
 } from './wire/message.ts';
 
+/** What resolving a DNS query depends on. */
 export interface AnswerDependencies {
   readonly source: Pick<CatalogSource, 'node' | 'instances' | 'execute'>;
   readonly settings: DnsSettings;
-  /** secret of Consul's `default` token; '' : nobody in particular */
+  /** The secret of the agent's `default` token, or '' for the anonymous token. */
   readonly token: string;
   readonly reverse: Pick<ReverseNames, 'find'>;
   readonly random: Pick<Random, 'float'>;
   readonly nowMs: () => number;
   /** resolves when so many instances may be processed without blocking the event loop */
   readonly spend?: (instances: number) => Promise<void>;
-  /** what is known elsewhere about the target of an alias; [] when nobody may be asked */
+  /** Resolves a CNAME target outside the catalog through the recursors. Returns [] if recursion is unavailable. */
   readonly elsewhere: (question: Question) => Promise<readonly DnsRecord[]>;
 }
 
@@ -65,7 +66,7 @@ interface Found {
 class Answering {
   readonly #question: Question;
   readonly #deps: AnswerDependencies;
-  /** aliases that led here */
+  /** The number of CNAME records followed so far. */
   readonly #depth: number;
   readonly #lookup: Lookup;
   readonly #domain: string;
@@ -86,7 +87,7 @@ class Answering {
       found = await this.#find(this.#lookup);
     } catch (error) {
       const { code } = AppError.from(error);
-      // Who may not see it is told that there is nothing.
+      // Names that the token may not read appear not to exist.
       if (code !== 'denied' && code !== 'not-found' && !hasReason(error, 'no-path-to-datacenter'))
         return {
           code: responseCode.serverFailure,
@@ -233,7 +234,7 @@ class Answering {
     return { answers: [...authority, ...names], additional };
   }
 
-  /** The alias, then what its target stands for, where that can be found out. */
+  /** Returns a CNAME record followed by its target's records, if they can be resolved. */
   async #follow(alias: NameRecord): Promise<DnsRecord[]> {
     if (this.#depth >= maxAliases || this.#question.type === recordType.cname) return [alias];
     const question = { ...this.#question, name: alias.target };
@@ -300,7 +301,7 @@ function unique(records: readonly DnsRecord[]): DnsRecord[] {
   });
 }
 
-/** Of a duration as users of prepared queries write it: `10s`. */
+/** Parses a prepared query's TTL, such as `10s`, into seconds. */
 function secondsOf(text: string): number | undefined {
   const match = /^(\d+(?:\.\d+)?)(ms|s|m|h)$/.exec(text);
   if (!match) return undefined;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The ports of DNS: UDP, and TCP for what is longer.
+// The DNS server's UDP and TCP listeners.
 
 import { createSocket, type RemoteInfo, type Socket as UdpSocket } from 'node:dgram';
 import { createServer, isIPv6, type Server, type Socket } from 'node:net';
@@ -7,6 +7,7 @@ import { AppError, type Startable } from '#base';
 import { Responder, type ResponderDependencies, type ResponderOptions } from './respond.ts';
 import { serveConnection } from './tcp-connection.ts';
 
+/** An address on which the DNS server listens for both UDP and TCP. */
 export interface DnsListener {
   readonly host: string;
   readonly port: number;
@@ -22,20 +23,21 @@ export const maxDnsConnections = 500;
 export const maxWaitingQuestions = 5_000;
 /** Maximum number of bytes of UDP DNS responses waiting to be sent. Beyond it, queries are dropped. */
 const maxUnsentBytes = 4 * 1024 * 1024;
-/** Bytes that the system keeps for us while we are busy. */
+/** The size in bytes of the UDP socket's receive buffer. */
 const receiveBufferBytes = 4 * 1024 * 1024;
 
 type Lookup = NonNullable<
   Parameters<typeof createSocket>[0] extends infer O ? (O extends { lookup?: infer L } ? L : never) : never
 >;
 
-/** Answers go to addresses, never to names: no resolver is asked. */
+/** Skips name resolution when sending, since responses always go to IP addresses. */
 const noLookup = ((
   host: string,
   _options: unknown,
   done: (error: null, address: string, family: number) => void,
 ) => done(null, host, isIPv6(host) ? 6 : 4)) as unknown as Lookup;
 
+/** The Consul-compatible DNS server, which serves the catalog over UDP and TCP. */
 export class DnsServer implements Startable {
   readonly #options: DnsServerOptions;
   readonly #deps: ResponderDependencies;
@@ -66,12 +68,12 @@ export class DnsServer implements Startable {
     await this.#responder.stop();
   }
 
-  /** Everything but the addresses. */
+  /** Applies new settings. The listen addresses do not change. */
   configure(options: ResponderOptions): void {
     this.#responder.configure(options);
   }
 
-  /** Where it listens. */
+  /** The bound addresses. */
   get addresses(): readonly DnsListener[] {
     return [...this.#udp].map((socket) => {
       const { address, port } = socket.address();
@@ -125,7 +127,7 @@ export class DnsServer implements Startable {
         // A socket that was closed meanwhile has no handle.
         if (answer && this.#udp.has(socket)) socket.send(answer, from.port, from.address, () => {});
       })
-      .catch((error: unknown) => this.#deps.log.error('a question could not be answered', { error }))
+      .catch((error: unknown) => this.#deps.log.error('failed to answer a DNS query', { error }))
       .finally(() => {
         this.#waiting -= 1;
       });
@@ -148,11 +150,11 @@ function listenFailure(error: unknown, { host, port }: DnsListener): AppError {
   const { code, message } = error as NodeJS.ErrnoException;
   const reason =
     code === 'EADDRINUSE'
-      ? 'another program has this port: catalog { ports { dns = … } } takes another one, -1 none'
+      ? 'the port is in use: choose another with catalog { ports { dns = … } }, or -1 to disable DNS'
       : code === 'EACCES'
         ? 'ports below 1024 need root or CAP_NET_BIND_SERVICE'
         : message;
-  return new AppError('unavailable', `DNS can not listen on ${host} port ${port}: ${reason}`, {
+  return new AppError('unavailable', `DNS cannot listen on ${host} port ${port}: ${reason}`, {
     cause: error,
   });
 }

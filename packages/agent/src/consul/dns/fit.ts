@@ -23,9 +23,10 @@ const maxTcpAnswers = 4_096;
  */
 const maxTcpLocations = 1_024;
 
+/** The transport and trust level of a DNS client, which limit the size of its responses. */
 export interface Way {
   readonly transport: 'udp' | 'tcp';
-  /** gets no more over UDP than any client takes: its address may be somebody else's */
+  /** Outside the allowed networks. Its UDP responses are capped at 512 bytes, since its address may be spoofed. */
   readonly isStranger: boolean;
   readonly recursionAvailable: boolean;
 }
@@ -46,6 +47,7 @@ function roomOf(request: Message, way: Way, settings: DnsSettings): Room {
   return { bytes: plainUdpBytes - spareBytes, answers: Math.min(maxPlainAnswers, settings.udpAnswerLimit) };
 }
 
+/** Encodes a DNS response with as many answers as fit the client's size limit. */
 export function encodeFitting(
   request: Message,
   reply: Reply,
@@ -53,7 +55,7 @@ export function encodeFitting(
 ): Buffer {
   const { way, settings } = to;
   const room = roomOf(request, way, settings);
-  // A stranger can't be sure of its answer: it is told to come again over TCP, which proves its address.
+  // Set the truncation flag for untrusted clients, so that they retry over TCP, which proves their address.
   const tellsMore = way.transport === 'udp' && (settings.enableTruncate || way.isStranger);
   let guess = 0;
   const attempt = (count: number, withOthers = true): Buffer | undefined => {
@@ -94,7 +96,7 @@ export function encodeFitting(
   return fits ?? attempt(1, false) ?? emptyAnswer(request, reply, to);
 }
 
-/** Those that tell more of what is in the answers. */
+/** Returns the additional records that belong to the given answers. */
 function besides(answers: readonly DnsRecord[], additional: readonly DnsRecord[]): DnsRecord[] {
   const targets = new Set(
     answers.flatMap((each) => ('target' in each ? [each.target.join('.')] : [each.name.join('.')])),

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// For tests: a catalog in memory that answers like the servers' one.
+// An in-memory catalog for DNS tests.
 
 import {
   CatalogCheck,
@@ -12,6 +12,7 @@ import {
 import { AppError } from '#base';
 import type { Answer, CatalogSource, InstanceQuery } from '../catalog/source.ts';
 
+/** A short description of a service instance for tests. */
 export interface OneInstance {
   readonly node: string;
   readonly nodeAddress?: string;
@@ -24,6 +25,7 @@ export interface OneInstance {
   readonly warningWeight?: number;
 }
 
+/** Builds a catalog instance from its short description, for tests. */
 export function instanceOf(one: OneInstance): CatalogInstance {
   return {
     Node: make(CatalogNode, {
@@ -44,6 +46,7 @@ export function instanceOf(one: OneInstance): CatalogInstance {
   };
 }
 
+/** An in-memory CatalogSource for tests, with blocking queries. */
 export class MemoryCatalog implements CatalogSource {
   instancesKnown: readonly CatalogInstance[];
   /** prepared queries by name */

@@ -6,9 +6,9 @@ import type { Clock, Logger } from '#base';
 import { TaskSet } from '#base';
 import type { Answer, CatalogSource, InstanceQuery, QueryCall, ReadOptions } from '../catalog/source.ts';
 
-/** Reads of the same thing, each within `idleMs` of the one before, after which it is followed. */
+/** The number of reads, each within `idleMs` of the last, after which a result is kept current by a blocking query. */
 const hotReads = 8;
-/** Milliseconds without a read after which something is no longer followed. */
+/** Milliseconds without a read after which a result is no longer kept current. */
 const idleMs = 30_000;
 /**
  * Maximum number of catalog reads that the DNS server keeps current, each with a blocking query. Other reads are made
@@ -20,7 +20,7 @@ export const maxFollowed = 256;
  * are evicted.
  */
 export const maxKeptAnswers = 5_000;
-/** Between two calls for the same thing: a service that changes all the time is looked at so often. */
+/** The minimum delay in milliseconds between two blocking queries for the same result. */
 const pauseMs = 20;
 const retryMs = 1_000;
 
@@ -31,13 +31,14 @@ interface Kept {
   atMs: number;
   readMs: number;
   reads: number;
-  /** the answer is the newest there is */
+  /** Whether the result is known to be current. */
   live: boolean;
   followed: boolean;
 }
 
+/** The DNS server's cache of catalog reads. Blocking queries keep frequently read results current. */
 export class LiveReads {
-  /** Another number: something that is followed has changed. */
+  /** Increases whenever a watched result changes. */
   version = 0;
   readonly #source: Source;
   readonly #clock: Clock;
@@ -55,7 +56,7 @@ export class LiveReads {
     await this.#work.stop();
   }
 
-  /** For one question: `isLive` says afterwards whether nothing but followed things went into the answer. */
+  /** Returns a source for one query. Afterward, `isLive` reports whether all its reads came from watched results. */
   reader(): Source & { readonly isLive: () => boolean } {
     let isLive = true;
     const read = async <T>(
@@ -72,7 +73,7 @@ export class LiveReads {
       node: (name, options) => read(['node', name], options, (given) => this.#source.node(name, given)),
       instances: (query: InstanceQuery, options) =>
         read(['instances', query], options, (given) => this.#source.instances(query, given)),
-      // Its order may depend on distances, which nothing wakes for.
+      // Its order may depend on network distances, whose changes do not wake blocking queries.
       execute: (query: QueryCall, options) => {
         isLive = false;
         return this.#source.execute(query, options);
@@ -108,7 +109,7 @@ export class LiveReads {
     return kept;
   }
 
-  /** The one that was not read for longest goes. */
+  /** Stores a result and evicts the least recently used one. */
   #keep(key: string, kept: Kept): void {
     this.#kept.delete(key);
     this.#kept.set(key, kept);
@@ -137,7 +138,7 @@ export class LiveReads {
           await this.#clock.sleep(pauseMs, signal);
         } catch {
           if (signal.aborted) return;
-          // The next question asks for itself, and hears why this fails.
+          // The next query reads for itself and gets the error.
           kept.live = false;
           this.version += 1;
           await this.#clock.sleep(retryMs, signal).catch(() => {});
@@ -152,7 +153,7 @@ export class LiveReads {
   }
 }
 
-/** No server says no: none answers. */
+/** Whether an error means that no server responded. */
 function isOutage(error: unknown): boolean {
   const code = error instanceof Error && 'code' in error ? error.code : undefined;
   return code === 'unavailable' || code === 'timeout';

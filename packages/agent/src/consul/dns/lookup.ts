@@ -19,24 +19,26 @@ export type Lookup =
   | { readonly kind: 'address'; readonly address: Uint8Array }
   /** the domain itself */
   | { readonly kind: 'domain' }
-  /** nothing is there, but names below it are (RFC 8020: it must not be denied) */
+  /** An empty non-terminal: it has no records, but must not get NXDOMAIN (RFC 8020). */
   | { readonly kind: 'empty' }
-  /** no name of ours looks like this */
+  /** A name in the catalog's domain that has no valid form. */
   | { readonly kind: 'none' }
-  /** the address that a node or service is looked for by */
+  /** A reverse (PTR) lookup. */
   | { readonly kind: 'reverse'; readonly address: string }
-  /** of another domain */
+  /** A name outside the catalog's domains. */
   | { readonly kind: 'foreign' };
 
 const kinds = new Set(['node', 'service', 'connect', 'query', 'addr', 'ingress', 'virtual']);
 const none: Lookup = { kind: 'none' };
 
+/** A DNS name parsed into a catalog lookup. */
 export interface Found {
   readonly lookup: Lookup;
-  /** in which it was asked, and is answered */
+  /** The catalog domain that the name is in, which the response uses too. */
   readonly domain: string;
 }
 
+/** Parses a queried DNS name, such as `web.service.consul`, into a catalog lookup. */
 export function lookupOf(name: Name, type: number, domains: readonly [string, ...string[]]): Found {
   const labels = name.map(textOf);
   const reverse = reverseAddress(labels);

@@ -11,7 +11,7 @@ export class Networks {
   constructor(texts: readonly string[]) {
     this.#networks = texts.map((text) => {
       const network = parseCidr(text, { prefixOptional: true });
-      if (!network) throw new Error(`${JSON.stringify(text)} is no network: write it as 10.0.0.0/8`);
+      if (!network) throw new Error(`${JSON.stringify(text)} is not a network such as 10.0.0.0/8`);
       return network;
     });
   }

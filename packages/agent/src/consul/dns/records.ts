@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Instances and nodes as records: pure.
+// Converts catalog instances and nodes into DNS records. Pure.
 
 import type { CatalogInstance, CatalogNode } from '@serai/api';
 import { parseIp } from '#base';
@@ -23,10 +23,12 @@ export interface Zone {
 /** The service's own, else the node's. */
 const addressOf = ({ Service, Node }: CatalogInstance): string => Service.Address || Node.Address;
 
+/** Whether any health check of a service instance is critical. */
 export function isCritical({ Checks }: CatalogInstance): boolean {
   return (Checks ?? []).some(({ Status }) => Status === 'critical');
 }
 
+/** Creates an A or AAAA record, depending on the address's length. */
 export function addressRecord(name: Name, address: Uint8Array, ttl: number): AddressRecord {
   const type = address.length === 4 ? recordType.a : recordType.aaaa;
   return { kind: 'address', name, ttl, type, address };
@@ -43,9 +45,10 @@ export function aliasRecord(name: Name, text: string, ttl: number): NameRecord |
 /** Whether a DNS query of type `asked` matches a record of this type. */
 export const wants = (asked: number, type: number): boolean => asked === type || asked === recordType.any;
 
+/** The A and AAAA records of service instances, and a CNAME to use if there are none. */
 export interface Addresses {
   readonly addresses: readonly AddressRecord[];
-  /** of the first instance that has a name instead of an address */
+  /** The CNAME of the first instance whose address is a host name. */
   readonly alias: NameRecord | undefined;
 }
 
@@ -76,9 +79,10 @@ export function addressesOf(
 
 const priority = 1;
 
+/** An SRV record with the records that accompany it. */
 export interface Located {
   readonly record: ServiceRecord;
-  /** the address of its target, and what is known of the node */
+  /** The target's address record and the node's TXT records. */
   readonly beside: readonly DnsRecord[];
 }
 
@@ -141,9 +145,11 @@ function targetOf(
   return name && { name, address };
 }
 
+/** Returns a node's DNS name, or undefined if it is not a valid name. */
 export const nodeName = (node: string, { datacenter, domain }: Zone): Name | undefined =>
   nameOf(`${node}.node.${datacenter}.${domain}`);
 
+/** Returns a service's DNS name, or undefined if it is not a valid name. */
 export const serviceName = (service: string, { datacenter, domain }: Zone): Name | undefined =>
   nameOf(`${service}.service.${datacenter}.${domain}`);
 

@@ -9,6 +9,7 @@ const statuses: ReadonlySet<string> = new Set(['', 'passing', 'warning', 'critic
 
 const refuse = (text: string, status = 400): AppError => new AppError('invalid', text, { status });
 
+/** The type of a Consul health check. */
 export type CheckKind =
   | 'ttl'
   | 'script'
@@ -21,6 +22,7 @@ export type CheckKind =
   | 'alias'
   | 'maintenance';
 
+/** Infers a Consul check's type from the fields that its definition sets. */
 export function kindOf(check: CheckDefinition): CheckKind {
   if (check.DockerContainerID !== '') return 'docker';
   if (argsOf(check).length > 0) return 'script';
@@ -32,11 +34,12 @@ export function kindOf(check: CheckDefinition): CheckKind {
   return check.AliasNode !== '' || check.AliasService !== '' ? 'alias' : 'ttl';
 }
 
+/** Returns the command line of a script check, from `Args` or `ScriptArgs`. */
 export function argsOf({ Args, ScriptArgs }: CheckDefinition): readonly string[] {
   return Args?.length ? Args : (ScriptArgs ?? []);
 }
 
-/** undefined: it can run. */
+/** Returns why a check definition is invalid, or undefined. */
 function problemOf(check: CheckDefinition): string | undefined {
   const kind = kindOf(check);
   const tries = !['ttl', 'alias'].includes(kind);
@@ -50,8 +53,9 @@ function problemOf(check: CheckDefinition): string | undefined {
   return undefined;
 }
 
+/** The agent settings that restrict which checks may be registered. */
 export interface CheckRules {
-  /** programs of this machine may be started */
+  /** Whether script checks are allowed. */
   readonly scripts: boolean;
 }
 
@@ -86,7 +90,7 @@ export function checksOf({ Check, Checks }: ServiceDefinition): readonly CheckDe
   return [...(Check && !isEmpty(Check) ? [Check] : []), ...(Checks ?? [])];
 }
 
-/** API clients send one without a field where there is none. */
+/** API clients send an empty `Check` object for a service without one. */
 function isEmpty(check: CheckDefinition): boolean {
   return Object.values(check).every(
     (value) => value === '' || value === 0 || value === false || value === null,
@@ -124,6 +128,7 @@ function taggedOf(address: string, port: number): NonNullable<CatalogService['Ta
   return { [`lan_${family}`]: own, [`wan_${family}`]: own };
 }
 
+/** Returns a service's checks with Consul's default IDs and names filled in. */
 export function namedChecks(definition: ServiceDefinition, id: string): readonly CheckDefinition[] {
   const all = checksOf(definition);
   return all.map((check, i) => ({

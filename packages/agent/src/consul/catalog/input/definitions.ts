@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Services and checks as users register them at an agent.
+// The service and check definitions that users register with an agent.
 
 import { any, bool, duration, int, list, map, ptr, type Static, str, struct } from '@serai/api';
 
@@ -48,9 +48,11 @@ const checkFields = {
   Partition: str,
 } as const;
 
+/** A Consul health check as it is registered with an agent. */
 export const CheckDefinition = struct('CheckDefinition', checkFields);
 export interface CheckDefinition extends Static<typeof CheckDefinition> {}
 
+/** A Consul service as it is registered with an agent. */
 export const ServiceDefinition = struct('ServiceDefinition', {
   Kind: str,
   ID: str,

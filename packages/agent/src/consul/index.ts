@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
-// The Consul-compatible catalog: reads, ACL permissions, services registered with the local agent, and DNS. Reaches the
-// state only through RPC. Must not know about the server, client, state or HTTP modules.
+// The Consul-compatible catalog: reads (catalog/), the ACL language (acl/), services registered with the local agent
+// (agent/), DNS (dns/) and Consul's configuration files (config/). Reaches the state only through RPC. Must not know about
+// the server, client, state or HTTP modules, which each keep their adapter in a directory named `consul`.
 
 export * from './acl/agent-tokens.ts';
 export * from './acl/authorizer.ts';

@@ -31,6 +31,7 @@ export interface Identity {
   readonly global?: boolean;
 }
 
+/** What an HTTP request presents for authentication, and what it targets. */
 export interface Credentials {
   /** '' when the request carries none */
   readonly token: string;
@@ -39,9 +40,9 @@ export interface Credentials {
   readonly namespace: string;
   /** id that the path names */
   readonly object?: string;
-  /** what was answered before does not count */
+  /** Bypasses cached authorization results. */
   readonly fresh?: boolean;
-  /** who the other end proved to be by its certificate, where HTTPS asks for one */
+  /** The identity in the verified client certificate, if HTTPS requires one. */
   readonly peer?: PeerIdentity;
 }
 
@@ -58,6 +59,7 @@ export const openAuthenticator: Authenticator = { authenticate: () => anonymous 
 
 const anonymous: Identity = { accessorId: '' };
 
+/** The health of an agent's server or client part. */
 export interface ModeHealth {
   readonly ok: boolean;
   readonly message?: string;
@@ -73,22 +75,22 @@ export interface AgentWorkers {
 
 /** Settings passed with a reload request. They override the configuration files until the next reload. */
 export interface ReloadOverrides {
-  /** only true says anything */
+  /** `false` has no effect. */
   readonly rpcUpgradeMode?: boolean;
   readonly heartbeatGraceMs?: number;
 }
 
 /** Operations on the gossip pool of this agent's server. */
 export interface AgentPool {
-  /** `error` says which addresses did not answer, and why */
+  /** Joins other servers. `error` lists the addresses that failed, and why. */
   join(addresses: readonly string[]): Promise<{ readonly joined: number; readonly error: string }>;
-  /** A failed server counts as gone. @throws AppError when there is none of this name */
+  /** Marks a failed server as having left. @throws AppError if there is no member of this name */
   forceLeave(name: string, options: { readonly prune: boolean }): Promise<void>;
-  /** Changes or lists the gossip keys of all servers; `ids`: lists what they are known by. @throws AppError when one of them reports a failure */
+  /** Changes or lists the gossip keys of all servers. `ids` lists key IDs. @throws AppError if any server fails */
   keyring(operation: 'list' | 'ids' | 'install' | 'use' | 'remove', key: string): Promise<GossipKeyring>;
 }
 
-/** What the agent knows about itself. */
+/** Information about, and operations on, the local agent, for the HTTP routes that it serves itself. */
 export interface AgentInfo extends AgentInsight {
   /** Configuration with Go's names and secrets redacted, this member, statistics in groups. */
   self(): {
@@ -100,7 +102,7 @@ export interface AgentInfo extends AgentInsight {
   health(): { readonly server?: ModeHealth; readonly client?: ModeHealth };
   /** Id of the node that runs here; undefined without client mode. */
   nodeId(): string | undefined;
-  /** The ephemeral disk of an allocation for the node that takes its place; undefined: the token is not for that. */
+  /** Streams an allocation's ephemeral disk for migration. Returns undefined if the token is not its migration token. */
   movedDisk(allocId: string, token: string): AsyncIterable<Uint8Array> | undefined;
   /** Addresses of the servers that the client knows; undefined without client mode. */
   servers(): readonly string[] | undefined;
@@ -111,11 +113,11 @@ export interface AgentInfo extends AgentInsight {
     readonly totals: MetricsSnapshot;
     readonly labels: Labels;
   };
-  /** What its ports serve and its files hold, seen now. */
+  /** Inspects the certificates that the agent currently serves and has on disk. */
   tlsStatus(signal: AbortSignal): Promise<AgentTlsStatus>;
-  /** Reads the configuration again; rejects, and goes on with the old one, when it can't be used. */
+  /** Reloads the configuration. If it is invalid, this rejects and the old one stays in effect. */
   reload(overrides?: ReloadOverrides): Promise<void>;
-  /** Begins to leave the others, and to end; undefined: this agent is ended in other ways. */
+  /** Starts leaving the cluster and shutting down. Undefined if the API may not stop this agent. */
   readonly leave?: (() => void) | undefined;
   /** TLS as it is in use, or as the configuration files have it now; rejects when these can't be used. */
   tls(configured: boolean): Promise<AgentTls>;
@@ -127,11 +129,12 @@ export interface AgentInfo extends AgentInsight {
   workers(): AgentWorkers | undefined;
 }
 
+/** A job file to parse, with its variables and options. */
 export interface ParseJobRequest {
   readonly source: string;
   /** text of a variables file; '' for none */
   readonly variables: string;
-  /** read by the older grammar */
+  /** Whether to use the HCL1 grammar. */
   readonly hcl1: boolean;
   /** fill in the defaults */
   readonly canonicalize: boolean;
@@ -147,13 +150,14 @@ export interface Services {
   readonly parseJob: ParseJob;
   readonly clock: Clock;
   readonly log: Logger;
-  /** what Consul's API needs of this agent; missing: it does not answer that */
+  /** The agent's side of the Consul-compatible API. Absent if the catalog is disabled. */
   readonly catalog?: CatalogAgent;
 }
 
+/** Everything that an HttpServer needs from the rest of the agent. */
 export interface HttpDependencies extends Services {
   readonly authenticator: Authenticator;
-  /** Whether a token proves a task of this region where there are no ACLs: throws an AppError when not. Without it none does. */
+  /** Verifies a workload identity in a region without ACLs, and throws an AppError if it is invalid. Absent: none is valid. */
   readonly checkTask?: (token: string) => Promise<void>;
   readonly auditor: Auditor;
   /** Looks up an allocation for the audit log. Only servers can. */
@@ -163,10 +167,11 @@ export interface HttpDependencies extends Services {
   readonly tls?: TlsStore;
 }
 
+/** The addresses and settings of an HttpServer. */
 export interface HttpOptions {
   /** One listener each; port 0 takes any free port. */
   readonly addresses: readonly { readonly host: string; readonly port: number }[];
-  /** Ports for browsers: nobody is asked for a certificate there, and everybody for a token. */
+  /** Ports for browsers, which require a token instead of a client certificate. */
   readonly browserAddresses?: readonly { readonly host: string; readonly port: number }[];
   /** Region of this agent: where a request goes that names none. */
   readonly region: string;
@@ -176,11 +181,11 @@ export interface HttpOptions {
   readonly handshakeTimeoutMs?: number;
   /** Milliseconds for the head of a request to arrive; for tests. */
   readonly headTimeoutMs?: number;
-  /** how much one token and one address may ask for */
+  /** Rate limits per token and per address. */
   readonly rates?: RateOptions;
   /** http_api_response_headers */
   readonly responseHeaders?: Readonly<Record<string, string>>;
-  /** Names under which browsers may ask, besides addresses and localhost. */
+  /** Host names that browsers may use, in addition to IP addresses and localhost. */
   readonly hostNames?: readonly string[];
   /** Directory with the built UI; without it the UI is disabled. */
   readonly uiDirectory?: string;

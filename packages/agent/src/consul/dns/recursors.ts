@@ -22,6 +22,7 @@ export const maxAsking = 500;
  */
 const maxAliasRecords = 10;
 
+/** The upstream DNS servers for names outside the catalog, and how to query them. */
 export interface RecursorOptions {
   /** `address` or `address:port` */
   readonly addresses: readonly string[];
@@ -34,6 +35,7 @@ interface Target {
   readonly port: number;
 }
 
+/** Forwards DNS queries to upstream servers. */
 export class Recursors {
   readonly #options: RecursorOptions;
   readonly #targets: readonly Target[];
@@ -41,7 +43,7 @@ export class Recursors {
   readonly #random: Random;
   #asking = 0;
 
-  /** @throws AppError `invalid` that names an address that is none */
+  /** @throws AppError `invalid` that names an invalid address */
   constructor(
     options: RecursorOptions,
     dependencies: { readonly clock: Pick<Clock, 'after'>; readonly random: Random },
@@ -56,13 +58,13 @@ export class Recursors {
     return this.#targets.length > 0;
   }
 
-  /** The packet as it came, and as it comes back; undefined: nobody knows. */
+  /** Forwards a query packet and returns the response packet, or undefined if no recursor resolves it. */
   async forward(packet: Buffer, transport: 'udp' | 'tcp'): Promise<Buffer | undefined> {
     if (this.#asking >= maxAsking) return undefined;
     this.#asking += 1;
     try {
       for (const target of this.#order()) {
-        // Another id than the client's: who guesses that one can't answer in the recursor's place.
+        // Use a fresh ID, so that knowing the client's ID does not help to spoof the response.
         const id = this.#random.int(0x1_0000);
         const sent = Buffer.from(packet);
         sent.writeUInt16BE(id, 0);
@@ -81,7 +83,7 @@ export class Recursors {
     }
   }
 
-  /** Addresses of the target of an alias. */
+  /** Resolves the address records of a CNAME's target. */
   async records(question: Question): Promise<readonly DnsRecord[]> {
     const type = question.type === recordType.aaaa ? recordType.aaaa : recordType.a;
     const answer = await this.forward(encodeQuery(0, { ...question, type, class: internet }), 'udp');
@@ -96,7 +98,7 @@ export class Recursors {
     return mixed;
   }
 
-  /** A socket for each question: its port is one more thing to guess. */
+  /** Uses a new socket for each query, since a random source port makes spoofing harder. */
   #overUdp(sent: Buffer, { host, port }: Target): Promise<Reply | undefined> {
     return this.#within((done) => {
       const socket = createSocket(isIP(host) === 6 ? 'udp6' : 'udp4');
@@ -151,7 +153,7 @@ interface Reply {
   readonly message: Message;
 }
 
-/** undefined: an answer to another question, or none at all */
+/** Parses a recursor's response. Returns undefined if it is malformed or does not match the query. */
 function replyTo(sent: Buffer, bytes: Buffer): Reply | undefined {
   try {
     const message = decodeMessage(bytes);
@@ -175,7 +177,7 @@ function targetOf(text: string): Target {
   if (isIP(host) === 0 || port < 1 || port > 65_535)
     throw new AppError(
       'invalid',
-      `recursor ${JSON.stringify(text)}: write its address, such as 10.0.0.2 or 10.0.0.2:5353`,
+      `recursor ${JSON.stringify(text)}: expected an IP address, such as 10.0.0.2 or 10.0.0.2:5353`,
     );
   return { host, port };
 }

@@ -14,18 +14,19 @@ import type { DnsSettings } from './settings.ts';
 import { decodeMessage, headerBytes } from './wire/decode.ts';
 import { type Message, type Reply, recordType, responseCode } from './wire/message.ts';
 
+/** The reloadable settings of the DNS server. */
 export interface ResponderOptions {
   readonly settings: DnsSettings;
   readonly recursors: RecursorOptions;
-  /** networks whose questions for other domains go to recursors, and that get long answers over UDP */
+  /** The networks that may use recursion and receive large UDP responses. */
   readonly clients: readonly string[];
-  /** questions a second from one address; 0: any number */
+  /** Queries per second from one address; 0: unlimited. */
   readonly ratePerAddress: number;
 }
 
 export interface ResponderDependencies {
   readonly source: CatalogSource;
-  /** secret for questions, which bring none; it may change */
+  /** Returns the current token for DNS queries, which carry none of their own. */
   readonly token: () => string;
   readonly clock: Clock;
   readonly random: Random;
@@ -33,8 +34,8 @@ export interface ResponderDependencies {
 }
 
 const thisMachine = new Networks(['127.0.0.0/8', '::1']);
-/** Of those above their rate one in so many is told to come over TCP: a real client then gets through. */
-const slip = 2;
+/** One in this many rate-limited UDP queries gets a truncated response, so that a real client can retry over TCP. */
+const truncateEvery = 2;
 /** Maximum size in bytes of one DNS query. Larger ones get FORMERR. Real queries have a few hundred bytes. */
 const maxQueryBytes = 4_096;
 /**
@@ -52,6 +53,7 @@ interface Setup {
   readonly limiter: RateLimiter;
 }
 
+/** Turns DNS query packets into response packets, with rate limiting, caching and recursion. */
 export class Responder {
   #setup: Setup;
   readonly #deps: ResponderDependencies;
@@ -68,7 +70,7 @@ export class Responder {
     this.#setup = this.#setUp(options);
   }
 
-  /** @throws AppError `invalid`; then everything stays as it was */
+  /** Applies new settings. @throws AppError `invalid`, leaving the old settings in place */
   configure(options: ResponderOptions): void {
     this.#setup = this.#setUp(options);
     this.#remembered = new RememberedAnswers();
@@ -78,7 +80,7 @@ export class Responder {
     await this.#live.stop();
   }
 
-  /** At once, from memory; undefined: ask `respond`. */
+  /** Returns a cached response synchronously, or undefined if `respond` must be called. */
   recall(packet: Buffer, from: string): Buffer | undefined {
     if (packet.length < headerBytes || !this.#isNear(from)) return undefined;
     const at = {
@@ -90,21 +92,21 @@ export class Responder {
     return this.#remembered.find(key, at);
   }
 
-  /** undefined: silence */
+  /** Returns the response to a query packet, or undefined if none is to be sent. */
   async respond(packet: Buffer, transport: 'udp' | 'tcp', from: string): Promise<Buffer | undefined> {
-    // What is no question is never answered: two servers would answer each other for ever.
+    // Never respond to a response, or two servers could loop forever.
     if (packet.length < headerBytes || ((packet[2] ?? 0) & 0x80) !== 0) return undefined;
     const { limiter, settings, recursors, clients } = this.#setup;
     const isNear = this.#isNear(from);
     const isOver = !thisMachine.has(from) && limiter.take(from, 1) > 0;
-    if (isOver && (transport === 'tcp' || this.#overRate++ % slip !== 0)) return undefined;
+    if (isOver && (transport === 'tcp' || this.#overRate++ % truncateEvery !== 0)) return undefined;
     if (transport === 'tcp') await this.#budget.spend(tcpQueryCost);
-    if (packet.length > maxQueryBytes) return refusal(packet, responseCode.formatError);
+    if (packet.length > maxQueryBytes) return errorHeader(packet, responseCode.formatError);
     let request: Message;
     try {
       request = decodeMessage(packet);
     } catch {
-      return refusal(packet, responseCode.formatError);
+      return errorHeader(packet, responseCode.formatError);
     }
     const way: Way = {
       transport,
@@ -158,7 +160,7 @@ export class Responder {
         elsewhere: async (asked) => (recursors.known ? await recursors.records(asked) : []),
       });
     } catch (error) {
-      log.error('a question could not be answered', { error });
+      log.error('failed to answer a DNS query', { error });
       return plain(responseCode.serverFailure);
     }
   }
@@ -187,7 +189,7 @@ const plain = (code: number): Reply => ({
 
 const query = 0;
 
-/** What we don't answer, whatever it asks for. */
+/** Returns the error code for an unsupported query, regardless of its name, or undefined. */
 function problemOf({ opcode, questions, extension }: Message): number | undefined {
   if (opcode !== query) return responseCode.notImplemented;
   const [question] = questions;
@@ -198,8 +200,8 @@ function problemOf({ opcode, questions, extension }: Message): number | undefine
   return undefined;
 }
 
-/** The header alone: not longer than what it answers. */
-function refusal(packet: Buffer, code: number): Buffer {
+/** Builds a header-only error response, which is never longer than the query. */
+function errorHeader(packet: Buffer, code: number): Buffer {
   const header = Buffer.alloc(headerBytes);
   packet.copy(header, 0, 0, 2);
   header[2] = 0x80 | ((packet[2] ?? 0) & 0x79);

@@ -19,12 +19,13 @@ interface Entry {
   next: number;
 }
 
+/** A short-lived cache of encoded DNS responses. It is cleared whenever the catalog changes. */
 export class RememberedAnswers {
   readonly #entries = new Map<string, Entry>();
   #version = -1;
   #addedBytes = 0;
 
-  /** A copy with this question's id; undefined: make one, and `add` it. */
+  /** Returns a copy of a cached response with this query's ID, or undefined if one must be built and added. */
   find(
     key: string,
     at: { readonly version: number; readonly nowMs: number; readonly id: number },

@@ -7,9 +7,10 @@ import type { CatalogSource, ReadOptions } from '../catalog/source.ts';
 
 /** Maximum age in milliseconds of the reverse DNS lookup table. An older table is rebuilt. */
 export const maxReverseAgeMs = 5_000;
-/** Services whose instances are asked for at the same time. */
-const asked = 16;
+/** The number of services whose instances are read concurrently. */
+const batchSize = 16;
 
+/** The node or service that an IP address belongs to. */
 export type ReverseName =
   | { readonly node: string; readonly service?: undefined }
   | { readonly node?: undefined; readonly service: string };
@@ -19,10 +20,11 @@ interface Table {
   readonly names: Promise<ReadonlyMap<string, ReverseName>>;
 }
 
+/** Resolves IP addresses to catalog nodes and services for PTR queries, through a cached table. */
 export class ReverseNames {
   readonly #source: Pick<CatalogSource, 'nodes' | 'services' | 'instances'>;
   readonly #clock: Pick<Clock, 'monotonicMs'>;
-  /** of the last token that asked: an agent has one */
+  /** The table for the most recent token. An agent has only one. */
   #table: (Table & { readonly token: string }) | undefined;
 
   constructor(
@@ -52,8 +54,8 @@ export class ReverseNames {
   async #make(options: ReadOptions): Promise<ReadonlyMap<string, ReverseName>> {
     const names = new Map<string, ReverseName>();
     const services = Object.keys((await this.#source.services(options)).value);
-    for (let from = 0; from < services.length; from += asked) {
-      const some = services.slice(from, from + asked);
+    for (let from = 0; from < services.length; from += batchSize) {
+    const some = services.slice(from, from + batchSize);
       const answers = await Promise.all(some.map((service) => this.#source.instances({ service }, options)));
       for (const { Service } of answers.flatMap(({ value }) => value)) {
         const key = keyOf(Service.Address);

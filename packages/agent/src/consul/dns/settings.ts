@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: MPL-2.0
-// What a user may say about DNS, with everything filled in (Consul's dns_config, recursors, domain, alt_domain).
+// The DNS server's settings: Consul's `dns_config`, `domain` and `alt_domain`, with defaults applied.
 
+/** The settings that determine how DNS queries are answered. */
 export interface DnsSettings {
   /** this agent's */
   readonly datacenter: string;
-  /** without dots at its ends; the first is the one that we name ourselves by */
+  /** The catalog's domains, without leading or trailing dots. The first is the primary one. */
   readonly domains: readonly [string, ...string[]];
   readonly nodeTtl: number;
   /** seconds, by name of a service, `start*` or `*` */
@@ -13,12 +14,12 @@ export interface DnsSettings {
   readonly onlyPassing: boolean;
   readonly allowStale: boolean;
   readonly maxStaleMs: number;
-  /** an answer of this age is as good as a new one */
+  /** The maximum age of a cached catalog result. */
   readonly maxAgeMs: number;
-  /** tell clients over UDP that there is more: they ask again over TCP */
+  /** Whether truncated UDP responses set the TC flag, so that clients retry over TCP. */
   readonly enableTruncate: boolean;
   readonly compress: boolean;
-  /** answers over UDP to clients that don't say how much they take */
+  /** The maximum number of answers over UDP for clients without EDNS. */
   readonly udpAnswerLimit: number;
   /** addresses in one answer; 0: all */
   readonly addressLimit: number;
@@ -32,6 +33,7 @@ export interface DnsSettings {
   };
 }
 
+/** Consul's default DNS settings. */
 export const defaultDnsSettings: DnsSettings = {
   datacenter: 'dc1',
   domains: ['consul'],

@@ -21,6 +21,7 @@ export interface ConnectionDependencies {
   readonly log: Logger;
 }
 
+/** Serves length-prefixed DNS queries on a TCP connection, with backpressure and an idle timeout. */
 export function serveConnection(socket: Duplex, { respond, clock, log }: ConnectionDependencies): void {
   let unread: Buffer = Buffer.alloc(0);
   let pending = 0;

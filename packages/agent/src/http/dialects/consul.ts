@@ -8,6 +8,7 @@ import type { Failure } from '../response/failure.ts';
 import type { Meta } from '../response/outcome.ts';
 import type { Dialect, PlainAnswer } from './dialect.ts';
 
+/** The token header, metadata headers and error format of Consul's HTTP API. */
 export const consulDialect: Dialect = {
   tokenHeader: 'X-Consul-Token',
   token: (headers, search) => search.get('token') || readToken(headers),

@@ -14,20 +14,21 @@ export interface PlainAnswer {
   readonly headers: readonly string[];
 }
 
+/** The wire conventions of an HTTP API: how tokens are passed, and how metadata, warnings and errors are returned. */
 export interface Dialect {
-  /** Header with a token that pages of other origins may send, where a route is open to them. */
+  /** The token header, which CORS allows on routes that are open to other origins. */
   readonly tokenHeader: string;
   /** The secret that a request carries; '' for none. */
   readonly token: (headers: IncomingHttpHeaders, search: URLSearchParams) => string;
-  /** Headers that tell the index of an answer and what else is known about it: name, value, name, value. */
+  /** Converts query metadata to response headers: name, value, name, value. */
   readonly meta: (meta: Meta | undefined) => readonly string[];
-  /** Status and text of an answer that says no. */
+  /** Converts an error to a status and message. */
   readonly failure: (error: unknown) => Failure;
-  /** The value of an answer, with what its reader should know besides. */
+  /** Adds warnings to a response body. */
   readonly warned: (value: unknown, warnings: readonly string[]) => unknown;
-  /** For a path that is no route; left out: the UI, or nothing. */
+  /** Responds to an unknown path. Default: the web UI, or a 404. */
   readonly elsewhere?: (path: string) => PlainAnswer;
-  /** For a route that has other methods; left out: as in Nomad. */
+  /** Responds to an unsupported method on a known path. Default: as Nomad does. */
   readonly wrongMethod?: (method: string, methods: readonly string[]) => PlainAnswer;
 }
 

@@ -9,6 +9,7 @@ import { describeFailure } from '../response/failure.ts';
 import type { Meta } from '../response/outcome.ts';
 import type { Dialect } from './dialect.ts';
 
+/** The token header, metadata headers and error format of Nomad's HTTP API. */
 export const nomadDialect: Dialect = {
   tokenHeader: 'X-Nomad-Token',
   token: (headers) => readToken(headers) || readSession(headers),
@@ -28,7 +29,7 @@ export function readToken(headers: IncomingHttpHeaders): string {
   return tokenOnly(match?.[1] ?? '');
 }
 
-/** What was in a browser's cookie counts there only. */
+/** Ignores session secrets, which are valid only in a cookie. */
 const tokenOnly = (text: string): string => (isSessionSecret(text) ? '' : text);
 
 /**

@@ -14,13 +14,14 @@ const refusal = [
   text,
 ].join('\r\n');
 
+/** Tracks an HTTP listener's connections, enforces the per-address limit and closes them gracefully. */
 export class Connections {
   readonly #limit: number;
   readonly #metrics: Metrics;
   readonly #perAddress = new Map<string, number>();
-  /** Answers under way. */
+  /** The number of responses in progress on each connection. */
   readonly #open = new Map<Socket, number>();
-  /** Admitted, and still shaking hands. */
+  /** Admitted connections whose TLS handshake is not complete. */
   readonly #waiting = new Set<Socket>();
   readonly #retired = new Set<Socket>();
   /** No request has come in yet. */
@@ -33,7 +34,7 @@ export class Connections {
     this.#metrics = dependencies.metrics;
   }
 
-  /** False: the connection has been answered and closed. */
+  /** Applies the per-address limit. Returns false if the connection was rejected and closed. */
   admit(socket: Socket): boolean {
     const address = socket.remoteAddress ?? '';
     const count = this.#perAddress.get(address) ?? 0;
@@ -52,7 +53,7 @@ export class Connections {
     return true;
   }
 
-  /** Requests may come on it: the admitted socket, or what encrypts it. */
+  /** Marks a connection as ready for requests. `socket` is the admitted socket or its TLS wrapper. */
   open(socket: Socket, admitted: Socket): void {
     this.#waiting.delete(admitted);
     this.#open.set(socket, 0);
@@ -65,8 +66,8 @@ export class Connections {
   }
 
   /**
-   * Takes no further requests: ends now, or after its answer. With `first`, what has just been opened still gets one: its
-   * request is on the way, and unlike on a kept connection its sender would not send it anew.
+    * Closes a connection now, or after its response. With `first`, a new connection may still send one request, since a
+    * client would not retry it, as it does on a reused connection.
    */
   retire(socket: Socket, options: { readonly first: boolean }): void {
     const idle = (this.#open.get(socket) ?? 0) === 0;
@@ -74,20 +75,20 @@ export class Connections {
     else this.#retired.add(socket);
   }
 
-  /** A request has come in on it. */
+  /** Records that a request arrived on a connection. */
   begin(socket: Socket): void {
     this.#fresh.delete(socket);
     this.#open.set(socket, (this.#open.get(socket) ?? 0) + 1);
   }
 
-  /** Its answer is out. */
+  /** Records that a response was sent. */
   end(socket: Socket): void {
     const left = (this.#open.get(socket) ?? 1) - 1;
     if (left === 0 && (this.#closing || this.#retired.has(socket))) socket.destroySoon();
     else if (this.#open.has(socket)) this.#open.set(socket, left);
   }
 
-  /** Idle ones end now, the others after their answer. */
+  /** Closes idle connections now, and the others after their response. */
   close(): void {
     this.#closing = true;
     for (const socket of this.#waiting) socket.destroy();

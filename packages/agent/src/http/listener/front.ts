@@ -10,13 +10,13 @@ import type { Connections } from './connections.ts';
 
 export interface FrontParts {
   readonly handshakeTimeoutMs: number | undefined;
-  /** Nobody is asked for a certificate, whatever `verify_https_client` says. */
+  /** Never requests a client certificate, regardless of `verify_https_client`. */
   readonly browsers: boolean;
   readonly store: TlsStore | undefined;
   readonly connections: Connections;
   readonly clock: Clock;
   readonly log: Logger;
-  /** Reads requests from it. */
+  /** Starts reading requests from a socket. */
   readonly serve: (socket: Socket) => void;
 }
 
@@ -33,6 +33,7 @@ const plainAnswer = [
   text,
 ].join('\r\n');
 
+/** Accepts TCP connections for an HTTP listener: applies the connection limit and terminates TLS. */
 export class Front {
   readonly #parts: FrontParts;
   readonly #acceptor: TlsAcceptor | undefined;
@@ -54,7 +55,7 @@ export class Front {
       );
   }
 
-  /** Who is at the other end of a connection that was asked for a certificate. */
+  /** Returns the identity in a connection's client certificate, if one was required. */
   peerOf(socket: Socket): PeerIdentity | undefined {
     return this.#peers.get(socket);
   }
@@ -81,13 +82,13 @@ export class Front {
     if (first === undefined) return;
     if (first !== tlsRecord) {
       raw.end(plainAnswer, () => raw.destroy());
-      throw new AppError('denied', 'the peer speaks plain HTTP, and tls.http is on: write https://');
+      throw new AppError('denied', 'the peer uses plain HTTP, but tls.http is enabled: use https://');
     }
     const accepted = await this.#acceptor?.accept(raw);
     if (accepted) this.#open(accepted.socket, { raw, ...accepted });
   }
 
-  /** Leaves it in the stream; undefined: none came. */
+  /** Peeks at the first byte. Returns undefined if none arrives. */
   async #firstByte(raw: Socket): Promise<number | undefined> {
     const timer = this.#parts.clock.after(this.#timeoutMs, () => raw.destroy(), { unref: true });
     try {
@@ -120,7 +121,7 @@ export class Front {
       generation: of.generation,
       kind: 'http',
       remote: socket.remoteAddress ?? '',
-      // Plain bytes end at once.
+      // Plaintext connections are closed immediately.
       drain: () => connections.retire(socket, { first: socket !== of.raw }),
       destroy: () => socket.destroy(),
     });

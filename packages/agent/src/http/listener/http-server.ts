@@ -23,7 +23,7 @@ import { RequestQueue } from './request-queue.ts';
 import { AnswerWriter, stoppingError } from './response-writer.ts';
 import { UiFiles } from './ui-files.ts';
 
-/** Milliseconds between looks at connections whose request head is late. */
+/** Interval in milliseconds between checks for requests whose headers are overdue. */
 const lateCheckMs = 1_000;
 
 /** First byte of a TLS record that holds a handshake message. */
@@ -38,6 +38,7 @@ interface ParserError extends NodeJS.ErrnoException {
   readonly rawPacket?: Uint8Array;
 }
 
+/** Serves one HTTP API (Nomad's or Consul's) on a set of addresses. */
 export class HttpServer implements Startable {
   readonly #options: HttpOptions;
   readonly #dependencies: HttpDependencies;
@@ -50,7 +51,7 @@ export class HttpServer implements Startable {
   /** reads requests from the sockets of tasks; listens nowhere itself */
   readonly #taskServer: Server;
 
-  /** @param api what its ports speak */
+  /** @param api the routes and dialect to serve */
   constructor(options: HttpOptions, api: HttpApi, dependencies: HttpDependencies) {
     this.#options = options;
     this.#dependencies = dependencies;
@@ -74,7 +75,7 @@ export class HttpServer implements Startable {
     this.#taskServer = this.#createServer('tasks');
   }
 
-  /** A connection that a task has opened on the socket in its secrets directory: plain, and never without a token. */
+  /** Serves a connection to a task's API socket. It is plaintext and always requires a token. */
   serveTask(socket: Socket): void {
     if (this.#stopping.signal.aborted) socket.destroy();
     else this.#taskServer.emit('connection', socket);
@@ -90,17 +91,17 @@ export class HttpServer implements Startable {
     }
   }
 
-  /** Where it listens, in the order of the options. */
+  /** The bound addresses, in the order of the options. */
   addresses(): Address[] {
     return this.#servers.map(addressOf);
   }
 
-  /** Where browsers get in without a certificate. */
+  /** The bound addresses of the browser ports. */
   browserAddresses(): Address[] {
     return this.#browserServers.map(addressOf);
   }
 
-  /** Waiting queries are answered at once, and writes when they are done; what still works after the grace time is cut. */
+  /** Stops gracefully: blocking queries return immediately, and writes may finish within the grace period. */
   async stop(): Promise<void> {
     this.#stopping.abort(stoppingError());
     const servers = [...this.#servers, ...this.#browserServers];
@@ -197,7 +198,7 @@ export class HttpServer implements Startable {
       if (error.rawPacket?.[0] === tlsRecord) {
         this.#dependencies.log.warn('http connection refused', {
           remote: (socket as Socket).remoteAddress,
-          reason: 'the peer speaks TLS, and tls.http is off: write http://',
+          reason: 'the peer uses TLS, but tls.http is disabled: use http://',
         });
       }
       refuse(error, socket as Socket);
@@ -241,7 +242,7 @@ const parserAnswers: Readonly<Record<string, string>> = {
   ERR_HTTP_REQUEST_TIMEOUT: '408 Request Timeout',
 };
 
-/** Bytes that are no HTTP. */
+/** Responds to a request that can't be parsed, and closes the connection. */
 function refuse(error: NodeJS.ErrnoException, socket: Socket): void {
   if (error.code === 'ECONNRESET' || !socket.writable) {
     socket.destroy();

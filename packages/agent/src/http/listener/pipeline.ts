@@ -48,13 +48,13 @@ export interface PipelineParts {
   readonly stopping: AbortSignal;
 }
 
-/** What the listener knows of a request besides the request. */
+/** Where a request came from, as known to the listener. */
 interface Origin {
-  /** who has proven to be at the other end */
+  /** The identity in the verified client certificate. */
   readonly peer: PeerIdentity | undefined;
-  /** came in where nobody shows a certificate: see `needsToken` */
+  /** Whether it arrived on a browser port. See `needsToken`. */
   readonly browsers: boolean;
-  /** came from a task: it shows a token, whatever else is open */
+  /** Whether it arrived on a task's API socket, which always requires a token. */
   readonly tasks: boolean;
   /** of a request that wants to become a WebSocket */
   readonly upgrade?: Upgrade;
@@ -66,13 +66,14 @@ interface Exchange extends Origin {
   readonly target: Target;
 }
 
+/** Routes each HTTP request and runs it through limits, authentication, audit, decoding and its handler. */
 export class Pipeline {
   readonly #parts: PipelineParts;
   readonly #table: RouteTable<Entry>;
   readonly #gate = new Gate();
   readonly #largeJobs = new Semaphore(maxLargeJobRequests);
   readonly #rates: Rates;
-  /** ends the reads that are being answered */
+  /** The abort functions of the reads in progress. */
   readonly #reads = new Set<() => void>();
 
   constructor(parts: PipelineParts) {
@@ -85,7 +86,7 @@ export class Pipeline {
     this.#rates = new Rates(parts.rates ?? noRates, parts.dependencies);
   }
 
-  /** Never rejects: every failure becomes an answer, or the end of the connection. */
+  /** Never rejects: every failure becomes an error response or closes the connection. */
   async handle(request: IncomingMessage, response: ServerResponse, origin: Origin): Promise<void> {
     const { clock, log } = this.#parts.dependencies;
     const startMs = clock.monotonicMs();
@@ -147,7 +148,7 @@ export class Pipeline {
       if (exchange.browsers) needsToken(token, route);
       if (exchange.browsers || exchange.tasks) denyBootstrap(route);
       audit.identity = await dependencies.authenticator.authenticate(credentials, route);
-      // Nobody in particular: the region has no ACLs, or the token was not looked at.
+      // The caller is anonymous: the region has no ACLs, or the token was not checked.
       if (exchange.tasks && audit.identity.accessorId === '') await this.#checkTask(token);
       this.#rates.ofToken(audit.identity, route.security.rate);
       // A session starts its record itself, after the handshake that may carry its token.
@@ -185,7 +186,7 @@ export class Pipeline {
     const gone = new AbortController();
     const abort = (): void => gone.abort(stopping.reason ?? new AppError('canceled', 'the caller is gone'));
     response.on('close', abort);
-    // A write comes to its end: nobody could say what became of it.
+    // Writes are not aborted at shutdown, since their outcome would be unknown.
     if (request.method === 'GET') this.#reads.add(abort);
     const asked = { credentials: known.credentials, route: entry.route };
     const enough = whileAllowed(asked, dependencies, (error) => gone.abort(error));
@@ -250,7 +251,7 @@ export class Pipeline {
     return await readBody(request, limitOf(entry), this.#parts.dependencies.clock);
   }
 
-  /** Paths that are no routes: the UI, and nothing. */
+  /** Serves a path that matches no route: the web UI, or a 404. */
   async #elsewhere({ request, response, target }: Exchange): Promise<void> {
     const { writer, ui, api } = this.#parts;
     if (api.dialect.elsewhere) return writer.plain(response, api.dialect.elsewhere(target.path));
@@ -289,7 +290,7 @@ export class Pipeline {
     const retryAfter = error instanceof AppError ? error.context['retryAfterSeconds'] : undefined;
     if (typeof retryAfter === 'number' && !response.headersSent)
       response.setHeader('Retry-After', String(retryAfter));
-    // Who asks for permission first has sent nothing yet.
+    // A client that sent `Expect: 100-continue` has not sent its body yet.
     const sending = error instanceof BodyRefused && !request.headers.expect;
     await this.#parts.writer.failure({ request, response }, failure, {
       sending,
@@ -306,7 +307,7 @@ function credentialsOf(
   return { ...known, remoteAddress, ...(peer === undefined ? {} : { peer }) };
 }
 
-/** Without the query, which may say more than a log should know. */
+/** Returns the path without the query, which may contain secrets. */
 function pathOf(request: IncomingMessage): string {
   return (request.url ?? '').split('?', 1)[0] ?? '';
 }

@@ -12,6 +12,7 @@ export interface RequestAuditDependencies extends Pick<HttpDependencies, 'audito
   readonly dialect: Dialect;
 }
 
+/** Manages the single audit record of an HTTP request or WebSocket session. */
 export class RequestAudit {
   /** Permissions that the request used; servers in this process add them while they respond. */
   readonly rights = new Set<string>();

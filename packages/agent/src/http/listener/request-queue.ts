@@ -6,6 +6,7 @@ import type { ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import { maxPipelinedRequests } from '../limits.ts';
 
+/** Serializes the pipelined requests of each HTTP connection. */
 export class RequestQueue {
   /** The first of each list is being served. */
   readonly #queues = new WeakMap<Socket, (() => void)[]>();

@@ -14,6 +14,7 @@ import type { Body } from '../response/json-text.ts';
 import type { Outcome, SessionChange } from '../response/outcome.ts';
 import { writeStream } from '../response/stream-writer.ts';
 
+/** An HTTP request with its response. */
 export interface Pair {
   readonly request: IncomingMessage;
   readonly response: ServerResponse;
@@ -30,6 +31,7 @@ function closeWhenStalled({ request: { socket }, response }: Pair): void {
   response.prependOnceListener('finish', () => socket.setTimeout(0));
 }
 
+/** Encodes, compresses and sends the results of route handlers, and errors. */
 export class AnswerWriter {
   readonly #clock: Clock;
   readonly #dialect: Dialect;
@@ -49,7 +51,7 @@ export class AnswerWriter {
     this.#fixed = ['Vary', 'Accept-Encoding', ...Object.entries(options.responseHeaders).flat()];
   }
 
-  /** Headers that hold for success and failure alike. */
+  /** Sets the headers that apply to both success and failure. */
   prepare(request: IncomingMessage, response: ServerResponse, corsMethods: string | undefined): void {
     if (corsMethods && request.headers.origin) response.setHeader('Access-Control-Allow-Origin', '*');
   }
@@ -93,7 +95,7 @@ export class AnswerWriter {
         return await this.bytes(pair, outcome.body, ['Content-Type', outcome.contentType, ...own]);
       }
       case 'websocket':
-        throw new Error('a WebSocket is no answer');
+        throw new Error('a WebSocket outcome cannot be written as a response');
       case 'stream': {
         const own = listOf(outcome.headers);
         const headers = [...this.#fixed, 'Content-Type', outcome.contentType, ...own];
@@ -161,7 +163,7 @@ export class AnswerWriter {
     response.end();
   }
 
-  /** `sending`: the body still comes; the sender must be able to read the answer before the connection ends. */
+  /** Sends an error. With `sending`, the request body is drained first so that the client can read the response. */
   async failure(
     pair: Pair,
     failure: Failure,
@@ -196,7 +198,7 @@ export class AnswerWriter {
     response.end();
   }
 
-  /** Reads and forgets what still comes, for a moment. */
+  /** Discards the rest of the request body, for at most `lingerMs`. */
   #drain(request: IncomingMessage): Promise<void> {
     return new Promise((resolve) => {
       const timer = this.#clock.after(lingerMs, () => done());
@@ -218,6 +220,7 @@ function listOf(headers: Readonly<Record<string, string>> | undefined): string[]
   return list;
 }
 
+/** Creates the error for requests that are aborted because the agent is shutting down. */
 export function stoppingError(): AppError {
   return new AppError('unavailable', 'the agent is shutting down');
 }

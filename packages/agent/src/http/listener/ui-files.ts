@@ -7,6 +7,7 @@ import { extname, join, sep } from 'node:path';
 import { AppError } from '#base';
 import { maxUiFileBytes } from '../limits.ts';
 
+/** The body and headers of a static file of the web UI. */
 export interface UiAnswer {
   readonly body: Buffer;
   readonly headers: readonly string[];
@@ -25,7 +26,7 @@ const types: Readonly<Record<string, string>> = {
   '.txt': 'text/plain; charset=utf-8',
 };
 
-/** Own scripts and styles only; nobody may frame the page; the address is told to nobody. */
+/** Security headers: same-origin scripts and styles only, no framing and no referrer. */
 const security = [
   'Content-Security-Policy',
   "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' data:; font-src 'self'; connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'",
@@ -41,6 +42,7 @@ const security = [
 
 const disabled = Buffer.from('<html><p>Nomad UI is disabled</p></html>');
 
+/** Serves the static files of the web UI from a directory. */
 export class UiFiles {
   readonly #directory: string | undefined;
 
@@ -48,7 +50,7 @@ export class UiFiles {
     this.#directory = directory;
   }
 
-  /** `path` is decoded and starts with /ui; `raw` is what the browser sent; `gzip`: it takes that. */
+  /** Returns the file for a decoded path under /ui. `raw` is the URL as sent, and `gzip` whether it accepts gzip. */
   async answer(path: string, { raw, gzip }: { raw: string; gzip: boolean }): Promise<UiAnswer> {
     if (this.#directory === undefined) return { body: disabled, headers: head('.html', 'no-cache') };
     const root = await realpath(this.#directory).catch(() => undefined);
@@ -60,9 +62,9 @@ export class UiFiles {
     if (packed) return { body: packed, headers: [...headers, 'Content-Encoding', 'gzip'] };
     const file = name === '' ? undefined : await readBelow(root, name);
     if (file) return { body: file, headers };
-    // A page that stood open over an update asks for files of the former build: it has to learn that they are gone.
+    // A page left open across an upgrade requests assets of the old build, and must get a 404 rather than index.html.
     if (name.startsWith('assets/'))
-      throw new AppError('not-found', 'the UI was updated: load the page again');
+      throw new AppError('not-found', 'the UI was updated: reload the page');
     const page = await readBelow(root, 'index.html');
     if (!page) throw new AppError('not-found', 'the UI has not been built');
     return { body: withRoot(page, depthOf(raw)), headers: head('.html', 'no-cache') };
@@ -73,10 +75,10 @@ export class UiFiles {
 const fileCache = (name: string): string =>
   /^assets\/.+-[0-9A-Z]{8}\.\w+$/.test(name) ? 'public, max-age=31536000, immutable' : 'public, max-age=3600';
 
-/** Folders between /ui/ and the page, as the browser counts them. */
+/** The number of path segments between /ui/ and the page, as the browser sees them. */
 const depthOf = (raw: string): number => Math.max(0, (raw.split('?')[0] ?? '').split('/').length - 3);
 
-/** `./assets/` from a page two folders down is `../../assets/`. */
+/** Rewrites asset paths for a nested page: two levels down, `./assets/` becomes `../../assets/`. */
 function withRoot(page: Buffer, depth: number): Buffer {
   if (depth === 0) return page;
   return Buffer.from(page.toString('utf8').replaceAll('"./assets/', `"${'../'.repeat(depth)}assets/`));

@@ -11,18 +11,19 @@ export interface LogSource {
   readonly open: () => Promise<AsyncIterable<Uint8Array>>;
 }
 
-/** What was written before arrives at once; after so long without a line the rest is new. Milliseconds. */
+/** Existing lines arrive at once. After this many milliseconds without one, further lines count as new. */
 const quietMs = 250;
-/** … and at the latest after this. */
+/** Maximum time in milliseconds spent collecting existing lines. */
 const longestMs = 3_000;
 /**
  * Maximum number of lines buffered for the reader of a job's merged logs. Beyond it, reading from the tasks' logs
  * pauses.
  */
 const maxWaiting = 5_000;
-/** Between signs of life. Milliseconds. */
+/** Interval in milliseconds between heartbeats. */
 const aliveMs = 10_000;
 
+/** Merges the log streams of a job's tasks into one stream of lines. */
 export class JobLog {
   readonly #clock: Clock;
   readonly #waiting: JobLogLine[] = [];
@@ -38,7 +39,7 @@ export class JobLog {
     this.#lastMs = clock.monotonicMs();
   }
 
-  /** Never rejects: what goes wrong with a source is a line of its own. */
+  /** Reads a source to its end. Never rejects: a failure is reported as an error line. */
   async add({ of, open }: LogSource): Promise<void> {
     this.#open += 1;
     const lines = new Lines();
@@ -78,7 +79,7 @@ export class JobLog {
       });
   }
 
-  /** undefined: a sign of life. Ends when all sources have, unless more may come. */
+  /** Yields batches of lines, and an empty batch as a heartbeat. Ends when all sources have, unless more may come. */
   async *lines(signal: AbortSignal, moreMayCome: () => boolean): AsyncGenerator<readonly JobLogLine[]> {
     yield await this.#sorted(signal);
     while (!signal.aborted) {
@@ -92,7 +93,7 @@ export class JobLog {
     }
   }
 
-  /** All that was written before, in the order of its times. */
+  /** Collects the existing lines and sorts them by timestamp. */
   async #sorted(signal: AbortSignal): Promise<readonly JobLogLine[]> {
     const startMs = this.#clock.monotonicMs();
     while (this.#open > 0 && !signal.aborted) {
@@ -106,7 +107,7 @@ export class JobLog {
     return before.sort((a, b) => (a.Time < b.Time ? -1 : a.Time > b.Time ? 1 : 0));
   }
 
-  /** False: nothing came within the time. */
+  /** Waits for a line or the end of a source. Returns false on timeout. */
   async #change(signal: AbortSignal, withinMs: number): Promise<boolean> {
     return await new Promise<boolean>((resolve) => {
       const done = (came: boolean): void => {

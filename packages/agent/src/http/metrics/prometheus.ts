@@ -4,6 +4,7 @@
 import type { Labels, MetricsSnapshot } from '#base';
 import { tableWriter } from './table-bytes.ts';
 
+/** The Content-Type of Prometheus' text format. */
 export const prometheusType = 'text/plain; version=0.0.4; charset=utf-8';
 
 const heading = (name: string, kind: string): string => `# HELP ${name} ${name}\n# TYPE ${name} ${kind}`;
@@ -59,7 +60,7 @@ function seriesText(snapshot: MetricsSnapshot, labels: Labels): string {
   return names.map((name) => `${families.get(name)?.join('\n')}\n`).join('');
 }
 
-/** For one answer: what was made of the same value before. */
+/** Memoizes a function for the duration of one response. */
 function remembering<K, V>(make: (key: K) => V): (key: K) => V {
   const known = new Map<K, V>();
   return (key) => {

@@ -8,6 +8,7 @@ import type { PeerIdentity } from '#pki';
 import type { Identity } from '../dependencies.ts';
 import type { Outcome } from '../response/outcome.ts';
 
+/** The parts of an HTTP request from which its audit record is built. */
 export interface AuditedParts {
   readonly request: IncomingMessage;
   readonly route: Route;
@@ -18,6 +19,7 @@ export interface AuditedParts {
   readonly peer: PeerIdentity | undefined;
 }
 
+/** Describes an HTTP request for the audit log. */
 export function auditedCall(parts: AuditedParts): AuditedCall {
   const { request, route, path, params, namespace, identity, peer } = parts;
   const { audit } = route.security;
@@ -43,7 +45,7 @@ export function auditedCall(parts: AuditedParts): AuditedCall {
   };
 }
 
-/** Fields of a body that name what it is about; everything else in it is nobody's business here. */
+/** The body fields that identify an object. No other field is recorded. */
 const names = ['ID', 'Name', 'AccessorID', 'Path'] as const;
 
 /** Returns the audit subject of a job or other object in a request body, or undefined if the body names none. */

@@ -64,7 +64,7 @@ export async function* streamBody(
 ): AsyncGenerator<Uint8Array> {
   let length = 0;
   const stalled = (): void => {
-    request.destroy(new BodyRefused('timeout', 'request body stopped coming', { status: 408 }));
+    request.destroy(new BodyRefused('timeout', 'request body stalled', { status: 408 }));
   };
   let timer = clock.after(bodyIdleTimeoutMs, stalled);
   try {
@@ -82,6 +82,7 @@ export async function* streamBody(
 
 const utf8 = new TextDecoder('utf-8', { fatal: true });
 
+/** Decodes a JSON request body by its route's schema. Returns undefined for other bodies. @throws AppError */
 export async function decodeBody(spec: RequestSpec, bytes: Buffer): Promise<unknown> {
   if (spec.kind !== 'json') return undefined;
   if (bytes.length === 0) {
@@ -105,7 +106,7 @@ export async function decodeBody(spec: RequestSpec, bytes: Buffer): Promise<unkn
   }
 }
 
-/** Texts of bodies that hold a job, as long as the request lasts. */
+/** The source text of request bodies that contain a job, kept for the duration of the request. */
 const leftOut = new WeakMap<object, string>();
 
 /** Returns messages about the keys of a job in this request body that decoding ignored. */
@@ -114,7 +115,7 @@ export async function keyProblemsOf(body: object): Promise<readonly string[]> {
   return text === undefined ? [] : await runCooperatively(jobKeyProblemsInSlices(text));
 }
 
-/** Whether a job in this body needs so much memory that it waits for a turn: see `maxLargeJobRequests`. */
+/** Whether a body contains a job large enough to count against `maxLargeJobRequests`. */
 export function isLargeJob(spec: RequestSpec, bytes: Buffer): boolean {
   if (spec.kind !== 'json' || !spec.sparse) return false;
   return bytes.length > largeJobBytes || containerCount(bytes) > largeJobContainers;

@@ -5,7 +5,7 @@
 
 import { AppError } from '#base';
 
-/** Ways to a token. They prove who asks by themselves; the first token of a region is not made from here. */
+/** The login routes, which authenticate the caller themselves. The ACL bootstrap is not among them. */
 const waysIn: ReadonlySet<string> = new Set([
   'acl-tokens.exchange',
   'acl-sessions.create',
@@ -15,7 +15,7 @@ const waysIn: ReadonlySet<string> = new Set([
   'login.oidc-complete-auth',
 ]);
 
-/** For Vault, Consul or a cloud that checks an identity of a task: these have no certificate of this cluster either. */
+/** Routes for Vault, Consul and cloud providers, which verify workload identities and have no client certificate. */
 const publicKeys: ReadonlySet<string> = new Set(['well-known.keys', 'well-known.discovery']);
 
 /**
@@ -38,6 +38,6 @@ export function needsToken(token: string, route: { readonly name: string }): voi
   if (token !== '' || waysIn.has(route.name) || publicKeys.has(route.name)) return;
   throw new AppError(
     'denied',
-    'Permission denied: this port asks for a token; "serai ui -authenticate" brings one',
+    'Permission denied: this port requires a token; sign in with "serai ui -authenticate"',
   );
 }

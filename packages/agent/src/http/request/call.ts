@@ -23,6 +23,7 @@ export interface RequestHead {
   readonly remoteAddress: string;
 }
 
+/** The decoded parts of an HTTP request, from which a Call is built. */
 export interface CallParts {
   readonly head: RequestHead;
   readonly params: Readonly<Record<string, string>>;
@@ -34,12 +35,13 @@ export interface CallParts {
   readonly region: string;
   /** the request came over TLS */
   readonly secure: boolean;
-  /** where it came from, and how the program calls itself that sent it */
+  /** The client's IP address and User-Agent. */
   readonly caller: { readonly address: string; readonly browser: string };
   readonly signal: AbortSignal;
   readonly services: Services;
 }
 
+/** An HTTP request as its handler sees it, with parameters, query and body typed by the route. */
 export class Call<R extends Route = Route> {
   readonly params: ParamsOf<PathOf<R>>;
   readonly query: QueryOf<QuerySpecOf<R>>;
@@ -49,7 +51,7 @@ export class Call<R extends Route = Route> {
   readonly services: Services;
   readonly head: RequestHead;
   readonly search: URLSearchParams;
-  /** '' : it brings none */
+  /** The request's token, or '' if it has none. */
   readonly token: string;
   readonly #parts: CallParts;
 
@@ -66,17 +68,17 @@ export class Call<R extends Route = Route> {
     this.#parts = parts;
   }
 
-  /** Common fields of a read. Throws for bad values. */
+  /** Returns the common RPC fields of a read. Throws for invalid query parameters. */
   read(): QueryOptions {
     return readOptions(this.#parts.search, this.#parts);
   }
 
-  /** Common fields of a write. */
+  /** Returns the common RPC fields of a write. */
   write(): WriteRequest {
     return writeOptions(this.#parts.search, this.#parts);
   }
 
-  /** What the request's own parameters say about region and namespace; '' when nothing. */
+  /** Returns the request's `region` and `namespace` parameters, or '' for those that it omits. */
   named(): { readonly region: string; readonly namespace: string } {
     return {
       region: this.#parts.search.get('region') ?? '',
@@ -102,9 +104,10 @@ export class Call<R extends Route = Route> {
   }
 }
 
+/** The function that handles requests to one route. */
 export type Handler<R extends Route> = (call: Call<R>) => Promise<Outcome> | Outcome;
 
-/** One handler per route of a noun: a missing one is a type error. */
+/** The handlers of a group of routes. A missing one is a type error. */
 export type HandlersOf<Routes> = {
   readonly [K in keyof Routes]: Routes[K] extends Route ? Handler<Routes[K]> : never;
 };
@@ -115,6 +118,7 @@ export interface Entry {
   readonly handle: (call: Call) => Promise<Outcome> | Outcome;
 }
 
+/** Pairs each route of a group with its handler. */
 export function entriesOf<Routes extends Readonly<Record<string, Route>>>(
   routes: Routes,
   handlers: HandlersOf<Routes>,

@@ -5,6 +5,7 @@ import { parseDuration, type QueryOptions, type WriteRequest } from '@serai/api'
 import { AppError } from '#base';
 import { parseBool, parseWhole } from './parameters.ts';
 
+/** The token and default region for the RPC that serves an HTTP request. */
 export interface RequestDefaults {
   readonly region: string;
   readonly token: string;
@@ -18,6 +19,7 @@ export function requestedNamespace(search: URLSearchParams): string {
   return search.get('namespace') ?? '';
 }
 
+/** Converts the common query parameters of a read (index, wait, stale, filter, paging) into RPC fields. */
 export function readOptions(search: URLSearchParams, defaults: RequestDefaults): QueryOptions {
   return {
     Region: search.get('region') || defaults.region,
@@ -35,6 +37,7 @@ export function readOptions(search: URLSearchParams, defaults: RequestDefaults):
   };
 }
 
+/** Converts the common query parameters of a write into RPC fields. */
 export function writeOptions(search: URLSearchParams, defaults: RequestDefaults): WriteRequest {
   return {
     Region: search.get('region') || defaults.region,

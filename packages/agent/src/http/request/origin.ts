@@ -35,5 +35,5 @@ function hostOf(origin: string): string | undefined {
 }
 
 function refused(): AppError {
-  return new AppError('denied', 'a page of another origin may not change anything here');
+  return new AppError('denied', 'cross-origin requests may not make changes');
 }

@@ -56,12 +56,14 @@ const maxTimeNs = 2 ** 63;
 const trueTexts = new Set(['1', 't', 'T', 'TRUE', 'true', 'True']);
 const falseTexts = new Set(['0', 'f', 'F', 'FALSE', 'false', 'False']);
 
+/** Parses a boolean query parameter as Go does. @throws AppError `invalid` */
 export function parseBool(name: string, value: string): boolean {
   if (trueTexts.has(value)) return true;
   if (falseTexts.has(value)) return false;
   throw unparsable(name, value, 'a bool');
 }
 
+/** Parses an integer query parameter within limits. @throws AppError `invalid` */
 export function parseWhole(
   name: string,
   value: string,

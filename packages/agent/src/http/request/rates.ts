@@ -15,10 +15,11 @@ import type { Identity } from '../dependencies.ts';
 
 type RateClass = Security['rate'];
 
+/** The HTTP rate limits per token and per IP address. */
 export interface RateOptions {
-  /** units a second of one token; 0: no limit. What a call costs: `rateCosts`. */
+  /** Cost units per second for one token; 0: unlimited. See `rateCosts`. */
   readonly perToken: number;
-  /** of one address, whoever asks from there; this machine itself has no limit */
+  /** Cost units per second for one address. Loopback is exempt. */
   readonly perAddress: number;
   /** management tokens have no limit */
   readonly exemptManagement: boolean;
@@ -29,9 +30,10 @@ export interface RateOptions {
  */
 export const noRates: RateOptions = { perToken: 0, perAddress: 0, exemptManagement: false };
 
-/** Units that a wrong token costs its address, so that nobody can try many. */
+/** The cost of an invalid token to its address, which slows down guessing. */
 const wrongTokenCost = 100;
 
+/** Enforces the HTTP rate limits per token and per IP address. */
 export class Rates {
   readonly #options: RateOptions;
   readonly #metrics: Metrics;
@@ -45,14 +47,14 @@ export class Rates {
     this.#addresses = new RateLimiter(options.perAddress, dependencies);
   }
 
-  /** Before anything is known of the caller. @throws AppError `limit` */
+  /** Charges a request to its address, before authentication. @throws AppError `limit` */
   ofAddress(address: string, rate: RateClass): void {
     const who = networkOf(address);
     if (who === undefined) return;
     this.#check(this.#addresses.take(who, rateCosts[rate]), 'from this address');
   }
 
-  /** @throws AppError `limit` */
+  /** Charges a request to its token. @throws AppError `limit` */
   ofToken({ accessorId, management }: Identity, rate: RateClass): void {
     if (accessorId === '' || (management === true && this.#options.exemptManagement)) return;
     this.#check(this.#tokens.take(accessorId, rateCosts[rate]), 'with this token');
@@ -70,7 +72,7 @@ export class Rates {
   }
 }
 
-/** Whoever has one address of version 6 has the 2^64 beside it. undefined: this machine. */
+/** Returns the rate limit key of an address: itself for IPv4, its /64 for IPv6, and undefined for loopback. */
 function networkOf(address: string): string | undefined {
   const plain = address.startsWith('::ffff:') ? address.slice('::ffff:'.length) : address;
   if (plain === '' || plain === '::1' || plain.startsWith('127.')) return undefined;

@@ -8,6 +8,7 @@ import type { HttpMethod, Route } from '@serai/api';
 /** The routes of one path, by HTTP method. */
 export type Methods<T> = ReadonlyMap<HttpMethod, T>;
 
+/** The routes that match a request path, with its parameters. */
 export interface Match<T> {
   readonly methods: Methods<T>;
   /** names and values of the path's parameters */
@@ -25,6 +26,7 @@ interface Pattern<T> {
 
 const noParams: Readonly<Record<string, string>> = {};
 
+/** Finds the routes for a request path. */
 export class RouteTable<T extends { readonly route: Route }> {
   readonly #fixed = new Map<string, Match<T> & { readonly methods: Map<HttpMethod, T> }>();
   /** by the first two parts of the path */

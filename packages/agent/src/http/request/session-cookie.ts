@@ -9,13 +9,13 @@ import { isOwnOrigin } from './origin.ts';
 
 /** The API below one path: pages and files of the UI need no cookie. */
 const apiPath = '/v1';
-/** Cookies know no ports: agents of several clusters on one machine must not sign each other out. */
+/** Includes the port in the name, since cookies ignore ports and agents on one host would sign each other out. */
 function nameOf({ host = '' }: IncomingHttpHeaders, isSecure: boolean): string {
   const port = /:(\d{1,5})$/.exec(host)?.[1] ?? '';
   return `${isSecure ? '__Secure-' : ''}serai-session${port === '' ? '' : `-${port}`}`;
 }
 
-/** A proxy that ends TLS says so. Who lies about it harms himself. */
+/** Trusts X-Forwarded-Proto from a TLS-terminating proxy. A client that fakes it only affects its own cookie. */
 function isSecure(request: IncomingMessage): boolean {
   return 'encrypted' in request.socket || request.headers['x-forwarded-proto'] === 'https';
 }
@@ -33,8 +33,8 @@ export function readSession(headers: IncomingHttpHeaders): string {
 }
 
 /**
- * Browsers say themselves whether a page of this origin asks (`Sec-Fetch-Site`), over plain HTTP from other machines they do not.
- * Then it takes an origin, which they send with WebSockets and changes, or a header that only an own page can set.
+  * Whether a request comes from a same-origin page. Browsers omit `Sec-Fetch-Site` over plain HTTP to other hosts. It
+  * then takes an Origin, sent with WebSockets and writes, or a custom header that only a same-origin page can set.
  */
 function isOwnPage(headers: IncomingHttpHeaders): boolean {
   const { origin = '', 'sec-fetch-site': site } = headers;

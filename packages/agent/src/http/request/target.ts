@@ -4,6 +4,7 @@
 import { AppError } from '#base';
 import { maxQueryParameters } from '../limits.ts';
 
+/** The path and query string of an HTTP request line. */
 export interface Target {
   /** percent-decoded: `%2F` and `/` are the same, as in Nomad */
   readonly path: string;
@@ -11,6 +12,7 @@ export interface Target {
   readonly search: string;
 }
 
+/** Splits a request URL into its decoded path and its query string. @throws AppError `invalid` */
 export function parseTarget(url: string): Target {
   const mark = url.indexOf('?');
   const raw = mark < 0 ? url : url.slice(0, mark);
@@ -34,7 +36,7 @@ export function quoted(text: string): string {
   return JSON.stringify(text.length > longest ? `${text.slice(0, longest)}…` : text);
 }
 
-/** Most requests have none, and are asked for two dozen. */
+/** A fast path for the many requests without a query string, each of which gets two dozen lookups. */
 class NoParameters extends URLSearchParams {
   override get(): null {
     return null;

@@ -5,6 +5,7 @@ import { promisify } from 'node:util';
 import { deflate, gzip } from 'node:zlib';
 import { minCompressBytes } from '../limits.ts';
 
+/** A supported Content-Encoding of responses. */
 export type Encoding = 'gzip' | 'deflate';
 
 const compressors = { gzip: promisify(gzip), deflate: promisify(deflate) };
@@ -31,6 +32,7 @@ export function chooseEncoding(acceptEncoding: string | undefined, length: numbe
 export const takesGzip = (acceptEncoding: string | undefined): boolean =>
   chooseEncoding(acceptEncoding, minCompressBytes) === 'gzip';
 
+/** Compresses response bodies, once per buffer and encoding. */
 export class Compressor {
   /** By the uncompressed body: it lives as long as that one is kept. */
   readonly #known = new WeakMap<Buffer, Partial<Record<Encoding, Promise<Buffer>>>>();

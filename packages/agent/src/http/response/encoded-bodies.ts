@@ -9,10 +9,11 @@ import { type Body, encodeInSlices, type Form } from './json-text.ts';
 interface Entry {
   readonly forms: Partial<Record<Form, Buffer>>;
   bytes: number;
-  /** since the last look for what nobody reads any more */
+  /** Whether it was read since the last sweep for unread entries. */
   isRead: boolean;
 }
 
+/** An LRU cache of the encoded JSON of immutable response values. */
 export class EncodedBodies {
   readonly #entries = new WeakMap<object, Entry>();
   /** Least recently used first. Dropping an entry here lets its buffers go. */
@@ -33,8 +34,8 @@ export class EncodedBodies {
   }
 
   /**
-   * `shared`: the object may be the very one that an earlier answer held, and never changes. Its text is kept from the
-   * second time on: an object that is built for each answer is never seen twice.
+    * Encodes a value. `shared` means that it is immutable and may appear in several responses. It is then cached from its
+    * second use on, so that objects built for one response are never cached.
    */
   *encode(value: unknown, form: Form, shared: boolean): SlicedWork<Body> {
     if (!shared || typeof value !== 'object' || value === null) return yield* encodeInSlices(value, form);
@@ -51,7 +52,7 @@ export class EncodedBodies {
     return body;
   }
 
-  /** What `encode` has made of this very object before. */
+  /** Returns the cached encoding of this exact object, if any. */
   kept(value: unknown, form: Form): Buffer | undefined {
     const known = this.#entries.get(value as object);
     const found = known?.forms[form];
@@ -79,7 +80,7 @@ export class EncodedBodies {
     this.#nextLook ??= this.#clock.after(keptUnreadMs, () => this.#dropUnread(), { unref: true });
   }
 
-  /** What state has replaced is never asked for again: it would stay until there is too much. */
+  /** Evicts unread entries. Objects replaced in the state are never requested again. */
   #dropUnread(): void {
     this.#nextLook = undefined;
     for (const entry of this.#kept) {

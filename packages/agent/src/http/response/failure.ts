@@ -6,18 +6,19 @@ import { DecodeError } from '@serai/api';
 import { AppError } from '#base';
 import type { Meta } from './outcome.ts';
 
+/** The status and message of an HTTP error response. */
 export interface Failure {
   readonly status: number;
   readonly text: string;
-  /** under which an operator finds why it was refused */
+  /** The ID with which `acl explain` can look up a denial. */
   readonly requestId?: string;
-  /** what is known about an answer that found nothing */
+  /** The query metadata of a not-found response. */
   readonly meta?: Meta;
-  /** undefined: the caller's fault, or one that is expected to happen. Otherwise worth a log line. */
+  /** The unexpected error to log, or undefined for an expected failure. */
   readonly bug: unknown;
 }
 
-/** A text that ends so is cut to this end, whatever a hop has put before it. */
+/** Messages that determine the status. Prefixes added by forwarding agents are removed. */
 const knownEndings: readonly (readonly [text: string, status: number])[] = [
   ['Permission denied', 403],
   ['ACL token not found', 403],
@@ -26,10 +27,11 @@ const knownEndings: readonly (readonly [text: string, status: number])[] = [
   ['Filter expression cannot be used with other filter parameters', 400],
 ];
 
+/** Converts an error to the status and message that Nomad's API returns. */
 export function describeFailure(error: unknown): Failure {
   if (error instanceof DecodeError) return { status: 400, text: error.message, bug: undefined };
   if (!(error instanceof AppError)) {
-    // Its message may tell of the inside of the program.
+    // Its message may reveal internals.
     return { status: 500, text: 'internal error: the log of the agent has the details', bug: error };
   }
   const { message, status, code, context } = error;

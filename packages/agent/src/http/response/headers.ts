@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: MPL-2.0
-// Header lists as node:http takes them fastest: name, value, name, value.
+// Content types and security headers of responses.
 
 /** The Content-Type of plain-text responses. */
 export const textType = 'text/plain; charset=utf-8';
+/** The Content-Type of JSON responses. */
 export const jsonType = 'application/json';
 
 /** Response headers for content that a task wrote, which keep a browser from executing it or sniffing its type. */

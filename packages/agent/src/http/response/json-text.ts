@@ -4,6 +4,7 @@
 import { zeroTime } from '@serai/api';
 import type { SlicedWork } from '#base';
 
+/** Whether a JSON response is compact or indented (`?pretty`). */
 export type Form = 'plain' | 'pretty';
 
 /** Elements of a list that are written at one time; a longer one is large. */
@@ -74,7 +75,7 @@ function* pieces(value: unknown, place: Place, depth: number): Generator<string>
   yield (isPretty && comma !== '' ? `\n${place.indent}` : '') + (isList ? ']' : '}');
 }
 
-/** Frozen elements of long lists never change, nor what they hold, and come again in the next answer. */
+/** The encoded JSON of frozen list elements, which are deeply immutable and recur in later responses. */
 const lastingTexts = new WeakMap<object, string>();
 
 function isLasting(element: unknown): element is object {

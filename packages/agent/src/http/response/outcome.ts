@@ -13,13 +13,14 @@ export type Meta = Pick<QueryMeta, 'Index'> &
 
 /** A change that a response makes to the browser's session cookie. */
 export interface SessionChange {
-  /** '' : it is signed out */
+  /** '' signs the browser out. */
   readonly secret: string;
   readonly seconds: number;
-  /** path that a proxy gives the agent; '' : none */
+  /** The path prefix under which a proxy serves the agent, or ''. */
   readonly root: string;
 }
 
+/** What a route handler returns: a JSON, empty, text, binary, streaming or WebSocket response. */
 export type Outcome =
   | {
       readonly kind: 'json';
@@ -31,7 +32,7 @@ export type Outcome =
       readonly shared?: boolean;
       /** The body is large enough to count against `maxLargeResponses`. */
       readonly large?: boolean;
-      /** what its reader should know besides */
+      /** Warnings that the dialect adds to the body. */
       readonly warnings?: readonly string[];
       readonly session?: SessionChange;
     }
@@ -86,6 +87,7 @@ export interface SessionAudit {
   failed(error: unknown): void;
 }
 
+/** Creates a JSON response. */
 export function json(value: unknown, meta?: Meta): Outcome {
   return { kind: 'json', value, meta };
 }
@@ -95,6 +97,7 @@ export function empty(meta?: Meta): Extract<Outcome, { kind: 'empty' }> {
   return { kind: 'empty', meta };
 }
 
+/** Creates a JSON response for an immutable value, whose encoding may be cached. */
 export function sharedJson(value: unknown, meta: Meta): Outcome {
   return { kind: 'json', value, meta, shared: true };
 }

@@ -5,10 +5,11 @@ import { Job_Allocations, Job_GetActions } from '@serai/api';
 import { AppError } from '#base';
 import type { ExecCall, ExecTarget } from './exec.ts';
 
+/** A job action to run, optionally narrowed to an allocation, group or task. */
 export interface WantedAction {
   readonly JobID: string;
   readonly action: string;
-  /** '' : any that runs */
+  /** '' for any running allocation. */
   readonly allocID: string;
   readonly group: string;
   readonly task: string;
@@ -36,7 +37,7 @@ export async function findAction(
   if (!only) throw new AppError('not-found', `action "${action}" not found in job "${JobID}"`);
   if (found.length > 1) {
     const places = found.map((one) => `${one.TaskGroupName}/${one.TaskName}`).join(', ');
-    throw new AppError('invalid', `action "${action}" is in several tasks: ${places}; name group and task`);
+    throw new AppError('invalid', `action "${action}" is in several tasks: ${places}; specify group and task`);
   }
   const AllocID = wanted.allocID !== '' ? wanted.allocID : await runningAlloc(call, args, only.TaskGroupName);
   return { AllocID, Task: only.TaskName, Cmd: [], JobID, Action: action };
@@ -53,6 +54,6 @@ async function runningAlloc(
   );
   // the newest: it runs the job as it is now
   const [newest] = running.sort((a, b) => b.CreateIndex - a.CreateIndex);
-  if (!newest) throw new AppError('not-found', `no allocation of group "${group}" runs`);
+  if (!newest) throw new AppError('not-found', `no allocation of group "${group}" is running`);
   return newest.ID;
 }

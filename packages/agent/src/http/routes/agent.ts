@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What the agent knows of itself, and the status of its region.
+// Handlers of the /v1/agent, /v1/status and /v1/system routes.
 
 import {
   Agent_Host,
@@ -48,7 +48,7 @@ function targetOf(query: {
 
 const isNobody = ({ NodeID, ServerID }: Target): boolean => NodeID === '' && ServerID === '';
 
-/** The agent that is asked is the one that is meant. */
+/** Whether a request targets the agent that received it. */
 function isOwn(target: Target, agent: AgentInfo): boolean {
   return isNobody(target) || (target.NodeID !== '' && target.NodeID === agent.nodeId());
 }
@@ -83,7 +83,7 @@ export const agentHandlers: HandlersOf<typeof routes.agent> = {
     const { rpc_upgrade_mode: rpcUpgradeMode, heartbeat_grace = '' } = call.query;
     const grace = heartbeat_grace === '' ? undefined : parseDuration(heartbeat_grace);
     if (heartbeat_grace !== '' && (grace === undefined || grace < 0))
-      throw new AppError('invalid', `heartbeat_grace is no duration: ${heartbeat_grace}`);
+      throw new AppError('invalid', `heartbeat_grace is not a duration: ${heartbeat_grace}`);
     await call.services.agent.reload({
       rpcUpgradeMode,
       ...(grace === undefined ? {} : { heartbeatGraceMs: grace / millisecond }),
@@ -184,7 +184,7 @@ export const agentHandlers: HandlersOf<typeof routes.agent> = {
     const { Status } = await rpc.call(AgentTls_Status, { ...call.read(), ...target, SecretID: '' }, call);
     if (!Status) {
       const name = target.NodeID === '' ? `server ${target.ServerID}` : `node ${target.NodeID}`;
-      throw new AppError('unavailable', `${name} told nothing of its certificates`);
+      throw new AppError('unavailable', `${name} did not report its certificates`);
     }
     return json(Status);
   },

@@ -94,7 +94,7 @@ export const csiHandlers: HandlersOf<typeof routes.csi> = {
   },
 };
 
-/** The path says which one it is. @throws AppError `invalid` when the body says otherwise */
+/** Sets each volume's ID from the path. @throws AppError `invalid` if the body has a different one */
 function named(volumes: readonly CSIVolume[] | null, id: string): readonly CSIVolume[] {
   return (volumes ?? []).map((volume) => {
     if (volume.ID !== '' && volume.ID !== id)

@@ -27,7 +27,7 @@ export const eventHandlers: HandlersOf<typeof routes.events> = {
 function wantedIndex(text: string | undefined): number {
   if (text === undefined) return 0;
   if (!/^\d{1,20}$/.test(text)) {
-    throw new AppError('invalid', `Unable to parse index: ${JSON.stringify(text.slice(0, 100))} is no index`);
+    throw new AppError('invalid', `Unable to parse index: ${JSON.stringify(text.slice(0, 100))} is not an index`);
   }
   return Math.min(Number(text), Number.MAX_SAFE_INTEGER);
 }
@@ -50,7 +50,7 @@ function wantedTopics(texts: readonly string[]): Readonly<Record<string, readonl
 
 const lineEnd = Buffer.from('\n');
 
-/** Such a stream never ends by itself, so its last line says why it did. Before the first one an error is a status. */
+/** Yields events as JSON lines. An error before the first becomes the HTTP status, and a later one the last line. */
 async function* lines(stream: RpcStream): AsyncGenerator<Uint8Array> {
   let begun = false;
   try {

@@ -25,6 +25,7 @@ export interface LateTarget extends Pick<ExecTarget, 'JobID' | 'Action'> {
   readonly find: (token: string) => Promise<Omit<ExecTarget, 'Tty'>>;
 }
 
+/** The parts of an HTTP request that an exec session needs. */
 export interface ExecCall {
   readonly services: Services;
   readonly signal: AbortSignal;
@@ -59,7 +60,7 @@ export function execOutcome(call: ExecCall, target: ExecTarget | LateTarget, han
         // A session that is cut short, for example because its token was deleted, has still run.
         const wasCutShort = progress.authorized && (status === 403 || call.signal.aborted);
         if (!progress.ran && !wasCutShort) audit.failed(error);
-        // A close has no headers: what X-Request-Id says elsewhere is in its reason.
+        // A close frame has no headers, so the request ID goes into its reason.
         const reason = requestId === undefined ? text : `${text} (serai acl explain ${requestId} says why)`;
         if (call.signal.aborted) await socket.close(closeCodes.goingAway, 'the agent is shutting down');
         else await socket.close(status === 500 ? closeCodes.internal : closeCodes.policy, reason);
@@ -77,7 +78,7 @@ export function parseCommand(text: string): readonly string[] {
     command = undefined;
   }
   if (!Array.isArray(command) || command.length === 0 || !command.every((word) => typeof word === 'string'))
-    throw new AppError('invalid', 'command must be a JSON list of texts: the program and its arguments');
+    throw new AppError('invalid', 'command must be a JSON array of strings: the command and its arguments');
   return command;
 }
 
@@ -140,7 +141,7 @@ async function readHandshake(messages: AsyncGenerator<string>): Promise<string> 
   if (message['version'] !== 1)
     throw new AppError('invalid', 'the first message must be {"version":1,"auth_token":"…"}');
   const token = message['auth_token'] ?? '';
-  if (typeof token !== 'string') throw new AppError('invalid', '"auth_token" must be a text');
+  if (typeof token !== 'string') throw new AppError('invalid', '"auth_token" must be a string');
   return token;
 }
 
@@ -149,7 +150,7 @@ async function takeInput(messages: AsyncIterable<string>, stream: RpcStream): Pr
     const frame = inputOf(text);
     await stream.send(frame);
   }
-  // the user is gone, and the program with them
+  // The user disconnected, which stops the command.
   stream.close();
 }
 

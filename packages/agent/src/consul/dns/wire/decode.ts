@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Bytes → message. Whatever the bytes are, this ends after one walk through them, with a message or a WireError.
+// Decodes DNS messages. Any input is handled in a single pass and yields a message or a WireError.
 
 import {
   type ClientSubnet,
@@ -16,6 +16,7 @@ export class WireError extends Error {
   override readonly name = 'WireError';
 }
 
+/** Size in bytes of a DNS message header. */
 export const headerBytes = 12;
 /**
  * Maximum size in bytes of a DNS name on the wire, including length bytes (RFC 1035 2.3.4). Longer names are rejected.

@@ -30,7 +30,7 @@ export interface EncodeOptions {
   readonly compress: boolean;
 }
 
-/** One buffer for all: an answer is copied out of it. Larger than a message may be, so that what is too large is seen. */
+/** A shared buffer from which each message is copied. It is oversized so that too large a message is detected. */
 const scratch = Buffer.allocUnsafeSlow(maxMessageBytes * 2);
 
 /** The message ran out of its buffer: no client could take it. */
@@ -64,8 +64,8 @@ class Writer {
   }
 
   /**
-   * Where a name begins that was written before, a pointer to it. `whole`: written out, for the data of types that are younger than
-   * RFC 1035 (RFC 3597); later names may still point at it.
+    * Writes a name, with a compression pointer to a suffix written earlier. With `whole` it is not compressed, as record
+    * types newer than RFC 1035 require (RFC 3597), but later names may still point to it.
    */
   name(labels: Name, whole = false): void {
     for (let i = 0; i < labels.length; i++) {
@@ -190,7 +190,7 @@ function writeText(writer: Writer, bytes: Buffer): void {
   } while (from < bytes.length);
 }
 
-/** The client's own size comes back to it, and its subnet: the answer is the same for all of them. */
+/** Writes the OPT record, echoing the client's UDP size and subnet. The response does not depend on the subnet. */
 function writeExtension(writer: Writer, { udpSize, subnet }: Extension, code: number): void {
   writer.u8(0);
   writer.u16(recordType.opt);

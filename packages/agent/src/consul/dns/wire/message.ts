@@ -4,6 +4,7 @@
 /** A DNS name as its labels from left to right, with one character per byte. The root has no labels. */
 export type Name = readonly string[];
 
+/** The codes of DNS record types. */
 export const recordType = {
   a: 1,
   ns: 2,
@@ -18,6 +19,7 @@ export const recordType = {
   any: 255,
 } as const;
 
+/** DNS response codes (RCODE). */
 export const responseCode = {
   noError: 0,
   formatError: 1,
@@ -29,6 +31,7 @@ export const responseCode = {
   badVersion: 16,
 } as const;
 
+/** The DNS class IN. */
 export const internet = 1;
 
 interface RecordHead {
@@ -37,6 +40,7 @@ interface RecordHead {
   readonly ttl: number;
   readonly type: number;
 }
+/** A DNS A or AAAA record. */
 export interface AddressRecord extends RecordHead {
   readonly kind: 'address';
   /** 4 or 16 bytes */
@@ -47,6 +51,7 @@ export interface NameRecord extends RecordHead {
   readonly kind: 'name';
   readonly target: Name;
 }
+/** A DNS SRV record. */
 export interface ServiceRecord extends RecordHead {
   readonly kind: 'service';
   readonly priority: number;
@@ -54,10 +59,12 @@ export interface ServiceRecord extends RecordHead {
   readonly port: number;
   readonly target: Name;
 }
+/** A DNS TXT record. */
 export interface TextRecord extends RecordHead {
   readonly kind: 'text';
   readonly texts: readonly string[];
 }
+/** A DNS SOA record. */
 export interface AuthorityRecord extends RecordHead {
   readonly kind: 'authority';
   readonly server: Name;
@@ -78,6 +85,7 @@ export type DnsRecord =
   | AuthorityRecord
   | OtherRecord;
 
+/** An entry in the question section of a DNS message. */
 export interface Question {
   readonly name: Name;
   readonly type: number;
@@ -99,6 +107,7 @@ export interface Extension {
   readonly subnet?: ClientSubnet;
 }
 
+/** A decoded DNS query or response. */
 export interface Message {
   readonly id: number;
   readonly isAnswer: boolean;
@@ -111,11 +120,12 @@ export interface Message {
   readonly extension: Extension | undefined;
 }
 
+/** The code and records of a DNS response, before encoding. */
 export interface Reply {
   readonly code: number;
   readonly answers: readonly DnsRecord[];
   readonly authority: readonly DnsRecord[];
   readonly additional: readonly DnsRecord[];
-  /** we speak for this name */
+  /** Whether this server is authoritative for the name (the AA flag). */
   readonly authoritative: boolean;
 }

@@ -48,13 +48,13 @@ export const sessionHandlers: HandlersOf<typeof routes.sessions> = {
   },
 };
 
-/** The secret that the body shows, or a new one for what it shows. */
+/** Returns the token secret in a sign-in request, exchanging a one-time token or login for one if necessary. */
 async function tokenFor(call: SignIn): Promise<string> {
   const { SecretID, OneTimeSecretID, JWT, OIDC } = call.body;
   const { rpc } = call.services;
   const args = call.write();
   const ways = [SecretID !== '', OneTimeSecretID !== '', JWT !== null, OIDC !== null].filter(Boolean).length;
-  if (ways !== 1) throw new AppError('invalid', 'give one of SecretID, OneTimeSecretID, JWT and OIDC');
+  if (ways !== 1) throw new AppError('invalid', 'specify exactly one of SecretID, OneTimeSecretID, JWT and OIDC');
   if (SecretID !== '') return SecretID.trim();
   if (OneTimeSecretID !== '') {
     const { Token } = await rpc.call(ACL_ExchangeOneTimeToken, { ...args, OneTimeSecretID }, call);

@@ -93,7 +93,7 @@ async function list(call: Call, kind: string, of: Kind['list']): Promise<Outcome
   return answer(found.reply[of] ?? [], found);
 }
 
-/** Rules that match something else than they seem to are told in a header: the answer is the object alone. */
+/** Creates or updates an object. Lint warnings go in a header, since the body is the object alone. */
 async function set(call: Call, kind: Kind, body: object): Promise<Outcome> {
   const reply = await apply(call, 'set', { [kind.object]: body });
   const warnings = (reply.Warnings ?? []).map((each) => encodeURI(each)).join(', ');
@@ -104,7 +104,7 @@ async function set(call: Call, kind: Kind, body: object): Promise<Outcome> {
   };
 }
 
-/** Paths of what has an ID. */
+/** Returns the create, read, update and delete routes of an object type that has IDs. */
 function withIds(path: string, kind: Kind): Entry[] {
   const idOf = (call: Call): string => {
     const id = nameIn(call, 'id');
@@ -197,6 +197,7 @@ const methodEntries: readonly Entry[] = [
 
 const loginBody = struct('Login', { AuthMethod: str, BearerToken: str });
 
+/** The routes of Consul's ACL API. */
 export const aclEntries: readonly Entry[] = [
   ...put('/v1/acl/bootstrap', async (call) => {
     const body = await optionalBody(call, struct('Bootstrap', { BootstrapSecret: str }));

@@ -5,7 +5,7 @@ import type { CatalogService } from '@serai/api';
 import { allows, demand, type LocalCatalog, worstOf } from '#consul';
 import type { Call, Entry } from '../../request/call.ts';
 import type { Outcome } from '../../response/outcome.ts';
-import { rightsOf, shown } from './agent-services.ts';
+import { rightsOf, agentServiceJson } from './agent-services.ts';
 import { get, mustName } from './entry.ts';
 import { agentOf } from './rpc-call.ts';
 
@@ -30,7 +30,7 @@ function healthOf(local: LocalCatalog, service: CatalogService): Health {
     ({ CheckID }) => CheckID === '_node_maintenance' || CheckID === `_service_maintenance:${service.ID}`,
   );
   const status = isInMaintenance ? 'maintenance' : worstOf(Checks.map(({ Status }) => Status));
-  return { AggregatedStatus: status, Service: shown(service, local.options.datacenter), Checks };
+  return { AggregatedStatus: status, Service: agentServiceJson(service, local.options.datacenter), Checks };
 }
 
 function answer(
@@ -78,6 +78,7 @@ async function byName(call: Call): Promise<Outcome> {
   return answer(call, { status, code: codes[status], reason: status, value });
 }
 
+/** The routes under Consul's /v1/agent/health. */
 export const agentHealthEntries: readonly Entry[] = [
   ...get('/v1/agent/health/service/id/:id', byId),
   ...get('/v1/agent/health/service/name/:name', byName),

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// /v1/agent/service…, /v1/agent/check…: what is registered at this agent.
+// Handlers of Consul's /v1/agent/service and /v1/agent/check routes.
 
 import { createHash } from 'node:crypto';
 import { CatalogCheck, CatalogService, parseDuration, str, struct } from '@serai/api';
@@ -16,13 +16,14 @@ import { filterOf } from './select.ts';
 const maxWaitMs = 600_000;
 const usualWaitMs = 300_000;
 
+/** Resolves a Consul API request's token to its authorizer. */
 export const rightsOf = (call: Call): Promise<Authorizer> => agentOf(call).rights(tokenOf(call));
 
 /**
  * Converts a service to the form of Consul's agent API: without catalog indexes, and with mesh fields only if it uses
  * them.
  */
-export function shown(service: CatalogService, datacenter: string): object {
+export function agentServiceJson(service: CatalogService, datacenter: string): object {
   const { CreateIndex: _c, ModifyIndex: _m, Proxy: proxy, Connect: connect, ...rest } = service;
   const isProxy = (service.Kind ?? '') !== '';
   const isNative = (connect as { readonly Native?: boolean } | null)?.Native === true;
@@ -41,7 +42,7 @@ async function services(call: Call): Promise<Outcome> {
   const all = agentOf(call)
     .local.services()
     .filter((each) => allows(rights.service(each.Service), 'read') && (!matches || matches(each)));
-  return json(Object.fromEntries(all.map((each) => [each.ID, shown(each, datacenter)])));
+  return json(Object.fromEntries(all.map((each) => [each.ID, agentServiceJson(each, datacenter)])));
 }
 
 /** Of a service or of the node. */
@@ -64,7 +65,7 @@ async function checks(call: Call): Promise<Outcome> {
   return json(Object.fromEntries(all.map((each) => [each.CheckID, each])));
 }
 
-/** Waits for another hash than the one that its reader has. */
+/** Returns a service. With `?hash`, blocks until its content hash differs. */
 async function service(call: Call): Promise<Outcome> {
   const id = mustName(call, 'Missing service ID', 'id');
   const { local } = agentOf(call);
@@ -76,7 +77,7 @@ async function service(call: Call): Promise<Outcome> {
     const found = local.service(id);
     if (!found) throw new AppError('not-found', `unknown service ID: ${id}`);
     demand(await rightsOf(call), 'service:read', found.Service);
-    const value = shown(found, local.options.datacenter);
+    const value = agentServiceJson(found, local.options.datacenter);
     const hash = createHash('sha256').update(JSON.stringify(value)).digest('hex').slice(0, 16);
     const leftMs = untilMs - clock.monotonicMs();
     if (known === '' || known !== hash || leftMs <= 0 || call.signal.aborted)
@@ -179,6 +180,7 @@ async function update(call: Call): Promise<Outcome> {
   return done;
 }
 
+/** The routes of Consul's API for the services and checks registered with this agent. */
 export const localEntries: readonly Entry[] = [
   ...get('/v1/agent/services', services),
   ...get('/v1/agent/checks', checks),

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// /v1/agent/self and what else is about the agent itself.
+// Handlers of Consul's /v1/agent routes that concern the agent itself.
 
 import {
   Catalog_ListChecks,
@@ -71,7 +71,7 @@ async function self(call: Call): Promise<Outcome> {
 
 interface MemberFacts {
   readonly datacenter: string;
-  /** of a server; 0: it is none */
+  /** The RPC port of a server, or 0 for a client. */
   readonly port: number;
   readonly isFailed: boolean;
 }
@@ -140,18 +140,18 @@ function poolOf(call: Call): AgentPool {
   if (!pool)
     throw new AppError(
       'unsupported',
-      'this client takes no part in gossip: it finds the servers that retry_join names',
+      'this client does not gossip: it connects to the servers listed in retry_join',
       { status: 501 },
     );
   return pool;
 }
 
 async function join(call: Call): Promise<Outcome> {
-  // A client asks servers for rights, too: without one it can't say who may.
+  // A client resolves tokens through the servers, so it can't authorize this without one.
   if (call.services.agent.servers()?.length === 0)
     throw new AppError(
       'unsupported',
-      'this client knows no server: start it with -retry-join=<address of one>',
+      'this client knows no server: start it with -retry-join=<server address>',
       {
         status: 501,
       },
@@ -172,7 +172,7 @@ async function forceLeave(call: Call): Promise<Outcome> {
   return done;
 }
 
-/** Dashboards look for names that begin with the program's. */
+/** Renames metrics from `nomad.` to `consul.`, as dashboards expect. */
 function inConsulsWords(summary: ReturnType<typeof metricsSummary>): object {
   const renamed = <T extends { readonly Name: string }>(all: readonly T[] | null): T[] =>
     (all ?? []).map((each) => ({ ...each, Name: each.Name.replace(/^nomad\./, 'consul.') }));
@@ -206,7 +206,7 @@ async function monitor(call: Call): Promise<Outcome> {
   return { kind: 'stream', source: bytesOf(lines), contentType: textType };
 }
 
-/** Nothing first: clients wait for the head of the answer, and on a quiet agent there is no line for long. */
+/** Yields an empty chunk first, so that headers are sent even if the agent logs nothing for a while. */
 async function* bytesOf(lines: AsyncIterable<string>): AsyncGenerator<Uint8Array> {
   yield new Uint8Array();
   for await (const line of lines) yield Buffer.from(line);
@@ -220,6 +220,7 @@ async function maintenance(call: Call): Promise<Outcome> {
   return done;
 }
 
+/** The routes of Consul's API for the agent itself: self, members, metrics, monitor, join, leave and reload. */
 export const selfEntries: readonly Entry[] = [
   ...get('/v1/agent/self', self),
   ...get('/v1/agent/version', () =>
@@ -239,7 +240,7 @@ export const selfEntries: readonly Entry[] = [
     await mayRead(call, 'write');
     const { leave } = call.services.agent;
     if (!leave)
-      throw new AppError('unsupported', 'this agent runs jobs: end it with "serai down", or systemctl stop', {
+      throw new AppError('unsupported', 'this agent runs jobs: stop it with "serai down" or systemctl stop', {
         status: 501,
       });
     leave();

@@ -30,6 +30,7 @@ export async function rawBody(call: Call, limit: Limit = 'kv_max_value_size'): P
   return Buffer.concat(chunks, length);
 }
 
+/** Decodes a Consul API request's JSON body, rejecting unknown fields. `what` starts the error message. */
 export async function jsonBody<S extends Schema>(call: Call, schema: S, what?: string): Promise<Static<S>> {
   return decodeStrict(schema, await rawBody(call, 'txn_max_req_len'), what);
 }

@@ -32,10 +32,11 @@ import { get, mustName, put } from './entry.ts';
 import { agentOf, answer, json, read, writeArgs } from './rpc-call.ts';
 import { filtered, filterOf, hasMeta, nodeMetaOf, sorted } from './select.ts';
 
-/** Fields that only later or paid versions have: read, and of no effect. */
+/** Fields of later or Enterprise versions, which are accepted and ignored. */
 const beyond = { Namespace: str, Partition: str, PeerName: str, Locality: any } as const;
 const address = struct('ServiceAddress', { Address: str, Port: int });
 
+/** The schema of a check in a catalog registration or transaction request. */
 export const checkBody = struct('Check', {
   Node: str,
   CheckID: str,
@@ -58,6 +59,7 @@ export const checkBody = struct('Check', {
   ...beyond,
 });
 
+/** The schema of a service in a catalog registration or transaction request. */
 export const serviceBody = struct('Service', {
   Kind: str,
   ID: str,
@@ -106,6 +108,7 @@ const deregisterBody = struct('Deregistration', {
   Partition: str,
 });
 
+/** Converts a service in a request body into its catalog entry, with defaults. */
 export function serviceFrom(body: Static<typeof serviceBody>): CatalogService {
   const { Weights: weights, Kind, SocketPath, TaggedAddresses: tagged } = body;
   const isWeighted = weights !== null && weights.Passing + weights.Warning > 0;
@@ -129,6 +132,7 @@ export function serviceFrom(body: Static<typeof serviceBody>): CatalogService {
   };
 }
 
+/** Converts a check in a request body into its catalog entry. `node` is its default node. */
 export function checkFrom(body: Static<typeof checkBody>, node: string): CatalogCheck {
   const { Interval, Timeout, ExposedPort } = body;
   return {
@@ -151,7 +155,7 @@ export function checkFrom(body: Static<typeof checkBody>, node: string): Catalog
   };
 }
 
-/** Of a check that somebody else runs: by what it asks. */
+/** Infers the type of an external check from its definition. */
 function typeOf(definition: unknown): string {
   const given = (definition ?? {}) as Readonly<Record<string, unknown>>;
   return ['HTTP', 'TCP', 'UDP', 'GRPC'].find((kind) => given[kind])?.toLowerCase() ?? '';
@@ -308,6 +312,7 @@ async function gatewayServices(call: Call): Promise<Outcome> {
   return answer([], await read(call, Catalog_ListNodes, { MinQueryIndex: 0 }));
 }
 
+/** The routes under Consul's /v1/catalog. */
 export const catalogEntries: readonly Entry[] = [
   ...put('/v1/catalog/register', register),
   ...put('/v1/catalog/deregister', deregister),

@@ -11,25 +11,30 @@ import { agentOf } from './rpc-call.ts';
 
 /** Maximum size in bytes of a KV value or a whole transaction. Larger requests get a 413. */
 export const maxValueBytes = 512 * 1024;
-/** Room for a body that is refused with the right text, instead of at once. */
+/** The listener's body limit. It is higher than `maxValueBytes`, so that handlers can return Consul's message. */
 const bodyRoomBytes = 4 * 1024 * 1024;
 /** A state archive: 4 GiB. It is streamed. */
 const archiveBytes = 4 * 1024 * 1024 * 1024;
 
+/** The handler of a Consul API route. */
 export type Handle = (call: Call) => Promise<Outcome> | Outcome;
 
 interface Options {
-  /** how much work it is; left out: by the method */
+  /** The rate class. Default: by the method. */
   readonly rate?: Route['security']['rate'];
   readonly archive?: true;
 }
 
+/** Declares a GET route of Consul's API. */
 export const get = (path: string, handle: Handle, options?: Options): Entry[] =>
   entries(['GET'], path, handle, options);
+/** Declares a PUT route of Consul's API. */
 export const put = (path: string, handle: Handle, options?: Options): Entry[] =>
   entries(['PUT'], path, handle, options);
+/** Declares a POST route of Consul's API. */
 export const post = (path: string, handle: Handle, options?: Options): Entry[] =>
   entries(['POST'], path, handle, options);
+/** Declares a DELETE route of Consul's API. */
 export const remove = (path: string, handle: Handle, options?: Options): Entry[] =>
   entries(['DELETE'], path, handle, options);
 
@@ -80,7 +85,7 @@ async function demandExplicit(call: Call, right: Right): Promise<void> {
   if (rights) demand(rights, right, right.startsWith('agent:') ? agent.local.options.node : '');
 }
 
-/** A name with what can't be printed is a mistake: nobody would find it again. */
+/** Rejects path parameters that contain control characters. */
 function checkPath(call: Call): void {
   if (Object.values(call.params).some((value) => /[\u0000-\u001f\u007f]/.test(value as string)))
     throw new AppError('invalid', '');

@@ -23,7 +23,7 @@ const checksBy =
     return answer(shown, found);
   };
 
-/** The name alone means yes. */
+/** Parses `?passing`, which is true without a value. */
 function passingOf(call: Call): boolean {
   const text = call.search.get('passing');
   if (text === null) return false;
@@ -47,6 +47,7 @@ const instancesOf =
     return answer(shown, found, shown === all);
   };
 
+/** The routes under Consul's /v1/health. */
 export const healthEntries: readonly Entry[] = [
   ...get('/v1/health/node/:name', checksBy('Node', 'Missing node name')),
   ...get('/v1/health/checks/:name', checksBy('ServiceName', 'Missing service name')),

@@ -96,7 +96,7 @@ function nothing({ reply, headers }: Awaited<ReturnType<typeof read>>): Outcome 
   return { kind: 'empty', status: 404, meta: { Index, KnownLeader, LastContact }, headers };
 }
 
-/** Whoever may write a key must not be able to make a page of it. */
+/** Returns a raw value, with headers that keep a browser from rendering it as a page. */
 function raw(pair: KvPair, { reply, headers }: Awaited<ReturnType<typeof read<typeof KVS_Read>>>): Outcome {
   const { Index, KnownLeader, LastContact } = reply;
   return {
@@ -156,7 +156,7 @@ const txnBody = list(
   }),
 );
 
-/** Verbs of a transaction that is no mere question. */
+/** The KV verbs that make a transaction a write. */
 const changes: ReadonlySet<string> = new Set([
   ...['set', 'cas', 'lock', 'unlock', 'delete', 'delete-cas', 'delete-tree'],
 ]);
@@ -202,6 +202,7 @@ function checkedValue<T extends { readonly Key: string; readonly Value: string |
   return op;
 }
 
+/** The routes of Consul's KV and transaction API. */
 export const kvEntries: readonly Entry[] = [
   ...get('/v1/kv/:key', getKey),
   ...put('/v1/kv/:key', putKey),

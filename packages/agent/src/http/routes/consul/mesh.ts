@@ -17,7 +17,7 @@ const noMesh = (): never => {
   );
 };
 
-/** A list that never changes; who waits for it waits. */
+/** Creates a handler that returns a constant value with index 1. */
 const empty =
   (value: unknown) =>
   async (call: Call): Promise<Outcome> => {
@@ -44,6 +44,7 @@ function match(call: Call): Outcome {
   return json(Object.fromEntries(names.map((name) => [name, null])));
 }
 
+/** The routes of Consul's service mesh API, which respond as if the mesh were empty, or with a 501. */
 export const meshEntries: readonly Entry[] = [
   ...get('/v1/connect/ca/roots', empty({ ActiveRootID: '', TrustDomain: '', Roots: [] })),
   ...get('/v1/agent/connect/ca/roots', empty({ ActiveRootID: '', TrustDomain: '', Roots: [] })),

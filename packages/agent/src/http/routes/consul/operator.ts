@@ -97,7 +97,7 @@ const autopilotBody = struct('AutopilotConfiguration', {
 async function setAutopilot(call: Call): Promise<Outcome> {
   const cas = call.search.get('cas');
   if (cas !== null && !/^\d{1,20}$/.test(cas))
-    throw new AppError('invalid', `Error parsing cas value: ${JSON.stringify(cas)} is no number`);
+    throw new AppError('invalid', `Error parsing cas value: ${JSON.stringify(cas)} is not a number`);
   const given = await jsonBody(call, autopilotBody, 'Error parsing autopilot config');
   // What is left out, or 0, stays as it is.
   const before = await call.services.rpc.call(Operator_AutopilotGetConfiguration, readArgs(call), call);
@@ -128,7 +128,7 @@ async function health(call: Call): Promise<Outcome> {
   return { kind: 'json', value: { Healthy, FailureTolerance, Servers: shown }, status: Healthy ? 200 : 429 };
 }
 
-/** The same by server, with who leads. */
+/** Returns the Autopilot state: the health of each server by ID, and the leader. */
 async function state(call: Call): Promise<Outcome> {
   const { rpc } = call.services;
   const { Healthy, FailureTolerance, Servers } = await rpc.call(Operator_ServerHealth, readArgs(call), call);
@@ -178,7 +178,7 @@ const keyring =
     demand(await rightsOf(call), operation === 'list' ? 'keyring:read' : 'keyring:write');
     const pool = call.services.agent.pool();
     if (!pool)
-      throw new AppError('unsupported', 'this agent takes no part in gossip: ask a server', { status: 501 });
+      throw new AppError('unsupported', 'this agent does not gossip: send the request to a server', { status: 501 });
     const key = operation === 'list' ? '' : (await jsonBody(call, keyBody)).Key;
     const { Keys, PrimaryKeys, NumNodes, Messages } = await pool.keyring(operation, key);
     if (operation !== 'list') return done;
@@ -191,7 +191,7 @@ const keyring =
   };
 const keyBody = struct('Keyring', { Key: str });
 
-/** What the servers ask of a token of the region is asked by them; this is Consul's own rule. */
+/** Requires Consul's `operator` permission. The servers check the region's own ACLs separately. */
 const may =
   (needed: 'read' | 'write', handle: Handle): Handle =>
   async (call) => {
@@ -206,6 +206,7 @@ async function restoreSnapshot(call: Call): Promise<Outcome> {
   return await operatorHandlers.snapshotRestore(call as never);
 }
 
+/** The routes under Consul's /v1/operator and /v1/snapshot. */
 export const operatorEntries: readonly Entry[] = [
   ...get('/v1/operator/raft/configuration', may('read', configuration)),
   ...remove('/v1/operator/raft/peer', may('write', removePeer)),

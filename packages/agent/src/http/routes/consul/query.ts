@@ -46,7 +46,7 @@ async function queryIn(call: Call): Promise<PreparedQuery> {
   const body = await jsonBody(call, queryBody);
   const { Service: service, ID, Name, Session, Token, Template, DNS } = body;
   if (service.Failover.Targets)
-    throw new AppError('invalid', 'Failover.Targets: this agent knows no peers; use Failover.Datacenters');
+    throw new AppError('invalid', 'Failover.Targets: cluster peering is not supported; use Failover.Datacenters');
   const { SamenessGroup: _s, Namespace: _n, Partition: _p, Peer: _r, ...rest } = service;
   const { NearestN, Datacenters } = service.Failover;
   return make(PreparedQuery, {
@@ -95,6 +95,7 @@ const executed =
     return answer(Explain ? { Query, ...meta } : { ...Result, ...meta }, found);
   };
 
+/** The routes of Consul's prepared query API. */
 export const queryEntries: readonly Entry[] = [
   ...post('/v1/query', async (call) => json({ ID: await apply(call, 'create', await queryIn(call)) })),
   ...get('/v1/query', listed),

@@ -27,7 +27,7 @@ async function fire(call: Call): Promise<Outcome> {
   const filter = (name: string): string => {
     const text = call.search.get(name) ?? '';
     if (text !== '' && !isPattern(text))
-      throw new AppError('invalid', `Invalid ${name} filter: ${text.slice(0, 100)} is no regular expression`);
+      throw new AppError('invalid', `Invalid ${name} filter: ${text.slice(0, 100)} is not a regular expression`);
     return text;
   };
   const payload = await rawBody(call);
@@ -54,7 +54,7 @@ function isPattern(text: string): boolean {
 async function events(call: Call): Promise<Outcome> {
   const Name = call.search.get('name') ?? '';
   const known = call.search.get('index') ?? '';
-  // The index of a list is made of its newest event's ID: only another one is news.
+  // The list's index derives from its newest event's ID, so block only while that is unchanged.
   let { reply } = await read(call, UserEvent_List, { Name, MinQueryIndex: 0 });
   if (known !== '' && indexOf(reply.Events) === known)
     reply = (await read(call, UserEvent_List, { Name, MinQueryIndex: reply.Index })).reply;
@@ -62,7 +62,7 @@ async function events(call: Call): Promise<Outcome> {
   return { kind: 'json', value: reply.Events ?? [], headers };
 }
 
-/** As clients work it out: both halves of the ID, one over the other. */
+/** Computes the index as Consul's clients do: the XOR of the two halves of the newest event's ID. */
 function indexOf(events: readonly UserEvent[] | null): string {
   const hex = events?.at(-1)?.ID.replaceAll('-', '');
   if (!hex) return '1';
@@ -100,6 +100,7 @@ async function update(call: Call): Promise<Outcome> {
   return done;
 }
 
+/** The routes under Consul's /v1/event, /v1/coordinate and /v1/status. */
 export const regionEntries: readonly Entry[] = [
   ...put('/v1/event/fire/:name', fire),
   ...get('/v1/event/list', events),

@@ -5,12 +5,13 @@ import { AppError, type Clock } from '#base';
 
 /** Maximum number of responses in the Consul API's agent cache. The oldest are evicted first. */
 const maxKept = 1_000;
-/** How old one may be where the request does not say. Milliseconds. */
+/** The maximum age in milliseconds of a cached response if the request sets none. */
 const usualAgeMs = 1_000;
 
+/** The directives of a request's Cache-Control header. */
 export interface CacheWish {
   readonly maxAgeMs: number;
-  /** an older one is better than none, up to this age */
+  /** The maximum age of a cached response that is returned if the read fails. */
   readonly staleIfErrorMs: number;
 }
 
@@ -33,10 +34,11 @@ interface Kept {
   readonly atMs: number;
 }
 
+/** A read that may be served from the agent's response cache. */
 export interface CacheQuestion {
   readonly key: string;
   readonly wish: CacheWish;
-  /** it waits for news: nothing that is known already answers it */
+  /** Whether it is a blocking query, which is never served from the cache. */
   readonly waits: boolean;
   readonly ask: () => Promise<unknown>;
 }
@@ -74,6 +76,7 @@ class AnswerCache {
 /** One for each agent. */
 const caches = new WeakMap<object, AnswerCache>();
 
+/** Returns an agent's cache for Consul API requests with `?cached`, creating it on first use. */
 export function answerCache(agent: object, clock: Clock): AnswerCache {
   let cache = caches.get(agent);
   if (!cache) {

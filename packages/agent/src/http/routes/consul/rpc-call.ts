@@ -17,6 +17,7 @@ import { answerCache, type CacheWish, cacheWishOf } from './response-cache.ts';
 
 const refuse = (text: string): AppError => new AppError('invalid', text);
 
+/** Returns the catalog agent that serves a Consul API request. */
 export function agentOf(call: Call): CatalogAgent {
   return must(call.services.catalog, 'catalog of this agent');
 }
@@ -36,6 +37,7 @@ export function regionOf(call: Call, inBody = ''): string {
   return wanted === '' || wanted === datacenter ? region : wanted;
 }
 
+/** Returns the common RPC fields for a Consul API write. */
 export function writeArgs(call: Call, datacenter = ''): WriteRequest {
   const AuthToken = tokenOf(call);
   const Region = regionOf(call, datacenter);
@@ -66,6 +68,7 @@ function consistencyOf(call: Call): Consistency {
   };
 }
 
+/** Returns the common RPC fields for a Consul API read, including its blocking and consistency options. */
 export function readArgs(call: Call, { mode } = consistencyOf(call)): QueryOptions {
   const index = call.search.get('index') ?? '';
   if (index !== '' && !/^\d{1,20}$/.test(index)) throw refuse('Invalid index');
@@ -90,6 +93,7 @@ export function readArgs(call: Call, { mode } = consistencyOf(call)): QueryOptio
 
 type ReadMethod = RpcMethod & { readonly reply: { readonly _type?: QueryMeta } };
 
+/** The reply of a read RPC with the Consul response headers that describe it. */
 export interface Read<R> {
   readonly reply: R;
   readonly headers: Readonly<Record<string, string>>;
@@ -157,5 +161,7 @@ export function answer(value: unknown, of: Read<unknown>, shared = false): Outco
   return { kind: 'json', value, meta: { Index, KnownLeader, LastContact }, headers: of.headers, shared };
 }
 
+/** Creates a JSON response without query metadata. */
 export const json = (value: unknown): Outcome => ({ kind: 'json', value });
+/** An empty 200 response. */
 export const done: Outcome = { kind: 'empty' };

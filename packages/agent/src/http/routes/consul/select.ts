@@ -53,6 +53,7 @@ export function nodeMetaOf(call: Call): Readonly<Record<string, string>> {
   return Object.fromEntries(pairs) as Readonly<Record<string, string>>;
 }
 
+/** Whether a node has all of the wanted metadata values. */
 export function hasMeta(
   wanted: Readonly<Record<string, string>>,
   { Meta }: Pick<CatalogNode, 'Meta'>,

@@ -40,7 +40,7 @@ const defaultLockDelay = 15e9;
 /** Go's clients send a delay in milliseconds as a bare number below this. */
 const leastNanoseconds = 1e6;
 
-/** Without a list of checks a session ends with its node; with an empty one only by its time. */
+/** Creates a session. By default it is tied to its node's health, and with an empty check list only to its TTL. */
 async function create(call: Call): Promise<Outcome> {
   const body = await optionalBody(call, createBody);
   const delay = body?.LockDelay ?? defaultLockDelay;
@@ -80,6 +80,7 @@ async function listed(
   return answer(found.reply.Sessions ?? [], found);
 }
 
+/** The routes under Consul's /v1/session. */
 export const sessionEntries: readonly Entry[] = [
   ...put('/v1/session/create', create),
   ...put('/v1/session/destroy/:id', destroy),

@@ -16,6 +16,7 @@ import { queryEntries } from './query.ts';
 import { regionEntries } from './region.ts';
 import { sessionEntries } from './session.ts';
 
+/** The Consul-compatible HTTP API: all its routes and its dialect. */
 export const consulApi: HttpApi = {
   dialect: consulDialect,
   routes: [

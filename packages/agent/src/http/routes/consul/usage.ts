@@ -16,6 +16,7 @@ const meshKinds = ['api-gateway', 'connect-proxy', 'ingress-gateway', 'mesh-gate
 const isNative = ({ Connect }: CatalogService): boolean =>
   (Connect as { readonly Native?: boolean } | null)?.Native === true;
 
+/** Handles Consul's /v1/operator/usage, which counts nodes, services and instances. */
 export async function usage(call: Call): Promise<Outcome> {
   const { rpc } = call.services;
   const args = readArgs(call);

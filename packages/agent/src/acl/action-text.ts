@@ -3,7 +3,7 @@
 
 import { AppError } from '#base';
 import { didYouMean } from '#hcl';
-import { type Subject, vocabularies } from './capabilities.ts';
+import { type ResourceType, vocabularies } from './capabilities.ts';
 import type { Action, Coarse } from './contract.ts';
 
 /** Formats an action as the permission that it requires, such as `submit-job on namespace "prod"`. */
@@ -45,7 +45,7 @@ const forms = `Write it as one of:
  * defaults to `defaultNamespace`. @throws AppError `invalid` that describes the syntax
  */
 export function parseAction(text: string, defaultNamespace = 'default'): Action {
-  const words = new Words(text);
+  const words = new ActionTokens(text);
   words.take('a');
   if (words.take('management')) {
     words.take('token');
@@ -63,9 +63,9 @@ export function parseAction(text: string, defaultNamespace = 'default'): Action 
   return words.end({ ...object, [key]: capability } as Action);
 }
 
-type ActionObject = { readonly on: Subject; readonly [key: string]: string };
+type ActionObject = { readonly on: ResourceType; readonly [key: string]: string };
 
-function objectOf(words: Words, defaultNamespace: string): ActionObject {
+function objectOf(words: ActionTokens, defaultNamespace: string): ActionObject {
   const any = words.take('any');
   if (words.take('variable')) {
     const path = any ? '*' : words.next('the path of the variable');
@@ -86,18 +86,18 @@ function objectOf(words: Words, defaultNamespace: string): ActionObject {
   return on ? { on } : words.fail(`${words.shown} is not a resource type`);
 }
 
-function anyNamespace(words: Words): string {
+function anyNamespace(words: ActionTokens): string {
   return words.take('namespace') ? '*' : words.fail('"any" must be followed by "namespace" or "variable"');
 }
 
-function namespaceOf(words: Words, defaultNamespace: string): string {
+function namespaceOf(words: ActionTokens, defaultNamespace: string): string {
   if (words.atEnd) return defaultNamespace;
   if (words.take('any')) return anyNamespace(words);
   if (!words.take('namespace')) return words.fail(`"namespace" is expected, not ${words.shown}`);
   return words.next('the name of the namespace');
 }
 
-function checkWord(word: string, on: Subject, text: string): void {
+function checkWord(word: string, on: ResourceType, text: string): void {
   const { capabilities, policies } = vocabularies[on];
   const known =
     capabilities.length > 0 ? capabilities : Object.keys(policies).filter((each) => each !== 'deny');
@@ -109,7 +109,7 @@ function checkWord(word: string, on: Subject, text: string): void {
   );
 }
 
-class Words {
+class ActionTokens {
   readonly #text: string;
   readonly #words: readonly string[];
   #at = 0;

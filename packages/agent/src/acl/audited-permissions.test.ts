@@ -3,10 +3,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { describeAction } from './action-text.ts';
-import { rightsOfLine } from './audited-permissions.ts';
+import { permissionsOfAuditLine } from './audited-permissions.ts';
 
 const read = (capability: string, rights: string[] = [], namespace = 'prod'): unknown =>
-  rightsOfLine({ rights, capability, namespace })?.map(describeAction);
+  permissionsOfAuditLine({ rights, capability, namespace })?.map(describeAction);
 
 test('what the server noted counts', () => {
   const noted = 'read-job on namespace "dev"';

@@ -3,10 +3,10 @@
 
 import { AppError } from '#base';
 import { parseAction } from './action-text.ts';
-import type { UsedRight } from './generate.ts';
+import type { UsedPermission } from './generate.ts';
 
 /** The fields of an audit log line that describe which permissions the call needed. */
-export interface LoggedNeed {
+export interface LoggedRequirement {
   /** The permissions that the caller used. Empty if another agent authorized the call. */
   readonly rights: readonly string[];
   /** The capability that the operation declares, such as `namespace:submit-job`. */
@@ -15,7 +15,7 @@ export interface LoggedNeed {
 }
 
 /** Returns the permissions that an audited call needed, or undefined if the line is not specific enough. */
-export function rightsOfLine({ rights, capability, namespace }: LoggedNeed): UsedRight[] | undefined {
+export function permissionsOfAuditLine({ rights, capability, namespace }: LoggedRequirement): UsedPermission[] | undefined {
   if (rights.length > 0) return actionsOf(rights, namespace);
   if (capability === 'none' || capability.startsWith('any token')) return [];
   if (capability.startsWith('any capability')) return [{ on: 'any-of-namespace', namespace }];
@@ -31,7 +31,7 @@ export function rightsOfLine({ rights, capability, namespace }: LoggedNeed): Use
   );
 }
 
-function actionsOf(texts: readonly string[], namespace: string): UsedRight[] | undefined {
+function actionsOf(texts: readonly string[], namespace: string): UsedPermission[] | undefined {
   try {
     return texts.map((text) => parseAction(text, namespace));
   } catch (error) {

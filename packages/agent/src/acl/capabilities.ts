@@ -14,7 +14,7 @@ import type {
 export const deny = 'deny';
 
 /** The kind of resource that an ACL rule applies to. */
-export type Subject = 'namespace' | 'variable' | 'node-pool' | 'host-volume' | Coarse;
+export type ResourceType = 'namespace' | 'variable' | 'node-pool' | 'host-volume' | Coarse;
 
 /** The values that one type of policy block accepts. */
 export interface Vocabulary {
@@ -81,7 +81,7 @@ const readOrWrite: Vocabulary = {
 };
 
 /** The valid `policy` values and capabilities of each type of policy block. */
-export const vocabularies: Readonly<Record<Subject, Vocabulary>> = {
+export const vocabularies: Readonly<Record<ResourceType, Vocabulary>> = {
   namespace: {
     policies: { deny: [deny], read: namespaceRead, write: namespaceWrite, scale: namespaceScale },
     capabilities: [...namespaceWrite, ...neverImplied],
@@ -132,6 +132,6 @@ const partsOf: Readonly<Record<string, readonly string[]>> = {
 };
 
 /** Returns the broader capability that includes a fine-grained capability from a later Nomad version. */
-export function wholeOf(word: string): string | undefined {
+export function parentCapability(word: string): string | undefined {
   return Object.keys(partsOf).find((whole) => partsOf[whole]?.includes(word));
 }

@@ -4,10 +4,10 @@
 
 import { describeAction } from './action-text.ts';
 import type { Action, Coarse } from './contract.ts';
-import { coarseText, namedText, namespaceText } from './policy-text.ts';
+import { formatCoarseBlock, formatNamedBlock, namespaceText } from './policy-text.ts';
 
 /** A permission that was used: an action that was requested and allowed. */
-export type UsedRight = Action;
+export type UsedPermission = Action;
 
 const levels = ['list', 'read', 'write'] as const;
 const newWords = (): Set<string> => new Set();
@@ -24,7 +24,7 @@ class Used {
   readonly aboutAll: Action[] = [];
   management = false;
 
-  add(action: UsedRight): void {
+  add(action: UsedPermission): void {
     switch (action.on) {
       case 'namespace':
         if (action.namespace === '*') this.aboutAll.push(action);
@@ -67,7 +67,7 @@ class Used {
       action.on === 'namespace' ? words.has(action.capability) : words.size + paths.size > 0,
     );
     if (!isEnough)
-      this.#namespace(placeOf(name)).words.add(action.on === 'namespace' ? action.capability : 'list-jobs');
+      this.#namespace(grantNamespace(name)).words.add(action.on === 'namespace' ? action.capability : 'list-jobs');
   }
 
   #settleVariable(action: Extract<Action, { on: 'variable' }>): void {
@@ -81,7 +81,7 @@ class Used {
       ),
     );
     if (isEnough) return;
-    getOrAdd(this.#namespace(placeOf(action.namespace)).paths, action.path, newWords).add(action.capability);
+    getOrAdd(this.#namespace(grantNamespace(action.namespace)).paths, action.path, newWords).add(action.capability);
   }
 
   #namespace(name: string): { readonly words: Set<string>; readonly paths: Map<string, Set<string>> } {
@@ -90,7 +90,7 @@ class Used {
 }
 
 /** The namespace that receives the grant for an action on any namespace. */
-const placeOf = (namespace: string): string => (namespace === '*' ? 'default' : namespace);
+const grantNamespace = (namespace: string): string => (namespace === '*' ? 'default' : namespace);
 
 const grantsWord = (words: ReadonlySet<string>, word: string): boolean =>
   words.has(word) || (word === 'list' && words.has('read'));
@@ -99,15 +99,15 @@ const grantsWord = (words: ReadonlySet<string>, word: string): boolean =>
  * Generates a policy that allows the given actions, regardless of their order, or '' if there are none. Actions that
  * need a management token are noted in a comment.
  */
-export function generatePolicy(rights: Iterable<UsedRight>): string {
+export function generatePolicy(rights: Iterable<UsedPermission>): string {
   const used = new Used();
   for (const each of rights) used.add(each);
   // Narrower actions go first, since their grants may satisfy broader ones.
-  const questions = used.aboutAll.map((action) => ({
+  const wildcardActions = used.aboutAll.map((action) => ({
     action,
     key: `${breadth(action)} ${describeAction(action)}`,
   }));
-  for (const { action } of questions.sort((a, b) => (a.key < b.key ? -1 : 1))) used.settle(action);
+  for (const { action } of wildcardActions.sort((a, b) => (a.key < b.key ? -1 : 1))) used.settle(action);
   const blocks = [
     ...sorted(used.namespaces)
       .filter(([, { words, paths }]) => words.size + paths.size > 0)
@@ -118,10 +118,10 @@ export function generatePolicy(rights: Iterable<UsedRight>): string {
           variables: new Map(sorted(paths).map(([path, each]) => [path, shortest(each)])),
         }),
       ),
-    ...sorted(used.nodePools).map(([name, words]) => namedText('node_pool', name, [...words].sort())),
-    ...sorted(used.hostVolumes).map(([name, words]) => namedText('host_volume', name, [...words].sort())),
+    ...sorted(used.nodePools).map(([name, words]) => formatNamedBlock('node_pool', name, [...words].sort())),
+    ...sorted(used.hostVolumes).map(([name, words]) => formatNamedBlock('host_volume', name, [...words].sort())),
     ...sorted(used.coarse).map(([on, access]) =>
-      coarseText(on, access === 'list' && on !== 'plugin' ? 'read' : access),
+      formatCoarseBlock(on, access === 'list' && on !== 'plugin' ? 'read' : access),
     ),
   ];
   if (used.management)

@@ -2,7 +2,7 @@
 // Formats ACL rules as HCL.
 
 /** The contents of a `namespace` block in an ACL policy. */
-export interface NamespaceText {
+export interface NamespaceBlock {
   readonly name: string;
   readonly capabilities: readonly string[];
   /** capabilities by path */
@@ -10,7 +10,7 @@ export interface NamespaceText {
 }
 
 /** Formats the `namespace` block of an ACL policy as HCL. */
-export function namespaceText({ name, capabilities, variables }: NamespaceText): string {
+export function namespaceText({ name, capabilities, variables }: NamespaceBlock): string {
   const lines = capabilities.length > 0 ? [`  ${capabilitiesText(capabilities)}`] : [];
   if (variables.size > 0) {
     const paths = Array.from(
@@ -23,12 +23,12 @@ export function namespaceText({ name, capabilities, variables }: NamespaceText):
 }
 
 /** Formats the policy block of a node pool or a host volume as HCL. */
-export function namedText(type: string, name: string, capabilities: readonly string[]): string {
+export function formatNamedBlock(type: string, name: string, capabilities: readonly string[]): string {
   return `${type} ${JSON.stringify(name)} {\n  ${capabilitiesText(capabilities)}\n}\n`;
 }
 
 /** Formats a policy block that has only a `policy` value, such as `node` or `agent`, as HCL. */
-export function coarseText(type: string, policy: string): string {
+export function formatCoarseBlock(type: string, policy: string): string {
   return `${type} {\n  policy = ${JSON.stringify(policy)}\n}\n`;
 }
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // The types of a parsed ACL policy.
 
-import type { Subject } from './capabilities.ts';
+import type { ResourceType } from './capabilities.ts';
 
 /** An ACL policy parsed into rules. */
 export interface ParsedPolicy {
@@ -13,7 +13,7 @@ export interface ParsedPolicy {
 
 /** One rule of an ACL policy: a resource pattern and the capabilities granted on it. */
 export interface PolicyRule {
-  readonly on: Subject;
+  readonly on: ResourceType;
   /** Name or pattern of the namespace, node pool or host volume; '' where there is none. */
   readonly name: string;
   /** Path or pattern of a variable; '' for everything else. */

@@ -13,10 +13,10 @@ import {
 } from '#base';
 import type { Auditor, AuditRecord } from './auditor.ts';
 import { type AuditedCall, type AuditedOutcome, type AuditedSubject, type Stage, stages } from './call.ts';
-import { Chain, type ChainHead, emptyChain, keyId, signHead } from './chain.ts';
+import { HashChain, type ChainHead, emptyChain, keyId, signHead } from './chain.ts';
 import { type LogTail, loadHead, loadSigningKey, readTail, saveHead } from './chain-files.ts';
-import { type CallText, callText, completeText, receivedText } from './event-text.ts';
-import { type AuditFilter, Filters } from './filter.ts';
+import { type FormattedCall, formatCall, formatCompleteEvent, formatReceivedEvent } from './event-text.ts';
+import { type AuditFilter, AuditFilters } from './filter.ts';
 import type { Sink } from './sinks/sink.ts';
 import { SinkQueue } from './sinks/sink-queue.ts';
 
@@ -53,8 +53,8 @@ export class AuditLog implements Auditor, Startable {
   readonly #options: AuditLogOptions;
   readonly #dependencies: AuditLogDependencies;
   readonly #queues: readonly SinkQueue[];
-  #filters: Filters;
-  #chain = new Chain(emptyChain);
+  #filters: AuditFilters;
+  #chain = new HashChain(emptyChain);
   #key: KeyObject | undefined;
   #sealed = 0;
   #timer: Timer | undefined;
@@ -63,7 +63,7 @@ export class AuditLog implements Auditor, Startable {
   constructor(options: AuditLogOptions, dependencies: AuditLogDependencies) {
     this.#options = options;
     this.#dependencies = dependencies;
-    this.#filters = new Filters(options.filters);
+    this.#filters = new AuditFilters(options.filters);
     this.#queues = options.sinks.map(
       ({ sink, enforced }) => new SinkQueue({ enforced }, { ...dependencies, sink }),
     );
@@ -94,7 +94,7 @@ export class AuditLog implements Auditor, Startable {
 
   /** Replaces the filters. */
   configure({ filters }: Pick<AuditLogOptions, 'filters'>): void {
-    this.#filters = new Filters(filters);
+    this.#filters = new AuditFilters(filters);
   }
 
   /** The reason why calls are currently rejected, or undefined if all enforced sinks work. */
@@ -109,14 +109,14 @@ export class AuditLog implements Auditor, Startable {
 
   begin(call: AuditedCall): AuditRecord {
     if (call.weight === 'none') return this.#onlyRefused(call);
-    const text = callText(this.#dependencies.random.uuid(), call);
+    const text = formatCall(this.#dependencies.random.uuid(), call);
     const ready = this.#received(call, text);
     // Avoids an unhandled rejection if the caller does not await it.
     ready?.catch(() => {});
     let last = { call, text };
     const about = (subject: AuditedSubject): void => {
       const known = { ...call, ...subject };
-      last = { call: known, text: callText(text.id, known) };
+      last = { call: known, text: formatCall(text.id, known) };
     };
     return { id: text.id, ready, about, end: (outcome) => this.#complete(last.call, last.text, outcome) };
   }
@@ -125,17 +125,17 @@ export class AuditLog implements Auditor, Startable {
   #onlyRefused(call: AuditedCall): AuditRecord {
     const end = (outcome: AuditedOutcome): void => {
       if (outcome.failure !== 'denied' && outcome.failure !== 'unauthenticated') return;
-      this.#complete(call, callText(this.#dependencies.random.uuid(), call), outcome);
+      this.#complete(call, formatCall(this.#dependencies.random.uuid(), call), outcome);
     };
     return { id: '', ready: undefined, about: () => {}, end };
   }
 
-  #received(call: AuditedCall, text: CallText): Promise<void> | undefined {
+  #received(call: AuditedCall, text: FormattedCall): Promise<void> | undefined {
     if (this.#drops(call, stages.received)) return undefined;
     const isRescue = call.weight === 'rescue';
     const failed = isRescue ? undefined : this.#queues.find((queue) => queue.enforced && queue.failed);
-    if (failed) return Promise.reject(failed.refusal());
-    const line = this.#chain.link(receivedText(text, this.#dependencies.clock.nowIso()));
+    if (failed) return Promise.reject(failed.rejection());
+    const line = this.#chain.link(formatReceivedEvent(text, this.#dependencies.clock.nowIso()));
     if (isRescue) {
       this.#add(line);
       return undefined;
@@ -143,9 +143,9 @@ export class AuditLog implements Auditor, Startable {
     return this.#record(line, call.weight === 'critical');
   }
 
-  #complete(call: AuditedCall, text: CallText, outcome: AuditedOutcome): void {
+  #complete(call: AuditedCall, text: FormattedCall, outcome: AuditedOutcome): void {
     if (this.#drops(call, stages.complete)) return;
-    this.#add(this.#chain.link(completeText(text, this.#dependencies.clock.nowIso(), outcome)));
+    this.#add(this.#chain.link(formatCompleteEvent(text, this.#dependencies.clock.nowIso(), outcome)));
   }
 
   #drops(call: AuditedCall, stage: Stage): boolean {
@@ -171,7 +171,7 @@ export class AuditLog implements Auditor, Startable {
     const { clock, log } = this.#dependencies;
     const last = tails.reduce<ChainHead>((best, { head }) => (head.seq > best.seq ? head : best), emptyChain);
     const lost = saved.seq > last.seq && tails.some(({ empty }) => !empty);
-    this.#chain = new Chain(saved.seq > last.seq ? saved : last);
+    this.#chain = new HashChain(saved.seq > last.seq ? saved : last);
     if (lost) log.warn('audit log has lost lines', { from: last.seq + 1, to: saved.seq });
     // Terminate a partial line so that it does not merge with the next one.
     if (tails.some(({ torn }) => torn)) this.#add('\n');

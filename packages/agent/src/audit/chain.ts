@@ -21,7 +21,7 @@ export interface ChainLink extends ChainHead {
 }
 
 /** Appends hash chain fields to audit lines. The caller must write the lines in the same order. */
-export class Chain {
+export class HashChain {
   #head: ChainHead;
 
   constructor(head: ChainHead) {
@@ -49,14 +49,14 @@ function hashOf(body: string): string {
 const ending = /,"seq":(\d{1,15}),"prev":"([\w-]{43}|)","hash":"([\w-]{43})"\}$/;
 
 /** The hash chain fields parsed from an audit line. */
-export interface ReadLink {
+export interface ParsedChainLink {
   readonly link: ChainLink;
   /** Whether the line still matches its hash. */
   readonly whole: boolean;
 }
 
 /** Parses the hash chain fields of an audit line. Returns undefined if it has none. */
-export function readLink(line: string): ReadLink | undefined {
+export function readLink(line: string): ParsedChainLink | undefined {
   const match = ending.exec(line);
   if (!match) return undefined;
   const [, seq = '', prev = '', own = ''] = match;

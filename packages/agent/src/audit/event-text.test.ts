@@ -5,8 +5,8 @@ import { test } from 'node:test';
 import fc from 'fast-check';
 import { Secret } from '#base';
 import type { AuditedCall } from './call.ts';
-import { Chain, emptyChain, readLink } from './chain.ts';
-import { callText, completeText, receivedText } from './event-text.ts';
+import { HashChain, emptyChain, readLink } from './chain.ts';
+import { formatCall, formatCompleteEvent, formatReceivedEvent } from './event-text.ts';
 import { readCall } from './reading/search.ts';
 
 const at = '2026-01-01T00:00:00.000Z';
@@ -34,12 +34,12 @@ test('only what is listed is written: neither further fields nor secrets', () =>
     },
   };
   const outcome = { status: 200, text: 'canary-answer' };
-  const text = callText('id', call);
-  assert.doesNotMatch(receivedText(text, at) + completeText(text, at, outcome), /canary/);
+  const text = formatCall('id', call);
+  assert.doesNotMatch(formatReceivedEvent(text, at) + formatCompleteEvent(text, at, outcome), /canary/);
 });
 
 test("the line has the fields of Nomad's audit log", () => {
-  const line = new Chain(emptyChain).link(completeText(callText('id', plain), at, { status: 200 }));
+  const line = new HashChain(emptyChain).link(formatCompleteEvent(formatCall('id', plain), at, { status: 200 }));
   const { payload, ...top } = JSON.parse(line) as Record<string, Record<string, unknown>>;
   assert.deepEqual([top['created_at'], top['event_type']], [at, 'audit']);
   assert.deepEqual(payload?.['auth'], { accessor_id: 'anonymous' });
@@ -58,7 +58,7 @@ test('whatever callers send, a call is one whole line', () => {
   fc.assert(
     fc.property(text, text, text, (object, endpoint, userAgent) => {
       const call = { ...plain, object, endpoint, caller: { ...plain.caller, userAgent } };
-      const line = new Chain(emptyChain).link(receivedText(callText('id', call), at));
+      const line = new HashChain(emptyChain).link(formatReceivedEvent(formatCall('id', call), at));
       assert.equal(line.indexOf('\n'), line.length - 1);
       assert.equal(readLink(line.trimEnd())?.whole, true);
       assert.equal(readCall(line)?.endpoint.slice(0, 500), endpoint.slice(0, 500));

@@ -21,13 +21,13 @@ const optional = (name: string, value: string | undefined): string =>
   value === undefined || value === '' ? '' : `,"${name}":${quoted(value)}`;
 
 /** The preformatted JSON that a call's two audit lines share. */
-export interface CallText {
+export interface FormattedCall {
   readonly id: string;
   readonly middle: string;
 }
 
 /** Formats the part of the JSON that both of a call's audit events contain. */
-export function callText(id: string, call: AuditedCall): CallText {
+export function formatCall(id: string, call: AuditedCall): FormattedCall {
   const { caller } = call;
   const auth =
     `"auth":{"accessor_id":${quoted(caller.accessorId || 'anonymous')}` +
@@ -49,18 +49,18 @@ export function callText(id: string, call: AuditedCall): CallText {
 }
 
 /** Formats the audit event for a received call, without the closing brace, because the chain appends its own fields. */
-export function receivedText(call: CallText, at: string): string {
+export function formatReceivedEvent(call: FormattedCall, at: string): string {
   return `${head(call, stages.received, at)},${call.middle}}`;
 }
 
 /** Formats the audit event for a completed call, without the closing brace. */
-export function completeText(call: CallText, at: string, outcome: AuditedOutcome): string {
+export function formatCompleteEvent(call: FormattedCall, at: string, outcome: AuditedOutcome): string {
   const { failure, explanation, status, rights } = outcome;
   const error = failure === undefined ? '' : `,"error":"${failureTexts[failure]}"`;
   const response = `"response":{"status_code":"${Number(status)}"${error}${optional('explanation_id', explanation)}${list('rights', rights)}}`;
   return `${head(call, stages.complete, at)},${call.middle},${response}}`;
 }
 
-function head({ id }: CallText, stage: string, at: string): string {
+function head({ id }: FormattedCall, stage: string, at: string): string {
   return `{"created_at":"${at}","event_type":"audit","payload":{"id":"${id}","stage":"${stage}","type":"audit","timestamp":"${at}","version":1`;
 }

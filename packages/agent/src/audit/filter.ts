@@ -15,7 +15,7 @@ export interface AuditFilter {
 type Matcher = (text: string) => boolean;
 
 /** Compiled audit filters, which decide whether an event is left out of the log. */
-export class Filters {
+export class AuditFilters {
   readonly #filters: readonly { endpoint: Matcher; stage: Matcher; operation: Matcher }[];
 
   constructor(filters: readonly AuditFilter[]) {

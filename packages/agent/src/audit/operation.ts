@@ -23,7 +23,7 @@ const nouns: Readonly<Record<string, string>> = {
 };
 
 /** Aliases for operations whose route and RPC method have different names. */
-const sameThing: Readonly<Record<string, string>> = {
+const aliases: Readonly<Record<string, string>> = {
   'job.update': 'job.register',
   'token.put': 'token.update',
   'acl.bootstrap': 'token.bootstrap',
@@ -59,7 +59,7 @@ export function operationName(name: string): string {
     .toLowerCase()
     .split('.');
   const plain = [nouns[service] ?? service, ...rest].join('.');
-  const made = sameThing[plain] ?? plain;
+  const made = aliases[plain] ?? plain;
   known.set(name, made);
   return made;
 }

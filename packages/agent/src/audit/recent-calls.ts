@@ -13,7 +13,7 @@ export const maxRecentCalls = 5_000;
 const notable =
   /^(variable\.(read|get)|alloc\.exec|job\.action|fs\.|client\.exec|operator\.snapshot|token\.get)/;
 /** Read-only operations that use a write method because they take a body. */
-const questions = /^(acl\.(may|check|explain)|job\.(plan|parse|validate)|search\.)/;
+const readOnlyOperations = /^(acl\.(may|check|explain)|job\.(plan|parse|validate)|search\.)/;
 
 /** An Auditor that keeps notable recent calls in memory and passes every call on to another Auditor. */
 export class RecentCalls implements Auditor {
@@ -122,5 +122,5 @@ const isWrite = (verb: string): boolean => verb !== 'GET' && verb !== 'HEAD';
 /** Whether a logged call is worth keeping. Log lines do not record whether a call was a read. */
 function isWorthIt({ operation, verb, error }: LoggedCall): boolean {
   if (error !== '' || notable.test(operation)) return true;
-  return isWrite(verb) && verb !== 'RPC' && !questions.test(operation);
+  return isWrite(verb) && verb !== 'RPC' && !readOnlyOperations.test(operation);
 }

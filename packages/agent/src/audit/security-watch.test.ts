@@ -6,7 +6,7 @@ import { LogHub, MetricsRegistry } from '#base';
 import { VirtualClock } from '#testing';
 import { noAuditor } from './auditor.ts';
 import type { AuditedCall } from './call.ts';
-import { maxRefusalLines, SecurityWatch } from './security-watch.ts';
+import { maxDenialLogLines, SecurityWatch } from './security-watch.ts';
 
 const call: AuditedCall = {
   entry: 'http',
@@ -53,10 +53,10 @@ test('counters that alerts watch are there from the start, and count what was re
 test('whoever is refused again and again does not fill the log', async () => {
   const { clock, watch, lines, count } = make();
   const refuse = (): void => watch.begin(call).end({ status: 403, failure: 'unauthenticated' });
-  for (let i = 0; i < maxRefusalLines + 5; i++) refuse();
-  assert.equal(lines.length, maxRefusalLines);
+  for (let i = 0; i < maxDenialLogLines + 5; i++) refuse();
+  assert.equal(lines.length, maxDenialLogLines);
   await clock.advance(1_000);
   refuse();
   assert.deepEqual(lines.slice(-2), ['further calls were refused 5', 'authentication failed undefined']);
-  assert.equal(count('nomad.client.acl.auth_failure'), maxRefusalLines + 6);
+  assert.equal(count('nomad.client.acl.auth_failure'), maxDenialLogLines + 6);
 });

@@ -9,7 +9,7 @@ import { type AuditedCall, type AuditedOutcome, failureTexts } from './call.ts';
  * Maximum number of log lines about denied calls per second. Further ones are suppressed, so that a caller can't fill
  * the disk.
  */
-export const maxRefusalLines = 20;
+export const maxDenialLogLines = 20;
 const windowMs = 1_000;
 
 export interface SecurityWatchDependencies {
@@ -77,7 +77,7 @@ export class SecurityWatch implements Auditor {
       this.#lines = 0;
       this.#suppressed = 0;
     }
-    if (this.#lines < maxRefusalLines) {
+    if (this.#lines < maxDenialLogLines) {
       this.#lines += 1;
       return true;
     }

@@ -4,7 +4,7 @@
 
 import type { Command } from './command.ts';
 import { consulCommands } from './consul/table.ts';
-import { absentFromConsul } from './consul/unsupported.ts';
+import { unsupportedConsulCommands } from './consul/unsupported.ts';
 import { nearest } from './flags.ts';
 
 export interface CommandEntry {
@@ -1015,7 +1015,7 @@ export type Resolution =
 /** The longest name that the words spell. */
 export function resolveCommand(argv: readonly string[]): Resolution {
   const absent = argv.slice(0, 2).join(' ');
-  const instead = absentFromConsul.get(absent);
+  const instead = unsupportedConsulCommands.get(absent);
   if (instead !== undefined) return { kind: 'absent', name: absent, instead };
   const longest = Math.max(...commandTable.map((command) => command.name.split(' ').length));
   for (let words = Math.min(longest, argv.length); words > 0; words--) {

@@ -5,7 +5,7 @@
 
 export * from './acl/agent-tokens.ts';
 export * from './acl/authorizer.ts';
-export { KnownRights } from './acl/authorizer-cache.ts';
+export { AuthorizerCache } from './acl/authorizer-cache.ts';
 export * from './acl/compile-permissions.ts';
 export * from './acl/identities.ts';
 export * from './acl/parse-rules.ts';
@@ -19,11 +19,14 @@ export type { RunProgram } from './agent/check-runner.ts';
 export * from './agent/http-access.ts';
 export * from './agent/local-catalog.ts';
 export * from './catalog/distance.ts';
+export {
+  type ConfiguredRegistrations,
+  parseConfiguredRegistrations,
+} from './catalog/input/configured-registrations.ts';
 export * from './catalog/input/decode.ts';
 export * from './catalog/input/definitions.ts';
 export * from './catalog/query-template.ts';
 export { rpcSource } from './catalog/rpc-source.ts';
-export { type Offers, offersOf } from './catalog/service-summary.ts';
 export type * from './catalog/source.ts';
 export { type CatalogOptions, catalogOptions } from './config/catalog-options.ts';
 export { type ConsulConfig, loadConsulConfig } from './config/load.ts';

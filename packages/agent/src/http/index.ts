@@ -4,7 +4,7 @@
 // client, state or jobspec modules. Everything runs on one event loop.
 
 export * from './dependencies.ts';
-export type { Dialect, HttpApi, PlainAnswer } from './dialects/dialect.ts';
+export type { Dialect, HttpApi, PlainResponse } from './dialects/dialect.ts';
 export { HttpServer } from './listener/http-server.ts';
 export type { RateOptions } from './request/rates.ts';
 export { consulApi } from './routes/consul/table.ts';

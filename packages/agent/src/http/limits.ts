@@ -55,9 +55,9 @@ export const encodedCacheBytes = 32 * 1024 * 1024;
  * Time in milliseconds after which an unread entry in the HTTP response cache may be evicted. It is evicted within
  * twice this time.
  */
-export const keptUnreadMs = 10_000;
+export const cacheIdleMs = 10_000;
 /** Maximum size in bytes of an HTTP response that is cached. Larger ones are not cached. */
-export const maxCachedAnswerBytes = 4 * 1024 * 1024;
+export const maxCachedResponseBytes = 4 * 1024 * 1024;
 /** Minimum size in bytes of an HTTP response that is compressed. Smaller ones are sent uncompressed. */
 export const minCompressBytes = 1024;
 /**

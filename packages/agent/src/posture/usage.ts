@@ -2,7 +2,7 @@
 // What tokens were used for, held against what they may: from the audit log, which no server reads.
 
 import type { PostureFinding } from '@serai/api';
-import { compileAcl, type ParsedPolicy, type PolicyRule, type UsedRight } from '#acl';
+import { compileAcl, type ParsedPolicy, type PolicyRule, type UsedPermission } from '#acl';
 import { dayMs } from './check.ts';
 
 /** Days of log that must be there before nothing says something. */
@@ -12,7 +12,7 @@ export interface TokenUsage {
   /** when the log begins, in Unix milliseconds */
   readonly sinceMs: number;
   /** by accessor id: what each needed in that time */
-  readonly rights: ReadonlyMap<string, readonly UsedRight[]>;
+  readonly rights: ReadonlyMap<string, readonly UsedPermission[]>;
   readonly nowMs: number;
 }
 
@@ -62,7 +62,7 @@ export function unusedRights(usage: TokenUsage, { tokens, policies }: HeldRights
   return [...wide, ...managing];
 }
 
-function isNeeded(rule: PolicyRule, needed: readonly UsedRight[]): boolean {
+function isNeeded(rule: PolicyRule, needed: readonly UsedPermission[]): boolean {
   const acl = compileAcl([{ name: '', rules: [rule], warnings: [] }]);
   return needed.some((action) => acl.allows(action));
 }

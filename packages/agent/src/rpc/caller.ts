@@ -14,7 +14,7 @@ export interface CallOptions {
    */
   readonly patienceMs?: number;
   /** Told of each right that the call needed and its caller had, in the words of policies. A server elsewhere is silent. */
-  readonly onRight?: (right: string) => void;
+  readonly onPermission?: (right: string) => void;
 }
 
 export interface RpcCaller {

@@ -83,7 +83,7 @@ const http = new HttpServer(
       defaultToken: () => '',
       rights: async () => allowAll,
       setToken: async () => {},
-      explicitRights: async () => undefined,
+      explicitAuthorizer: async () => undefined,
     },
   },
 );

@@ -5,28 +5,28 @@ import { describeAction } from '../action-text.ts';
 import type { Acl, Action, Decision } from '../contract.ts';
 import type { ParsedPolicy } from '../policy.ts';
 import { explainAction } from './explain.ts';
-import { RuleBook } from './rule-set.ts';
+import { AclRuleSet } from './rule-set.ts';
 
 class CompiledAcl implements Acl {
   readonly management = false;
-  readonly #book: RuleBook;
+  readonly #ruleSet: AclRuleSet;
 
-  constructor(book: RuleBook) {
-    this.#book = book;
+  constructor(ruleSet: AclRuleSet) {
+    this.#ruleSet = ruleSet;
   }
 
   allows(action: Action): boolean {
-    return this.#book.grants(action);
+    return this.#ruleSet.grants(action);
   }
 
   explain(action: Action): Decision {
-    return explainAction(action, this.#book);
+    return explainAction(action, this.#ruleSet);
   }
 }
 
 /** Compiles policies, in any order, into an Acl. With no policies, everything is denied. */
 export function compileAcl(policies: readonly ParsedPolicy[], own?: ParsedPolicy): Acl {
-  return new CompiledAcl(new RuleBook(policies, own));
+  return new CompiledAcl(new AclRuleSet(policies, own));
 }
 
 /** An Acl that denies everything, for identities without permissions. */

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Merges the rules of all of an identity's policies for one pattern.
 
-import { deny, type Subject } from '../capabilities.ts';
+import { deny, type ResourceType } from '../capabilities.ts';
 import { Pattern } from '../pattern.ts';
 import type { ParsedPolicy, PolicyRule } from '../policy.ts';
 
@@ -12,7 +12,7 @@ export interface SourceRule {
 }
 
 /** The merged ACL rules of all of an identity's policies for one name and path pattern. */
-export class Entry {
+export class AclEntry {
   readonly name: Pattern;
   readonly path: Pattern;
   readonly sources: readonly SourceRule[];
@@ -51,21 +51,21 @@ function grantsOf(rules: readonly PolicyRule[], denied: boolean): ReadonlySet<st
   return new Set(rules.flatMap((each) => [...each.grants]));
 }
 
-const known = new WeakMap<ParsedPolicy, readonly Entry[]>();
+const known = new WeakMap<ParsedPolicy, readonly AclEntry[]>();
 
 /** Returns a policy's entries. They are cached, because many identities share a policy. */
-function entriesOfPolicy(policy: ParsedPolicy): readonly Entry[] {
+function entriesOfPolicy(policy: ParsedPolicy): readonly AclEntry[] {
   let entries = known.get(policy);
   if (!entries) {
-    entries = policy.rules.map((rule) => new Entry([{ policy: policy.name, rule }]));
+    entries = policy.rules.map((rule) => new AclEntry([{ policy: policy.name, rule }]));
     known.set(policy, entries);
   }
   return entries;
 }
 
 /** Merges the rules of several policies into one entry per pattern, grouped by subject. */
-export function joinedEntries(policies: readonly ParsedPolicy[]): Map<Subject, Entry[]> {
-  const groups = new Map<string, Entry[]>();
+export function mergeAclEntries(policies: readonly ParsedPolicy[]): Map<ResourceType, AclEntry[]> {
+  const groups = new Map<string, AclEntry[]>();
   for (const policy of policies) {
     for (const entry of entriesOfPolicy(policy)) {
       const group = groups.get(entry.key);
@@ -73,11 +73,11 @@ export function joinedEntries(policies: readonly ParsedPolicy[]): Map<Subject, E
       else groups.set(entry.key, [entry]);
     }
   }
-  const joined = new Map<Subject, Entry[]>();
+  const joined = new Map<ResourceType, AclEntry[]>();
   for (const [first, ...others] of groups.values()) {
     const on = first?.sources[0]?.rule.on;
     if (!first || on === undefined) continue;
-    const entry = others.length === 0 ? first : new Entry([first, ...others].flatMap((each) => each.sources));
+    const entry = others.length === 0 ? first : new AclEntry([first, ...others].flatMap((each) => each.sources));
     const list = joined.get(on);
     if (list) list.push(entry);
     else joined.set(on, [entry]);
@@ -89,7 +89,7 @@ export function joinedEntries(policies: readonly ParsedPolicy[]): Map<Subject, E
  * Comparator that sorts ACL entries most specific first. Ties put denials first and then sort by text, so the order of
  * policies does not matter.
  */
-export function nearestFirst(a: Entry, b: Entry): number {
+export function mostSpecificFirst(a: AclEntry, b: AclEntry): number {
   if (a.literals !== b.literals) return b.literals - a.literals;
   if (a.denied !== b.denied) return a.denied ? -1 : 1;
   return compareText(a.name.text, b.name.text) || compareText(a.path.text, b.path.text);

@@ -3,14 +3,14 @@
 
 import { describeAction } from '../action-text.ts';
 import type { Action, Decision } from '../contract.ts';
-import type { Entry, SourceRule } from './entry.ts';
+import type { AclEntry, SourceRule } from './entry.ts';
 import { remedyFor } from './remedy.ts';
-import type { RuleBook } from './rule-set.ts';
+import type { AclRuleSet } from './rule-set.ts';
 
 /** Decides an action and reports the deciding rule and, if denied, a policy that would allow it. */
-export function explainAction(action: Action, book: RuleBook): Decision {
-  const allowed = book.grants(action);
-  const source = sourceOf(book.deciding(action), action);
+export function explainAction(action: Action, ruleSet: AclRuleSet): Decision {
+  const allowed = ruleSet.grants(action);
+  const source = sourceOf(ruleSet.deciding(action), action);
   return {
     allowed,
     needed: describeAction(action),
@@ -20,12 +20,12 @@ export function explainAction(action: Action, book: RuleBook): Decision {
       line: source.rule.line,
       grants: [...source.rule.grants],
     },
-    remedy: allowed ? '' : remedyFor(action, book),
+    remedy: allowed ? '' : remedyFor(action, ruleSet),
   };
 }
 
 /** Picks the rule to report among those for one pattern: a denial, else a grant of the action, else the first. */
-function sourceOf(entry: Entry | undefined, action: Action): SourceRule | undefined {
+function sourceOf(entry: AclEntry | undefined, action: Action): SourceRule | undefined {
   if (!entry) return undefined;
   const word = 'capability' in action ? action.capability : 'access' in action ? action.access : '';
   return (

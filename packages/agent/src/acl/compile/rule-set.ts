@@ -2,39 +2,39 @@
 // Holds all of an identity's ACL rules and finds the one that decides an action. Both the decision and its explanation
 // use it.
 
-import type { Subject } from '../capabilities.ts';
+import type { ResourceType } from '../capabilities.ts';
 import type { Action } from '../contract.ts';
 import type { Pattern } from '../pattern.ts';
 import type { ParsedPolicy } from '../policy.ts';
-import { type Entry, joinedEntries } from './entry.ts';
+import { type AclEntry, mergeAclEntries } from './entry.ts';
 import { NameTable } from './name-table.ts';
 import { VariableTable } from './variable-table.ts';
 
 type ActionOn<On extends Action['on']> = Extract<Action, { on: On }>;
 
 /** All ACL rules of one identity, indexed by resource type. */
-export class RuleBook {
+export class AclRuleSet {
   readonly namespaces: NameTable;
   readonly #nodePools: NameTable;
   readonly #hostVolumes: NameTable;
   readonly variables: VariableTable;
-  readonly #coarse = new Map<string, Entry>();
+  readonly #coarse = new Map<string, AclEntry>();
   /** Permissions implied by a workload identity. A policy rule for the exact path or a deny rule overrides them. */
   readonly #own: VariableTable;
 
   constructor(policies: readonly ParsedPolicy[], own?: ParsedPolicy) {
-    const entries = joinedEntries(policies);
-    const of = (on: Subject): readonly Entry[] => entries.get(on) ?? [];
+    const entries = mergeAclEntries(policies);
+    const of = (on: ResourceType): readonly AclEntry[] => entries.get(on) ?? [];
     this.namespaces = new NameTable(of('namespace'));
     this.#nodePools = new NameTable(of('node-pool'));
     this.#hostVolumes = new NameTable(of('host-volume'));
     this.variables = new VariableTable(of('variable'));
-    this.#own = new VariableTable(own ? (joinedEntries([own]).get('variable') ?? []) : []);
+    this.#own = new VariableTable(own ? (mergeAclEntries([own]).get('variable') ?? []) : []);
     for (const [on, [entry]] of entries) if (entry) this.#coarse.set(on, entry);
   }
 
   /** Returns the rule that applies to an action. Use `grants` to find out whether it allows the action. */
-  deciding(action: Action): Entry | undefined {
+  deciding(action: Action): AclEntry | undefined {
     switch (action.on) {
       case 'namespace':
         if (action.namespace !== '*') return this.namespaces.find(action.namespace);
@@ -78,7 +78,7 @@ export class RuleBook {
     }
   }
 
-  #anyOfNamespace(namespace: string): Entry | undefined {
+  #anyOfNamespace(namespace: string): AclEntry | undefined {
     const anywhere = namespace === '*';
     const rule = anywhere
       ? this.namespaces.entries.find((each) => each.grants.size > 0)
@@ -88,7 +88,7 @@ export class RuleBook {
     return variables.find((each) => each.grants.size > 0) ?? rule;
   }
 
-  #variable(action: ActionOn<'variable'>): Entry | undefined {
+  #variable(action: ActionOn<'variable'>): AclEntry | undefined {
     const namespace = this.namespaces.find(action.namespace);
     if (namespace?.denied && action.namespace !== '*') return namespace;
     if (action.namespace === '*' || action.path === '*') return this.#someVariable(action);
@@ -98,7 +98,7 @@ export class RuleBook {
   }
 
   /** Returns the most specific rule that grants the capability on any matching variable. */
-  #someVariable(action: ActionOn<'variable'>): Entry | undefined {
+  #someVariable(action: ActionOn<'variable'>): AclEntry | undefined {
     const { namespace, path } = action;
     return [...this.variables.entries, ...this.#own.entries].find(
       (each) =>

@@ -9,21 +9,21 @@ import { workloadAcl } from '../workload.ts';
 import type { Expectation, ExpectationFile, PolicyTest } from './parse-expectations.ts';
 
 /** An expectation of a policy test that failed, with the actual decision. */
-export interface BrokenExpectation {
+export interface FailedExpectation {
   readonly test: string;
   readonly expectation: Expectation;
   readonly decision: Decision;
 }
 
 /** Returns the expectations in a policy test file that fail. `policyOf` loads a policy that a test names. */
-export function brokenExpectations(
+export function failedExpectations(
   file: ExpectationFile,
   policyOf: (path: string) => ParsedPolicy,
-): readonly BrokenExpectation[] {
+): readonly FailedExpectation[] {
   return file.tests.flatMap((test) => brokenOf(test, test.policies.map(policyOf)));
 }
 
-function brokenOf(test: PolicyTest, policies: readonly ParsedPolicy[]): BrokenExpectation[] {
+function brokenOf(test: PolicyTest, policies: readonly ParsedPolicy[]): FailedExpectation[] {
   const acl = test.workload ? workloadAcl(test.workload, policies) : compileAcl(policies);
   return test.expectations
     .filter((each) => acl.allows(each.action) !== each.allowed)
@@ -35,7 +35,7 @@ function brokenOf(test: PolicyTest, policies: readonly ParsedPolicy[]): BrokenEx
 }
 
 /** Formats a failed expectation: the expected result, the actual result and the rule that decided. */
-export function formatBroken(broken: BrokenExpectation, fileName: string): string {
+export function formatFailedExpectation(broken: FailedExpectation, fileName: string): string {
   const { expectation, decision } = broken;
   const word = (allowed: boolean): string => (allowed ? 'allow' : 'deny');
   const lines = [
@@ -51,8 +51,8 @@ export function formatBroken(broken: BrokenExpectation, fileName: string): strin
 export function reasonOf(decision: Decision): string {
   const { rule } = decision;
   if (!rule) return decision.allowed ? 'management tokens may do everything' : 'no rule matches';
-  const place = rule.line > 0 ? `${rule.policy}, line ${rule.line}` : rule.policy;
-  return `${rule.block} (${place}) ${grantsText(rule.grants)}`;
+  const target = rule.line > 0 ? `${rule.policy}, line ${rule.line}` : rule.policy;
+  return `${rule.block} (${target}) ${grantsText(rule.grants)}`;
 }
 
 /** Formats capabilities, abbreviating them to a `policy` value where possible. */

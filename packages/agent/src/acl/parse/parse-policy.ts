@@ -44,7 +44,7 @@ const foreign: Readonly<Record<string, RegExp>> = {
   Vault: /^path$/,
 };
 
-function refuseForeign(body: RawBody, diagnostics: Diagnostics): void {
+function rejectForeignPolicy(body: RawBody, diagnostics: Diagnostics): void {
   for (const { type, typeRange } of body.everything().blocks) {
     const owner = Object.keys(foreign).find((each) => foreign[each]?.test(type));
     if (owner === undefined) continue;
@@ -62,7 +62,7 @@ export function parsePolicy(text: string, source: PolicySource): ParsedPolicy {
   const doubtful = diagnostics.warnings;
   for (const each of doubtful) diagnostics.add({ ...each, severity: 'error' });
   diagnostics.throwIfErrors();
-  refuseForeign(file.body, diagnostics);
+  rejectForeignPolicy(file.body, diagnostics);
   const body = new Body(file.body, Scope.root({ diagnostics, limits: policyLimits }));
   const reader = new RuleReader(diagnostics);
   reader.read(body.content(schema).blocks);

@@ -2,10 +2,10 @@
 // Converts the HCL blocks of an ACL policy into rules.
 
 import { type Attribute, type Block, type Content, type Diagnostics, didYouMean, schemaOf } from '#hcl';
-import { deny, type Subject, vocabularies, wholeOf } from '../capabilities.ts';
+import { deny, type ResourceType, vocabularies, parentCapability } from '../capabilities.ts';
 import type { PolicyRule } from '../policy.ts';
 
-const named: Readonly<Record<string, { on: Subject; what: string; pattern: RegExp }>> = {
+const named: Readonly<Record<string, { on: ResourceType; what: string; pattern: RegExp }>> = {
   namespace: { on: 'namespace', what: 'namespace', pattern: /^[a-zA-Z0-9*-]{1,128}$/ },
   node_pool: { on: 'node-pool', what: 'node pool', pattern: /^[a-zA-Z0-9*_-]{1,128}$/ },
   host_volume: { on: 'host-volume', what: 'host volume', pattern: /^[a-zA-Z0-9*-]{1,128}$/ },
@@ -19,8 +19,8 @@ const pathSchema = schemaOf(['capabilities']);
 /** The form that people write at the top: `variable { path = "*" capabilities = ["read"] }`. */
 const topVariableSchema = schemaOf(['path', 'capabilities'], { path: ['path'] });
 
-interface Place {
-  readonly on: Subject;
+interface RuleTarget {
+  readonly on: ResourceType;
   readonly name: string;
   readonly path: string;
 }
@@ -61,15 +61,15 @@ export class RuleReader {
     }
     const isNamespace = kind.on === 'namespace';
     const content = block.body.content(isNamespace ? namespaceSchema : namedSchema);
-    const place: Place = { on: kind.on, name, path: '' };
+    const target: RuleTarget = { on: kind.on, name, path: '' };
     const grants = [...this.#policyWord(content, kind.on), ...this.#capabilities(content, kind.on)];
-    this.#add(place, block, grants);
+    this.#add(target, block, grants);
     const variables = isNamespace ? content.block('variables') : undefined;
     if (variables) this.#readPaths(variables, name);
   }
 
   #readCoarse(block: Block): void {
-    const on = block.type as Subject;
+    const on = block.type as ResourceType;
     const content = block.body.content(coarseSchema);
     const grants = this.#policyWord(content, on);
     if (!content.attribute('policy')) {
@@ -166,7 +166,7 @@ export class RuleReader {
     return (denies) => (denies ? all : all.filter((name) => name === 'default'));
   }
 
-  #policyWord(content: Content, on: Subject): string[] {
+  #policyWord(content: Content, on: ResourceType): string[] {
     const attribute = content.attribute('policy');
     const word = attribute?.string();
     if (!attribute || word === undefined || word === null || word === '') return [];
@@ -190,17 +190,17 @@ export class RuleReader {
     return [];
   }
 
-  #capabilities(content: Content, on: Subject): string[] {
+  #capabilities(content: Content, on: ResourceType): string[] {
     const attribute = content.attribute('capabilities');
     const words = attribute?.strings() ?? [];
     for (const word of words) if (attribute) checkCapability(word, on, attribute);
     return [...words];
   }
 
-  #add(place: Place, block: Block, grants: readonly string[]): void {
-    const key = `${place.on}\0${place.name}\0${place.path}`;
+  #add(target: RuleTarget, block: Block, grants: readonly string[]): void {
+    const key = `${target.on}\0${target.name}\0${target.path}`;
     const before = this.#seen.get(key);
-    const title = titleOf(place);
+    const title = titleOf(target);
     if (before) {
       this.#diagnostics.error(
         'Duplicate block',
@@ -212,15 +212,15 @@ export class RuleReader {
     this.#seen.set(key, block);
     const line = block.headRange.startPosition.line;
     const set = grants.includes(deny) ? new Set([deny]) : new Set(grants);
-    this.rules.push({ ...place, grants: set, block: title, line });
+    this.rules.push({ ...target, grants: set, block: title, line });
   }
 }
 
-function checkCapability(word: string, on: Subject, attribute: Attribute): void {
+function checkCapability(word: string, on: ResourceType, attribute: Attribute): void {
   const known = [...vocabularies[on].capabilities, deny];
   if (known.includes(word)) return;
   const title = `Invalid ${on.replace('-', ' ')} capability`;
-  const whole = on === 'namespace' ? wholeOf(word) : undefined;
+  const whole = on === 'namespace' ? parentCapability(word) : undefined;
   if (whole !== undefined) {
     const detail = `${JSON.stringify(word)} cannot be granted separately: it is part of ${JSON.stringify(whole)}.`;
     attribute.error(title, detail);
@@ -233,19 +233,19 @@ function checkCapability(word: string, on: Subject, attribute: Attribute): void 
 }
 
 /** Returns the label of a rule for messages and explanations, such as `namespace "prod"`. */
-function titleOf(place: Place): string {
-  const name = JSON.stringify(place.name);
-  switch (place.on) {
+function titleOf(target: RuleTarget): string {
+  const name = JSON.stringify(target.name);
+  switch (target.on) {
     case 'namespace':
       return `namespace ${name}`;
     case 'variable':
-      return `variable path ${JSON.stringify(place.path)} of namespace ${name}`;
+      return `variable path ${JSON.stringify(target.path)} of namespace ${name}`;
     case 'node-pool':
       return `node_pool ${name}`;
     case 'host-volume':
       return `host_volume ${name}`;
     default:
-      return place.on;
+      return target.on;
   }
 }
 

@@ -8,12 +8,12 @@ import {
   AgentTokens,
   type Authorizer,
   type CatalogAgent,
-  compileRights,
+  compileAuthorizer,
   DnsServer,
   httpAccess,
-  KnownRights,
+  AuthorizerCache,
   LocalCatalog,
-  type Offers,
+  type ConfiguredRegistrations,
   type Rule,
   type RunProgram,
   rpcSource,
@@ -31,7 +31,7 @@ const runScript: RunProgram = async (args, { shell }) => {
 };
 
 /** The dependencies of `startCatalogAgent`. */
-export interface CatalogAgentParts {
+export interface CatalogAgentDependencies {
   readonly options: AgentOptions;
   readonly hub: LogHub;
   readonly clock: Clock;
@@ -53,7 +53,7 @@ export interface RunningCatalog extends CatalogAgent {
 
 /** Starts the agent's local catalog and DNS server, and registers the services from its configuration. */
 export async function startCatalogAgent(
-  { options, hub, clock, random, lifecycle, rpc, nodeId, ownToken, regionHasAcls }: CatalogAgentParts,
+  { options, hub, clock, random, lifecycle, rpc, nodeId, ownToken, regionHasAcls }: CatalogAgentDependencies,
   catalog: CatalogOptions,
 ): Promise<RunningCatalog> {
   const directory = join(options.dataDir, 'catalog');
@@ -63,7 +63,7 @@ export async function startCatalogAgent(
   const tokens = new AgentTokens(
     {
       configured: catalog.tokens,
-      path: catalog.keepsTokens ? join(directory, 'tokens.json') : undefined,
+      path: catalog.persistTokens ? join(directory, 'tokens.json') : undefined,
     },
     { log },
   );
@@ -93,7 +93,7 @@ export async function startCatalogAgent(
     (listeners) => new DnsServer({ ...dnsOptions, listeners }, dnsDependencies),
   );
   await lifecycle.start('dns', dns);
-  const offer = async ({ services, checks }: Offers = { services: [], checks: [] }): Promise<void> => {
+  const offer = async ({ services, checks }: ConfiguredRegistrations = { services: [], checks: [] }): Promise<void> => {
     const token = tokens.get('config_file_service_registration') || tokens.get('default');
     await local.configure({
       services: services.map((each) => ({ ...each, Token: each.Token || token })),
@@ -101,8 +101,8 @@ export async function startCatalogAgent(
     });
   };
   await offer(catalog.offers);
-  const known = new KnownRights({ region, downPolicy: catalog.downPolicy }, { rpc, clock });
-  const recovery = recoveryRights(node);
+  const known = new AuthorizerCache({ region, downPolicy: catalog.downPolicy }, { rpc, clock });
+  const recovery = recoveryPermissions(node);
   const isRecovery = (token: string): boolean => token !== '' && token === tokens.get('agent_recovery');
   return {
     local,
@@ -117,8 +117,8 @@ export async function startCatalogAgent(
     },
     defaultToken: () => tokens.get('default'),
     setToken: (kind, token) => tokens.set(kind, token),
-    rights: async (token) => (isRecovery(token) ? recovery : await known.of(token)),
-    explicitRights: async (token) => {
+    authorizer: async (token) => (isRecovery(token) ? recovery : await known.of(token)),
+    explicitAuthorizer: async (token) => {
       if (!regionHasAcls()) return undefined;
       return isRecovery(token) ? recovery : await known.explicitOf(token);
     },
@@ -126,11 +126,11 @@ export async function startCatalogAgent(
 }
 
 /** The permissions of the recovery token, which lets an operator fix an agent while no server responds. */
-function recoveryRights(node: string): Authorizer {
+function recoveryPermissions(node: string): Authorizer {
   const rule = { line: 0, block: 'agent_recovery' } as const;
   const rules: readonly Rule[] = [
     { ...rule, on: 'agent', name: node, isPrefix: false, level: 'write' },
     { ...rule, on: 'node', name: '', isPrefix: true, level: 'read' },
   ];
-  return compileRights([{ name: 'agent_recovery', rules }]);
+  return compileAuthorizer([{ name: 'agent_recovery', rules }]);
 }

@@ -4,21 +4,21 @@
 import { createReadStream } from 'node:fs';
 import { open } from 'node:fs/promises';
 import { createInterface } from 'node:readline';
-import { closedFiles } from '../sinks/file-sink.ts';
-import type { LinePlace } from './verify.ts';
+import { rotatedFiles } from '../sinks/file-sink.ts';
+import type { AuditLinePosition } from './verify.ts';
 
 /** An audit log line with its file and line number. */
-export interface PlacedLine extends LinePlace {
+export interface AuditLine extends AuditLinePosition {
   readonly text: string;
 }
 
 /** Returns the paths of an audit log's rotated files, oldest first, followed by the current file. */
 export async function filesOf(path: string): Promise<string[]> {
-  return [...(await closedFiles(path)), path];
+  return [...(await rotatedFiles(path)), path];
 }
 
 /** Streams the lines of audit log files in order. */
-export async function* linesOf(files: readonly string[]): AsyncGenerator<PlacedLine> {
+export async function* linesOf(files: readonly string[]): AsyncGenerator<AuditLine> {
   for (const file of files) {
     let line = 0;
     const input = createReadStream(file, 'utf8');

@@ -5,14 +5,14 @@ import type { KeyObject } from 'node:crypto';
 import { type ChainHead, type ChainLink, isSigned, keyId, readLink } from '../chain.ts';
 
 /** The file and line number of an audit log line. */
-export interface LinePlace {
+export interface AuditLinePosition {
   readonly file: string;
   /** counted from 1 */
   readonly line: number;
 }
 
 /** A problem that verification found at a line of the audit log. */
-export interface Finding extends LinePlace {
+export interface Finding extends AuditLinePosition {
   readonly kind: 'changed' | 'removed' | 'moved' | 'foreign' | 'not signed' | 'other key' | 'lost';
   readonly text: string;
   /** Whether it indicates tampering. Otherwise it is informational. */
@@ -40,7 +40,7 @@ export interface VerifyOptions {
   readonly current?: string | undefined;
 }
 
-interface Previous extends LinePlace {
+interface Previous extends AuditLinePosition {
   readonly link: ChainLink;
 }
 /** A range of missing sequence numbers. */
@@ -48,7 +48,7 @@ interface Gap {
   readonly from: number;
   readonly to: number;
   /** the line after them */
-  readonly place: LinePlace;
+  readonly place: AuditLinePosition;
   readonly noticed: boolean;
   /** The numbers of the range that appear later in the log. */
   readonly moved: Set<number>;
@@ -65,14 +65,14 @@ export class Verifier {
   #first = 0;
   #signedTo = 0;
   /** An incomplete line. The next line shows whether a restart explains it. */
-  #torn: LinePlace | undefined;
+  #torn: AuditLinePosition | undefined;
 
   constructor(options: VerifyOptions = {}) {
     this.#options = options;
     this.#keyId = options.publicKey ? keyId(options.publicKey) : '';
   }
 
-  add(line: string, place: LinePlace): void {
+  add(line: string, place: AuditLinePosition): void {
     if (line.trim() === '') return;
     this.#lines += 1;
     const read = readLink(line);
@@ -115,7 +115,7 @@ export class Verifier {
   }
 
   /** Checks a line against its predecessor. Returns false for a line that is out of order. */
-  #follow(link: ChainLink, place: LinePlace, event: LogEvent | undefined): boolean {
+  #follow(link: ChainLink, place: AuditLinePosition, event: LogEvent | undefined): boolean {
     const previous = this.#previous;
     if (!previous) {
       this.#first = link.seq;
@@ -152,7 +152,7 @@ export class Verifier {
     }
   }
 
-  #checkSeal(link: ChainLink, place: LinePlace, event: LogEvent): void {
+  #checkSeal(link: ChainLink, place: AuditLinePosition, event: LogEvent): void {
     const { publicKey } = this.#options;
     if (!publicKey) return;
     if (event.key_id !== this.#keyId) {
@@ -174,7 +174,7 @@ export class Verifier {
     this.#torn = undefined;
   }
 
-  #note(kind: Finding['kind'], { file, line }: LinePlace, text: string, fault = true): void {
+  #note(kind: Finding['kind'], { file, line }: AuditLinePosition, text: string, fault = true): void {
     this.#findings.push({ kind, file, line, text, fault });
   }
 }

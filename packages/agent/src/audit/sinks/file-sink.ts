@@ -110,7 +110,7 @@ export class FileSink implements Sink {
     if (!full && !old) return;
     await this.close();
     const { directory, stem, extension } = partsOf(path);
-    const latest = (await closedFiles(path)).at(-1);
+    const latest = (await rotatedFiles(path)).at(-1);
     const after = latest === undefined ? 0n : BigInt(numberOf(path, latest)) + 1n;
     const now = BigInt(this.#clock.nowNs());
     // The name must be unique and sort last, even if the clock went backward.
@@ -122,7 +122,7 @@ export class FileSink implements Sink {
   async #removeOld(): Promise<void> {
     const { path, maxFiles } = this.#options;
     if (maxFiles <= 0) return;
-    const closed = await closedFiles(path);
+    const closed = await rotatedFiles(path);
     for (const file of closed.slice(0, Math.max(0, closed.length - maxFiles)))
       await rm(file, { force: true });
   }
@@ -134,7 +134,7 @@ function partsOf(path: string): { directory: string; stem: string; extension: st
 }
 
 /** Returns the paths of an audit log's rotated files, oldest first. */
-export async function closedFiles(path: string): Promise<string[]> {
+export async function rotatedFiles(path: string): Promise<string[]> {
   const { directory } = partsOf(path);
   const names = await readdir(directory).catch(() => []);
   return names

@@ -74,7 +74,7 @@ export class SinkQueue {
   }
 
   /** Returns the error for a call that can't be recorded. */
-  refusal(): AppError {
+  rejection(): AppError {
     const why = this.#reason ?? 'its queue is full';
     return new AppError(
       'unavailable',
@@ -97,7 +97,7 @@ export class SinkQueue {
 
   /** Resolves once the line is written, or with `durable` once it is on the disk; rejects when it can't be. */
   record(line: string, durable: boolean): Promise<void> {
-    if (this.#closed || this.#pendingLength > maxPendingLength) return Promise.reject(this.refusal());
+    if (this.#closed || this.#pendingLength > maxPendingLength) return Promise.reject(this.rejection());
     const settled = new Promise<void>((resolve, reject) => {
       this.#waiters.push({ durable, resolve, reject });
     });
@@ -179,7 +179,7 @@ export class SinkQueue {
     if (!this.failed)
       log.error('audit log not written', { sink: sink.name, refusing_calls: this.enforced, error });
     this.#reason = AppError.from(error).message;
-    for (const { reject } of waiters) reject(this.refusal());
+    for (const { reject } of waiters) reject(this.rejection());
     this.#retry ??= clock.after(
       sinkRetryMs,
       () => {

@@ -3,7 +3,7 @@
 
 import { createServer, isIP } from 'node:net';
 import type { AgentPlace } from '#bootstrap';
-import { isLoopback, isUnspecified, joinHostPort, type NetworkInfo, privateOf, publicOf } from '#config';
+import { isLoopback, isUnspecified, joinHostPort, type NetworkInfo, privateAddresses, publicAddresses } from '#config';
 import { UsageError } from '../command.ts';
 import type { FlagSpecs, Flags } from '../flags.ts';
 
@@ -86,7 +86,7 @@ const maxPort = 65_535;
 
 /** Validates the setup flags and converts them into configuration settings. @throws UsageError */
 export function placeOf(flags: Flags, network: NetworkInfo): AgentPlace {
-  const others = [...privateOf(network), ...publicOf(network)];
+  const others = [...privateAddresses(network), ...publicAddresses(network)];
   const bind = flags.text('bind') || (others.length > 0 ? '0.0.0.0' : '127.0.0.1');
   if (isIP(bind) === 0)
     throw new UsageError(`-bind takes an IP address of this machine, not ${JSON.stringify(bind)}`);

@@ -39,11 +39,11 @@ export const consulFlags: FlagSpecs = {
 };
 
 /** Query parameters of a Consul API request. Empty, false and undefined values are omitted. */
-export type Query = Readonly<Record<string, string | readonly string[] | boolean | undefined>>;
+export type ConsulQuery = Readonly<Record<string, string | readonly string[] | boolean | undefined>>;
 
 /** The optional parts of a Consul API request. */
-export interface Sent {
-  readonly query?: Query;
+export interface RequestOptions {
+  readonly query?: ConsulQuery;
   /** sent as JSON unless it is text or bytes */
   readonly body?: unknown;
   readonly signal?: AbortSignal;
@@ -79,11 +79,11 @@ function hintFor(status: number, text: string): string {
 export class ConsulApi {
   readonly #send: ApiTransport;
   readonly #token: () => Promise<string>;
-  readonly #always: Query;
+  readonly #always: ConsulQuery;
   readonly #signal: AbortSignal;
 
   constructor(
-    options: { readonly token: () => Promise<string>; readonly always: Query; readonly signal: AbortSignal },
+    options: { readonly token: () => Promise<string>; readonly always: ConsulQuery; readonly signal: AbortSignal },
     send: ApiTransport,
   ) {
     this.#token = options.token;
@@ -96,7 +96,7 @@ export class ConsulApi {
   async send(
     method: ApiRequest['method'],
     path: string,
-    { query = {}, body, signal }: Sent = {},
+    { query = {}, body, signal }: RequestOptions = {},
   ): Promise<ApiResponse> {
     const token = await this.#token();
     const isPlain = body === undefined || typeof body === 'string' || body instanceof Uint8Array;
@@ -113,13 +113,13 @@ export class ConsulApi {
     throw new ConsulError(response.status, await response.text());
   }
 
-  async get<T>(path: string, sent: Sent = {}): Promise<T> {
+  async get<T>(path: string, sent: RequestOptions = {}): Promise<T> {
     return await bodyOf<T>(await this.send('GET', path, sent));
   }
-  async put<T>(path: string, sent: Sent = {}): Promise<T> {
+  async put<T>(path: string, sent: RequestOptions = {}): Promise<T> {
     return await bodyOf<T>(await this.send('PUT', path, sent));
   }
-  async delete<T>(path: string, sent: Sent = {}): Promise<T> {
+  async delete<T>(path: string, sent: RequestOptions = {}): Promise<T> {
     return await bodyOf<T>(await this.send('DELETE', path, sent));
   }
 }
@@ -130,7 +130,7 @@ async function bodyOf<T>(response: ApiResponse): Promise<T> {
   return (body.trim() === '' ? null : JSON.parse(body)) as T;
 }
 
-function queryText(query: Query): string {
+function queryText(query: ConsulQuery): string {
   const search = new URLSearchParams();
   for (const [name, value] of Object.entries(query)) {
     if (value === undefined || value === false || value === '') continue;
@@ -142,7 +142,7 @@ function queryText(query: Query): string {
 }
 
 /** URL-encodes a KV key for use in a path, keeping its slashes. */
-export const pathOf = (name: string): string => name.split('/').map(encodeURIComponent).join('/');
+export const encodeKeyPath = (name: string): string => name.split('/').map(encodeURIComponent).join('/');
 
 function unreachable(error: unknown): Error {
   const { code, message, context } = AppError.from(error);
@@ -161,7 +161,7 @@ export interface ConsulCall {
   readonly args: readonly string[];
   readonly api: ConsulApi;
   /** Prints a line to standard output. */
-  readonly say: (line: string) => void;
+  readonly print: (line: string) => void;
 }
 
 interface ConsulCommand extends Pick<Command, 'usage' | 'help' | 'flagsAnywhere'> {
@@ -182,7 +182,7 @@ export function consulCommand({ flags = {}, run, ...command }: ConsulCommand): C
         flags: given,
         args,
         api: apiOf(context, given),
-        say: (line) => context.ui.output(line),
+        print: (line) => context.ui.output(line),
       }),
   };
 }
@@ -239,7 +239,7 @@ export async function given(context: CommandContext, value: string): Promise<str
 }
 
 /** Resolves an argument that is a literal value, `@file`, or `-` for standard input, as bytes. */
-export async function givenBytes(context: CommandContext, value: string): Promise<Uint8Array> {
+export async function readArgumentBytes(context: CommandContext, value: string): Promise<Uint8Array> {
   if (value === '-') return await context.readBytes('-');
   return value.startsWith('@') ? await context.readBytes(value.slice(1)) : Buffer.from(value, 'utf8');
 }

@@ -30,8 +30,8 @@ const mapText = (map: Readonly<Record<string, string>> | null | undefined): stri
 export const datacenters = consulCommand({
   usage: 'catalog datacenters',
   help: 'Lists the datacenters, the nearest first.',
-  run: async ({ api, say }) => {
-    say(((await api.get<string[] | null>('catalog/datacenters')) ?? []).join('\n'));
+  run: async ({ api, print }) => {
+    print(((await api.get<string[] | null>('catalog/datacenters')) ?? []).join('\n'));
     return 0;
   },
 });
@@ -50,7 +50,7 @@ export const nodes = consulCommand({
     },
     service: { kind: 'text', hint: 'name', help: 'Only nodes with an instance of this service.' },
   },
-  run: async ({ api, flags, say, context }) => {
+  run: async ({ api, flags, print, context }) => {
     const service = flags.text('service');
     const path = service === '' ? 'catalog/nodes' : `catalog/service/${encodeURIComponent(service)}`;
     const query = {
@@ -73,7 +73,7 @@ export const nodes = consulCommand({
       ...(detailed ? [mapText(node.TaggedAddresses), mapText(node.Meta ?? node.NodeMeta)] : []),
     ]);
     const head = ['Node', 'ID', 'Address', 'DC', ...(detailed ? ['TaggedAddresses', 'Meta'] : [])];
-    say(columns([head, ...rows]));
+    print(columns([head, ...rows]));
     return 0;
   },
 });
@@ -89,7 +89,7 @@ export const services = consulCommand({
     node: { kind: 'text', hint: 'name', help: 'Only those of this node.' },
     tags: { kind: 'bool', help: 'Also print the tags.' },
   },
-  run: async ({ api, flags, say, context }) => {
+  run: async ({ api, flags, print, context }) => {
     const node = flags.text('node');
     const found = new Map<string, readonly string[]>();
     if (node === '') {
@@ -112,7 +112,7 @@ export const services = consulCommand({
       return 0;
     }
     const rows = names.map((name) => [name, [...(found.get(name) ?? [])].sort().join(',')]);
-    say(flags.bool('tags') ? columns(rows, wide) : names.join('\n'));
+    print(flags.bool('tags') ? columns(rows, wide) : names.join('\n'));
     return 0;
   },
 });

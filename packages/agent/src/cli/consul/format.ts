@@ -31,26 +31,26 @@ export const formatFlags: FlagSpecs = {
 };
 
 /** Prints a value as JSON or with `pretty`, according to the -format flag. */
-export function show<T>(
-  { flags, say }: ConsulCall,
+export function printFormatted<T>(
+  { flags, print }: ConsulCall,
   value: T,
   pretty: (value: T, meta: boolean) => string,
 ): void {
   const format = flags.text('format');
   if (format !== 'pretty' && format !== 'json') throw new UsageError('-format takes pretty or json');
   const written = format === 'json' ? formatJson(value) : pretty(value, flags.bool('meta'));
-  if (written !== '') say(written.replace(/\n$/, ''));
+  if (written !== '') print(written.replace(/\n$/, ''));
 }
 
 /** The hash and Raft indexes of a Consul object. */
-export interface Indexed {
+export interface ConsulIndexes {
   readonly Hash?: string;
   readonly CreateIndex: number;
   readonly ModifyIndex: number;
 }
 
 /** Formats the hash and indexes that the -meta flag adds to the output. */
-export const metaLines = ({ Hash, CreateIndex, ModifyIndex }: Indexed, indent = ''): string[] => [
+export const metaLines = ({ Hash, CreateIndex, ModifyIndex }: ConsulIndexes, indent = ''): string[] => [
   ...(Hash === undefined ? [] : [`${indent}Hash:         ${Buffer.from(Hash, 'base64').toString('hex')}`]),
   `${indent}Create Index: ${CreateIndex}`,
   `${indent}Modify Index: ${ModifyIndex}`,

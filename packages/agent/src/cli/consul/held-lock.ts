@@ -2,7 +2,7 @@
 // Locks and semaphores that are compatible with Consul's clients. A lock is a session that holds `<prefix>/.lock`. For a
 // semaphore, each contender has a key below the prefix, and `.lock` lists the holders.
 
-import { type ConsulApi, type ConsulCall, ConsulError, pathOf } from './api.ts';
+import { type ConsulApi, type ConsulCall, ConsulError, encodeKeyPath } from './api.ts';
 
 /** The KV flags with which Consul's clients mark locks and semaphores. */
 const lockFlags = '3304740253564472344';
@@ -22,7 +22,7 @@ export interface HeldLock {
   readonly release: () => Promise<void>;
 }
 
-interface Wanted {
+interface LockRequest {
   readonly prefix: string;
   readonly holders: number;
   readonly name: string;
@@ -39,7 +39,7 @@ interface Pair {
 }
 
 /** Acquires a Consul lock or semaphore slot. Returns undefined on timeout. */
-export async function acquireLock(call: ConsulCall, wanted: Wanted): Promise<HeldLock | undefined> {
+export async function acquireLock(call: ConsulCall, wanted: LockRequest): Promise<HeldLock | undefined> {
   const { api, context } = call;
   const { ID: session } = await api.put<{ ID: string }>('session/create', {
     body: { Name: wanted.name, TTL: sessionTtl },
@@ -52,7 +52,7 @@ export async function acquireLock(call: ConsulCall, wanted: Wanted): Promise<Hel
     // Use a fresh signal so that the session is destroyed even if the command was interrupted.
     await api.put(`session/destroy/${session}`, { signal: new AbortController().signal }).catch(() => {});
   };
-  const place = new Place(api, { wanted, session });
+  const place = new LockKeys(api, { wanted, session });
   const startMs = context.clock.monotonicMs();
   try {
     while (!(await place.take())) {
@@ -92,7 +92,7 @@ async function renew({ api, context }: ConsulCall, session: string, over: AbortS
 async function monitor(
   { context }: ConsulCall,
   of: {
-    readonly place: Place;
+    readonly place: LockKeys;
     readonly retries: number;
     readonly over: AbortSignal;
     readonly lost: AbortController;
@@ -114,18 +114,18 @@ async function monitor(
 }
 
 /** The keys of one lock, as one session sees them. */
-class Place {
+class LockKeys {
   readonly #api: ConsulApi;
-  readonly #wanted: Wanted;
+  readonly #wanted: LockRequest;
   readonly #session: string;
   readonly #key: string;
   #index = '0';
 
-  constructor(api: ConsulApi, of: { readonly wanted: Wanted; readonly session: string }) {
+  constructor(api: ConsulApi, of: { readonly wanted: LockRequest; readonly session: string }) {
     this.#api = api;
     this.#wanted = of.wanted;
     this.#session = of.session;
-    this.#key = `kv/${pathOf(`${of.wanted.prefix}/.lock`)}`;
+    this.#key = `kv/${encodeKeyPath(`${of.wanted.prefix}/.lock`)}`;
   }
 
   async take(): Promise<boolean> {
@@ -187,7 +187,7 @@ class Place {
   }
 
   get #contender(): string {
-    return `kv/${pathOf(`${this.#wanted.prefix}/${this.#session}`)}`;
+    return `kv/${encodeKeyPath(`${this.#wanted.prefix}/${this.#session}`)}`;
   }
 
   async #read(path: string, query: Record<string, string>, signal?: AbortSignal): Promise<Pair | undefined> {
@@ -209,7 +209,7 @@ class Place {
       Limit?: number;
       Holders?: Record<string, boolean>;
     };
-    const path = `kv/${pathOf(`${this.#wanted.prefix}/`)}`;
+    const path = `kv/${encodeKeyPath(`${this.#wanted.prefix}/`)}`;
     const all = (await this.#api.get<readonly Pair[] | null>(path, { query: { recurse: true } })) ?? [];
     const alive = new Set(all.map(({ Session }) => Session ?? ''));
     return { pair, limit: Limit, holders: Object.keys(Holders).filter((each) => alive.has(each)) };

@@ -3,7 +3,7 @@
 
 import { UsageError } from '../command.ts';
 import type { FlagSpecs, Flags } from '../flags.ts';
-import { type ConsulApi, ConsulError, consulCommand, given, givenBytes, pathOf, type Query } from './api.ts';
+import { type ConsulApi, ConsulError, consulCommand, given, readArgumentBytes, encodeKeyPath, type ConsulQuery } from './api.ts';
 import { columns } from './format.ts';
 
 interface Pair {
@@ -22,9 +22,9 @@ const wide = 6;
 /** No key begins with a slash, but people write one. */
 const keyOf = (text: string | undefined): string => (text ?? '').replace(/^\//, '');
 
-async function pairs(api: ConsulApi, key: string, query: Query = {}): Promise<readonly Pair[]> {
+async function pairs(api: ConsulApi, key: string, query: ConsulQuery = {}): Promise<readonly Pair[]> {
   try {
-    return (await api.get<Pair[] | null>(`kv/${pathOf(key)}`, { query })) ?? [];
+    return (await api.get<Pair[] | null>(`kv/${encodeKeyPath(key)}`, { query })) ?? [];
   } catch (error) {
     if (error instanceof ConsulError && error.status === 404) return [];
     throw error;
@@ -61,19 +61,19 @@ export const get = consulCommand({
     recurse: { kind: 'bool', help: 'Print all keys with the prefix.' },
     separator: { kind: 'text', default: '/', hint: 'text', help: 'Separator for -keys.' },
   },
-  run: async ({ api, flags, args, say, context }) => {
+  run: async ({ api, flags, args, print, context }) => {
     const key = keyOf(args[0]);
     if (args.length > 1) throw new Error(`Too many arguments (expected 1, got ${args.length})`);
     if (flags.bool('keys')) {
       const query = { keys: true, separator: flags.text('separator') };
       const names = (await pairs(api, key, query)) as unknown as readonly string[];
-      if (names.length > 0) say(names.join('\n'));
+      if (names.length > 0) print(names.join('\n'));
       return 0;
     }
     if (flags.bool('recurse')) {
       const found = await pairs(api, key, { recurse: true });
       if (flags.bool('detailed')) {
-        if (found.length > 0) say(found.map((pair) => detailed(pair, flags)).join('\n\n'));
+        if (found.length > 0) print(found.map((pair) => detailed(pair, flags)).join('\n\n'));
         return 0;
       }
       for (const pair of found)
@@ -85,7 +85,7 @@ export const get = consulCommand({
     if (key === '') throw new UsageError('Error! Missing KEY argument');
     const [pair] = await pairs(api, key);
     if (!pair) throw new Error(`Error! No key exists at: ${key}`);
-    if (flags.bool('detailed')) say(detailed(pair, flags));
+    if (flags.bool('detailed')) print(detailed(pair, flags));
     else await context.ui.write(Buffer.concat([bytesOf(pair, flags), Buffer.from('\n')]));
     return 0;
   },
@@ -112,7 +112,7 @@ export const put = consulCommand({
     release: { kind: 'bool', help: 'Release the key’s lock held by -session.' },
     session: { kind: 'text', hint: 'id', help: 'Session that the lock belongs to.' },
   },
-  run: async ({ api, flags, args, say, context }) => {
+  run: async ({ api, flags, args, print, context }) => {
     const key = keyOf(args[0]);
     if (args.length > 2) throw new Error(`Error! Too many arguments (expected 1 or 2, got ${args.length})`);
     if (key === '') throw new UsageError('Error! Missing KEY argument');
@@ -121,7 +121,7 @@ export const put = consulCommand({
       throw new Error(`Error! Missing -session (required with -${acquire ? 'acquire' : 'release'})`);
     if (flags.bool('cas') && !flags.has('modify-index'))
       throw new Error('Must specify -modify-index with -cas!');
-    const raw = await givenBytes(context, args[1] ?? '');
+    const raw = await readArgumentBytes(context, args[1] ?? '');
     const body = flags.bool('base64') ? Buffer.from(Buffer.from(raw).toString('utf8'), 'base64') : raw;
     const query = {
       flags: flags.text('flags') === '0' ? undefined : flags.text('flags'),
@@ -129,14 +129,14 @@ export const put = consulCommand({
       acquire: acquire ? session : undefined,
       release: release ? session : undefined,
     };
-    const done = await api.put<boolean>(`kv/${pathOf(key)}`, { query, body });
+    const done = await api.put<boolean>(`kv/${encodeKeyPath(key)}`, { query, body });
     if (acquire || release) {
       if (!done) throw new Error(`Error! Did not ${acquire ? 'acquire' : 'release'} lock`);
-      say(`Success! Lock ${acquire ? 'acquired on' : 'released on'}: ${key}`);
+      print(`Success! Lock ${acquire ? 'acquired on' : 'released on'}: ${key}`);
       return 0;
     }
     if (!done) throw new Error(`Error! Did not write to ${key}: CAS failed`);
-    say(`Success! Data written to: ${key}`);
+    print(`Success! Data written to: ${key}`);
     return 0;
   },
 });
@@ -145,7 +145,7 @@ export const remove = consulCommand({
   usage: 'kv delete [options] <key or prefix>',
   help: 'Deletes a key, or with -recurse all keys with a prefix.',
   flags: { ...casFlags, recurse: { kind: 'bool', help: 'Delete all keys with the prefix.' } },
-  run: async ({ api, flags, args, say }) => {
+  run: async ({ api, flags, args, print }) => {
     const key = keyOf(args[0]);
     const recurse = flags.bool('recurse');
     if (args.length > 1) throw new Error(`Error! Too many arguments (expected 1, got ${args.length})`);
@@ -153,9 +153,9 @@ export const remove = consulCommand({
     if (recurse && flags.bool('cas')) throw new Error('Cannot specify both -cas and -recurse!');
     if (flags.bool('cas') && flags.int('modify-index') === 0)
       throw new Error('Must specify -modify-index with -cas and a value > 0!');
-    const done = await api.delete<boolean>(`kv/${pathOf(key)}`, { query: { recurse, cas: casOf(flags) } });
+    const done = await api.delete<boolean>(`kv/${encodeKeyPath(key)}`, { query: { recurse, cas: casOf(flags) } });
     if (!done) throw new Error(`Error! Did not delete key ${key}: CAS failed`);
-    say(recurse ? `Success! Deleted keys with prefix: ${key}` : `Success! Deleted key: ${key}`);
+    print(recurse ? `Success! Deleted keys with prefix: ${key}` : `Success! Deleted key: ${key}`);
     return 0;
   },
 });
@@ -169,14 +169,14 @@ interface Exported {
 export const exportKeys = consulCommand({
   usage: 'kv export [prefix]',
   help: 'Prints all keys with a prefix as JSON, for "kv import".',
-  run: async ({ api, args, say }) => {
+  run: async ({ api, args, print }) => {
     const found = await pairs(api, keyOf(args[0]), { recurse: true });
     const written: Exported[] = found.map(({ Key, Flags: flags, Value }) => ({
       key: Key,
       flags,
       value: Value ?? '',
     }));
-    say(JSON.stringify(written, null, '\t'));
+    print(JSON.stringify(written, null, '\t'));
     return 0;
   },
 });
@@ -184,7 +184,7 @@ export const exportKeys = consulCommand({
 export const importKeys = consulCommand({
   usage: 'kv import <json, @file or ->',
   help: 'Writes the keys that "kv export" has printed.',
-  run: async ({ api, args, say, context }) => {
+  run: async ({ api, args, print, context }) => {
     if (args.length !== 1) throw new UsageError('Missing DATA argument');
     const text = await given(context, args[0] ?? '');
     let entries: readonly Exported[];
@@ -196,8 +196,8 @@ export const importKeys = consulCommand({
     }
     for (const { key, flags, value } of entries) {
       const query = { flags: flags ? String(flags) : undefined };
-      await api.put(`kv/${pathOf(key)}`, { query, body: Buffer.from(value, 'base64') });
-      say(`Imported: ${key}`);
+      await api.put(`kv/${encodeKeyPath(key)}`, { query, body: Buffer.from(value, 'base64') });
+      print(`Imported: ${key}`);
     }
     return 0;
   },

@@ -29,12 +29,12 @@ the command receives SIGTERM, then SIGKILL after five seconds.`,
     verbose: { kind: 'bool', help: 'Print progress messages.' },
   },
   run: async (call) => {
-    const { flags, args, say } = call;
+    const { flags, args, print } = call;
     const [prefix, ...program] = args;
     if (prefix === undefined || program.length === 0)
       throw new UsageError('Key prefix and child command must be specified');
     if (flags.int('n') < 1) throw new UsageError('Lock holder limit must be > 0');
-    const tell = (line: string): void => (flags.bool('verbose') ? say(line) : undefined);
+    const tell = (line: string): void => (flags.bool('verbose') ? print(line) : undefined);
     tell(`Setting up lock at path: ${prefix.replace(/^\//, '')}/.lock`);
     tell('Attempting lock acquisition');
     const held = await acquireLock(call, {

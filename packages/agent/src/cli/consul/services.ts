@@ -53,7 +53,7 @@ export const register = consulCommand({
     kind: { kind: 'text', hint: 'kind', help: 'Kind of service, such as connect-proxy.' },
   },
   run: async (call) => {
-    const { api, flags, args, say } = call;
+    const { api, flags, args, print } = call;
     const named = flags.text('name') !== '';
     if (named === args.length > 0)
       throw new UsageError('Service registration requires either -name or files, and not both');
@@ -70,7 +70,7 @@ export const register = consulCommand({
     for (const service of named ? [described] : await servicesIn(call)) {
       const what = `Error registering service ${JSON.stringify(service.Name)}`;
       await attempting(what, api.put('agent/service/register', { body: service }));
-      say(`Registered service: ${service.Name}`);
+      print(`Registered service: ${service.Name}`);
     }
     return 0;
   },
@@ -81,7 +81,7 @@ export const deregister = consulCommand({
   help: 'Removes services from the agent where they were registered.',
   flags: { id: { kind: 'text', hint: 'id', help: 'ID of the instance, instead of files.' } },
   run: async (call) => {
-    const { api, flags, args, say } = call;
+    const { api, flags, args, print } = call;
     const id = flags.text('id');
     if ((id !== '') === args.length > 0)
       throw new UsageError('Service deregistration requires either -id or files, and not both');
@@ -89,7 +89,7 @@ export const deregister = consulCommand({
       const ID = service.ID || service.Name || '';
       const what = `Error deregistering service ${JSON.stringify(ID)}`;
       await attempting(what, api.put(`agent/service/deregister/${encodeURIComponent(ID)}`));
-      say(`Deregistered service: ${ID}`);
+      print(`Deregistered service: ${ID}`);
     }
     return 0;
   },

@@ -20,7 +20,7 @@ const fileOf = (args: readonly string[], cwd: string): string => {
 export const save = consulCommand({
   usage: 'snapshot save [options] <file>',
   help: 'Saves a snapshot of the servers’ state to a file. It contains secrets, so only you can read it.',
-  run: async ({ api, args, say, context }) => {
+  run: async ({ api, args, print, context }) => {
     const path = fileOf(args, context.cwd);
     const response = await attempting('Error saving snapshot', api.send('GET', 'snapshot'));
     let index = 0;
@@ -29,7 +29,7 @@ export const save = consulCommand({
         index = (await attempting('Error verifying snapshot file', inspectFile(written))).Index;
       },
     });
-    say(`Saved and verified snapshot to index ${index}`);
+    print(`Saved and verified snapshot to index ${index}`);
     return 0;
   },
 });
@@ -37,15 +37,15 @@ export const save = consulCommand({
 export const restore = consulCommand({
   usage: 'snapshot restore [options] <file>',
   help: 'Restores a snapshot, replacing all of the servers’ state.',
-  run: async ({ api, args, say, context }) => {
+  run: async ({ api, args, print, context }) => {
     const body = await context.readBytes(fileOf(args, context.cwd), Number.MAX_SAFE_INTEGER);
     await attempting('Error restoring snapshot', api.send('PUT', 'snapshot', { body }));
-    say('Restored snapshot');
+    print('Restored snapshot');
     return 0;
   },
 });
 
-interface Facts {
+interface SnapshotInfo {
   readonly ID: string;
   readonly Size: number;
   readonly Index: number;
@@ -57,14 +57,14 @@ interface Facts {
 export const inspect = consulCommand({
   usage: 'snapshot inspect [options] <file>',
   help: 'Verifies a snapshot file from Serai or Consul and shows its contents.',
-  run: async ({ args, say, context }) => {
+  run: async ({ args, print, context }) => {
     const path = fileOf(args, context.cwd);
     const found = await attempting(`Error reading snapshot ${JSON.stringify(path)}`, inspectFile(path));
     const { tables, ...facts } = found;
     const rows = Object.entries(facts).map(([name, value]) => [name, String(value)]);
-    say(`${columns(rows, 6)}\n`);
+    print(`${columns(rows, 6)}\n`);
     if (tables.length > 0)
-      say(
+      print(
         columns([
           ['Type', 'Count', 'Size'],
           ...tables.map((each) => [each.name, String(each.rows), `${each.bytes}B`]),
@@ -74,27 +74,27 @@ export const inspect = consulCommand({
   },
 });
 
-async function inspectFile(path: string): Promise<Facts> {
+async function inspectFile(path: string): Promise<SnapshotInfo> {
   const { inspectArchiveFile } = await import('#storage');
   const own = await inspectArchiveFile(path).catch((error: unknown) => error);
   if (!(own instanceof Error)) {
     const { id, size, index, version, tables } = own as Awaited<ReturnType<typeof inspectArchiveFile>>;
     return { ID: id, Size: size, Index: index, Term: 1, Version: version, tables };
   }
-  const theirs = await consulFacts(path).catch(() => undefined);
+  const theirs = await inspectConsulSnapshot(path).catch(() => undefined);
   if (!theirs) throw own;
   return theirs;
 }
 
 /** Reads the metadata of a Consul snapshot: a gzipped tar with meta.json, state.bin and their checksums. */
-async function consulFacts(path: string): Promise<Facts | undefined> {
+async function inspectConsulSnapshot(path: string): Promise<SnapshotInfo | undefined> {
   const content = createGunzip();
   const file = createReadStream(path).on('error', (error) => content.destroy(error));
   for await (const item of readTar(file.pipe(content))) {
     if (item.path !== 'meta.json') continue;
     const chunks: Uint8Array[] = [];
     for await (const chunk of item.content) chunks.push(chunk);
-    const meta = JSON.parse(Buffer.concat(chunks).toString('utf8')) as Partial<Facts>;
+    const meta = JSON.parse(Buffer.concat(chunks).toString('utf8')) as Partial<SnapshotInfo>;
     if (typeof meta.Index !== 'number') throw new AppError('invalid', 'meta.json has no index');
     const { ID = '', Size = 0, Index, Term = 0, Version = 0 } = meta;
     return { ID, Size, Index, Term, Version, tables: [] };

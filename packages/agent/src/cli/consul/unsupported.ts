@@ -4,7 +4,7 @@
 const mesh = 'the catalog runs no service mesh.';
 
 /** Consul commands that Serai does not implement, each with the reason and an alternative. */
-export const absentFromConsul: ReadonlyMap<string, string> = new Map([
+export const unsupportedConsulCommands: ReadonlyMap<string, string> = new Map([
   [
     'consul config',
     `${mesh} Put a service's settings in its registration: "consul services register".`,

@@ -5,11 +5,11 @@ import { spawn } from 'node:child_process';
 import { UsageError } from '../command.ts';
 import type { Flags } from '../flags.ts';
 import { formatJson } from '../output/format.ts';
-import { type ConsulCall, ConsulError, consulCommand, pathOf, type Query } from './api.ts';
+import { type ConsulCall, ConsulError, consulCommand, encodeKeyPath, type ConsulQuery } from './api.ts';
 
 interface View {
   readonly path: string;
-  readonly query?: Query;
+  readonly query?: ConsulQuery;
   /** Selects the part of the response to output. */
   readonly pick?: (value: unknown) => unknown;
 }
@@ -22,10 +22,10 @@ const needed = (flags: Flags, name: string): string => {
 
 const views: Readonly<Record<string, (flags: Flags) => View>> = {
   key: (flags) => ({
-    path: `kv/${pathOf(needed(flags, 'key'))}`,
+    path: `kv/${encodeKeyPath(needed(flags, 'key'))}`,
     pick: (value) => (Array.isArray(value) ? (value[0] ?? null) : null),
   }),
-  keyprefix: (flags) => ({ path: `kv/${pathOf(needed(flags, 'prefix'))}`, query: { recurse: true } }),
+  keyprefix: (flags) => ({ path: `kv/${encodeKeyPath(needed(flags, 'prefix'))}`, query: { recurse: true } }),
   services: () => ({ path: 'catalog/services' }),
   nodes: () => ({ path: 'catalog/nodes' }),
   service: (flags) => ({
@@ -64,13 +64,13 @@ standard input and its index in CONSUL_INDEX.`,
     shell: { kind: 'bool', default: true, help: 'Run the command in a shell, when it is one argument.' },
   },
   run: async (call) => {
-    const { flags, args, say } = call;
+    const { flags, args, print } = call;
     const type = flags.text('type');
     const viewOf = Object.hasOwn(views, type) ? views[type] : undefined;
     if (!viewOf) throw new UsageError(`-type takes one of ${Object.keys(views).join(', ')}`);
     const view = viewOf(flags);
     if (args.length > 0) return await follow(call, view);
-    say(formatJson((await look(call, view)).value));
+    print(formatJson((await look(call, view)).value));
     return 0;
   },
 });
@@ -80,7 +80,7 @@ interface Seen {
   readonly index: string;
 }
 
-async function look({ api, context }: ConsulCall, view: View, query: Query = {}): Promise<Seen> {
+async function look({ api, context }: ConsulCall, view: View, query: ConsulQuery = {}): Promise<Seen> {
   const { path, pick = (value: unknown) => value } = view;
   try {
     const response = await api.send('GET', path, {

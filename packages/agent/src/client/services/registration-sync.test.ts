@@ -7,7 +7,7 @@ import {
   maxCallLength,
   maxRegistrationsPerCall,
   RegistrationSync,
-  repeatAfterMs,
+  fullSyncIntervalMs,
 } from './registration-sync.ts';
 
 const alloc = mockAlloc();
@@ -58,14 +58,14 @@ test('everything is said again now and then: what the servers lost comes back', 
   sync.set(alloc.ID, [one('a')]);
   await until(() => server.services.size === 1);
   server.services.clear();
-  await clock.advance(repeatAfterMs - 1_000);
+  await clock.advance(fullSyncIntervalMs - 1_000);
   assert.equal(server.services.size, 0);
-  await clock.advance(repeatAfterMs + 1_000);
+  await clock.advance(fullSyncIntervalMs + 1_000);
   await until(() => server.services.size === 1);
   sync.set(alloc.ID, []);
   await until(() => server.services.size === 0);
   const said = server.serviceCalls.length;
-  await clock.advance(5 * repeatAfterMs);
+  await clock.advance(5 * fullSyncIntervalMs);
   assert.equal(server.serviceCalls.length, said, 'who has nothing to say is silent');
 });
 

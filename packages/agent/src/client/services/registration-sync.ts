@@ -22,7 +22,7 @@ export const maxCallLength = 256 * 1024;
  * Minimum interval in milliseconds between full resyncs of service registrations, jittered up to twice that. Unchanged
  * registrations cause no write.
  */
-export const repeatAfterMs = 10 * 60_000;
+export const fullSyncIntervalMs = 10 * 60_000;
 /** Timeout in milliseconds for an RPC that syncs service registrations. After it, the call is retried. */
 const callTimeoutMs = 30_000;
 
@@ -133,7 +133,7 @@ export class RegistrationSync {
     try {
       await Promise.race([
         this.#wake.next(either),
-        clock.sleep(spread(repeatAfterMs, random), either).then(() => this.repeat()),
+        clock.sleep(spread(fullSyncIntervalMs, random), either).then(() => this.repeat()),
       ]);
     } finally {
       end.abort();

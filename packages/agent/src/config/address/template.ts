@@ -71,12 +71,12 @@ const sources: Readonly<Record<string, Source>> = {
   GetAllInterfaces: (network) => network.addresses,
   GetDefaultInterfaces: (network) =>
     network.addresses.filter((each) => each.name === network.defaultInterface),
-  GetPrivateInterfaces: (network) => privateOf(network),
-  GetPublicInterfaces: (network) => publicOf(network),
-  GetPrivateIP: (network) => privateOf(network)[0]?.address ?? '',
-  GetPrivateIPs: (network) => joined(privateOf(network)),
-  GetPublicIP: (network) => publicOf(network)[0]?.address ?? '',
-  GetPublicIPs: (network) => joined(publicOf(network)),
+  GetPrivateInterfaces: (network) => privateAddresses(network),
+  GetPublicInterfaces: (network) => publicAddresses(network),
+  GetPrivateIP: (network) => privateAddresses(network)[0]?.address ?? '',
+  GetPrivateIPs: (network) => joined(privateAddresses(network)),
+  GetPublicIP: (network) => publicAddresses(network)[0]?.address ?? '',
+  GetPublicIPs: (network) => joined(publicAddresses(network)),
   GetInterfaceIP: (network, name) => interfaceOf(network, name)[0]?.address ?? '',
   GetInterfaceIPs: (network, name) => joined(interfaceOf(network, name)),
 };
@@ -107,12 +107,12 @@ function usable(network: NetworkInfo): InterfaceAddress[] {
 }
 
 /** Returns this machine's private addresses, those of the default interface and IPv4 first. */
-export function privateOf(network: NetworkInfo): InterfaceAddress[] {
+export function privateAddresses(network: NetworkInfo): InterfaceAddress[] {
   return usable(network).filter((each) => isPrivate(each.address));
 }
 
 /** Returns this machine's public addresses, those of the default interface and IPv4 first. */
-export function publicOf(network: NetworkInfo): InterfaceAddress[] {
+export function publicAddresses(network: NetworkInfo): InterfaceAddress[] {
   return usable(network).filter((each) => isPublic(each.address));
 }
 

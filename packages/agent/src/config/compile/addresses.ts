@@ -3,9 +3,9 @@
 
 import { isLoopback, isUnspecified, joinHostPort, splitHostPort } from '../address/ip.ts';
 import type { NetworkInfo } from '../address/network.ts';
-import { expandAddressTemplate, privateOf, publicOf, TemplateError } from '../address/template.ts';
+import { expandAddressTemplate, privateAddresses, publicAddresses, TemplateError } from '../address/template.ts';
 import type { AgentSettings } from '../schema/agent.ts';
-import type { Problems } from './problems.ts';
+import type { ConfigProblems } from './problems.ts';
 
 /** The local addresses on which the agent listens for HTTP, RPC and gossip. */
 export interface BindAddresses {
@@ -25,7 +25,7 @@ export interface AdvertiseAddresses {
 interface Context {
   readonly settings: AgentSettings;
   readonly network: NetworkInfo;
-  readonly problems: Problems;
+  readonly problems: ConfigProblems;
   readonly dev: boolean;
 }
 
@@ -33,7 +33,7 @@ interface Context {
 export function bindAddresses(context: Context): BindAddresses {
   const { settings } = context;
   const fallback = expandOne('bind_addr', settings.bindAddr, context);
-  const http = expand('addresses.http', settings.addresses.http, context)
+  const http = expandAddressSetting('addresses.http', settings.addresses.http, context)
     .split(/\s+/)
     .filter((each) => each !== '');
   return {
@@ -59,7 +59,7 @@ export function advertiseAddresses(bind: BindAddresses, context: Context): Adver
 }
 
 /** Expands the address templates in a configuration value. On an error, reports it and returns ''. */
-export function expand(path: string, text: string, context: Pick<Context, 'network' | 'problems'>): string {
+export function expandAddressSetting(path: string, text: string, context: Pick<Context, 'network' | 'problems'>): string {
   try {
     const result = expandAddressTemplate(text, context.network);
     if (text.trim() !== '' && result === '') {
@@ -77,7 +77,7 @@ export function expand(path: string, text: string, context: Pick<Context, 'netwo
 }
 
 function expandOne(path: string, text: string, context: Context): string {
-  const addresses = expand(path, text, context).split(/\s+/);
+  const addresses = expandAddressSetting(path, text, context).split(/\s+/);
   if (addresses.length > 1) {
     context.problems.error(
       path,
@@ -131,7 +131,7 @@ function explicitAddress(path: string, given: { text: string; port: number }, co
 /** A private address of this machine, or else any address that others might reach. */
 function ownAddress(path: string, context: Context): string {
   const { network } = context;
-  const found = privateOf(network)[0] ?? publicOf(network)[0];
+  const found = privateAddresses(network)[0] ?? publicAddresses(network)[0];
   if (found) return found.address;
   if (context.dev) return '127.0.0.1';
   context.problems.error(path, `no address of this machine could be found to advertise, please set ${path}`);

@@ -6,15 +6,15 @@ import { splitHostPort } from '../address/ip.ts';
 import type { AgentSettings } from '../schema/agent.ts';
 import { protectionKeys } from '../schema/security.ts';
 import { parsePorts } from './port-ranges.ts';
-import type { Problems } from './problems.ts';
+import type { ConfigProblems } from './problems.ts';
 import { checkTls, type TlsCheckOptions } from './tls-check.ts';
 import { checkVault } from './vault-check.ts';
 import { checkWithoutEffect } from './without-effect.ts';
 
-type Check = (settings: AgentSettings, problems: Problems, mode: Mode) => void;
+type Check = (settings: AgentSettings, problems: ConfigProblems, mode: CheckMode) => void;
 
 /** The run mode that configuration checks take into account. */
-export interface Mode extends TlsCheckOptions {
+export interface CheckMode extends TlsCheckOptions {
   readonly dev: boolean;
 }
 
@@ -40,12 +40,12 @@ export const checks: readonly Check[] = [
   checkWithoutEffect,
 ];
 
-function checkMode(settings: AgentSettings, problems: Problems): void {
+function checkMode(settings: AgentSettings, problems: ConfigProblems): void {
   if (settings.server.enabled || settings.client.enabled) return;
   problems.error('server.enabled', 'Must specify either server, client or dev mode for the agent.');
 }
 
-function checkDowngrades({ allowSecurityDowngrade }: AgentSettings, problems: Problems): void {
+function checkDowngrades({ allowSecurityDowngrade }: AgentSettings, problems: ConfigProblems): void {
   for (const name of allowSecurityDowngrade) {
     if (protectionKeys.some((key) => key === name)) continue;
     problems.error(
@@ -55,14 +55,14 @@ function checkDowngrades({ allowSecurityDowngrade }: AgentSettings, problems: Pr
   }
 }
 
-function checkNames(settings: AgentSettings, problems: Problems): void {
+function checkNames(settings: AgentSettings, problems: ConfigProblems): void {
   if (/[\0]/.test(settings.region)) problems.error('region', 'Region contains invalid characters');
   if (/[\0*]/.test(settings.datacenter)) {
     problems.error('datacenter', "Datacenter contains invalid characters (null or '*')");
   }
 }
 
-function checkLog(settings: AgentSettings, problems: Problems): void {
+function checkLog(settings: AgentSettings, problems: ConfigProblems): void {
   const levels = ['TRACE', 'DEBUG', 'INFO', 'WARN', 'ERROR', 'OFF'];
   if (levels.includes(settings.logLevel.toUpperCase())) return;
   problems.error(
@@ -71,7 +71,7 @@ function checkLog(settings: AgentSettings, problems: Problems): void {
   );
 }
 
-function checkDirectories(settings: AgentSettings, problems: Problems, mode: Mode): void {
+function checkDirectories(settings: AgentSettings, problems: ConfigProblems, mode: CheckMode): void {
   const { client, server } = settings;
   const named: [string, string, string][] = [
     ['data_dir', 'data-dir', settings.dataDir],
@@ -95,7 +95,7 @@ function checkDirectories(settings: AgentSettings, problems: Problems, mode: Mod
   }
 }
 
-function checkBootstrap(settings: AgentSettings, problems: Problems, mode: Mode): void {
+function checkBootstrap(settings: AgentSettings, problems: ConfigProblems, mode: CheckMode): void {
   const { bootstrapExpect, enabled } = settings.server;
   const path = 'server.bootstrap_expect';
   if (bootstrapExpect > 0 && !enabled) problems.error(path, 'Bootstrap requires server mode to be enabled');
@@ -108,7 +108,7 @@ function checkBootstrap(settings: AgentSettings, problems: Problems, mode: Mode)
 
 const schedulers = ['service', 'batch', 'system', 'sysbatch', '_core'];
 
-function checkServer(settings: AgentSettings, problems: Problems): void {
+function checkServer(settings: AgentSettings, problems: ConfigProblems): void {
   const { server } = settings;
   for (const name of server.enabledSchedulers) {
     if (!schedulers.includes(name)) {
@@ -126,7 +126,7 @@ function checkServer(settings: AgentSettings, problems: Problems): void {
   }
 }
 
-function checkEncryption(settings: AgentSettings, problems: Problems): void {
+function checkEncryption(settings: AgentSettings, problems: ConfigProblems): void {
   const key = settings.server.encrypt;
   if (!key) return;
   const text = key.reveal();
@@ -147,7 +147,7 @@ function checkEncryption(settings: AgentSettings, problems: Problems): void {
   }
 }
 
-function checkClient(settings: AgentSettings, problems: Problems): void {
+function checkClient(settings: AgentSettings, problems: ConfigProblems): void {
   const { client } = settings;
   for (const key of Object.keys(client.meta)) {
     if (!/^[^\s.${}"]+(\.[^\s.${}"]+)*$/.test(key))
@@ -164,7 +164,7 @@ function checkClient(settings: AgentSettings, problems: Problems): void {
     problems.error('client.template.wait.min', 'client.template.wait: min must be less than or equal to max');
 }
 
-function checkPorts(settings: AgentSettings, problems: Problems): void {
+function checkPorts(settings: AgentSettings, problems: ConfigProblems): void {
   const { client } = settings;
   if (client.minDynamicPort > client.maxDynamicPort) {
     problems.error(
@@ -189,7 +189,7 @@ function checkPorts(settings: AgentSettings, problems: Problems): void {
   }
 }
 
-function checkVolumes(settings: AgentSettings, problems: Problems): void {
+function checkVolumes(settings: AgentSettings, problems: ConfigProblems): void {
   for (const [name, volume] of Object.entries(settings.client.hostVolume)) {
     if (volume.path === '') {
       problems.error(
@@ -200,7 +200,7 @@ function checkVolumes(settings: AgentSettings, problems: Problems): void {
   }
 }
 
-function checkUi(settings: AgentSettings, problems: Problems): void {
+function checkUi(settings: AgentSettings, problems: ConfigProblems): void {
   const { acl, tls, ui } = settings;
   if (ui.address === '') return;
   if (splitHostPort(ui.address)?.port === undefined)
@@ -214,7 +214,7 @@ function checkUi(settings: AgentSettings, problems: Problems): void {
     problems.error('ui.address', 'ui.address needs tls { http = true }: tokens would be sent in cleartext');
 }
 
-function checkTelemetry(settings: AgentSettings, problems: Problems): void {
+function checkTelemetry(settings: AgentSettings, problems: ConfigProblems): void {
   for (const item of settings.telemetry.prefixFilter) {
     if (/^[+-]./.test(item)) continue;
     problems.error(
@@ -224,7 +224,7 @@ function checkTelemetry(settings: AgentSettings, problems: Problems): void {
   }
 }
 
-function checkConsul(settings: AgentSettings, problems: Problems): void {
+function checkConsul(settings: AgentSettings, problems: ConfigProblems): void {
   const { consul } = settings;
   if (!consul.autoAdvertise) return;
   if (settings.server.enabled && consul.serverServiceName === '') {
@@ -241,7 +241,7 @@ function checkConsul(settings: AgentSettings, problems: Problems): void {
   }
 }
 
-function checkDebug(settings: AgentSettings, problems: Problems, mode: Mode): void {
+function checkDebug(settings: AgentSettings, problems: ConfigProblems, mode: CheckMode): void {
   if (settings.enableDebug && !settings.acl.enabled && !mode.dev) {
     problems.warning(
       'enable_debug',

@@ -11,13 +11,13 @@ import {
   advertiseAddresses,
   type BindAddresses,
   bindAddresses,
-  expand,
+  expandAddressSetting,
 } from './addresses.ts';
 import { checks } from './checks.ts';
 import { clientJoin, type JoinConfig, serverJoin } from './join.ts';
 import { currentOptions, functionDenylist } from './old-names.ts';
 import { parsePorts } from './port-ranges.ts';
-import { Problems } from './problems.ts';
+import { ConfigProblems } from './problems.ts';
 import { compileShape } from './settings.ts';
 import { effectiveTls } from './tls-check.ts';
 
@@ -70,7 +70,7 @@ export interface CompileResult {
 export function checkConfig(raw: RawConfig, dependencies: CompileDependencies): CompileResult {
   const diagnostics = new Diagnostics();
   diagnostics.addAll(raw.diagnostics.list);
-  const problems = new Problems(diagnostics, raw.root);
+  const problems = new ConfigProblems(diagnostics, raw.root);
   const config = build(raw, { diagnostics, problems, network: dependencies.network });
   const mode = { dev: raw.dev, minLeafTtlMs: dependencies.minLeafTtlMs };
   for (const check of checks) check(config, problems, mode);
@@ -103,7 +103,7 @@ export function compileConfig(
 
 interface Context {
   readonly diagnostics: Diagnostics;
-  readonly problems: Problems;
+  readonly problems: ConfigProblems;
   readonly network: NetworkInfo;
 }
 
@@ -123,7 +123,7 @@ function build(raw: RawConfig, context: Context): CompiledConfig {
       template: { ...written.client.template, functionDenylist: functionDenylist(written, problems) },
     },
     catalog: catalogOf(written, problems),
-    consul: { ...written.consul, address: expand('consul.address', written.consul.address, context) },
+    consul: { ...written.consul, address: expandAddressSetting('consul.address', written.consul.address, context) },
   };
   const addresses = { settings, network, problems, dev: raw.dev };
   const bind = bindAddresses(addresses);
@@ -144,7 +144,7 @@ function build(raw: RawConfig, context: Context): CompiledConfig {
 }
 
 /** Finds the gossip key, which is often misplaced at the top level or in the `client` block. */
-function gossipKeyOf(settings: AgentSettings, problems: Problems): Secret | null {
+function gossipKeyOf(settings: AgentSettings, problems: ConfigProblems): Secret | null {
   if (settings.encrypt) {
     problems.warning(
       'encrypt',
@@ -166,7 +166,7 @@ function gossipKeyOf(settings: AgentSettings, problems: Problems): Secret | null
 }
 
 /** Returns the `catalog` block, with `catalog.acl.enabled` defaulting to `acl.enabled`. */
-function catalogOf({ acl, catalog }: AgentSettings, problems: Problems): AgentSettings['catalog'] {
+function catalogOf({ acl, catalog }: AgentSettings, problems: ConfigProblems): AgentSettings['catalog'] {
   if (!problems.isSet('catalog.acl.enabled'))
     return { ...catalog, acl: { ...catalog.acl, enabled: acl.enabled } };
   if (catalog.enabled && acl.enabled && !catalog.acl.enabled)
@@ -179,7 +179,7 @@ function catalogOf({ acl, catalog }: AgentSettings, problems: Problems): AgentSe
 
 /** In development mode the client uses the loopback interface. */
 function clientInterface(settings: AgentSettings, dev: boolean, context: Context): string {
-  const written = expand('client.network_interface', settings.client.networkInterface, context);
+  const written = expandAddressSetting('client.network_interface', settings.client.networkInterface, context);
   if (written !== '' || !dev) return written;
   return context.network.addresses.find((each) => each.loopback)?.name ?? '';
 }

@@ -2,7 +2,7 @@
 // Which servers to join: server_join, and the older keys beside it.
 
 import type { AgentSettings } from '../schema/agent.ts';
-import type { Problems } from './problems.ts';
+import type { ConfigProblems } from './problems.ts';
 
 /** The addresses of servers to join, and how often to retry. */
 export interface JoinConfig {
@@ -14,7 +14,7 @@ export interface JoinConfig {
 }
 
 /** Compiles a server's join settings from `server_join` or the legacy keys, and reports conflicts. */
-export function serverJoin(settings: AgentSettings, problems: Problems): JoinConfig {
+export function serverJoin(settings: AgentSettings, problems: ConfigProblems): JoinConfig {
   const { server } = settings;
   const block = server.serverJoin;
   const oldKeys = ['start_join', 'retry_join', 'retry_max', 'retry_interval'].filter((key) =>
@@ -41,12 +41,12 @@ export function serverJoin(settings: AgentSettings, problems: Problems): JoinCon
       'retry_join and start_join cannot both be defined; prefer setting retry_join',
     );
   }
-  refuseClouds('server', join, problems);
+  rejectCloudAutoJoin('server', join, problems);
   return join;
 }
 
 /** Validates and returns a client's `server_join` settings. */
-export function clientJoin(settings: AgentSettings, problems: Problems): JoinConfig {
+export function clientJoin(settings: AgentSettings, problems: ConfigProblems): JoinConfig {
   const join = settings.client.serverJoin;
   if (join.startJoin.length > 0) {
     problems.error(
@@ -54,12 +54,12 @@ export function clientJoin(settings: AgentSettings, problems: Problems): JoinCon
       'start_join is not supported for Nomad clients; use retry_join',
     );
   }
-  refuseClouds('client', join, problems);
+  rejectCloudAutoJoin('client', join, problems);
   return join;
 }
 
 /** Rejects cloud auto-join at startup, since an agent that never finds its peers would look healthy. */
-function refuseClouds(agent: 'server' | 'client', join: JoinConfig, problems: Problems): void {
+function rejectCloudAutoJoin(agent: 'server' | 'client', join: JoinConfig, problems: ConfigProblems): void {
   for (const [key, addresses] of [
     ['start_join', join.startJoin],
     ['retry_join', join.retryJoin],

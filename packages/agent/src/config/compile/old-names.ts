@@ -2,7 +2,7 @@
 // Deprecated configuration names that still work. Their values move to the current names.
 
 import type { AgentSettings } from '../schema/agent.ts';
-import type { Problems } from './problems.ts';
+import type { ConfigProblems } from './problems.ts';
 
 const optionNames: Readonly<Record<string, string>> = {
   'driver.whitelist': 'driver.allowlist',
@@ -16,7 +16,7 @@ const optionNames: Readonly<Record<string, string>> = {
 /** Returns `client.options` with deprecated names replaced. A value under the current name wins. */
 export function currentOptions(
   settings: AgentSettings,
-  problems: Problems,
+  problems: ConfigProblems,
 ): Readonly<Record<string, string>> {
   const options: Record<string, string> = { ...settings.client.options };
   for (const [old, current] of Object.entries(optionNames)) {
@@ -33,7 +33,7 @@ export function currentOptions(
 }
 
 /** Returns `client.template.function_denylist`, falling back to the deprecated `function_blacklist`. */
-export function functionDenylist(settings: AgentSettings, problems: Problems): readonly string[] {
+export function functionDenylist(settings: AgentSettings, problems: ConfigProblems): readonly string[] {
   const { template } = settings.client;
   if (template.functionBlacklist.length === 0) return template.functionDenylist;
   problems.warning(

@@ -5,7 +5,7 @@ import type { Diagnostics, Range } from '#hcl';
 import type { ConfigNode } from '../load/node.ts';
 
 /** Reports configuration errors and warnings by key path, at the position where the key was set. */
-export class Problems {
+export class ConfigProblems {
   readonly #diagnostics: Diagnostics;
   readonly #root: ConfigNode;
 

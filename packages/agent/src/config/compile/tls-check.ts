@@ -3,7 +3,7 @@
 // certificates, so that is left to the TLS setup.
 
 import type { AgentSettings } from '../schema/agent.ts';
-import type { Problems } from './problems.ts';
+import type { ConfigProblems } from './problems.ts';
 
 const suites: ReadonlySet<string> = new Set([
   ...both('CHACHA20_POLY1305'),
@@ -37,7 +37,7 @@ export interface TlsCheckOptions {
  * Returns the `tls` block with the `auto_encrypt` blocks applied, which are aliases of `tls.auto`. Configured
  * certificate files take precedence and disable automatic TLS.
  */
-export function effectiveTls(settings: AgentSettings, problems: Problems): AgentSettings['tls'] {
+export function effectiveTls(settings: AgentSettings, problems: ConfigProblems): AgentSettings['tls'] {
   const { tls, server, client } = settings;
   const asked =
     tls.auto ||
@@ -56,7 +56,7 @@ export function effectiveTls(settings: AgentSettings, problems: Problems): Agent
   return { ...tls, auto: false };
 }
 
-function warnOfOverrides(tls: AgentSettings['tls'], problems: Problems): void {
+function warnOfOverrides(tls: AgentSettings['tls'], problems: ConfigProblems): void {
   const forced = automatic(tls);
   const keys = [
     ['http', 'http'],
@@ -87,7 +87,7 @@ function automatic(tls: AgentSettings['tls']): AgentSettings['tls'] {
   };
 }
 
-function checkAuto(settings: AgentSettings, problems: Problems, options: TlsCheckOptions): void {
+function checkAuto(settings: AgentSettings, problems: ConfigProblems, options: TlsCheckOptions): void {
   const { tls } = settings;
   const least = options.minLeafTtlMs ?? minLeafTtlMs;
   if (tls.leafTtlMs < least || tls.leafTtlMs > maxLeafTtlMs) {
@@ -102,7 +102,7 @@ function checkAuto(settings: AgentSettings, problems: Problems, options: TlsChec
 }
 
 /** Validates the configuration's `tls` block. */
-export function checkTls(settings: AgentSettings, problems: Problems, options: TlsCheckOptions = {}): void {
+export function checkTls(settings: AgentSettings, problems: ConfigProblems, options: TlsCheckOptions = {}): void {
   const { tls } = settings;
   checkAuto(settings, problems, options);
   for (const name of tls.tlsCipherSuites.split(',').filter((each) => each !== '')) {

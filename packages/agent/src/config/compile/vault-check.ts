@@ -2,7 +2,7 @@
 // Validates the configuration's `vault` blocks.
 
 import type { AgentSettings } from '../schema/agent.ts';
-import type { Problems } from './problems.ts';
+import type { ConfigProblems } from './problems.ts';
 
 type VaultSettings = AgentSettings['vault'];
 
@@ -10,7 +10,7 @@ type VaultSettings = AgentSettings['vault'];
 const leastTokenTtlMs = 300_000;
 
 /** Validates the configuration's `vault` blocks. */
-export function checkVault(settings: AgentSettings, problems: Problems): void {
+export function checkVault(settings: AgentSettings, problems: ConfigProblems): void {
   const isServer = settings.server.enabled;
   checkOne(settings.vault, 'vault', { problems, isServer });
   for (const [name, vault] of Object.entries(settings.vaultClusters))
@@ -20,7 +20,7 @@ export function checkVault(settings: AgentSettings, problems: Problems): void {
 function checkOne(
   vault: VaultSettings,
   path: string,
-  { problems, isServer }: { readonly problems: Problems; readonly isServer: boolean },
+  { problems, isServer }: { readonly problems: ConfigProblems; readonly isServer: boolean },
 ): void {
   if (!vault.enabled) return;
   const { address } = vault;
@@ -36,10 +36,10 @@ function checkOne(
   if (!isServer) return;
   if (vault.taskTokenTtlMs < leastTokenTtlMs)
     problems.error(`${path}.task_token_ttl`, 'ChildTokenTTL is less than minimum allowed of 5m0s');
-  checkWay(vault, path, problems);
+  checkAuthMethod(vault, path, problems);
 }
 
-function checkWay(vault: VaultSettings, path: string, problems: Problems): void {
+function checkAuthMethod(vault: VaultSettings, path: string, problems: ConfigProblems): void {
   const hasToken = (vault.token?.reveal().trim() ?? '') !== '';
   const hasIdentity = vault.defaultIdentity.aud.length > 0;
   if (hasToken && hasIdentity) {

@@ -3,7 +3,7 @@
 // list with the reference, so remove a key here when you implement it.
 
 import type { AgentSettings } from '../schema/agent.ts';
-import type { Problems } from './problems.ts';
+import type { ConfigProblems } from './problems.ts';
 
 /** Configuration keys that have no effect, each with advice on what to use instead. */
 export const withoutEffect: Readonly<Record<string, string>> = {
@@ -24,7 +24,7 @@ export const withoutEffect: Readonly<Record<string, string>> = {
 };
 
 /** Warns about each configuration key that is set but has no effect. */
-export function checkWithoutEffect(_settings: AgentSettings, problems: Problems): void {
+export function checkWithoutEffect(_settings: AgentSettings, problems: ConfigProblems): void {
   for (const [key, instead] of Object.entries(withoutEffect))
     if (problems.isSet(key)) problems.warning(key, `${key} has no effect in this version; ${instead}`);
 }

@@ -44,7 +44,7 @@ export interface FoundFiles {
   /** The paths to load, in order. */
   readonly files: readonly string[];
   /** Names in the directory that look like configuration but have an unsupported extension. */
-  readonly passedOver: readonly string[];
+  readonly skipped: readonly string[];
 }
 
 /** Resolves a `-config` path: the file itself, or a directory's .hcl and .json files (in any case) in lexical order. */
@@ -53,7 +53,7 @@ export function configFilesOf(path: string, files: ConfigFiles): FoundFiles {
   if (kind === 'none') {
     throw new AppError('invalid', `configuration path ${JSON.stringify(path)} does not exist`);
   }
-  if (kind === 'file') return { files: [path], passedOver: [] };
+  if (kind === 'file') return { files: [path], skipped: [] };
   const kept = guarded(path, () => files.list(path))
     .filter((name) => !leftBehind.test(name))
     .sort();
@@ -66,7 +66,7 @@ export function configFilesOf(path: string, files: ConfigFiles): FoundFiles {
   }
   return {
     files: names.map((name) => join(path, name)).filter((each) => isFile(each, files)),
-    passedOver: kept.filter((name) => misnamed.test(name)),
+    skipped: kept.filter((name) => misnamed.test(name)),
   };
 }
 

@@ -48,8 +48,8 @@ export function loadConfig(options: LoadOptions, files: ConfigFiles = diskFiles)
   const layers = [environmentLayer(options.environment ?? {}, scope)];
   if (dev) layers.push(parseConfig({ name: '-dev', text: devConfig }, diagnostics));
   for (const path of options.paths) {
-    const { files: found, passedOver } = configFilesOf(path, files);
-    for (const name of passedOver)
+    const { files: found, skipped } = configFilesOf(path, files);
+    for (const name of skipped)
       diagnostics.warning(
         'File skipped',
         `${join(path, name)} is not read: only names that end in .hcl or .json are. Rename it, or remove it from the directory.`,

@@ -3,7 +3,7 @@
 
 import type { Diagnostics } from '#hcl';
 import type { AnyValueField, Shape } from '../schema/field.ts';
-import { ConfigNode, type Entry } from './node.ts';
+import { ConfigNode, type ConfigEntry } from './node.ts';
 
 /** Merges two configuration layers into a new tree, in which `after` wins. The arguments are not modified. */
 export function mergeNodes(
@@ -44,10 +44,10 @@ export function mergeNodes(
 }
 
 function mergeEntries(
-  before: Entry | undefined,
-  after: Entry | undefined,
+  before: ConfigEntry | undefined,
+  after: ConfigEntry | undefined,
   how: { key: string; field: AnyValueField | undefined; diagnostics: Diagnostics },
-): Entry | undefined {
+): ConfigEntry | undefined {
   if (!before || !after) return after ?? before;
   const { field } = how;
   if (!field) {

@@ -4,7 +4,7 @@
 import type { Range } from '#hcl';
 
 /** A loaded configuration value with the position where it was set. */
-export interface Entry {
+export interface ConfigEntry {
   readonly value: unknown;
   /** The position in a file, flag or environment variable. */
   readonly range: Range;
@@ -12,7 +12,7 @@ export interface Entry {
 
 /** One block of a loaded configuration. Its shape defines the types of its values. */
 export class ConfigNode {
-  readonly values = new Map<string, Entry>();
+  readonly values = new Map<string, ConfigEntry>();
   readonly blocks = new Map<string, ConfigNode>();
   readonly named = new Map<string, Map<string, ConfigNode>>();
 
@@ -35,7 +35,7 @@ export class ConfigNode {
   }
 
   /** The entry at `client.reserved.cpu`. */
-  find(path: string): Entry | undefined {
+  find(path: string): ConfigEntry | undefined {
     const keys = path.split('.');
     const last = keys.pop() ?? '';
     let node: ConfigNode | undefined = this;

@@ -13,10 +13,10 @@ import {
   opaque,
   type Shape,
   secret,
-  span,
+  duration,
   text,
-  textMap,
-  texts,
+  stringMap,
+  stringList,
 } from './field.ts';
 import { autopilot, consul, limits, rpc, telemetry, ui, vault } from './integration.ts';
 import { acl, audit, keyring, reporting, sentinel, tls } from './security.ts';
@@ -30,7 +30,7 @@ const logging = {
   log_file: text(''),
   log_include_location: flag(false),
   log_rotate_bytes: integer(0),
-  log_rotate_duration: span(24 * 3_600_000),
+  log_rotate_duration: duration(24 * 3_600_000),
   /** 0: all are kept */
   log_rotate_max_files: integer(0),
   enable_syslog: flag(false),
@@ -55,7 +55,7 @@ export const agentShape = {
   leave_on_terminate: flag(false),
   disable_update_check: flag(false, { explicit: true }),
   disable_anonymous_signature: flag(false),
-  http_api_response_headers: textMap(),
+  http_api_response_headers: stringMap(),
   ports: block({
     http: integer(4646, { check: port }),
     rpc: integer(4647, { check: port }),
@@ -68,7 +68,7 @@ export const agentShape = {
   acl: block(acl),
   tls: block(tls),
   /** Not Nomad's: protections that may be off although the stored data had them. */
-  allow_security_downgrade: texts(),
+  allow_security_downgrade: stringList(),
   telemetry: block(telemetry),
   consul: block(consul, { labelled: true }),
   catalog: block(catalog),
@@ -78,7 +78,7 @@ export const agentShape = {
   limits: block(limits, { lenient: true }),
   audit: block(audit),
   sentinel: block(sentinel, { lenient: true }),
-  plugin: named({ args: texts([], 'replace'), config: opaque() }),
+  plugin: named({ args: stringList([], 'replace'), config: opaque() }),
   keyring: named(keyring),
   /** Further clusters, by name. */
   consul_clusters: named(consul, { hidden: true }),

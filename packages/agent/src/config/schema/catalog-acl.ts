@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // The `catalog { acl { … } }` block, which configures Consul-compatible ACLs.
 
-import { block, choice, flag, type Shape, secret, span } from './field.ts';
+import { block, choice, flag, type Shape, secret, duration } from './field.ts';
 
 const second = 1000;
 
@@ -11,9 +11,9 @@ export const catalogAcl = {
   enabled: flag(false, { explicit: true }),
   default_policy: choice(['allow', 'deny'], 'deny'),
   down_policy: choice(['allow', 'deny', 'extend-cache', 'async-cache'], 'extend-cache'),
-  token_ttl: span(30 * second),
-  policy_ttl: span(30 * second),
-  role_ttl: span(30 * second),
+  token_ttl: duration(30 * second),
+  policy_ttl: duration(30 * second),
+  role_ttl: duration(30 * second),
   enable_key_list_policy: flag(false),
   /** Whether tokens set through the API survive a restart. */
   enable_token_persistence: flag(false),

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // The `catalog { dns_config { … } }` block. Keys and defaults are Consul's, except for the last two.
 
-import { between, block, choice, flag, integer, type Shape, span, textMap, texts } from './field.ts';
+import { between, block, choice, flag, integer, type Shape, duration, stringMap, stringList } from './field.ts';
 
 const second = 1000;
 const hour = 3_600 * second;
@@ -9,21 +9,21 @@ const hour = 3_600 * second;
 /** The schema of the `catalog.dns_config` configuration block. */
 export const catalogDns = {
   allow_stale: flag(true),
-  max_stale: span(87_600 * hour),
-  node_ttl: span(0),
+  max_stale: duration(87_600 * hour),
+  node_ttl: duration(0),
   /** by name, `start*` or `*` */
-  service_ttl: textMap(),
+  service_ttl: stringMap(),
   only_passing: flag(false),
   enable_truncate: flag(false),
   disable_compression: flag(false),
   udp_answer_limit: integer(3, { check: between(1) }),
   /** 0: all */
   a_record_limit: integer(0, { check: between(0) }),
-  recursor_timeout: span(2 * second, { check: between(1) }),
+  recursor_timeout: duration(2 * second, { check: between(1) }),
   recursor_strategy: choice(['sequential', 'random'], 'sequential'),
   enable_additional_node_meta_txt: flag(true),
   use_cache: flag(false),
-  cache_max_age: span(0),
+  cache_max_age: duration(0),
   soa: block({
     refresh: integer(3_600),
     retry: integer(600),
@@ -31,7 +31,7 @@ export const catalogDns = {
     min_ttl: integer(0),
   }),
   /** Not in Consul: the networks that may use recursion and receive large UDP responses. */
-  clients: texts(
+  clients: stringList(
     [
       '127.0.0.0/8',
       '10.0.0.0/8',

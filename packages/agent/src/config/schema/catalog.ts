@@ -3,7 +3,7 @@
 
 import { catalogAcl } from './catalog-acl.ts';
 import { catalogDns } from './catalog-dns.ts';
-import { between, block, flag, integer, type Shape, text, textMap, texts } from './field.ts';
+import { between, block, flag, integer, type Shape, text, stringMap, stringList } from './field.ts';
 
 /** -1: off */
 const port = between(-1, 65_535);
@@ -25,17 +25,17 @@ export const catalog = {
   }),
   http_config: block({
     /** Path prefixes that are blocked for everyone, such as "/v1/agent". */
-    block_endpoints: texts(),
+    block_endpoints: stringList(),
     /** Networks from which writes are allowed. Default: all. */
-    allow_write_http_from: texts(),
+    allow_write_http_from: stringList(),
   }),
   /** Metadata of this agent's node in the catalog, beside that of its client. */
-  node_meta: textMap(),
+  node_meta: stringMap(),
   domain: text('consul'),
   /** An additional DNS domain. */
   alt_domain: text(''),
   /** DNS servers for names of other domains */
-  recursors: texts(),
+  recursors: stringList(),
   dns_config: block(catalogDns),
   acl: block(catalogAcl),
 } satisfies Shape;

@@ -12,10 +12,10 @@ import {
   type Shape,
   secret,
   size,
-  span,
+  duration,
   text,
-  textMap,
-  texts,
+  stringMap,
+  stringList,
 } from './field.ts';
 import { serverJoin } from './server.ts';
 
@@ -27,33 +27,33 @@ const port = between(0, 65_535);
 
 const retry = {
   attempts: integer(0, { explicit: true }),
-  backoff: span(250),
-  max_backoff: span(minute, { explicit: true }),
+  backoff: duration(250),
+  max_backoff: duration(minute, { explicit: true }),
 } satisfies Shape;
 
 const wait = {
-  min: span(5 * second, { explicit: true }),
-  max: span(4 * minute, { explicit: true }),
+  min: duration(5 * second, { explicit: true }),
+  max: duration(4 * minute, { explicit: true }),
 } satisfies Shape;
 
 const template = {
-  function_denylist: texts(['plugin', 'writeToFile'], 'replace', { explicit: true }),
-  function_blacklist: texts([], 'replace'),
+  function_denylist: stringList(['plugin', 'writeToFile'], 'replace', { explicit: true }),
+  function_blacklist: stringList([], 'replace'),
   disable_file_sandbox: flag(false),
-  max_stale: span(87_600 * hour),
-  block_query_wait: span(5 * minute),
+  max_stale: duration(87_600 * hour),
+  block_query_wait: duration(5 * minute),
   wait: block(wait),
   /** 0 and 0: no bounds */
-  wait_bounds: block({ min: span(0), max: span(0) }),
+  wait_bounds: block({ min: duration(0), max: duration(0) }),
   consul_retry: block(retry),
   vault_retry: block(retry),
   nomad_retry: block(retry),
-  vault_default_lease_duration: span(5 * minute),
+  vault_default_lease_duration: duration(5 * minute),
   use_client_consul_token: flag(false),
 } satisfies Shape;
 
-const transfer = (): ReturnType<typeof span> =>
-  span(30 * minute, {
+const transfer = (): ReturnType<typeof duration> =>
+  duration(30 * minute, {
     explicit: true,
     check: (each) => (each > 0 ? undefined : 'client.artifact block invalid: must be > 0'),
   });
@@ -68,18 +68,18 @@ const artifact = {
   decompression_size_limit: size(100_000_000_000),
   decompression_file_count_limit: integer(4096, { explicit: true, check: between(0) }),
   disable_filesystem_isolation: flag(false),
-  filesystem_isolation_extra_paths: texts(),
+  filesystem_isolation_extra_paths: stringList(),
   disable_artifact_inspection: flag(false),
   set_environment_variables: text(''),
 } satisfies Shape;
 
 /** What a task without its own root file system sees of the host: source to destination. '' : the built-in list. */
-const chroot = textMap();
+const chroot = stringMap();
 
 /** The schema of the `client` configuration block. */
 export const client = {
   enabled: flag(false),
-  servers: texts(),
+  servers: stringList(),
   server_join: block(serverJoin),
   state_dir: text(''),
   /** Nomad takes it from the command line and the environment only. */
@@ -91,8 +91,8 @@ export const client = {
   common_plugin_dir: text(''),
   node_class: text(''),
   node_pool: text('default'),
-  meta: textMap(),
-  options: textMap(),
+  meta: stringMap(),
+  options: stringMap(),
   chroot_env: chroot,
   network_interface: text(''),
   network_speed: integer(0),
@@ -114,12 +114,12 @@ export const client = {
     /** Gone since 0.x; read so that old files load. */
     iops: integer(0, { notice: () => 'client.reserved.iops has no effect. Remove it.' }),
   }),
-  max_kill_timeout: span(30 * second),
+  max_kill_timeout: duration(30 * second),
   min_dynamic_port: integer(20_000, { check: port }),
   max_dynamic_port: integer(32_000, { check: port }),
   client_min_port: integer(14_000, { check: port }),
   client_max_port: integer(14_512, { check: port }),
-  gc_interval: span(minute),
+  gc_interval: duration(minute),
   gc_parallel_destroys: integer(2),
   gc_disk_usage_threshold: float(80),
   gc_inode_usage_threshold: float(70),
@@ -150,21 +150,21 @@ export const client = {
   host_volume: named({ path: text(''), read_only: flag(false) }),
   host_network: named({ cidr: text(''), interface: text(''), reserved_ports: text('') }),
   drain_on_shutdown: block({
-    deadline: span(hour, { explicit: true }),
+    deadline: duration(hour, { explicit: true }),
     force: flag(false),
     ignore_system_jobs: flag(false),
   }),
   users: block({ dynamic_user_min: integer(80_000), dynamic_user_max: integer(89_999) }),
   fingerprint: named({
     enabled: flag(true),
-    retry_interval: span(0),
+    retry_interval: duration(0),
     retry_attempts: integer(0),
     exit_on_failure: flag(false),
   }),
   default_ineligible: flag(false),
   log_file: text(''),
   /** Nomad silently ignores it too. */
-  stats: block({ data_points: integer(0), collection_interval: span(0) }, { lenient: true }),
+  stats: block({ data_points: integer(0), collection_interval: duration(0) }, { lenient: true }),
   encrypt: secret(),
   /** Not Nomad's: see the notice. */
   auto_encrypt: block(

@@ -4,7 +4,7 @@
 
 import { parseSize, Secret } from '#base';
 import type { Attribute, HclObject } from '#hcl';
-import { readDurationMs } from './span.ts';
+import { readDurationMs } from './duration.ts';
 
 /**
  * Describes a configuration key that holds a value. `T` is its compiled type, and `Suffix` is the unit appended to its
@@ -172,7 +172,7 @@ export function float(initial: number, extra: Extra<number> = {}): ValueField<nu
 }
 
 /** Declares a duration key, written like "30s" and compiled to milliseconds. */
-export function span(initialMs: number, extra: Extra<number> = {}): ValueField<number, 'Ms'> {
+export function duration(initialMs: number, extra: Extra<number> = {}): ValueField<number, 'Ms'> {
   return value('Ms', initialMs, { read: readDurationMs, isZero: (each: number) => each === 0 }, extra);
 }
 
@@ -199,7 +199,7 @@ export function size(initialBytes: number, extra: Extra<number> = {}): ValueFiel
 }
 
 /** Declares a key that holds a list of strings. `how` says whether a later layer appends to or replaces it. */
-export function texts(
+export function stringList(
   initial: readonly string[] = [],
   how: 'append' | 'replace' = 'append',
   options: { readonly explicit?: boolean } = {},
@@ -213,7 +213,7 @@ export function texts(
 }
 
 /** Declares a key that holds a map of strings. Layers are merged entry by entry. */
-export function textMap(
+export function stringMap(
   initial: Readonly<Record<string, string>> = {},
   extra: Extra<Readonly<Record<string, string>>> = {},
 ): ValueField<Readonly<Record<string, string>>> {

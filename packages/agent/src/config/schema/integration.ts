@@ -1,18 +1,18 @@
 // SPDX-License-Identifier: MPL-2.0
 // The blocks consul, vault, telemetry, ui, limits, autopilot, rpc.
 
-import { between, block, flag, integer, type Shape, secret, span, text, textMap, texts } from './field.ts';
+import { between, block, flag, integer, type Shape, secret, duration, text, stringMap, stringList } from './field.ts';
 
 const second = 1000;
 const minute = 60 * second;
 const hour = 60 * minute;
 
 const identity = {
-  aud: texts(),
+  aud: stringList(),
   env: flag(false),
   file: flag(false),
-  ttl: span(0),
-  extra_claims: textMap(),
+  ttl: duration(0),
+  extra_claims: stringMap(),
 } satisfies Shape;
 
 const consulChecks = {
@@ -49,8 +49,8 @@ export const consul = {
   server_service_name: text('nomad', { explicit: true }),
   client_service_name: text('nomad-client', { explicit: true }),
   ...consulChecks,
-  tags: texts(),
-  timeout: span(5 * second),
+  tags: stringList(),
+  timeout: duration(5 * second),
   service_auth_method: text('nomad-workloads'),
   task_auth_method: text('nomad-workloads'),
   service_identity: block(identity),
@@ -66,7 +66,7 @@ export const vault = {
   create_from_role: text(''),
   token: secret(),
   namespace: text(''),
-  task_token_ttl: span(72 * hour),
+  task_token_ttl: duration(72 * hour),
   ca_file: text(''),
   ca_path: text(''),
   cert_file: text(''),
@@ -95,26 +95,26 @@ const circonus = {
 
 /** The schema of the `telemetry` configuration block. */
 export const telemetry = {
-  collection_interval: span(second),
-  in_memory_collection_interval: span(10 * second),
-  in_memory_retention_period: span(minute),
+  collection_interval: duration(second),
+  in_memory_collection_interval: duration(10 * second),
+  in_memory_retention_period: duration(minute),
   disable_hostname: flag(false),
   use_node_name: flag(false),
   publish_allocation_metrics: flag(false),
   publish_node_metrics: flag(false),
   include_alloc_metadata_in_metrics: flag(false),
-  allowed_metadata_keys_in_metrics: texts(),
+  allowed_metadata_keys_in_metrics: stringList(),
   disable_allocation_hook_metrics: flag(false, { explicit: true }),
   disable_dispatched_job_summary_metrics: flag(false),
   disable_quota_utilization_metrics: flag(false),
   disable_rpc_rate_metrics_labels: flag(false),
   prometheus_metrics: flag(false),
   filter_default: flag(true),
-  prefix_filter: texts([], 'replace'),
+  prefix_filter: stringList([], 'replace'),
   statsite_address: text(''),
   statsd_address: text(''),
   datadog_address: text(''),
-  datadog_tags: texts([], 'replace'),
+  datadog_tags: stringList([], 'replace'),
   ...circonus,
   /** Gone since 0.10; read so that old files load. */
   disable_tagged_metrics: flag(false, {
@@ -131,7 +131,7 @@ export const telemetry = {
   }),
 } satisfies Shape;
 
-const sources = (initial: readonly string[]): ReturnType<typeof texts> => texts(initial, 'replace');
+const sources = (initial: readonly string[]): ReturnType<typeof stringList> => stringList(initial, 'replace');
 
 /** The schema of the `ui` configuration block. */
 export const ui = {
@@ -156,8 +156,8 @@ export const ui = {
 /** The schema of the `limits` configuration block. */
 export const limits = {
   /** 0: off */
-  https_handshake_timeout: span(5 * second, { explicit: true, check: between(0) }),
-  rpc_handshake_timeout: span(5 * second, { explicit: true, check: between(0) }),
+  https_handshake_timeout: duration(5 * second, { explicit: true, check: between(0) }),
+  rpc_handshake_timeout: duration(5 * second, { explicit: true, check: between(0) }),
   http_max_conns_per_client: integer(100, { explicit: true, check: between(0) }),
   rpc_max_conns_per_client: integer(100, {
     explicit: true,
@@ -172,10 +172,10 @@ export const limits = {
 /** The schema of the `autopilot` configuration block. */
 export const autopilot = {
   cleanup_dead_servers: flag(true),
-  last_contact_threshold: span(200),
+  last_contact_threshold: duration(200),
   max_trailing_logs: integer(250),
   min_quorum: integer(0),
-  server_stabilization_time: span(10 * second),
+  server_stabilization_time: duration(10 * second),
   enable_redundancy_zones: flag(false, { explicit: true }),
   disable_upgrade_migration: flag(false, { explicit: true }),
   enable_custom_upgrades: flag(false, { explicit: true }),
@@ -183,7 +183,7 @@ export const autopilot = {
 
 /** Minimum value in milliseconds of the timeouts and intervals in the `rpc` block. */
 const minWaitMs = 100;
-const wait = (fallbackMs: number) => span(fallbackMs, { check: between(minWaitMs) });
+const wait = (fallbackMs: number) => duration(fallbackMs, { check: between(minWaitMs) });
 
 /** The schema of the `rpc` configuration block. */
 export const rpc = {

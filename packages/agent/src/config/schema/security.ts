@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // The blocks acl, tls, audit, keyring, sentinel.
 
-import { block, choice, flag, integer, named, type Shape, secret, span, text, texts } from './field.ts';
+import { block, choice, flag, integer, named, type Shape, secret, duration, text, stringList } from './field.ts';
 
 const second = 1000;
 const minute = 60 * second;
@@ -23,13 +23,13 @@ export type Protection = (typeof protectionKeys)[number];
 /** The schema of the `acl` configuration block. */
 export const acl = {
   enabled: flag(false),
-  token_ttl: span(30 * second),
-  policy_ttl: span(30 * second),
-  role_ttl: span(30 * second),
+  token_ttl: duration(30 * second),
+  policy_ttl: duration(30 * second),
+  role_ttl: duration(30 * second),
   replication_token: secret(),
-  token_min_expiration_ttl: span(minute),
+  token_min_expiration_ttl: duration(minute),
   /** Nomad's default is a day. A month is a common need, and non-expiring tokens are allowed anyway. */
-  token_max_expiration_ttl: span(720 * hour),
+  token_max_expiration_ttl: duration(720 * hour),
   /** Not in Nomad, where secrets are always readable. Terraform needs to read them back. */
   token_secrets_readable: flag(false),
   /** These two are Consul's. */
@@ -65,7 +65,7 @@ export const tls = {
   /** Not Nomad's: certificates come from the region's own CA. */
   auto: flag(false),
   /** Not Nomad's: life of the certificates that the servers issue. */
-  leaf_ttl: span(72 * hour),
+  leaf_ttl: duration(72 * hour),
   /** Not Nomad's: path of Vault's PKI engine whose CA signs that of the region. */
   vault_pki: text(''),
   /** Not Nomad's: file with the join token by which this agent gets its first certificate. */
@@ -87,7 +87,7 @@ export const auditSink = {
     check: (each) => (/^0?[0-7]{3}$/.test(each) ? undefined : 'must be an octal file mode, e.g. "0600"'),
   }),
   rotate_bytes: integer(0),
-  rotate_duration: span(24 * hour),
+  rotate_duration: duration(24 * hour),
   rotate_max_files: integer(0),
   /** For type syslog, which Nomad doesn't have. */
   facility: text('LOCAL0', {
@@ -99,9 +99,9 @@ export const auditSink = {
 
 const auditFilter = {
   type: choice(['HTTPEvent'], 'HTTPEvent'),
-  endpoints: texts(),
-  stages: texts(),
-  operations: texts(),
+  endpoints: stringList(),
+  stages: stringList(),
+  operations: stringList(),
 } satisfies Shape;
 
 /** The schema of the `audit` configuration block. */
@@ -113,8 +113,8 @@ export const audit = {
 
 /** The schema of the `sentinel` configuration block. */
 export const sentinel = {
-  import: named({ path: text(''), args: texts() }),
-  additional_enabled_modules: texts(),
+  import: named({ path: text(''), args: stringList() }),
+  additional_enabled_modules: stringList(),
 } satisfies Shape;
 
 /** The schema of a `keyring` block, with the keys of all providers: aead, awskms, azurekeyvault, gcpckms, transit. */
@@ -153,8 +153,8 @@ export const keyring = {
 /** The schema of the `reporting` configuration block. */
 export const reporting = {
   address: text(''),
-  export_interval: span(15 * minute),
-  snapshot_retention_time: span(0),
+  export_interval: duration(15 * minute),
+  snapshot_retention_time: duration(0),
   disable_product_usage_reporting: flag(false),
   license: block({ enabled: flag(true) }),
 } satisfies Shape;

@@ -12,9 +12,9 @@ import {
   type Shape,
   secret,
   size,
-  span,
+  duration,
   text,
-  texts,
+  stringList,
 } from './field.ts';
 import { state } from './state.ts';
 
@@ -24,11 +24,11 @@ const hour = 60 * minute;
 
 /** The schema of a `server_join` block. `start_join` is for servers only; the check is in compile/join.ts. */
 export const serverJoin = {
-  retry_join: texts(),
+  retry_join: stringList(),
   /** 0: unlimited */
   retry_max: integer(0),
-  retry_interval: span(30 * second),
-  start_join: texts(),
+  retry_interval: duration(30 * second),
+  start_join: stringList(),
 } satisfies Shape;
 
 const preemption = {
@@ -53,29 +53,29 @@ const schedulerConfig = {
 } satisfies Shape;
 
 const gc = {
-  node_gc_threshold: span(24 * hour),
-  job_gc_interval: span(5 * minute, { check: positive, explicit: true }),
-  job_gc_threshold: span(4 * hour),
-  eval_gc_threshold: span(hour),
-  batch_eval_gc_threshold: span(24 * hour),
-  deployment_gc_threshold: span(hour),
-  csi_volume_claim_gc_interval: span(5 * minute, { check: positive, explicit: true }),
-  csi_volume_claim_gc_threshold: span(5 * minute),
-  csi_plugin_gc_threshold: span(hour, {
+  node_gc_threshold: duration(24 * hour),
+  job_gc_interval: duration(5 * minute, { check: positive, explicit: true }),
+  job_gc_threshold: duration(4 * hour),
+  eval_gc_threshold: duration(hour),
+  batch_eval_gc_threshold: duration(24 * hour),
+  deployment_gc_threshold: duration(hour),
+  csi_volume_claim_gc_interval: duration(5 * minute, { check: positive, explicit: true }),
+  csi_volume_claim_gc_threshold: duration(5 * minute),
+  csi_plugin_gc_threshold: duration(hour, {
     notice: () =>
       'server.csi_plugin_gc_threshold has no effect: a plugin exists as long as a node or job uses it. Remove it.',
   }),
-  acl_token_gc_threshold: span(hour),
-  root_key_gc_interval: span(10 * minute),
-  root_key_gc_threshold: span(hour),
-  root_key_rotation_threshold: span(720 * hour),
+  acl_token_gc_threshold: duration(hour),
+  root_key_gc_interval: duration(10 * minute),
+  root_key_gc_threshold: duration(hour),
+  root_key_rotation_threshold: duration(720 * hour),
 } satisfies Shape;
 
 const raft = {
   raft_protocol: integer(3, { check: (each) => (each === 3 ? undefined : 'must be 3') }),
   raft_multiplier: integer(1, { explicit: true, check: between(1, 10) }),
   raft_snapshot_threshold: integer(8192, { explicit: true, check: between(1) }),
-  raft_snapshot_interval: span(2 * minute, {
+  raft_snapshot_interval: duration(2 * minute, {
     explicit: true,
     check: (each) => (each >= 5 ? undefined : 'must be at least 5ms'),
   }),
@@ -86,7 +86,7 @@ const raft = {
     disable_log_cache: flag(false),
     boltdb: block({ no_freelist_sync: flag(false) }),
     wal: block({ segment_size_mb: integer(64) }),
-    verification: block({ enabled: flag(false), interval: span(minute) }),
+    verification: block({ enabled: flag(false), interval: duration(minute) }),
   }),
 } satisfies Shape;
 
@@ -99,15 +99,15 @@ export const server = {
   data_dir: text(''),
   encrypt: secret(),
   /** 0: never */
-  gossip_key_rotation_threshold: span(0, {
+  gossip_key_rotation_threshold: duration(0, {
     check: (each) => (each === 0 || each >= hour ? undefined : 'must be at least 1h'),
   }),
   server_join: block(serverJoin),
   /** The legacy location of the `server_join` keys. */
-  start_join: texts(),
-  retry_join: texts(),
+  start_join: stringList(),
+  retry_join: stringList(),
   retry_max: integer(0),
-  retry_interval: span(0),
+  retry_interval: duration(0),
   rejoin_after_leave: flag(false),
   ...raft,
   protocol_version: integer(0, {
@@ -116,12 +116,12 @@ export const server = {
   }),
   /** 0: one per processor */
   num_schedulers: integer(0, { check: between(0) }),
-  enabled_schedulers: texts(),
+  enabled_schedulers: stringList(),
   ...gc,
-  heartbeat_grace: span(10 * second),
-  min_heartbeat_ttl: span(10 * second),
+  heartbeat_grace: duration(10 * second),
+  min_heartbeat_ttl: duration(10 * second),
   max_heartbeats_per_second: float(50),
-  failover_heartbeat_ttl: span(5 * minute),
+  failover_heartbeat_ttl: duration(5 * minute),
   non_voting_server: flag(false),
   redundancy_zone: text(''),
   upgrade_version: text(''),
@@ -138,7 +138,7 @@ export const server = {
   plan_rejection_tracker: block({
     enabled: flag(false, { explicit: true }),
     node_threshold: integer(100),
-    node_window: span(5 * minute, { explicit: true, check: positive }),
+    node_window: duration(5 * minute, { explicit: true, check: positive }),
   }),
   plan_apply_pipeline: integer(0),
   search: block({
@@ -151,11 +151,11 @@ export const server = {
   oidc_issuer: text(''),
   /** In base64. Without it, the key is kept in a file in the data directory. */
   sealing_key: secret(),
-  start_timeout: span(30 * second),
+  start_timeout: duration(30 * second),
   client_introduction: block({
     enforcement: choice(['auto', 'none', 'warn', 'strict'], 'auto'),
-    default_identity_ttl: span(5 * minute),
-    max_identity_ttl: span(30 * minute),
+    default_identity_ttl: duration(5 * minute),
+    max_identity_ttl: duration(30 * minute),
   }),
   /** Not in Nomad: the region's storage. */
   state: block(state),

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // The configuration of `operator snapshot agent`, with Nomad's key names.
 
-import { between, block, flag, integer, type Shape, secret, span, text } from './field.ts';
+import { between, block, flag, integer, type Shape, secret, duration, text } from './field.ts';
 
 const hour = 3_600_000;
 
@@ -19,7 +19,7 @@ export const snapshotAgentShape = {
   }),
   snapshot: block({
     /** 0: take one snapshot and exit */
-    interval: span(hour, { explicit: true }),
+    interval: duration(hour, { explicit: true }),
     /** snapshots that are kept; 0: all */
     retain: integer(30, { explicit: true, check: between(0) }),
     stale: flag(false),

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // The `server.state` block, which configures the region's storage. Not in Nomad.
 
-import { between, choice, integer, type Shape, size, text, texts } from './field.ts';
+import { between, choice, integer, type Shape, size, text, stringList } from './field.ts';
 
 const mebibyte = 1024 * 1024;
 
@@ -18,7 +18,7 @@ export const state = {
   /** largest database of the managed etcd */
   quota: size(8 * 1024 * mebibyte, { check: between(16 * mebibyte) }),
   /** The endpoints of an external etcd cluster. */
-  endpoints: texts(),
+  endpoints: stringList(),
   ca_file: text(''),
   cert_file: text(''),
   key_file: text(''),

@@ -6,7 +6,7 @@ import { CatalogACL_Rights } from '@serai/api';
 import { AppError, type Clock } from '#base';
 import type { RpcCaller } from '#rpc';
 import { type Authorizer, allowAll, denyAll } from './authorizer.ts';
-import { compileRights } from './compile-permissions.ts';
+import { compileAuthorizer } from './compile-permissions.ts';
 import { anonymousId } from './require-permission.ts';
 import type { Rights } from './rule.ts';
 
@@ -16,11 +16,11 @@ const maxAgeMs = 1_000;
  * Maximum number of tokens whose catalog permissions are cached for use when no server is reachable. The oldest are
  * evicted first.
  */
-export const maxKnownRights = 1_000;
+export const maxCachedAuthorizers = 1_000;
 /** Timeout in milliseconds for fetching a token's catalog permissions from the servers. After it, the call fails. */
 const callTimeoutMs = 10_000;
 
-export interface KnownRightsOptions {
+export interface AuthorizerCacheOptions {
   readonly region: string;
   /** Consul's `down_policy`, which applies while no server responds: `extend-cache`, `allow` or `deny`. */
   readonly downPolicy: string;
@@ -36,13 +36,13 @@ interface Known {
 const mayAllButAcl: Authorizer = { ...allowAll, acl: () => 'deny' };
 
 /** Resolves Consul tokens to authorizers through the servers, with a short-lived cache. */
-export class KnownRights {
-  readonly #options: KnownRightsOptions;
+export class AuthorizerCache {
+  readonly #options: AuthorizerCacheOptions;
   readonly #rpc: RpcCaller;
   readonly #clock: Clock;
   readonly #known = new Map<string, Known>();
 
-  constructor(options: KnownRightsOptions, dependencies: { readonly rpc: RpcCaller; readonly clock: Clock }) {
+  constructor(options: AuthorizerCacheOptions, dependencies: { readonly rpc: RpcCaller; readonly clock: Clock }) {
     this.#options = options;
     this.#rpc = dependencies.rpc;
     this.#clock = dependencies.clock;
@@ -57,7 +57,7 @@ export class KnownRights {
       const { authorizer, explicit } = await this.#ask(token);
       this.#known.delete(token);
       this.#known.set(token, { authorizer, explicit, atMs: nowMs });
-      const oldest = this.#known.size > maxKnownRights ? this.#known.keys().next().value : undefined;
+      const oldest = this.#known.size > maxCachedAuthorizers ? this.#known.keys().next().value : undefined;
       if (oldest !== undefined) this.#known.delete(oldest);
       return authorizer;
     } catch (error) {
@@ -94,10 +94,10 @@ export class KnownRights {
     );
     if (reply.Management) return { authorizer: allowAll, explicit: allowAll };
     if (!reply.Enabled) return { authorizer: allowAll, explicit: denyAll };
-    const rights = (Array.isArray(reply.Rights) ? reply.Rights : []) as readonly Rights[];
-    const compiled = compileRights(rights, reply.DefaultPolicy === 'allow' ? mayAllButAcl : denyAll);
+    const permissions = (Array.isArray(reply.Rights) ? reply.Rights : []) as readonly Rights[];
+    const compiled = compileAuthorizer(permissions, reply.DefaultPolicy === 'allow' ? mayAllButAcl : denyAll);
     const authorizer = { ...compiled, accessorId: reply.AccessorID };
     if (reply.DefaultPolicy !== 'allow') return { authorizer, explicit: authorizer };
-    return { authorizer, explicit: { ...compileRights(rights), accessorId: reply.AccessorID } };
+    return { authorizer, explicit: { ...compileAuthorizer(permissions), accessorId: reply.AccessorID } };
   }
 }

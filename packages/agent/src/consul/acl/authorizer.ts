@@ -5,37 +5,37 @@
  * A catalog access level. Each includes those before it. `list` applies only to keys, and allows reading a whole prefix
  * at once.
  */
-export type Level = 'deny' | 'read' | 'list' | 'write';
+export type AccessLevel = 'deny' | 'read' | 'list' | 'write';
 
 /** The permissions of one Consul token. Each method returns the access level granted on a resource. */
 export interface Authorizer {
   /** The token's accessor ID for denial messages, if known. */
   readonly accessorId?: string;
-  service(name: string): Level;
-  node(name: string): Level;
-  key(path: string): Level;
+  service(name: string): AccessLevel;
+  node(name: string): AccessLevel;
+  key(path: string): AccessLevel;
   /** The lowest level of any key under a prefix. Deleting a tree requires write access to all of it. */
-  keyPrefix(prefix: string): Level;
+  keyPrefix(prefix: string): AccessLevel;
   /** of sessions of this node */
-  session(node: string): Level;
+  session(node: string): AccessLevel;
   /** of the agent on this node */
-  agent(node: string): Level;
-  event(name: string): Level;
-  query(name: string): Level;
-  operator(): Level;
-  keyring(): Level;
-  acl(): Level;
+  agent(node: string): AccessLevel;
+  event(name: string): AccessLevel;
+  query(name: string): AccessLevel;
+  operator(): AccessLevel;
+  keyring(): AccessLevel;
+  acl(): AccessLevel;
 }
 
-const order: readonly Level[] = ['deny', 'read', 'list', 'write'];
+const order: readonly AccessLevel[] = ['deny', 'read', 'list', 'write'];
 
 /** Whether a granted access level includes the needed one. */
-export function allows(has: Level, needed: Exclude<Level, 'deny'>): boolean {
+export function allows(has: AccessLevel, needed: Exclude<AccessLevel, 'deny'>): boolean {
   return order.indexOf(has) >= order.indexOf(needed);
 }
 
-function always(level: Level): Authorizer {
-  const answer = (): Level => level;
+function always(level: AccessLevel): Authorizer {
+  const answer = (): AccessLevel => level;
   return {
     service: answer,
     node: answer,

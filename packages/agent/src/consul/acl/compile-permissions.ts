@@ -2,17 +2,17 @@
 // Compiles a token's policies into an authorizer. An exact name decides, then the longest prefix, then the default. For
 // identical rules in several policies, the precedence is deny, write, list, read.
 
-import { type Authorizer, denyAll, type Level } from './authorizer.ts';
+import { type Authorizer, denyAll, type AccessLevel } from './authorizer.ts';
 import type { NamedResource, Resource, Rights, Rule } from './rule.ts';
 
 /** The result of a catalog access check: the level, and the rule that decided, or none if the default applied. */
 export interface Decision {
-  readonly level: Level;
+  readonly level: AccessLevel;
   readonly rule?: Rule & { readonly policy: string };
 }
 
 /** An Authorizer compiled from Consul policies, which can also report the rule that decided. */
-export interface CompiledRights extends Authorizer {
+export interface CompiledAuthorizer extends Authorizer {
   decide(on: Resource, name: string): Decision;
 }
 
@@ -26,20 +26,20 @@ interface Table {
   lengths: readonly number[];
 }
 
-const precedence: readonly Level[] = ['read', 'list', 'write', 'deny'];
-const strength: readonly Level[] = ['deny', 'read', 'list', 'write'];
+const precedence: readonly AccessLevel[] = ['read', 'list', 'write', 'deny'];
+const strength: readonly AccessLevel[] = ['deny', 'read', 'list', 'write'];
 
 const stronger = (a: OwnedRule, b: OwnedRule): OwnedRule =>
   precedence.indexOf(a.level) >= precedence.indexOf(b.level) ? a : b;
 
-const weakest = (a: Level, b: Level): Level => (strength.indexOf(a) <= strength.indexOf(b) ? a : b);
+const weakest = (a: AccessLevel, b: AccessLevel): AccessLevel => (strength.indexOf(a) <= strength.indexOf(b) ? a : b);
 
 /**
  * Compiles catalog policies into an authorizer. `fallback` is the `default_policy`, which applies where no rule
  * matches.
  */
-export function compileRights(rights: readonly Rights[], fallback: Authorizer = denyAll): CompiledRights {
-  const tables = tablesOf(rights);
+export function compileAuthorizer(permissions: readonly Rights[], fallback: Authorizer = denyAll): CompiledAuthorizer {
+  const tables = tablesOf(permissions);
   const find = (on: Resource, name: string): OwnedRule | undefined => {
     const table = tables.get(on);
     if (!table) return undefined;
@@ -51,7 +51,7 @@ export function compileRights(rights: readonly Rights[], fallback: Authorizer = 
     }
     return undefined;
   };
-  const byDefault = (on: Resource, name: string): Level =>
+  const byDefault = (on: Resource, name: string): AccessLevel =>
     on === 'mesh' || on === 'peering' ? fallback.operator() : fallback[on](name);
   const decide = (on: Resource, name: string): Decision => {
     // Without a rule of their own, `mesh` and `peering` follow `operator`.
@@ -60,7 +60,7 @@ export function compileRights(rights: readonly Rights[], fallback: Authorizer = 
   };
   const named =
     (on: NamedResource) =>
-    (name: string): Level =>
+    (name: string): AccessLevel =>
       decide(on, name).level;
   return {
     decide,
@@ -79,9 +79,9 @@ export function compileRights(rights: readonly Rights[], fallback: Authorizer = 
   };
 }
 
-function tablesOf(rights: readonly Rights[]): ReadonlyMap<Resource, Table> {
+function tablesOf(permissions: readonly Rights[]): ReadonlyMap<Resource, Table> {
   const tables = new Map<Resource, Table>();
-  for (const { name: policy, rules } of rights) {
+  for (const { name: policy, rules } of permissions) {
     for (const rule of rules) {
       const table = tables.get(rule.on) ?? { exact: new Map(), prefixes: new Map(), lengths: [] };
       tables.set(rule.on, table);
@@ -99,7 +99,7 @@ function tablesOf(rights: readonly Rights[]): ReadonlyMap<Resource, Table> {
 }
 
 /** Returns the lowest of a prefix's own level and the levels of all rules under it. */
-function below(table: Table | undefined, prefix: string, own: Level): Level {
+function below(table: Table | undefined, prefix: string, own: AccessLevel): AccessLevel {
   let level = own;
   for (const names of [table?.exact, table?.prefixes])
     for (const [name, rule] of names ?? []) if (name.startsWith(prefix)) level = weakest(level, rule.level);

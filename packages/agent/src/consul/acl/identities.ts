@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: MPL-2.0
 // Service and node identities, which are predefined sets of catalog ACL rules.
 
-import type { Level } from './authorizer.ts';
+import type { AccessLevel } from './authorizer.ts';
 import type { NamedResource, Rights, Rule } from './rule.ts';
 
 const rule = (
   on: NamedResource,
   name: string,
-  of: { readonly level: Level; readonly isPrefix?: boolean },
+  of: { readonly level: AccessLevel; readonly isPrefix?: boolean },
 ): Rule => ({
   on,
   name,

@@ -18,7 +18,7 @@ const plural: Readonly<Record<string, string>> = {
  * Returns a lint warning if an exact-name rule was probably meant as something else, such as a prefix. Otherwise
  * returns undefined.
  */
-export function slipOf(on: Resource, name: string): string | undefined {
+export function lintRule(on: Resource, name: string): string | undefined {
   const written = `${on} ${JSON.stringify(name)}`;
   const many = plural[on] ?? on;
   if (name === '')

@@ -19,20 +19,20 @@ import {
   Scope,
   schemaOf,
 } from '#hcl';
-import type { Level } from './authorizer.ts';
-import { slipOf } from './lint.ts';
-import { namedResources, type ParsedRights, type Resource, type Rule, wholeResources } from './rule.ts';
+import type { AccessLevel } from './authorizer.ts';
+import { lintRule } from './lint.ts';
+import { namedResources, type ParsedConsulPolicy, type Resource, type Rule, unnamedResources } from './rule.ts';
 
 /** Policies are read on the event loop of a server. */
 const policyLimits: HclLimits = inlineLimits;
 
 const blocks = namedResources.flatMap((name) => [name, `${name}_prefix`]);
 const schema: BodySchema = {
-  attributes: wholeResources.map((name) => ({ name })),
+  attributes: unnamedResources.map((name) => ({ name })),
   blocks: blocks.map((type) => ({ type, labels: ['name'] })),
 };
 const ruleSchema = schemaOf(['policy', 'intentions']);
-const known = new Set<string>([...blocks, ...wholeResources]);
+const known = new Set<string>([...blocks, ...unnamedResources]);
 
 /** Resources of Consul Enterprise, which grant nothing here. */
 const others: Readonly<Record<string, string>> = {
@@ -44,18 +44,18 @@ const others: Readonly<Record<string, string>> = {
 };
 
 /** Parses a Consul policy's rules. @throws AppError `invalid` with Consul's message and, as in Consul, status 500 */
-export function parseRules(text: string, name: string): ParsedRights {
+export function parseRules(text: string, name: string): ParsedConsulPolicy {
   const diagnostics = new Diagnostics();
   const file = parseHcl({ name, text }, { diagnostics, limits: policyLimits, dialect: 'hcl1' });
-  if (diagnostics.hasErrors()) throw refused(`Failed to parse ACL rules: ${diagnostics.toError().message}`);
+  if (diagnostics.hasErrors()) throw rejected(`Failed to parse ACL rules: ${diagnostics.toError().message}`);
   const scope = Scope.root({ diagnostics, limits: policyLimits });
   const reader = new RuleReader(diagnostics);
   reader.read(new Body(file.body, scope));
-  if (diagnostics.hasErrors()) throw refused(`Failed to parse ACL rules: ${diagnostics.toError().message}`);
+  if (diagnostics.hasErrors()) throw rejected(`Failed to parse ACL rules: ${diagnostics.toError().message}`);
   return { name, rules: reader.rules, warnings: diagnostics.warnings.map(formatHeadline) };
 }
 
-const refused = (message: string): AppError => new AppError('invalid', message, { status: 500 });
+const rejected = (message: string): AppError => new AppError('invalid', message, { status: 500 });
 
 class RuleReader {
   readonly rules: Rule[] = [];
@@ -66,7 +66,7 @@ class RuleReader {
   }
 
   read(body: Body): void {
-    this.#tellUnknown(body.raw);
+    this.#warnUnknown(body.raw);
     const content = body.partialContent(schema);
     for (const attribute of content.attributes.values()) this.#whole(attribute);
     for (const block of content.blocks) this.#named(block);
@@ -84,14 +84,14 @@ class RuleReader {
     const isPrefix = block.type.endsWith('_prefix');
     const on = (isPrefix ? block.type.slice(0, -'_prefix'.length) : block.type) as Resource;
     const name = block.labels[0]?.text ?? '';
-    this.#tellUnknownInside(block);
+    this.#warnUnknownInside(block);
     const content = block.body.partialContent(ruleSchema);
     const levels = on === 'key' ? ['read', 'list', 'write', 'deny'] : ['read', 'write', 'deny'];
     const attribute = content.attribute('policy');
     const intentions = on === 'service' ? content.attribute('intentions') : undefined;
     const level = attribute ? this.#level(attribute, { block: block.type, levels }) : undefined;
     if (!attribute)
-      throw refused(`Invalid ${block.type} policy: ${place(block)} has no policy. Write policy = "read".`);
+      throw rejected(`Invalid ${block.type} policy: ${place(block)} has no policy. Write policy = "read".`);
     if (level === undefined) return;
     const ofIntentions = intentions && this.#level(intentions, { block: `${block.type} intentions`, levels });
     this.rules.push({
@@ -103,25 +103,25 @@ class RuleReader {
       block: `${block.type} ${JSON.stringify(name)}`,
       line: block.headRange.startPosition.line,
     });
-    const slip = isPrefix ? undefined : slipOf(on, name);
-    if (slip !== undefined) this.#diagnostics.warning('Unusual rule', slip, block.headRange);
+    const warning = isPrefix ? undefined : lintRule(on, name);
+    if (warning !== undefined) this.#diagnostics.warning('Unusual rule', warning, block.headRange);
   }
 
   #level(
     attribute: Attribute,
     at: { readonly block: string; readonly levels: readonly string[] },
-  ): Level | undefined {
+  ): AccessLevel | undefined {
     const word = attribute.string();
     if (word === undefined) return undefined;
-    if (word !== null && at.levels.includes(word)) return word as Level;
+    if (word !== null && at.levels.includes(word)) return word as AccessLevel;
     const list = at.levels.map((each) => JSON.stringify(each)).join(', ');
     const { line } = attribute.range.startPosition;
-    throw refused(
+    throw rejected(
       `Invalid ${at.block} policy: ${JSON.stringify(word)} in line ${line} is not one of ${list}.${didYouMean(word ?? '', at.levels)}`,
     );
   }
 
-  #tellUnknown(body: RawBody): void {
+  #warnUnknown(body: RawBody): void {
     const { attributes, blocks: found } = body.everything();
     const names = [
       ...attributes.map(({ name, nameRange }): [string, Range] => [name, nameRange]),
@@ -138,7 +138,7 @@ class RuleReader {
     }
   }
 
-  #tellUnknownInside(block: Block): void {
+  #warnUnknownInside(block: Block): void {
     const { attributes, blocks: inner } = block.body.raw.everything();
     for (const name of [...attributes.map((each) => each.name), ...inner.map(({ type }) => type)]) {
       if (name === 'policy' || (name === 'intentions' && block.type.startsWith('service'))) continue;

@@ -3,16 +3,16 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import { AppError } from '#base';
-import { allowAll, allows, denyAll, type Level } from './authorizer.ts';
-import { compileRights } from './compile-permissions.ts';
+import { allowAll, allows, denyAll, type AccessLevel } from './authorizer.ts';
+import { compileAuthorizer } from './compile-permissions.ts';
 import { nodeIdentity, serviceIdentity } from './identities.ts';
 import { parseRules } from './parse-rules.ts';
 import { namedResources, type Rule } from './rule.ts';
 
-const rights = (...texts: string[]) => compileRights(texts.map((text, i) => parseRules(text, `p${i}`)));
+const permissions = (...texts: string[]) => compileAuthorizer(texts.map((text, i) => parseRules(text, `p${i}`)));
 
 test('each level holds those below it; a list of keys takes more than reading one', () => {
-  const levels: readonly Level[] = ['deny', 'read', 'list', 'write'];
+  const levels: readonly AccessLevel[] = ['deny', 'read', 'list', 'write'];
   const held = levels.map((has) =>
     (['read', 'list', 'write'] as const).filter((needed) => allows(has, needed)),
   );
@@ -38,7 +38,7 @@ test('HCL and JSON say the same', () => {
 });
 
 test('the exact name wins over the longest start, and that over shorter ones', () => {
-  const acl = rights(`
+  const acl = permissions(`
     service_prefix "" { policy = "read" }
     service_prefix "web" { policy = "deny" }
     service_prefix "web-a" { policy = "write" }
@@ -51,14 +51,14 @@ test('the exact name wins over the longest start, and that over shorter ones', (
 
 test('of the same rule in several policies deny wins, then write, then list, then read', () => {
   const level = (...words: string[]) =>
-    rights(...words.map((word) => `key "a/b" { policy = "${word}" }`)).key('a/b');
+    permissions(...words.map((word) => `key "a/b" { policy = "${word}" }`)).key('a/b');
   assert.equal(level('read', 'list'), 'list');
   assert.equal(level('list', 'write', 'read'), 'write');
   assert.equal(level('write', 'deny', 'write'), 'deny');
 });
 
 test('a tree of keys is as open as its least open place', () => {
-  const acl = rights(
+  const acl = permissions(
     'key_prefix "a/" { policy = "write" } key_prefix "a/b/" { policy = "read" } key "a/c" { policy = "write" }',
   );
   assert.deepEqual(['a/', 'a/c', 'a/b/x', ''].map(acl.keyPrefix), ['read', 'write', 'read', 'deny']);
@@ -66,13 +66,13 @@ test('a tree of keys is as open as its least open place', () => {
 
 test('where no rule speaks of it the default decides', () => {
   const policy = parseRules('node "x" { policy = "deny" }', 'p');
-  const open = compileRights([policy], allowAll);
+  const open = compileAuthorizer([policy], allowAll);
   assert.deepEqual(
     [open.node('x'), open.node('y'), open.acl(), open.keyPrefix('')],
     ['deny', 'write', 'write', 'write'],
   );
-  assert.equal(compileRights([policy], denyAll).acl(), 'deny');
-  assert.equal(compileRights([]).operator(), 'deny');
+  assert.equal(compileAuthorizer([policy], denyAll).acl(), 'deny');
+  assert.equal(compileAuthorizer([]).operator(), 'deny');
 });
 
 test('the rules of the guides are taken as they stand, and it says what they match and what was meant', () => {
@@ -87,7 +87,7 @@ node_prefix "" { policy = "write" }`,
   assert.equal(warnings.length, 2);
   assert.match(warnings[0] ?? '', /key "traefik" matches that one key .* write key_prefix "traefik"/);
   assert.match(warnings[1] ?? '', /session "" matches nothing.* write session_prefix ""/);
-  const acl = compileRights([{ name: 'traefik', rules }]);
+  const acl = compileAuthorizer([{ name: 'traefik', rules }]);
   assert.deepEqual([acl.key('traefik/a'), acl.session('n')], ['deny', 'deny'], 'a slip opens nothing');
 });
 
@@ -106,7 +106,7 @@ for (const [text, message] of warned) {
   });
 }
 
-const refused: readonly (readonly [string, RegExp])[] = [
+const rejected: readonly (readonly [string, RegExp])[] = [
   [
     'node_prefix "" { policy = "wrte" }',
     /^Invalid node_prefix policy: "wrte" in line 1 .* Did you mean "write"/,
@@ -116,7 +116,7 @@ const refused: readonly (readonly [string, RegExp])[] = [
   ['service "a" { }', /^Invalid service policy: .* has no policy/],
   ['node_prefix "" { policy = "write"', /^Failed to parse ACL rules: /],
 ];
-for (const [text, message] of refused) {
+for (const [text, message] of rejected) {
   test(`refused as by Consul: ${text}`, () => {
     assert.throws(
       () => parseRules(text, 'p'),
@@ -130,15 +130,15 @@ test('an empty text grants nothing', () => {
 });
 
 test('identities: what an instance and what an agent need', () => {
-  const web = compileRights([serviceIdentity('web')]);
+  const web = compileAuthorizer([serviceIdentity('web')]);
   assert.deepEqual(['web', 'web-sidecar-proxy', 'db'].map(web.service), ['write', 'write', 'read']);
   assert.deepEqual([web.node('n'), web.key('a'), web.acl()], ['read', 'deny', 'deny']);
-  const node = compileRights([nodeIdentity('n1')]);
+  const node = compileAuthorizer([nodeIdentity('n1')]);
   assert.deepEqual([node.node('n1'), node.node('n2'), node.service('x')], ['write', 'deny', 'read']);
 });
 
 test('an explanation names the rule and its policy', () => {
-  const acl = rights('node "a" { policy = "read" }', '\nnode_prefix "" { policy = "write" }');
+  const acl = permissions('node "a" { policy = "read" }', '\nnode_prefix "" { policy = "write" }');
   const { level, rule } = acl.decide('node', 'b');
   assert.deepEqual([level, rule?.policy, rule?.block, rule?.line], ['write', 'p1', 'node_prefix ""', 2]);
   assert.deepEqual(acl.decide('key', 'b'), { level: 'deny' });
@@ -146,7 +146,7 @@ test('an explanation names the rule and its policy', () => {
 
 test('rules decide as the slow way does: look at each, take the nearest', () => {
   const name = fc.constantFrom('', 'a', 'ab', 'abc', 'b', 'a/b');
-  const level = fc.constantFrom<Level>('deny', 'read', 'write');
+  const level = fc.constantFrom<AccessLevel>('deny', 'read', 'write');
   const rule = fc.record({
     on: fc.constantFrom(...namedResources.slice(0, 2)),
     name,
@@ -156,7 +156,7 @@ test('rules decide as the slow way does: look at each, take the nearest', () => 
   const precedence = ['read', 'list', 'write', 'deny'];
   fc.assert(
     fc.property(fc.array(rule, { maxLength: 8 }), name, (rules, asked) => {
-      const acl = compileRights(
+      const acl = compileAuthorizer(
         rules.map((each, i) => ({ name: `${i}`, rules: [{ ...each, block: '', line: 0 }] })),
       );
       const fits = rules.filter(

@@ -7,8 +7,8 @@ import type { Resource, Rights } from './rule.ts';
 const sensitive: readonly Resource[] = ['keyring', 'acl', 'operator'];
 
 /** Lists every write and every sensitive read that the rules grant, such as `key:write` and `keyring:read`. */
-export function privilegesOf(rights: readonly Rights[]): string[] {
-  const granted = rights
+export function privilegesOf(permissions: readonly Rights[]): string[] {
+  const granted = permissions
     .flatMap(({ rules }) => rules)
     .flatMap(({ on, level, intentions }) => [
       ...(level === 'write' || (level !== 'deny' && sensitive.includes(on)) ? [`${on}:${level}`] : []),

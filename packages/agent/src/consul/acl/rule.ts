@@ -1,16 +1,16 @@
 // SPDX-License-Identifier: MPL-2.0
 // The types of parsed Consul ACL rules.
 
-import type { Level } from './authorizer.ts';
+import type { AccessLevel } from './authorizer.ts';
 
 /** The Consul policy resources whose rules take a name: `service "web"`, `service_prefix "we"`. */
 export const namedResources = ['service', 'node', 'agent', 'key', 'session', 'event', 'query'] as const;
 export type NamedResource = (typeof namedResources)[number];
 /** The Consul policy resources whose rules take no name: `operator = "read"`. */
-export const wholeResources = ['acl', 'operator', 'keyring', 'mesh', 'peering'] as const;
-export type WholeResource = (typeof wholeResources)[number];
+export const unnamedResources = ['acl', 'operator', 'keyring', 'mesh', 'peering'] as const;
+export type UnnamedResource = (typeof unnamedResources)[number];
 /** A type of resource that a Consul ACL rule applies to. */
-export type Resource = NamedResource | WholeResource;
+export type Resource = NamedResource | UnnamedResource;
 
 /** One rule of a Consul ACL policy, such as `service_prefix "web" { policy = "read" }`. */
 export interface Rule {
@@ -19,9 +19,9 @@ export interface Rule {
   readonly name: string;
   /** Whether `name` is a prefix rather than an exact name. */
   readonly isPrefix: boolean;
-  readonly level: Level;
+  readonly level: AccessLevel;
   /** For a service, the access level on its intentions. */
-  readonly intentions?: Level;
+  readonly intentions?: AccessLevel;
   /** for explanations: `service_prefix "we"` */
   readonly block: string;
   /** The line in the policy, from 1. It is 0 for built-in rules. */
@@ -36,7 +36,7 @@ export interface Rights {
 }
 
 /** A parsed Consul ACL policy with its lint warnings. */
-export interface ParsedRights extends Rights {
+export interface ParsedConsulPolicy extends Rights {
   /** Warnings about rules that probably do not match what was intended. */
   readonly warnings: readonly string[];
 }

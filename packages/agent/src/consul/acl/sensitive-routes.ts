@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: MPL-2.0
 // The routes of Consul's API that, in a region with ACLs, no default policy and no default token grants.
 
-import type { Right } from './require-permission.ts';
+import type { ConsulPermission } from './require-permission.ts';
 
-const sensitiveRoutes: readonly (readonly [path: RegExp, read: Right, write: Right])[] = [
+const sensitiveRoutes: readonly (readonly [path: RegExp, read: ConsulPermission, write: ConsulPermission])[] = [
   [/^\/v1\/operator\/keyring$/, 'keyring:read', 'keyring:write'],
   [/^\/v1\/snapshot$/, 'acl:write', 'acl:write'],
   [/^\/v1\/acl\/(token|polic|role|auth-method|binding-rule)/, 'acl:read', 'acl:write'],
@@ -12,7 +12,7 @@ const sensitiveRoutes: readonly (readonly [path: RegExp, read: Right, write: Rig
 ];
 
 /** Returns the permission that the request's own token needs for a route, or undefined if the route is not sensitive. */
-export function sensitiveRight(path: string, writes: boolean): Right | undefined {
+export function sensitivePermission(path: string, writes: boolean): ConsulPermission | undefined {
   const found = sensitiveRoutes.find(([pattern]) => pattern.test(path));
   return found?.[writes ? 2 : 1];
 }

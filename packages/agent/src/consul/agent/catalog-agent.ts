@@ -2,7 +2,7 @@
 // The agent interface that the Consul-compatible HTTP API needs.
 
 import type { Authorizer } from '../acl/authorizer.ts';
-import type { Asked } from './http-access.ts';
+import type { HttpAccessRequest } from './http-access.ts';
 import type { LocalCatalog } from './local-catalog.ts';
 
 /** The agent's local registrations, tokens and ACL resolution, as the Consul-compatible HTTP API uses them. */
@@ -11,13 +11,13 @@ export interface CatalogAgent {
   /** Whether this agent is also a server. */
   readonly isServer: boolean;
   /** Applies `http_config`. @throws AppError `denied` for a blocked request, regardless of its token */
-  readonly admit: (asked: Asked) => void;
+  readonly admit: (asked: HttpAccessRequest) => void;
   /** Returns the token for requests that carry none, or ''. */
   readonly defaultToken: () => string;
   /** Sets one of the agent's own tokens. Rejects with an AppError `not-found` for an unknown kind. */
   readonly setToken: (kind: string, token: string) => Promise<void>;
   /** Resolves a token for requests that this agent serves itself. Rejects with an AppError if it is unknown. */
-  readonly rights: (token: string) => Promise<Authorizer>;
+  readonly authorizer: (token: string) => Promise<Authorizer>;
   /** What a token's own policies grant, without any default. Undefined in a region without ACLs, where defaults apply. */
-  readonly explicitRights: (token: string) => Promise<Authorizer | undefined>;
+  readonly explicitAuthorizer: (token: string) => Promise<Authorizer | undefined>;
 }

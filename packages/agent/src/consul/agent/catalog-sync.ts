@@ -16,7 +16,7 @@ import { AppError, type Clock, type Logger, TaskSet } from '#base';
 import { hasReason, type RpcCaller } from '#rpc';
 
 /** Interval in milliseconds between full catalog syncs. */
-export const repeatAfterMs = 60_000;
+export const fullSyncIntervalMs = 60_000;
 const retryMs = 2_000;
 /**
  * Timeout in milliseconds for one RPC that syncs an agent's services and checks to the catalog. After it, the call
@@ -62,7 +62,7 @@ export class CatalogSync {
   /** Pending deregistrations, each with the token that it was registered with. */
   readonly #removed = new Map<string, string>();
   /** Deregistrations that the servers denied. They are retried in the next full sync. */
-  readonly #refused = new Map<string, string>();
+  readonly #rejected = new Map<string, string>();
   /** Whether a sync is in progress. */
   #busy = false;
   #waiting: (() => void)[] = [];
@@ -77,7 +77,7 @@ export class CatalogSync {
 
   /** The deregistrations that have not reached the servers yet. */
   get removed(): readonly string[] {
-    return [...this.#removed.keys(), ...this.#refused.keys()];
+    return [...this.#removed.keys(), ...this.#rejected.keys()];
   }
 
   start(removed: readonly string[]): void {
@@ -92,7 +92,7 @@ export class CatalogSync {
   changed(kind: 'service' | 'check', id: string): void {
     const key = keyOf(kind, id);
     this.#removed.delete(key);
-    this.#refused.delete(key);
+    this.#rejected.delete(key);
     this.#dirty.add(key);
     this.#wake();
   }
@@ -120,12 +120,12 @@ export class CatalogSync {
     const { clock, log } = this.#deps;
     let fullAtMs = 0;
     while (!signal.aborted) {
-      let pauseMs = repeatAfterMs;
+      let pauseMs = fullSyncIntervalMs;
       try {
         const isFull = clock.monotonicMs() >= fullAtMs;
         this.#busy = true;
-        await this.#say(isFull, signal);
-        if (isFull) fullAtMs = clock.monotonicMs() + repeatAfterMs;
+        await this.#sync(isFull, signal);
+        if (isFull) fullAtMs = clock.monotonicMs() + fullSyncIntervalMs;
         if (this.#dirty.size + this.#removed.size > 0) continue;
         for (const done of this.#waiting.splice(0)) done();
       } catch (error) {
@@ -154,21 +154,21 @@ export class CatalogSync {
     this.#wake = () => {};
   }
 
-  async #say(isFull: boolean, signal: AbortSignal): Promise<void> {
+  async #sync(isFull: boolean, signal: AbortSignal): Promise<void> {
     if (isFull) {
-      for (const [key, token] of this.#refused) this.#removed.set(key, token);
-      this.#refused.clear();
+      for (const [key, token] of this.#rejected) this.#removed.set(key, token);
+      this.#rejected.clear();
     }
     for (const [key, token] of [...this.#removed]) {
-      await this.#takeBack(key, token, signal);
+      await this.#deregister(key, token, signal);
       this.#removed.delete(key);
     }
-    if (isFull) await this.#tellMeta(signal);
+    if (isFull) await this.#syncNodeMeta(signal);
     // Changes made from here on are sent in the next sync.
     const wanted = new Set(this.#dirty);
     this.#dirty.clear();
     try {
-      await this.#sayItems(isFull ? undefined : wanted, signal);
+      await this.#syncItems(isFull ? undefined : wanted, signal);
     } catch (error) {
       for (const key of wanted) this.#dirty.add(key);
       throw error;
@@ -176,23 +176,23 @@ export class CatalogSync {
   }
 
   /** @param wanted the keys to sync, or undefined for all */
-  async #sayItems(wanted: ReadonlySet<string> | undefined, signal: AbortSignal): Promise<void> {
-    const isNews = (keys: readonly string[]): boolean => !wanted || keys.some((key) => wanted.has(key));
+  async #syncItems(wanted: ReadonlySet<string> | undefined, signal: AbortSignal): Promise<void> {
+    const isChanged = (keys: readonly string[]): boolean => !wanted || keys.some((key) => wanted.has(key));
     const checks = [...this.#items.checks()];
     for (const { service, token } of [...this.#items.services()]) {
       const own = checks.filter(({ check }) => check.ServiceID === service.ID);
       const keys = [keyOf('service', service.ID), ...own.map(({ check }) => keyOf('check', check.CheckID))];
-      if (isNews(keys))
+      if (isChanged(keys))
         await this.#register({ service, checks: own.map(({ check }) => check), token }, signal, keys);
     }
     const ofNode = checks.filter(({ check }) => check.ServiceID === '');
     const keys = ofNode.map(({ check }) => keyOf('check', check.CheckID));
-    if (ofNode.length === 0 || !isNews(keys)) return;
+    if (ofNode.length === 0 || !isChanged(keys)) return;
     const token = ofNode.find((each) => each.token !== '')?.token ?? '';
     await this.#register({ service: null, checks: ofNode.map(({ check }) => check), token }, signal, keys);
   }
 
-  async #tellMeta(signal: AbortSignal): Promise<void> {
+  async #syncNodeMeta(signal: AbortSignal): Promise<void> {
     const { meta = {}, node: name } = this.#self;
     if (Object.keys(meta).length === 0) return;
     const common = await this.#common('');
@@ -229,7 +229,7 @@ export class CatalogSync {
       await rpc.call(Catalog_Register, args, { signal, timeoutMs: callTimeoutMs });
     } catch (error) {
       // An immediate retry would be denied too, so wait for the next full sync.
-      if (isRefusal(error)) {
+      if (isDenied(error)) {
         this.#deps.log.warn('the catalog denied a registration of this agent', {
           service: of.service?.Service ?? '',
           reason: AppError.from(error).message,
@@ -252,7 +252,7 @@ export class CatalogSync {
     return known ? { ...service, Tags: known.Tags } : service;
   }
 
-  async #takeBack(key: string, token: string, signal: AbortSignal): Promise<void> {
+  async #deregister(key: string, token: string, signal: AbortSignal): Promise<void> {
     const isCheck = key.startsWith(checkMark);
     const id = isCheck ? key.slice(checkMark.length) : key.slice('service/'.length);
     const args = {
@@ -264,8 +264,8 @@ export class CatalogSync {
     try {
       await this.#deps.rpc.call(Catalog_Deregister, args, { signal, timeoutMs: callTimeoutMs });
     } catch (error) {
-      if (!isRefusal(error)) throw error;
-      this.#refused.set(key, token);
+      if (!isDenied(error)) throw error;
+      this.#rejected.set(key, token);
       const reason = AppError.from(error).message;
       this.#deps.log.warn('the catalog denied a deregistration of this agent', { id, reason });
     }
@@ -277,7 +277,7 @@ export class CatalogSync {
   }
 }
 
-function isRefusal(error: unknown): boolean {
+function isDenied(error: unknown): boolean {
   return (
     AppError.from(error).code === 'denied' || hasReason(error, 'permission-denied', 'consul-acl-not-found')
   );

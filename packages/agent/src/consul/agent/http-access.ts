@@ -13,7 +13,7 @@ export interface HttpAccessOptions {
 }
 
 /** The properties of a request that `http_config` restricts. */
-export interface Asked {
+export interface HttpAccessRequest {
   readonly path: string;
   readonly writes: boolean;
   /** The client's IP address. */
@@ -24,7 +24,7 @@ export interface Asked {
  * Returns a function that throws an AppError `denied` for a request that `http_config` forbids. @throws Error for an
  * invalid CIDR
  */
-export function httpAccess({ blocked, writers }: HttpAccessOptions): (asked: Asked) => void {
+export function httpAccess({ blocked, writers }: HttpAccessOptions): (asked: HttpAccessRequest) => void {
   const networks = new Networks(writers);
   return ({ path, writes, from }) => {
     if (blocked.some((start) => path.startsWith(start)))

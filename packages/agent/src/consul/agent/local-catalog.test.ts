@@ -163,15 +163,15 @@ test('where only the configuration may have scripts, those of others do not run,
 
 test('what can not be registered is refused, in the words of Consul', async (t) => {
   const { local } = await stage(t);
-  const refused = async (fields: Partial<ServiceDefinition>, text: RegExp) =>
+  const rejected = async (fields: Partial<ServiceDefinition>, text: RegExp) =>
     await assert.rejects(local.registerService(make(ServiceDefinition, fields)), text);
   const check = (fields: Partial<CheckDefinition>) => ({ Name: 'web', Check: make(CheckDefinition, fields) });
-  await refused({}, /Missing service name/);
-  await refused({ Name: 'web', Address: '0.0.0.0' }, /Invalid service address/);
-  await refused(check({ TTL: 1, Interval: 1 }), /Interval and TTL cannot both be specified/);
-  await refused(check({ HTTP: 'http://127.0.0.1' }), /Interval must be > 0/);
-  await refused(check({ Args: ['true'], Interval: second }), /Scripts are disabled/);
-  await refused({ Name: 'web', Connect: { Native: false, SidecarService: {} } }, /no service mesh/);
+  await rejected({}, /Missing service name/);
+  await rejected({ Name: 'web', Address: '0.0.0.0' }, /Invalid service address/);
+  await rejected(check({ TTL: 1, Interval: 1 }), /Interval and TTL cannot both be specified/);
+  await rejected(check({ HTTP: 'http://127.0.0.1' }), /Interval must be > 0/);
+  await rejected(check({ Args: ['true'], Interval: second }), /Scripts are disabled/);
+  await rejected({ Name: 'web', Connect: { Native: false, SidecarService: {} } }, /no service mesh/);
   assert.deepEqual(local.services(), []);
 });
 

@@ -6,21 +6,21 @@ import { AppError, type Startable, TaskSet } from '#base';
 import type { CheckOutcome, CheckStatus } from '#checks';
 import {
   type CheckRules,
-  checkCheck,
   checkRow,
-  checkService,
   kindOf,
   namedChecks,
   serviceOf,
+  validateCheck,
+  validateService,
 } from '../catalog/input/check-rules.ts';
+import type { ConfiguredRegistrations } from '../catalog/input/configured-registrations.ts';
 import { CheckDefinition, type ServiceDefinition } from '../catalog/input/definitions.ts';
-import type { Offers } from '../catalog/service-summary.ts';
 import { type AgentIdentity, CatalogSync, type CatalogSyncDependencies } from './catalog-sync.ts';
 import { type RunnerDependencies, runCheck } from './check-runner.ts';
 import { LocalStore } from './local-store.ts';
 
 /** Milliseconds that a registration waits to be synced, so that an immediate lookup finds the service. */
-const syncPatienceMs = 1_000;
+const syncWaitMs = 1_000;
 /** Interval in milliseconds between checks for services that have been critical for too long. */
 export const reapMs = 30_000;
 /** Shortest `DeregisterCriticalServiceAfter`, in milliseconds. */
@@ -141,7 +141,7 @@ export class LocalCatalog implements Startable {
   }
 
   /** Registers the services and checks from the configuration, and deregisters those removed from it. */
-  async configure({ services, checks }: Offers): Promise<void> {
+  async configure({ services, checks }: ConfiguredRegistrations): Promise<void> {
     const ofServices = services.flatMap((service) => {
       const id = service.ID || service.Name;
       return [`service/${id}`, ...namedChecks(service, id).map((check) => `check/${idOf(check)}`)];
@@ -155,8 +155,8 @@ export class LocalCatalog implements Startable {
     }
     this.#configured = wanted;
     const rules = { scripts: this.#mayRunOwn };
-    for (const service of services) this.#try(service.Name, () => this.#offer(service, false, rules));
-    for (const check of checks) this.#try(check.Name, () => this.#offerCheck(check, rules));
+    for (const service of services) this.#try(service.Name, () => this.#addService(service, false, rules));
+    for (const check of checks) this.#try(check.Name, () => this.#addCheck(check, rules));
     this.#wake();
     await this.#save();
   }
@@ -175,7 +175,7 @@ export class LocalCatalog implements Startable {
     definition: ServiceDefinition,
     { replaceChecks = false }: { readonly replaceChecks?: boolean } = {},
   ): Promise<void> {
-    this.#offer(definition, replaceChecks);
+    this.#addService(definition, replaceChecks);
     await this.#changed();
   }
 
@@ -183,17 +183,20 @@ export class LocalCatalog implements Startable {
     return this.options.scripts || this.options.localScripts === true;
   }
 
-  #offer(definition: ServiceDefinition, replaceChecks: boolean, rules: CheckRules = this.options): void {
-    checkService(definition, rules);
+  #addService(definition: ServiceDefinition, replaceChecks: boolean, rules: CheckRules = this.options): void {
+    validateService(definition, rules);
     if (this.#services.size >= maxLocalItems)
       throw new AppError('limit', `an agent keeps at most ${maxLocalItems} services`);
     const { ID: id, Service, Tags } = this.#putService(definition);
     const hidden = [Service, ...(Tags ?? [])].filter((name) => !dnsLabel.test(name));
     if (hidden.length > 0)
-      this.#deps.log.warn('service or tag is not discoverable through DNS: use only letters, digits and dashes', {
-        service: id,
-        names: hidden.join(' '),
-      });
+      this.#deps.log.warn(
+        'service or tag is not discoverable through DNS: use only letters, digits and dashes',
+        {
+          service: id,
+          names: hidden.join(' '),
+        },
+      );
     const named = namedChecks(definition, id);
     const wanted = new Set(named.map(idOf));
     if (replaceChecks)
@@ -215,13 +218,13 @@ export class LocalCatalog implements Startable {
 
   /** @throws AppError if the definition is invalid */
   async registerCheck(definition: CheckDefinition): Promise<void> {
-    this.#offerCheck(definition);
+    this.#addCheck(definition);
     await this.#changed();
   }
 
-  #offerCheck(definition: CheckDefinition, rules: CheckRules = this.options): void {
+  #addCheck(definition: CheckDefinition, rules: CheckRules = this.options): void {
     if (definition.Name === '') throw new AppError('invalid', 'Missing check name');
-    checkCheck(definition, rules);
+    validateCheck(definition, rules);
     if (definition.ServiceID !== '' && !this.#services.has(definition.ServiceID))
       throw new AppError('not-found', `ServiceID ${JSON.stringify(definition.ServiceID)} does not exist`);
     if (this.#checks.size >= maxLocalItems)
@@ -360,12 +363,12 @@ export class LocalCatalog implements Startable {
   #take(id: string, { status, output }: CheckOutcome): void {
     const local = this.#checks.get(id);
     if (!local) return;
-    const isNews = local.check.Status !== status;
+    const isChanged = local.check.Status !== status;
     local.check = { ...local.check, Status: status, Output: output };
     if (status !== 'critical') local.criticalSinceMs = undefined;
     else local.criticalSinceMs ??= this.#deps.clock.monotonicMs();
     // A change of output alone waits for the next full sync.
-    if (isNews) this.#sync.changed('check', id);
+    if (isChanged) this.#sync.changed('check', id);
   }
 
   #dropService(id: string): void {
@@ -403,7 +406,7 @@ export class LocalCatalog implements Startable {
   async #changed(): Promise<void> {
     this.#wake();
     await this.#save();
-    await this.#sync.settled(syncPatienceMs);
+    await this.#sync.settled(syncWaitMs);
   }
 
   async #save(): Promise<void> {

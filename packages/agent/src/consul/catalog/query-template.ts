@@ -9,15 +9,15 @@ import { AppError, checkRegexSize } from '#base';
 /** Maximum length in characters of the regular expression in a prepared query template. Longer ones are rejected. */
 const maxPattern = 1_024;
 
-const refuse = (text: string): AppError => new AppError('invalid', text, { status: 500 });
+const invalid = (text: string): AppError => new AppError('invalid', text, { status: 500 });
 
 /** Validates a prepared query's template. @throws AppError if it is invalid */
 export function checkTemplate(query: PreparedQuery): void {
   const { Type: type, Regexp: pattern } = query.Template;
   if (type === '') return;
-  if (type !== 'name_prefix_match') throw refuse(`Bad template: Bad Template.Type '${type}'`);
+  if (type !== 'name_prefix_match') throw invalid(`Bad template: Bad Template.Type '${type}'`);
   if (pattern.length > maxPattern)
-    throw refuse(`Bad template: Regexp is longer than ${maxPattern} characters`);
+    throw invalid(`Bad template: Regexp is longer than ${maxPattern} characters`);
   renderQuery(query, query.Name);
 }
 
@@ -62,7 +62,7 @@ function valuesOf({ Name: prefix, Template }: PreparedQuery, full: string): Valu
     checkRegexSize(Template.Regexp);
     pattern = RE2JS.compile(Template.Regexp);
   } catch (error) {
-    throw refuse(`Bad template: Bad Regexp: ${AppError.from(error).message}`);
+    throw invalid(`Bad template: Bad Regexp: ${AppError.from(error).message}`);
   }
   const found = pattern.matcher(full);
   if (!found.find()) return { ...base, groups: [] };
@@ -82,7 +82,7 @@ function partOf(expression: string, { full, prefix, suffix, groups }: Values): s
       return '';
     default: {
       const group = /^match\((\d{1,3})\)$/.exec(expression)?.[1];
-      if (group === undefined) throw refuse(`Bad template: unknown variable accessed: ${expression}`);
+      if (group === undefined) throw invalid(`Bad template: unknown variable accessed: ${expression}`);
       return groups[Number(group)] ?? '';
     }
   }

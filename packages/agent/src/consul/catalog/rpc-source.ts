@@ -12,7 +12,7 @@ import {
 } from '@serai/api';
 import { AppError } from '#base';
 import type { RpcCaller } from '#rpc';
-import type { Answer, CatalogSource, ReadOptions } from './source.ts';
+import type { ReadResult, CatalogSource, ReadOptions } from './source.ts';
 
 export interface RpcSourceOptions {
   readonly region: string;
@@ -34,7 +34,7 @@ export function rpcSource(options: RpcSourceOptions, { rpc }: { readonly rpc: Rp
     read: ReadOptions,
     call: (args: QueryOptions, signal: AbortSignal | undefined) => Promise<R>,
     pick: (reply: R) => T,
-  ): Promise<Answer<T>> => {
+  ): Promise<ReadResult<T>> => {
     const args = argsOf(options, read);
     const signal = read.signal ?? (read.index === undefined ? AbortSignal.timeout(callTimeoutMs) : undefined);
     let reply = await call(args, signal);

@@ -23,7 +23,7 @@ export interface ReadOptions {
 }
 
 /** The result of a catalog read, with its index and staleness. */
-export interface Answer<T> {
+export interface ReadResult<T> {
   readonly value: T;
   /** never 0 */
   readonly index: number;
@@ -65,11 +65,11 @@ export interface QueryCall {
  * unknown token, `unavailable` if no server responds, and `not-found` for an unknown prepared query.
  */
 export interface CatalogSource {
-  nodes(options: ReadOptions): Promise<Answer<readonly CatalogNode[]>>;
+  nodes(options: ReadOptions): Promise<ReadResult<readonly CatalogNode[]>>;
   /** undefined: there is none */
-  node(name: string, options: ReadOptions): Promise<Answer<NodeServices | undefined>>;
+  node(name: string, options: ReadOptions): Promise<ReadResult<NodeServices | undefined>>;
   /** names with the tags of all their instances */
-  services(options: ReadOptions): Promise<Answer<Readonly<Record<string, readonly string[]>>>>;
-  instances(query: InstanceQuery, options: ReadOptions): Promise<Answer<readonly CatalogInstance[]>>;
-  execute(query: QueryCall, options: ReadOptions): Promise<Answer<PreparedQueryResult>>;
+  services(options: ReadOptions): Promise<ReadResult<Readonly<Record<string, readonly string[]>>>>;
+  instances(query: InstanceQuery, options: ReadOptions): Promise<ReadResult<readonly CatalogInstance[]>>;
+  execute(query: QueryCall, options: ReadOptions): Promise<ReadResult<PreparedQueryResult>>;
 }

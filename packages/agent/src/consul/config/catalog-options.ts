@@ -4,7 +4,10 @@
 import { type CompiledConfig, isUnspecified, splitHostPort } from '#config';
 import type { ConfiguredTokens } from '../acl/agent-tokens.ts';
 import type { HttpAccessOptions } from '../agent/http-access.ts';
-import { type Offers, offersOf } from '../catalog/service-summary.ts';
+import {
+  type ConfiguredRegistrations,
+  parseConfiguredRegistrations,
+} from '../catalog/input/configured-registrations.ts';
 import type { DnsServerOptions } from '../dns/dns-server.ts';
 import { dnsOptions } from './dns-options.ts';
 import { type Address, listeners, loopback } from './listeners.ts';
@@ -27,11 +30,11 @@ export interface CatalogOptions {
   readonly dns: DnsServerOptions;
   readonly tokens: ConfiguredTokens;
   /** Whether tokens set through the API survive a restart. */
-  readonly keepsTokens: boolean;
+  readonly persistTokens: boolean;
   /** Consul's `down_policy`, which applies while no server responds. */
   readonly downPolicy: string;
   /** The services and checks from configuration files. */
-  readonly offers?: Offers;
+  readonly offers?: ConfiguredRegistrations;
 }
 
 /** Returns the catalog's options from the configuration, or undefined if it is disabled. */
@@ -53,9 +56,9 @@ export function catalogOptions(config: CompiledConfig): CatalogOptions | undefin
     },
     dns: dnsOptions(config),
     tokens: tokensOf(config),
-    keepsTokens: config.catalog.acl.enableTokenPersistence,
+    persistTokens: config.catalog.acl.enableTokenPersistence,
     downPolicy: config.catalog.acl.downPolicy,
-    offers: offersOf(config.offers ?? { services: [], checks: [] }),
+    offers: parseConfiguredRegistrations(config.offers ?? { services: [], checks: [] }),
   };
 }
 

@@ -145,10 +145,10 @@ test('a mistake in a file is told with its line, and no secret', () => {
 
 test('what stands in quotes is left alone by the tidying', () => {
   const text = '{"a": "http://x/,]", "b": ["#", "}"]}';
-  assert.deepEqual(tidyConfig(text), { text, slips: [] });
-  const { text: tidied, slips } = tidyConfig('{"a": 1, // one\n "b": [1,],\n}');
+  assert.deepEqual(tidyConfig(text), { text, warnings: [] });
+  const { text: tidied, warnings } = tidyConfig('{"a": 1, // one\n "b": [1,],\n}');
   assert.deepEqual(JSON.parse(tidied), { a: 1, b: [1] });
-  assert.equal(slips.length, 2);
+  assert.equal(warnings.length, 2);
 });
 
 test('services of files have the names of the API', () => {

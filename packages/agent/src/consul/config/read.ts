@@ -41,8 +41,8 @@ export function readConsulFiles(paths: readonly string[], files: ConfigFiles = d
   const read: string[] = [];
   let config: PlainObject = {};
   for (const path of paths) {
-    const { files: names, passedOver } = configFilesOf(path, files);
-    for (const name of passedOver)
+    const { files: names, skipped } = configFilesOf(path, files);
+    for (const name of skipped)
       warnings.push(`${join(path, name)} is not read: only names that end in .hcl or .json are.`);
     if (names.length === 0) warnings.push(`No configuration loaded from ${path}.`);
     for (const file of names) {
@@ -61,7 +61,7 @@ export function parseConsul(file: {
   readonly name: string;
   readonly text: string;
 }): Omit<ConsulFiles, 'files'> {
-  const { text, slips } = tidyConfig(file.text);
+  const { text, warnings } = tidyConfig(file.text);
   const diagnostics = new Diagnostics();
   const parsed = parseHcl({ name: file.name, text }, { diagnostics, dialect: 'hcl1' });
   hideSecrets(parsed.source);
@@ -69,7 +69,7 @@ export function parseConsul(file: {
   diagnostics.throwIfErrors();
   const config = plain(value, '');
   if (!isPlainObject(config)) throw new AppError('invalid', `${file.name} contains no configuration`);
-  return { config, warnings: slips.map((slip) => `${file.name}: ${slip}`) };
+  return { config, warnings: warnings.map((warning) => `${file.name}: ${warning}`) };
 }
 
 export const isPlainObject = (value: Plain | undefined): value is PlainObject =>

@@ -5,37 +5,37 @@
 const blank = (text: string): string => text.replace(/[^\n]/g, ' ');
 
 /** Configuration text with common mistakes corrected. */
-export interface Tidied {
+export interface TidiedConfig {
   readonly text: string;
   /** A warning for each kind of mistake that was corrected. */
-  readonly slips: readonly string[];
+  readonly warnings: readonly string[];
 }
 
 /** Corrects comments and trailing commas in JSON, and colons in HCL, keeping line numbers. */
-export function tidyConfig(text: string): Tidied {
+export function tidyConfig(text: string): TidiedConfig {
   return /^\s*[[{]/.test(text.replace(comment, blank)) ? tidyJson(text) : tidyHcl(text);
 }
 
 /** Matches quoted strings first, so that comment markers inside them are left alone. */
 const comment = /"(?:[^"\\\n]|\\.)*"|\/\/[^\n]*|#[^\n]*|\/\*[\s\S]*?\*\//g;
 
-function tidyJson(text: string): Tidied {
-  const slips: string[] = [];
+function tidyJson(text: string): TidiedConfig {
+  const warnings: string[] = [];
   const plain = text.replace(comment, (found) => {
     if (found.startsWith('"')) return found;
-    slips.push('JSON does not allow comments: they are ignored');
+    warnings.push('JSON does not allow comments: they are ignored');
     return blank(found);
   });
   const trailing = /"(?:[^"\\\n]|\\.)*"|,(?=\s*[}\]])/g;
   const tidied = plain.replace(trailing, (found) => {
     if (found !== ',') return found;
-    slips.push('JSON does not allow trailing commas: they are ignored');
+    warnings.push('JSON does not allow trailing commas: they are ignored');
     return ' ';
   });
-  return { text: tidied, slips: [...new Set(slips)] };
+  return { text: tidied, warnings: [...new Set(warnings)] };
 }
 
-function tidyHcl(text: string): Tidied {
+function tidyHcl(text: string): TidiedConfig {
   let name = '';
   const tidied = text.replace(
     /^([ \t]*[a-z_]+)[ \t]*:(?=[ \t]*["[\d]|[ \t]*(?:true|false)\b)/gm,
@@ -46,6 +46,6 @@ function tidyHcl(text: string): Tidied {
   );
   return {
     text: tidied,
-    slips: name === '' ? [] : [`${name}: … is treated as ${name} = …, which is the HCL syntax`],
+    warnings: name === '' ? [] : [`${name}: … is treated as ${name} = …, which is the HCL syntax`],
   };
 }

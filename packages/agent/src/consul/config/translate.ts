@@ -9,7 +9,7 @@ import { isPlainObject, type Plain, type PlainObject } from './read.ts';
 import { tlsMistakes } from './tls-mistakes.ts';
 
 /** The result of translating a Consul configuration. */
-export interface Translated {
+export interface TranslatedConfig {
   /** The equivalent Serai configuration. */
   readonly config: PlainObject;
   readonly warnings: readonly string[];
@@ -126,7 +126,7 @@ const given = (object: { readonly [key: string]: Plain }): PlainObject =>
   );
 
 /** Translates a Consul agent configuration into that of a catalog-only Serai agent. */
-export function translateConsul(config: PlainObject): Translated {
+export function translateConsul(config: PlainObject): TranslatedConfig {
   const warnings: string[] = [];
   const errors: string[] = [];
   const current = currentKeys(config, (text) => warnings.push(text));

@@ -2,14 +2,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { AppError, seededRandom, systemClock } from '#base';
-import { answerQuestion } from './answer.ts';
-import { MemoryCatalog, type OneInstance } from './fixture.ts';
+import { resolveQuery } from './answer.ts';
+import { MemoryCatalog, type InstanceSpec } from './fixture.ts';
 import { ReverseNames } from './reverse-names.ts';
 import { type DnsSettings, defaultDnsSettings, serviceTtl } from './settings.ts';
 import { nameOf } from './wire/encode.ts';
-import { type DnsRecord, type Reply, recordType } from './wire/message.ts';
+import { type DnsRecord, type DnsReply, recordType } from './wire/message.ts';
 
-const instances: readonly OneInstance[] = [
+const instances: readonly InstanceSpec[] = [
   { node: 's1', nodeAddress: '127.0.0.1', service: 'web', port: 80, tags: ['v1', 'a.b'] },
   { node: 'n2', nodeAddress: '10.0.0.2', service: 'web', port: 8080, address: '10.1.1.9', tags: ['v1'] },
   { node: 'n3', nodeAddress: 'n3.example.com', service: 'ext', port: 443, meta: { os: 'linux' } },
@@ -36,7 +36,7 @@ const text = (record: DnsRecord): string => {
   return `${record.name.join('.')} ${record.ttl} ${type} ${data}`;
 };
 
-interface Asked {
+interface HttpAccessRequest {
   readonly settings?: Partial<DnsSettings>;
   readonly source?: MemoryCatalog;
 }
@@ -44,22 +44,22 @@ interface Asked {
 async function ask(
   name: string,
   type: keyof typeof recordType = 'a',
-  asked: Asked = {},
-): Promise<Reply | 'foreign'> {
+  asked: HttpAccessRequest = {},
+): Promise<DnsReply | 'foreign'> {
   const source = asked.source ?? new MemoryCatalog(instances);
   const question = { name: nameOf(name) ?? [], type: recordType[type], class: 1 };
-  return await answerQuestion(question, {
+  return await resolveQuery(question, {
     source,
     settings: { ...defaultDnsSettings, ...asked.settings },
     token: '',
     reverse: new ReverseNames(source, { clock: systemClock }),
     random: seededRandom(1),
     nowMs: () => 5_000,
-    elsewhere: async () => [],
+    resolveExternal: async () => [],
   });
 }
 
-async function shown(name: string, type?: keyof typeof recordType, asked?: Asked): Promise<string[]> {
+async function shown(name: string, type?: keyof typeof recordType, asked?: HttpAccessRequest): Promise<string[]> {
   const reply = await ask(name, type, asked);
   if (reply === 'foreign') return ['foreign'];
   return [
@@ -202,7 +202,7 @@ test('the order of instances changes, and each address stands once', async () =>
   const firsts = new Set<string>();
   const random = seededRandom(7);
   for (let i = 0; i < 50; i++) {
-    const reply = await answerQuestion(
+    const reply = await resolveQuery(
       { name: ['web', 'service', 'consul'], type: recordType.a, class: 1 },
       {
         source,
@@ -211,7 +211,7 @@ test('the order of instances changes, and each address stands once', async () =>
         reverse: new ReverseNames(source, { clock: systemClock }),
         random,
         nowMs: () => 0,
-        elsewhere: async () => [],
+        resolveExternal: async () => [],
       },
     );
     assert.ok(reply !== 'foreign');

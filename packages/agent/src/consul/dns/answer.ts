@@ -4,14 +4,14 @@
 import type { CatalogInstance, CatalogNode } from '@serai/api';
 import { AppError, parseIp, type Random } from '#base';
 import { hasReason } from '#rpc';
-import type { Answer, CatalogSource, ReadOptions } from '../catalog/source.ts';
+import type { ReadResult, CatalogSource, ReadOptions } from '../catalog/source.ts';
 import { type Lookup, lookupOf } from './lookup.ts';
 import {
   addressesOf,
   addressRecord,
   aliasRecord,
   isCritical,
-  locationsOf,
+  srvRecordsOf,
   nodeName,
   serviceName,
   textRecords,
@@ -24,13 +24,13 @@ import {
   type DnsRecord,
   type NameRecord,
   type Question,
-  type Reply,
+  type DnsReply,
   recordType,
   responseCode,
 } from './wire/message.ts';
 
 /** What resolving a DNS query depends on. */
-export interface AnswerDependencies {
+export interface ResolveDependencies {
   readonly source: Pick<CatalogSource, 'node' | 'instances' | 'execute'>;
   readonly settings: DnsSettings;
   /** The secret of the agent's `default` token, or '' for the anonymous token. */
@@ -41,7 +41,7 @@ export interface AnswerDependencies {
   /** resolves when so many instances may be processed without blocking the event loop */
   readonly spend?: (instances: number) => Promise<void>;
   /** Resolves a CNAME target outside the catalog through the recursors. Returns [] if recursion is unavailable. */
-  readonly elsewhere: (question: Question) => Promise<readonly DnsRecord[]>;
+  readonly resolveExternal: (question: Question) => Promise<readonly DnsRecord[]>;
 }
 
 /** Maximum number of CNAME records followed for one DNS query. Beyond it, the CNAME is returned unresolved. */
@@ -50,28 +50,28 @@ const maxAliases = 3;
 const maxNameServers = 3;
 
 /** Resolves a DNS query from the catalog. Returns 'foreign' if the name is outside the catalog's domains. */
-export async function answerQuestion(
+export async function resolveQuery(
   question: Question,
-  dependencies: AnswerDependencies,
-): Promise<Reply | 'foreign'> {
-  return await new Answering(question, dependencies, 0).reply();
+  dependencies: ResolveDependencies,
+): Promise<DnsReply | 'foreign'> {
+  return await new QueryResolver(question, dependencies, 0).reply();
 }
 
-interface Found {
+interface LookupResult {
   readonly answers: readonly DnsRecord[];
   readonly additional?: readonly DnsRecord[];
   readonly authority?: readonly DnsRecord[];
 }
 
-class Answering {
+class QueryResolver {
   readonly #question: Question;
-  readonly #deps: AnswerDependencies;
+  readonly #deps: ResolveDependencies;
   /** The number of CNAME records followed so far. */
   readonly #depth: number;
   readonly #lookup: Lookup;
   readonly #domain: string;
 
-  constructor(question: Question, dependencies: AnswerDependencies, depth: number) {
+  constructor(question: Question, dependencies: ResolveDependencies, depth: number) {
     this.#question = question;
     this.#deps = dependencies;
     this.#depth = depth;
@@ -80,9 +80,9 @@ class Answering {
     this.#domain = domain;
   }
 
-  async reply(): Promise<Reply | 'foreign'> {
+  async reply(): Promise<DnsReply | 'foreign'> {
     if (this.#lookup.kind === 'foreign') return 'foreign';
-    let found: Found | 'foreign' | undefined;
+    let found: LookupResult | 'foreign' | undefined;
     try {
       found = await this.#find(this.#lookup);
     } catch (error) {
@@ -109,7 +109,7 @@ class Answering {
   }
 
   /** undefined: there is no such name */
-  async #find(lookup: Exclude<Lookup, { kind: 'foreign' }>): Promise<Found | 'foreign' | undefined> {
+  async #find(lookup: Exclude<Lookup, { kind: 'foreign' }>): Promise<LookupResult | 'foreign' | undefined> {
     const { name } = this.#question;
     switch (lookup.kind) {
       case 'none':
@@ -133,7 +133,7 @@ class Answering {
     }
   }
 
-  async #node(lookup: Extract<Lookup, { kind: 'node' }>): Promise<Found | undefined> {
+  async #node(lookup: Extract<Lookup, { kind: 'node' }>): Promise<LookupResult | undefined> {
     const { settings, source } = this.#deps;
     const found = (await this.#read((options) => source.node(lookup.node, options), lookup.datacenter)).value;
     if (!found) return undefined;
@@ -150,7 +150,7 @@ class Answering {
     return { answers: followed, additional: followed.length > 0 ? texts : [] };
   }
 
-  async #service(lookup: Extract<Lookup, { kind: 'service' }>): Promise<Found | undefined> {
+  async #service(lookup: Extract<Lookup, { kind: 'service' }>): Promise<LookupResult | undefined> {
     const { settings, source, random } = this.#deps;
     const { service, tag, datacenter, connect } = lookup;
     const query = {
@@ -168,7 +168,7 @@ class Answering {
     return await this.#instances(healthy, serviceTtl(settings, service), datacenter);
   }
 
-  async #query(lookup: Extract<Lookup, { kind: 'query' }>): Promise<Found | undefined> {
+  async #query(lookup: Extract<Lookup, { kind: 'query' }>): Promise<LookupResult | undefined> {
     const { settings, source } = this.#deps;
     const { value } = await this.#read(
       (options) => source.execute({ nameOrId: lookup.query }, options),
@@ -184,16 +184,16 @@ class Answering {
     instances: readonly CatalogInstance[],
     ttl: number,
     datacenter: string,
-  ): Promise<Found | undefined> {
+  ): Promise<LookupResult | undefined> {
     if (instances.length === 0) return undefined;
     const { settings } = this.#deps;
     const { name, type } = this.#question;
     if (type === recordType.srv) {
       const zone = this.#zone(datacenter);
-      const located = locationsOf(instances, { name, ttl, zone, settings });
+      const located = srvRecordsOf(instances, { name, ttl, zone, settings });
       return {
         answers: located.map(({ record }) => record),
-        additional: unique(located.flatMap(({ beside }) => beside)),
+        additional: unique(located.flatMap(({ additional }) => additional)),
       };
     }
     const limit = settings.addressLimit;
@@ -202,7 +202,7 @@ class Answering {
     return { answers: await this.#follow(alias) };
   }
 
-  async #reverse(address: string): Promise<Found | 'foreign'> {
+  async #reverse(address: string): Promise<LookupResult | 'foreign'> {
     const found = await this.#read((options) => this.#deps.reverse.find(address, options), '');
     if (!found) return 'foreign';
     const zone = this.#zone('');
@@ -213,7 +213,7 @@ class Answering {
   }
 
   /** SOA and NS; the servers are those of the catalog. */
-  async #ofDomain(): Promise<Found> {
+  async #ofDomain(): Promise<LookupResult> {
     const authority = this.#wants(recordType.soa) ? [this.#authorityRecord()] : [];
     if (!this.#wants(recordType.ns) && authority.length === 0) return { answers: [] };
     const { source } = this.#deps;
@@ -238,12 +238,12 @@ class Answering {
   async #follow(alias: NameRecord): Promise<DnsRecord[]> {
     if (this.#depth >= maxAliases || this.#question.type === recordType.cname) return [alias];
     const question = { ...this.#question, name: alias.target };
-    const reply = await new Answering(question, this.#deps, this.#depth + 1).reply();
-    const rest = reply === 'foreign' ? await this.#deps.elsewhere(question) : reply.answers;
+    const reply = await new QueryResolver(question, this.#deps, this.#depth + 1).reply();
+    const rest = reply === 'foreign' ? await this.#deps.resolveExternal(question) : reply.answers;
     return [alias, ...rest];
   }
 
-  async #read<T extends Answer<unknown> | object | undefined>(
+  async #read<T extends ReadResult<unknown> | object | undefined>(
     read: (options: ReadOptions) => Promise<T>,
     datacenter: string,
   ): Promise<T> {

@@ -4,7 +4,7 @@
 import { createSocket, type RemoteInfo, type Socket as UdpSocket } from 'node:dgram';
 import { createServer, isIPv6, type Server, type Socket } from 'node:net';
 import { AppError, type Startable } from '#base';
-import { Responder, type ResponderDependencies, type ResponderOptions } from './respond.ts';
+import { DnsResponder, type ResponderDependencies, type ResponderOptions } from './respond.ts';
 import { serveConnection } from './tcp-connection.ts';
 
 /** An address on which the DNS server listens for both UDP and TCP. */
@@ -20,7 +20,7 @@ export interface DnsServerOptions extends ResponderOptions {
 /** Maximum number of open TCP connections to the DNS server. Further ones are closed immediately. */
 export const maxDnsConnections = 500;
 /** Maximum number of UDP DNS queries waiting for the catalog or a recursor. Further ones are dropped. */
-export const maxWaitingQuestions = 5_000;
+export const maxPendingQueries = 5_000;
 /** Maximum number of bytes of UDP DNS responses waiting to be sent. Beyond it, queries are dropped. */
 const maxUnsentBytes = 4 * 1024 * 1024;
 /** The size in bytes of the UDP socket's receive buffer. */
@@ -41,7 +41,7 @@ const noLookup = ((
 export class DnsServer implements Startable {
   readonly #options: DnsServerOptions;
   readonly #deps: ResponderDependencies;
-  readonly #responder: Responder;
+  readonly #responder: DnsResponder;
   readonly #udp = new Set<UdpSocket>();
   readonly #tcp = new Set<Server>();
   readonly #connections = new Set<Socket>();
@@ -50,7 +50,7 @@ export class DnsServer implements Startable {
   constructor(options: DnsServerOptions, dependencies: ResponderDependencies) {
     this.#options = options;
     this.#deps = dependencies;
-    this.#responder = new Responder(options, dependencies);
+    this.#responder = new DnsResponder(options, dependencies);
   }
 
   async start(): Promise<void> {
@@ -119,7 +119,7 @@ export class DnsServer implements Startable {
       socket.send(known, from.port, from.address);
       return;
     }
-    if (this.#waiting >= maxWaitingQuestions) return;
+    if (this.#waiting >= maxPendingQueries) return;
     this.#waiting += 1;
     void this.#responder
       .respond(packet, 'udp', from.address)

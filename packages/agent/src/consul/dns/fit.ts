@@ -4,7 +4,7 @@
 
 import type { DnsSettings } from './settings.ts';
 import { encodeReply, maxMessageBytes } from './wire/encode.ts';
-import { type DnsRecord, type Message, type Reply, recordType } from './wire/message.ts';
+import { type DnsRecord, type DnsMessage, type DnsReply, recordType } from './wire/message.ts';
 
 /** Maximum size in bytes of a UDP DNS response to a client without EDNS (RFC 1035). */
 export const plainUdpBytes = 512;
@@ -24,39 +24,39 @@ const maxTcpAnswers = 4_096;
 const maxTcpLocations = 1_024;
 
 /** The transport and trust level of a DNS client, which limit the size of its responses. */
-export interface Way {
+export interface DnsClient {
   readonly transport: 'udp' | 'tcp';
   /** Outside the allowed networks. Its UDP responses are capped at 512 bytes, since its address may be spoofed. */
-  readonly isStranger: boolean;
+  readonly isUntrusted: boolean;
   readonly recursionAvailable: boolean;
 }
 
-interface Room {
+interface SizeLimit {
   readonly bytes: number;
   readonly answers: number;
 }
 
-function roomOf(request: Message, way: Way, settings: DnsSettings): Room {
-  if (way.transport === 'tcp') {
+function sizeLimitOf(request: DnsMessage, client: DnsClient, settings: DnsSettings): SizeLimit {
+  if (client.transport === 'tcp') {
     const isLocation = request.questions[0]?.type === recordType.srv;
     return { bytes: maxMessageBytes - spareBytes - 4, answers: isLocation ? maxTcpLocations : maxTcpAnswers };
   }
   const said = request.extension?.udpSize ?? plainUdpBytes;
-  const plain = way.isStranger || said <= plainUdpBytes;
+  const plain = client.isUntrusted || said <= plainUdpBytes;
   if (!plain) return { bytes: Math.min(said, maxMessageBytes) - spareBytes, answers: maxTcpAnswers };
   return { bytes: plainUdpBytes - spareBytes, answers: Math.min(maxPlainAnswers, settings.udpAnswerLimit) };
 }
 
 /** Encodes a DNS response with as many answers as fit the client's size limit. */
 export function encodeFitting(
-  request: Message,
-  reply: Reply,
-  to: { way: Way; settings: DnsSettings },
+  request: DnsMessage,
+  reply: DnsReply,
+  to: { client: DnsClient; settings: DnsSettings },
 ): Buffer {
-  const { way, settings } = to;
-  const room = roomOf(request, way, settings);
+  const { client, settings } = to;
+  const limit = sizeLimitOf(request, client, settings);
   // Set the truncation flag for untrusted clients, so that they retry over TCP, which proves their address.
-  const tellsMore = way.transport === 'udp' && (settings.enableTruncate || way.isStranger);
+  const signalsTruncation = client.transport === 'udp' && (settings.enableTruncate || client.isUntrusted);
   let guess = 0;
   const attempt = (count: number, withOthers = true): Buffer | undefined => {
     const isCut = count < reply.answers.length;
@@ -70,17 +70,17 @@ export function encodeFitting(
         additional: withOthers ? (isCut ? besides(answers, reply.additional) : reply.additional) : [],
       },
       {
-        recursionAvailable: way.recursionAvailable,
-        truncated: isCut && tellsMore,
+        recursionAvailable: client.recursionAvailable,
+        truncated: isCut && signalsTruncation,
         compress: settings.compress,
       },
     );
-    if (bytes && bytes.length <= room.bytes) return bytes;
+    if (bytes && bytes.length <= limit.bytes) return bytes;
     // Records are of about one length, so the first guess is nearly right.
-    guess = Math.floor((count * room.bytes) / (bytes?.length ?? maxMessageBytes * 2));
+    guess = Math.floor((count * limit.bytes) / (bytes?.length ?? maxMessageBytes * 2));
     return undefined;
   };
-  const most = Math.min(reply.answers.length, room.answers);
+  const most = Math.min(reply.answers.length, limit.answers);
   const whole = attempt(most);
   if (whole) return whole;
   let [fits, over]: [Buffer | undefined, number] = [undefined, most];
@@ -109,13 +109,13 @@ function besides(answers: readonly DnsRecord[], additional: readonly DnsRecord[]
  * not fit.
  */
 export function emptyAnswer(
-  request: Message,
-  reply: Pick<Reply, 'code' | 'authoritative'>,
-  { way, settings }: { readonly way: Way; readonly settings: Pick<DnsSettings, 'compress'> },
+  request: DnsMessage,
+  reply: Pick<DnsReply, 'code' | 'authoritative'>,
+  { client, settings }: { readonly client: DnsClient; readonly settings: Pick<DnsSettings, 'compress'> },
 ): Buffer {
   const empty = { ...reply, answers: [], authority: [], additional: [] };
   const options = {
-    recursionAvailable: way.recursionAvailable,
+    recursionAvailable: client.recursionAvailable,
     truncated: true,
     compress: settings.compress,
   };

@@ -10,10 +10,10 @@ import {
   type PreparedQueryResult,
 } from '@serai/api';
 import { AppError } from '#base';
-import type { Answer, CatalogSource, InstanceQuery } from '../catalog/source.ts';
+import type { ReadResult, CatalogSource, InstanceQuery } from '../catalog/source.ts';
 
 /** A short description of a service instance for tests. */
-export interface OneInstance {
+export interface InstanceSpec {
   readonly node: string;
   readonly nodeAddress?: string;
   readonly service: string;
@@ -26,7 +26,7 @@ export interface OneInstance {
 }
 
 /** Builds a catalog instance from its short description, for tests. */
-export function instanceOf(one: OneInstance): CatalogInstance {
+export function instanceOf(one: InstanceSpec): CatalogInstance {
   return {
     Node: make(CatalogNode, {
       Node: one.node,
@@ -58,11 +58,11 @@ export class MemoryCatalog implements CatalogSource {
   #index = 1;
   #changed = Promise.withResolvers<void>();
 
-  constructor(instances: readonly OneInstance[]) {
+  constructor(instances: readonly InstanceSpec[]) {
     this.instancesKnown = instances.map(instanceOf);
   }
 
-  set(instances: readonly OneInstance[]): void {
+  set(instances: readonly InstanceSpec[]): void {
     this.instancesKnown = instances.map(instanceOf);
     this.#index += 1;
     this.#changed.resolve();
@@ -97,7 +97,7 @@ export class MemoryCatalog implements CatalogSource {
       readonly signal?: AbortSignal;
     },
     pick: (all: readonly CatalogInstance[]) => T,
-  ): Promise<Answer<T>> {
+  ): Promise<ReadResult<T>> {
     this.reads += 1;
     if (options.index !== undefined && options.index >= this.#index) {
       const aborted = new Promise<never>((_, reject) =>

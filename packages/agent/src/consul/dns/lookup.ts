@@ -32,14 +32,14 @@ const kinds = new Set(['node', 'service', 'connect', 'query', 'addr', 'ingress',
 const none: Lookup = { kind: 'none' };
 
 /** A DNS name parsed into a catalog lookup. */
-export interface Found {
+export interface LookupResult {
   readonly lookup: Lookup;
   /** The catalog domain that the name is in, which the response uses too. */
   readonly domain: string;
 }
 
 /** Parses a queried DNS name, such as `web.service.consul`, into a catalog lookup. */
-export function lookupOf(name: Name, type: number, domains: readonly [string, ...string[]]): Found {
+export function lookupOf(name: Name, type: number, domains: readonly [string, ...string[]]): LookupResult {
   const labels = name.map(textOf);
   const reverse = reverseAddress(labels);
   if (reverse !== undefined) return { lookup: { kind: 'reverse', address: reverse }, domain: domains[0] };

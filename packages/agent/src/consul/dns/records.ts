@@ -80,17 +80,17 @@ export function addressesOf(
 const priority = 1;
 
 /** An SRV record with the records that accompany it. */
-export interface Located {
+export interface SrvWithAdditional {
   readonly record: ServiceRecord;
   /** The target's address record and the node's TXT records. */
-  readonly beside: readonly DnsRecord[];
+  readonly additional: readonly DnsRecord[];
 }
 
 /** Returns the SRV records of service instances, one for each distinct node, address and port. */
-export function locationsOf(
+export function srvRecordsOf(
   instances: readonly CatalogInstance[],
   as: { readonly name: Name; readonly ttl: number; readonly zone: Zone; readonly settings: DnsSettings },
-): Located[] {
+): SrvWithAdditional[] {
   const seen = new Set<string>();
   return instances.flatMap((instance) => {
     const { Node, Service } = instance;
@@ -112,7 +112,7 @@ export function locationsOf(
     };
     return {
       record,
-      beside: [
+      additional: [
         ...(address ? [addressRecord(name, address, as.ttl)] : []),
         ...(as.settings.nodeMetaText ? textRecords(nodeName(Node.Node, as.zone) ?? name, Node, as.ttl) : []),
       ],

@@ -8,15 +8,15 @@ import { decodeMessage } from './wire/decode.ts';
 import { encodeQuery } from './wire/encode.ts';
 import {
   type DnsRecord,
-  internet,
-  type Message,
+  internetClass,
+  type DnsMessage,
   type Question,
   recordType,
   responseCode,
 } from './wire/message.ts';
 
 /** Maximum number of DNS queries in flight to recursors. Further ones fail without being forwarded. */
-export const maxAsking = 500;
+export const maxRecursorQueries = 500;
 /**
  * Maximum number of records added from a recursor when a CNAME's external target is resolved. Further ones are omitted.
  */
@@ -60,7 +60,7 @@ export class Recursors {
 
   /** Forwards a query packet and returns the response packet, or undefined if no recursor resolves it. */
   async forward(packet: Buffer, transport: 'udp' | 'tcp'): Promise<Buffer | undefined> {
-    if (this.#asking >= maxAsking) return undefined;
+    if (this.#asking >= maxRecursorQueries) return undefined;
     this.#asking += 1;
     try {
       for (const target of this.#order()) {
@@ -86,7 +86,7 @@ export class Recursors {
   /** Resolves the address records of a CNAME's target. */
   async records(question: Question): Promise<readonly DnsRecord[]> {
     const type = question.type === recordType.aaaa ? recordType.aaaa : recordType.a;
-    const answer = await this.forward(encodeQuery(0, { ...question, type, class: internet }), 'udp');
+    const answer = await this.forward(encodeQuery(0, { ...question, type, class: internetClass }), 'udp');
     return answer ? decodeMessage(answer).answers.slice(0, maxAliasRecords) : [];
   }
 
@@ -99,7 +99,7 @@ export class Recursors {
   }
 
   /** Uses a new socket for each query, since a random source port makes spoofing harder. */
-  #overUdp(sent: Buffer, { host, port }: Target): Promise<Reply | undefined> {
+  #overUdp(sent: Buffer, { host, port }: Target): Promise<DnsReply | undefined> {
     return this.#within((done) => {
       const socket = createSocket(isIP(host) === 6 ? 'udp6' : 'udp4');
       socket.on('error', () => done(undefined));
@@ -112,7 +112,7 @@ export class Recursors {
     });
   }
 
-  #overTcp(sent: Buffer, { host, port }: Target): Promise<Reply | undefined> {
+  #overTcp(sent: Buffer, { host, port }: Target): Promise<DnsReply | undefined> {
     return this.#within((done) => {
       const socket = connect({ host, port });
       let read = Buffer.alloc(0);
@@ -130,11 +130,11 @@ export class Recursors {
     });
   }
 
-  #within(ask: (done: (reply: Reply | undefined) => void) => () => void): Promise<Reply | undefined> {
+  #within(ask: (done: (reply: DnsReply | undefined) => void) => () => void): Promise<DnsReply | undefined> {
     return new Promise((resolve) => {
       let isDone = false;
       let close = (): void => {};
-      const done = (reply: Reply | undefined): void => {
+      const done = (reply: DnsReply | undefined): void => {
         if (isDone) return;
         isDone = true;
         timer.cancel();
@@ -148,19 +148,19 @@ export class Recursors {
   }
 }
 
-interface Reply {
+interface DnsReply {
   readonly bytes: Buffer;
-  readonly message: Message;
+  readonly message: DnsMessage;
 }
 
 /** Parses a recursor's response. Returns undefined if it is malformed or does not match the query. */
-function replyTo(sent: Buffer, bytes: Buffer): Reply | undefined {
+function replyTo(sent: Buffer, bytes: Buffer): DnsReply | undefined {
   try {
     const message = decodeMessage(bytes);
     const [asked] = decodeMessage(sent).questions;
     const [answered] = message.questions;
     const isOurs =
-      message.isAnswer &&
+      message.isResponse &&
       message.id === sent.readUInt16BE(0) &&
       asked?.type === answered?.type &&
       asked?.name.join('.').toLowerCase() === answered?.name.join('.').toLowerCase();

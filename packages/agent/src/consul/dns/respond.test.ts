@@ -4,12 +4,12 @@ import { test } from 'node:test';
 import fc from 'fast-check';
 import { nullLogger, seededRandom } from '#base';
 import { advanceUntil, VirtualClock } from '#testing';
-import { MemoryCatalog, type OneInstance } from './fixture.ts';
-import { Responder, type ResponderOptions } from './respond.ts';
+import { MemoryCatalog, type InstanceSpec } from './fixture.ts';
+import { DnsResponder, type ResponderOptions } from './respond.ts';
 import { defaultDnsSettings } from './settings.ts';
-import { decodeMessage, WireError } from './wire/decode.ts';
+import { decodeMessage, DnsFormatError } from './wire/decode.ts';
 import { encodeQuery, encodeReply } from './wire/encode.ts';
-import { type Extension, type Message, recordType, responseCode } from './wire/message.ts';
+import { type EdnsOptions, type DnsMessage, recordType, responseCode } from './wire/message.ts';
 
 const near = '10.9.9.9';
 const stranger = '203.0.113.9';
@@ -20,17 +20,17 @@ const options: ResponderOptions = {
   ratePerAddress: 0,
 };
 
-const many = (count: number): OneInstance[] =>
+const many = (count: number): InstanceSpec[] =>
   Array.from({ length: count }, (_, i) => ({
     node: `node-with-a-long-name-${i}`,
     nodeAddress: `10.2.${i >> 8}.${i & 255}`,
     service: 'web',
   }));
 
-function setUp(instances: readonly OneInstance[], changed: Partial<ResponderOptions> = {}) {
+function setUp(instances: readonly InstanceSpec[], changed: Partial<ResponderOptions> = {}) {
   const clock = new VirtualClock();
   const source = new MemoryCatalog(instances);
-  const responder = new Responder(
+  const responder = new DnsResponder(
     { ...options, ...changed },
     { source, token: () => '', clock, random: seededRandom(3), log: nullLogger },
   );
@@ -38,7 +38,7 @@ function setUp(instances: readonly OneInstance[], changed: Partial<ResponderOpti
 }
 
 /** A question as clients send it, with an OPT record when it says how much it takes. */
-function query(name: string, type: number, extension?: Extension): Buffer {
+function query(name: string, type: number, extension?: EdnsOptions): Buffer {
   const question = { name: name.split('.'), type, class: 1 };
   if (!extension) return encodeQuery(77, question);
   const empty = { code: 0, answers: [], authority: [], additional: [], authoritative: false };
@@ -49,22 +49,22 @@ function query(name: string, type: number, extension?: Extension): Buffer {
   return bytes;
 }
 
-const edns = (udpSize: number): Extension => ({ version: 0, udpSize });
+const edns = (udpSize: number): EdnsOptions => ({ version: 0, udpSize });
 
 async function answered(
-  responder: Responder,
+  responder: DnsResponder,
   packet: Buffer,
-  way: { transport?: 'udp' | 'tcp'; from?: string } = {},
-): Promise<Message & { readonly bytes: number }> {
-  const bytes = await responder.respond(packet, way.transport ?? 'udp', way.from ?? near);
+  client: { transport?: 'udp' | 'tcp'; from?: string } = {},
+): Promise<DnsMessage & { readonly bytes: number }> {
+  const bytes = await responder.respond(packet, client.transport ?? 'udp', client.from ?? near);
   assert.ok(bytes);
   return { ...decodeMessage(bytes), bytes: bytes.length };
 }
 
 test('over UDP an answer is as long as the client takes, and TCP gets all', async () => {
   const { responder } = setUp(many(40));
-  const a = (extension?: Extension) => query('web.service.consul', recordType.a, extension);
-  const srv = (extension?: Extension) => query('web.service.consul', recordType.srv, extension);
+  const a = (extension?: EdnsOptions) => query('web.service.consul', recordType.a, extension);
+  const srv = (extension?: EdnsOptions) => query('web.service.consul', recordType.srv, extension);
   // Counts as Consul's.
   assert.equal((await answered(responder, a())).answers.length, 3);
   assert.equal((await answered(responder, a(edns(512)))).answers.length, 3);
@@ -110,14 +110,14 @@ test('above its rate an address hears only that it may come over TCP, and half o
 
 test('without recursors other names are refused, for everybody', async () => {
   const { responder } = setUp([]);
-  assert.equal((await answered(responder, query('example.com', recordType.a))).code, responseCode.refused);
+  assert.equal((await answered(responder, query('example.com', recordType.a))).code, responseCode.rejected);
 });
 
 test('with recursors strangers are refused all the same', async () => {
   const recursors = { ...options.recursors, addresses: ['127.0.0.1:1'] };
   const { responder } = setUp([], { recursors });
   const packet = query('example.com', recordType.a);
-  assert.equal((await answered(responder, packet, { from: stranger })).code, responseCode.refused);
+  assert.equal((await answered(responder, packet, { from: stranger })).code, responseCode.rejected);
 });
 
 test('what is no question is not answered, what can not be read gets a header', async () => {
@@ -127,9 +127,9 @@ test('what is no question is not answered, what can not be read gets a header', 
   assert.equal(await responder.respond(answer, 'udp', near), undefined);
   assert.equal(await responder.respond(Buffer.alloc(5), 'udp', near), undefined);
   const broken = query('web.service.consul', recordType.a).subarray(0, 20);
-  const refused = await responder.respond(broken, 'udp', near);
-  assert.equal(refused?.length, 12);
-  assert.equal((refused[3] ?? 0) & 15, responseCode.formatError);
+  const rejected = await responder.respond(broken, 'udp', near);
+  assert.equal(rejected?.length, 12);
+  assert.equal((rejected[3] ?? 0) & 15, responseCode.formatError);
   const notify = query('web.service.consul', recordType.a);
   notify[2] = 4 << 3;
   assert.equal((await answered(responder, notify)).code, responseCode.notImplemented);
@@ -165,7 +165,7 @@ test('bytes of any kind are read, or refused with a WireError, and answered with
       try {
         decodeMessage(bytes);
       } catch (error) {
-        assert.ok(error instanceof WireError, String(error));
+        assert.ok(error instanceof DnsFormatError, String(error));
       }
       const answer = await responder.respond(bytes, 'udp', stranger);
       assert.ok(answer === undefined || answer.length <= 512);

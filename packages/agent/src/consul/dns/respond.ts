@@ -3,16 +3,16 @@
 
 import { type Clock, EventLoopBudget, type Logger, type Random, RateLimiter } from '#base';
 import type { CatalogSource } from '../catalog/source.ts';
-import { answerQuestion } from './answer.ts';
-import { emptyAnswer, encodeFitting, plainUdpBytes, type Way } from './fit.ts';
-import { LiveReads } from './live-reads.ts';
+import { resolveQuery } from './answer.ts';
+import { type DnsClient, emptyAnswer, encodeFitting, plainUdpBytes } from './fit.ts';
 import { Networks } from './networks.ts';
+import { CatalogReadCache } from './read-cache.ts';
 import { type RecursorOptions, Recursors } from './recursors.ts';
-import { RememberedAnswers } from './response-cache.ts';
+import { DnsResponseCache } from './response-cache.ts';
 import { ReverseNames } from './reverse-names.ts';
 import type { DnsSettings } from './settings.ts';
 import { decodeMessage, headerBytes } from './wire/decode.ts';
-import { type Message, type Reply, recordType, responseCode } from './wire/message.ts';
+import { type DnsMessage, type DnsReply, recordType, responseCode } from './wire/message.ts';
 
 /** The reloadable settings of the DNS server. */
 export interface ResponderOptions {
@@ -46,7 +46,7 @@ const maxInstancesPerTurn = 2_000;
 /** Cost of a TCP query itself, in instances. UDP needs none: the event loop reads few datagrams per turn. */
 const tcpQueryCost = 30;
 
-interface Setup {
+interface ResponderState {
   readonly settings: DnsSettings;
   readonly recursors: Recursors;
   readonly clients: Networks;
@@ -54,18 +54,18 @@ interface Setup {
 }
 
 /** Turns DNS query packets into response packets, with rate limiting, caching and recursion. */
-export class Responder {
-  #setup: Setup;
+export class DnsResponder {
+  #setup: ResponderState;
   readonly #deps: ResponderDependencies;
-  readonly #live: LiveReads;
+  readonly #live: CatalogReadCache;
   readonly #reverse: ReverseNames;
   readonly #budget = new EventLoopBudget(maxInstancesPerTurn);
-  #remembered = new RememberedAnswers();
+  #responseCache = new DnsResponseCache();
   #overRate = 0;
 
   constructor(options: ResponderOptions, dependencies: ResponderDependencies) {
     this.#deps = dependencies;
-    this.#live = new LiveReads(dependencies.source, dependencies);
+    this.#live = new CatalogReadCache(dependencies.source, dependencies);
     this.#reverse = new ReverseNames(dependencies.source, dependencies);
     this.#setup = this.#setUp(options);
   }
@@ -73,7 +73,7 @@ export class Responder {
   /** Applies new settings. @throws AppError `invalid`, leaving the old settings in place */
   configure(options: ResponderOptions): void {
     this.#setup = this.#setUp(options);
-    this.#remembered = new RememberedAnswers();
+    this.#responseCache = new DnsResponseCache();
   }
 
   async stop(): Promise<void> {
@@ -89,7 +89,7 @@ export class Responder {
       id: packet.readUInt16BE(0),
     };
     const key = packet.toString('latin1', 2);
-    return this.#remembered.find(key, at);
+    return this.#responseCache.find(key, at);
   }
 
   /** Returns the response to a query packet, or undefined if none is to be sent. */
@@ -102,18 +102,18 @@ export class Responder {
     if (isOver && (transport === 'tcp' || this.#overRate++ % truncateEvery !== 0)) return undefined;
     if (transport === 'tcp') await this.#budget.spend(tcpQueryCost);
     if (packet.length > maxQueryBytes) return errorHeader(packet, responseCode.formatError);
-    let request: Message;
+    let request: DnsMessage;
     try {
       request = decodeMessage(packet);
     } catch {
       return errorHeader(packet, responseCode.formatError);
     }
-    const way: Way = {
+    const client: DnsClient = {
       transport,
-      isStranger: !isNear,
+      isUntrusted: !isNear,
       recursionAvailable: recursors.known && clients.has(from),
     };
-    const to = { way, settings };
+    const to = { client, settings };
     if (isOver) return emptyAnswer(request, { code: responseCode.noError, authoritative: true }, to);
     const wrong = problemOf(request);
     if (wrong !== undefined) return encodeFitting(request, plain(wrong), to);
@@ -123,14 +123,14 @@ export class Responder {
     if (reply === 'foreign') return await this.#foreign(packet, request, to);
     const answer = encodeFitting(request, reply, to);
     if (transport === 'udp' && isNear && reader.isLive() && reply.code !== responseCode.serverFailure)
-      this.#remembered.add(packet.toString('latin1', 2), answer, {
+      this.#responseCache.add(packet.toString('latin1', 2), answer, {
         version,
         nowMs: this.#deps.clock.monotonicMs(),
       });
     return answer;
   }
 
-  #setUp({ settings, recursors, clients, ratePerAddress }: ResponderOptions): Setup {
+  #setUp({ settings, recursors, clients, ratePerAddress }: ResponderOptions): ResponderState {
     return {
       settings,
       recursors: new Recursors(recursors, this.#deps),
@@ -143,13 +143,16 @@ export class Responder {
     return thisMachine.has(from) || this.#setup.clients.has(from);
   }
 
-  async #reply(request: Message, source: ReturnType<LiveReads['reader']>): Promise<Reply | 'foreign'> {
+  async #reply(
+    request: DnsMessage,
+    source: ReturnType<CatalogReadCache['reader']>,
+  ): Promise<DnsReply | 'foreign'> {
     const [question] = request.questions;
     if (!question) return plain(responseCode.formatError);
     const { recursors, settings } = this.#setup;
     const { clock, random, token, log } = this.#deps;
     try {
-      return await answerQuestion(question, {
+      return await resolveQuery(question, {
         source,
         settings,
         token: token(),
@@ -157,7 +160,7 @@ export class Responder {
         random,
         nowMs: () => clock.nowMs(),
         spend: (instances) => this.#budget.spend(instances),
-        elsewhere: async (asked) => (recursors.known ? await recursors.records(asked) : []),
+        resolveExternal: async (asked) => (recursors.known ? await recursors.records(asked) : []),
       });
     } catch (error) {
       log.error('failed to answer a DNS query', { error });
@@ -167,19 +170,19 @@ export class Responder {
 
   async #foreign(
     packet: Buffer,
-    request: Message,
-    to: { readonly way: Way; readonly settings: DnsSettings },
+    request: DnsMessage,
+    to: { readonly client: DnsClient; readonly settings: DnsSettings },
   ): Promise<Buffer> {
-    if (!to.way.recursionAvailable) return encodeFitting(request, plain(responseCode.refused), to);
-    const answer = await this.#setup.recursors.forward(packet, to.way.transport);
+    if (!to.client.recursionAvailable) return encodeFitting(request, plain(responseCode.rejected), to);
+    const answer = await this.#setup.recursors.forward(packet, to.client.transport);
     if (!answer) return encodeFitting(request, plain(responseCode.serverFailure), to);
     const most = Math.max(plainUdpBytes, request.extension?.udpSize ?? 0);
-    const isTooLarge = to.way.transport === 'udp' && answer.length > most;
+    const isTooLarge = to.client.transport === 'udp' && answer.length > most;
     return isTooLarge ? emptyAnswer(request, plain(responseCode.noError), to) : answer;
   }
 }
 
-const plain = (code: number): Reply => ({
+const plain = (code: number): DnsReply => ({
   code,
   answers: [],
   authority: [],
@@ -190,7 +193,7 @@ const plain = (code: number): Reply => ({
 const query = 0;
 
 /** Returns the error code for an unsupported query, regardless of its name, or undefined. */
-function problemOf({ opcode, questions, extension }: Message): number | undefined {
+function problemOf({ opcode, questions, extension }: DnsMessage): number | undefined {
   if (opcode !== query) return responseCode.notImplemented;
   const [question] = questions;
   if (questions.length !== 1 || !question) return responseCode.formatError;

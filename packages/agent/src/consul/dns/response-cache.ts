@@ -9,9 +9,9 @@ const maxAgeMs = 1_000;
  */
 const maxOrders = 64;
 /** Maximum number of distinct queries in the DNS response cache. Responses to further ones are not cached. */
-export const maxRemembered = 2_000;
+export const maxCachedQueries = 2_000;
 /** Maximum number of bytes added to the DNS response cache. Beyond it, the cache is cleared. */
-const maxRememberedBytes = 16 * 1024 * 1024;
+const maxCachedBytes = 16 * 1024 * 1024;
 
 interface Entry {
   readonly madeMs: number;
@@ -20,7 +20,7 @@ interface Entry {
 }
 
 /** A short-lived cache of encoded DNS responses. It is cleared whenever the catalog changes. */
-export class RememberedAnswers {
+export class DnsResponseCache {
   readonly #entries = new Map<string, Entry>();
   #version = -1;
   #addedBytes = 0;
@@ -47,10 +47,10 @@ export class RememberedAnswers {
   add(key: string, answer: Buffer, at: { readonly version: number; readonly nowMs: number }): void {
     this.#follow(at.version);
     this.#addedBytes += key.length + answer.length;
-    if (this.#addedBytes > maxRememberedBytes) this.#clear();
+    if (this.#addedBytes > maxCachedBytes) this.#clear();
     const entry = this.#entries.get(key);
     if (entry) entry.answers.push(answer);
-    else if (this.#entries.size < maxRemembered)
+    else if (this.#entries.size < maxCachedQueries)
       this.#entries.set(key, { madeMs: at.nowMs, answers: [answer], next: 0 });
   }
 

@@ -4,7 +4,7 @@ import { Duplex } from 'node:stream';
 import { test } from 'node:test';
 import { nullLogger } from '#base';
 import { until, VirtualClock } from '#testing';
-import { RememberedAnswers } from './response-cache.ts';
+import { DnsResponseCache } from './response-cache.ts';
 import { maxPipelined, serveConnection } from './tcp-connection.ts';
 
 /** A client that has sent 1,000 queries and reads nothing until `read` is called. */
@@ -49,7 +49,7 @@ test('a client that never reads is disconnected', async () => {
 });
 
 test('the response cache is bounded in bytes', () => {
-  const cache = new RememberedAnswers();
+  const cache = new DnsResponseCache();
   const at = { version: 1, nowMs: 0, id: 1 };
   const answer = Buffer.alloc(60_000);
   const keys = Array.from({ length: 100 }, (_, i) => `query ${i}`);

@@ -6,7 +6,7 @@ import { DecodeError } from '@serai/api';
 import { AppError } from '#base';
 import type { Failure } from '../response/failure.ts';
 import type { Meta } from '../response/outcome.ts';
-import type { Dialect, PlainAnswer } from './dialect.ts';
+import type { Dialect, PlainResponse } from './dialect.ts';
 
 /** The token header, metadata headers and error format of Consul's HTTP API. */
 export const consulDialect: Dialect = {
@@ -14,8 +14,8 @@ export const consulDialect: Dialect = {
   token: (headers, search) => search.get('token') || readToken(headers),
   meta: metaHeaders,
   failure: describe,
-  warned: (value) => value,
-  elsewhere,
+  withWarnings: (value) => value,
+  unknownPath,
   wrongMethod: (method, methods) => {
     const headers = ['Allow', ['OPTIONS', ...methods].join(',')];
     if (method === 'OPTIONS') return { status: 200, text: '', headers };
@@ -60,7 +60,7 @@ function describe(error: unknown): Failure {
   };
 }
 
-function elsewhere(path: string): PlainAnswer {
+function unknownPath(path: string): PlainResponse {
   if (path === '/')
     return {
       status: 200,

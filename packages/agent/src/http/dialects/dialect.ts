@@ -7,7 +7,7 @@ import type { Failure } from '../response/failure.ts';
 import type { Meta } from '../response/outcome.ts';
 
 /** A plain-text response that is sent without calling a route handler. */
-export interface PlainAnswer {
+export interface PlainResponse {
   readonly status: number;
   readonly text: string;
   /** name, value, name, value */
@@ -25,11 +25,11 @@ export interface Dialect {
   /** Converts an error to a status and message. */
   readonly failure: (error: unknown) => Failure;
   /** Adds warnings to a response body. */
-  readonly warned: (value: unknown, warnings: readonly string[]) => unknown;
+  readonly withWarnings: (value: unknown, warnings: readonly string[]) => unknown;
   /** Responds to an unknown path. Default: the web UI, or a 404. */
-  readonly elsewhere?: (path: string) => PlainAnswer;
+  readonly unknownPath?: (path: string) => PlainResponse;
   /** Responds to an unsupported method on a known path. Default: as Nomad does. */
-  readonly wrongMethod?: (method: string, methods: readonly string[]) => PlainAnswer;
+  readonly wrongMethod?: (method: string, methods: readonly string[]) => PlainResponse;
 }
 
 /** The API that one port serves: its routes and its dialect. */

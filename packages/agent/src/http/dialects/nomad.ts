@@ -15,7 +15,7 @@ export const nomadDialect: Dialect = {
   token: (headers) => readToken(headers) || readSession(headers),
   meta: metaHeaders,
   failure: describeFailure,
-  warned: (value, warnings) => {
+  withWarnings: (value, warnings) => {
     const answer = value as { readonly Warnings?: string };
     return { ...answer, Warnings: addWarnings(answer.Warnings ?? '', warnings) };
   },

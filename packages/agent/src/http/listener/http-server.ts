@@ -16,11 +16,11 @@ import {
   stopGraceMs,
 } from '../limits.ts';
 import { wantsWebSocket } from '../websocket/upgrade.ts';
+import { ConnectionAcceptor } from './connection-acceptor.ts';
 import { Connections } from './connections.ts';
-import { Front } from './front.ts';
 import { Pipeline } from './pipeline.ts';
 import { RequestQueue } from './request-queue.ts';
-import { AnswerWriter, stoppingError } from './response-writer.ts';
+import { ResponseWriter, stoppingError } from './response-writer.ts';
 import { UiFiles } from './ui-files.ts';
 
 /** Interval in milliseconds between checks for requests whose headers are overdue. */
@@ -65,7 +65,7 @@ export class HttpServer implements Startable {
       hostNames: options.hostNames ?? [],
       rates: options.rates,
       ui: new UiFiles(options.uiDirectory),
-      writer: new AnswerWriter(
+      writer: new ResponseWriter(
         { responseHeaders: options.responseHeaders ?? {} },
         { clock: dependencies.clock, dialect: api.dialect },
       ),
@@ -148,7 +148,7 @@ export class HttpServer implements Startable {
     // Registered before node:http's own listener, so a refused socket never reaches the parser.
     const attach = server.listeners('connection') as ((socket: Socket) => void)[];
     server.removeAllListeners('connection');
-    const front = new Front({
+    const acceptor = new ConnectionAcceptor({
       handshakeTimeoutMs: this.#options.handshakeTimeoutMs,
       browsers,
       store: tasks ? undefined : this.#dependencies.tls,
@@ -159,11 +159,11 @@ export class HttpServer implements Startable {
         for (const listener of attach) listener.call(server, socket);
       },
     });
-    server.on('connection', (socket: Socket) => void front.accept(socket));
+    server.on('connection', (socket: Socket) => void acceptor.accept(socket));
     const serve = (request: IncomingMessage, response: ServerResponse): void => {
       connections.begin(request.socket);
       response.on('close', () => connections.end(request.socket));
-      const origin = { peer: front.peerOf(request.socket), browsers, tasks };
+      const origin = { peer: acceptor.peerOf(request.socket), browsers, tasks };
       this.#requests.add(
         request.socket,
         response,
@@ -187,7 +187,7 @@ export class HttpServer implements Startable {
       socket.once('close', () => connections.end(request.socket));
       const upgrade = { socket, head };
       void this.#pipeline.handle(request, response, {
-        peer: front.peerOf(request.socket),
+        peer: acceptor.peerOf(request.socket),
         browsers,
         tasks,
         upgrade,
@@ -237,7 +237,7 @@ function close(server: Server): Promise<void> {
   });
 }
 
-const parserAnswers: Readonly<Record<string, string>> = {
+const parserStatuses: Readonly<Record<string, string>> = {
   HPE_HEADER_OVERFLOW: '431 Request Header Fields Too Large',
   ERR_HTTP_REQUEST_TIMEOUT: '408 Request Timeout',
 };
@@ -248,7 +248,7 @@ function refuse(error: NodeJS.ErrnoException, socket: Socket): void {
     socket.destroy();
     return;
   }
-  const status = parserAnswers[error.code ?? ''] ?? '400 Bad Request';
+  const status = parserStatuses[error.code ?? ''] ?? '400 Bad Request';
   const head = [
     'Content-Type: text/plain; charset=utf-8',
     `Content-Length: ${status.length}`,

@@ -10,38 +10,38 @@ import type { HttpApi } from '../dialects/dialect.ts';
 import { maxLargeJobRequests } from '../limits.ts';
 import { createdToken, subjectOf } from '../request/audited.ts';
 import {
-  BodyRefused,
+  BodyRejectedError,
   checkDeclaredLength,
   decodeBody,
   isLargeJob,
   readBody,
   streamBody,
 } from '../request/body.ts';
-import { denyBootstrap, needsToken } from '../request/browser-gate.ts';
+import { denyBootstrap, requireToken } from '../request/browser-gate.ts';
 import { Call, type CallParts, type Entry } from '../request/call.ts';
-import { Gate } from '../request/gate.ts';
+import { ConcurrencyLimiter } from '../request/concurrency-limiter.ts';
 import { checkHost } from '../request/host.ts';
 import { requestedNamespace } from '../request/options.ts';
 import { checkOrigin } from '../request/origin.ts';
 import { decodeParameters } from '../request/parameters.ts';
-import { notingRights } from '../request/permissions.ts';
-import { noRates, type RateOptions, Rates } from '../request/rates.ts';
-import { whileAllowed } from '../request/recheck.ts';
+import { recordingPermissions } from '../request/permissions.ts';
+import { HttpRateLimiter, noRateLimits, type RateOptions } from '../request/rates.ts';
+import { reauthorizePeriodically } from '../request/recheck.ts';
 import { type Methods, RouteTable } from '../request/route-table.ts';
 import { parseSearch, parseTarget, type Target } from '../request/target.ts';
-import { takesGzip } from '../response/compression.ts';
+import { acceptsGzip } from '../response/compression.ts';
 import { acceptWebSocket, checkUpgrade, type Upgrade } from '../websocket/upgrade.ts';
 import { RequestAudit } from './request-audit.ts';
-import type { AnswerWriter } from './response-writer.ts';
+import type { ResponseWriter } from './response-writer.ts';
 import type { UiFiles } from './ui-files.ts';
 
-export interface PipelineParts {
+export interface PipelineOptions {
   readonly api: HttpApi;
   readonly region: string;
   /** see `checkHost` */
   readonly hostNames: readonly string[];
   readonly ui: UiFiles;
-  readonly writer: AnswerWriter;
+  readonly writer: ResponseWriter;
   readonly rates?: RateOptions | undefined;
   readonly dependencies: HttpDependencies;
   /** Aborted when the agent stops. */
@@ -52,7 +52,7 @@ export interface PipelineParts {
 interface Origin {
   /** The identity in the verified client certificate. */
   readonly peer: PeerIdentity | undefined;
-  /** Whether it arrived on a browser port. See `needsToken`. */
+  /** Whether it arrived on a browser port. See `requireToken`. */
   readonly browsers: boolean;
   /** Whether it arrived on a task's API socket, which always requires a token. */
   readonly tasks: boolean;
@@ -68,22 +68,22 @@ interface Exchange extends Origin {
 
 /** Routes each HTTP request and runs it through limits, authentication, audit, decoding and its handler. */
 export class Pipeline {
-  readonly #parts: PipelineParts;
+  readonly #parts: PipelineOptions;
   readonly #table: RouteTable<Entry>;
-  readonly #gate = new Gate();
+  readonly #gate = new ConcurrencyLimiter();
   readonly #largeJobs = new Semaphore(maxLargeJobRequests);
-  readonly #rates: Rates;
+  readonly #rates: HttpRateLimiter;
   /** The abort functions of the reads in progress. */
   readonly #reads = new Set<() => void>();
 
-  constructor(parts: PipelineParts) {
+  constructor(parts: PipelineOptions) {
     this.#parts = parts;
     const endReads = (): void => {
       for (const end of this.#reads) end();
     };
     parts.stopping.addEventListener('abort', endReads, { once: true });
     this.#table = new RouteTable(parts.api.routes);
-    this.#rates = new Rates(parts.rates ?? noRates, parts.dependencies);
+    this.#rates = new HttpRateLimiter(parts.rates ?? noRateLimits, parts.dependencies);
   }
 
   /** Never rejects: every failure becomes an error response or closes the connection. */
@@ -106,7 +106,7 @@ export class Pipeline {
   async #route(exchange: Exchange): Promise<void> {
     const { request, response, target } = exchange;
     const match = this.#table.find(target.path);
-    if (!match) return await this.#elsewhere(exchange);
+    if (!match) return await this.#unknownPath(exchange);
     const { writer } = this.#parts;
     const entry = match.methods.get(effectiveMethod(request.method));
     writer.prepare(request, response, corsMethods(match.methods));
@@ -145,7 +145,7 @@ export class Pipeline {
       { auditor: dependencies.auditor, findAllocation: dependencies.findAllocation, dialect: api.dialect },
     );
     try {
-      if (exchange.browsers) needsToken(token, route);
+      if (exchange.browsers) requireToken(token, route);
       if (exchange.browsers || exchange.tasks) denyBootstrap(route);
       audit.identity = await dependencies.authenticator.authenticate(credentials, route);
       // The caller is anonymous: the region has no ACLs, or the token was not checked.
@@ -189,7 +189,7 @@ export class Pipeline {
     // Writes are not aborted at shutdown, since their outcome would be unknown.
     if (request.method === 'GET') this.#reads.add(abort);
     const asked = { credentials: known.credentials, route: entry.route };
-    const enough = whileAllowed(asked, dependencies, (error) => gone.abort(error));
+    const enough = reauthorizePeriodically(asked, dependencies, (error) => gone.abort(error));
     let release: (() => void) | undefined;
     try {
       const spec = entry.route.request;
@@ -217,7 +217,7 @@ export class Pipeline {
           browser: request.headers['user-agent'] ?? '',
         },
         signal: gone.signal,
-        services: notingRights(dependencies, known.audit.rights),
+        services: recordingPermissions(dependencies, known.audit.rights),
       });
       const upgrade =
         entry.route.response.kind === 'websocket' ? checkUpgrade(request, exchange.upgrade) : undefined;
@@ -252,9 +252,9 @@ export class Pipeline {
   }
 
   /** Serves a path that matches no route: the web UI, or a 404. */
-  async #elsewhere({ request, response, target }: Exchange): Promise<void> {
+  async #unknownPath({ request, response, target }: Exchange): Promise<void> {
     const { writer, ui, api } = this.#parts;
-    if (api.dialect.elsewhere) return writer.plain(response, api.dialect.elsewhere(target.path));
+    if (api.dialect.unknownPath) return writer.plain(response, api.dialect.unknownPath(target.path));
     const method = effectiveMethod(request.method);
     if (target.path === '/' || target.path === '/ui') {
       if (method !== 'GET') throw new AppError('invalid', 'Invalid method', { status: 405 });
@@ -263,7 +263,7 @@ export class Pipeline {
     }
     if (!target.path.startsWith('/ui/')) return writer.notFound(response);
     if (method !== 'GET') throw new AppError('invalid', 'Invalid method', { status: 405 });
-    const gzip = takesGzip(request.headers['accept-encoding']);
+    const gzip = acceptsGzip(request.headers['accept-encoding']);
     const answer = await ui.answer(target.path, { raw: request.url ?? target.path, gzip });
     await writer.bytes({ request, response }, answer.body, answer.headers);
   }
@@ -291,10 +291,10 @@ export class Pipeline {
     if (typeof retryAfter === 'number' && !response.headersSent)
       response.setHeader('Retry-After', String(retryAfter));
     // A client that sent `Expect: 100-continue` has not sent its body yet.
-    const sending = error instanceof BodyRefused && !request.headers.expect;
+    const sending = error instanceof BodyRejectedError && !request.headers.expect;
     await this.#parts.writer.failure({ request, response }, failure, {
       sending,
-      close: error instanceof BodyRefused,
+      close: error instanceof BodyRejectedError,
     });
   }
 }

@@ -4,7 +4,7 @@
 import { type AuditedOutcome, type AuditedSubject, type AuditRecord, failedOutcome } from '#audit';
 import type { HttpDependencies, Identity } from '../dependencies.ts';
 import type { Dialect } from '../dialects/dialect.ts';
-import { type AuditedParts, auditedCall } from '../request/audited.ts';
+import { type AuditedRequest, auditedCall } from '../request/audited.ts';
 import type { SessionAudit, SessionSubject } from '../response/outcome.ts';
 
 export interface RequestAuditDependencies extends Pick<HttpDependencies, 'auditor'> {
@@ -18,13 +18,13 @@ export class RequestAudit {
   readonly rights = new Set<string>();
   /** The caller, as far as it is known. */
   identity: Identity = { accessorId: '' };
-  readonly #request: Omit<AuditedParts, 'identity'>;
+  readonly #request: Omit<AuditedRequest, 'identity'>;
   readonly #deps: RequestAuditDependencies;
   #session: Partial<AuditedSubject & Omit<SessionSubject, 'allocId'>> = {};
   #record: AuditRecord | undefined;
   #ended = false;
 
-  constructor(request: Omit<AuditedParts, 'identity'>, dependencies: RequestAuditDependencies) {
+  constructor(request: Omit<AuditedRequest, 'identity'>, dependencies: RequestAuditDependencies) {
     this.#request = request;
     this.#deps = dependencies;
   }

@@ -3,7 +3,7 @@
 
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { AppError, type Clock, runCooperatively } from '#base';
-import type { Dialect, PlainAnswer } from '../dialects/dialect.ts';
+import type { Dialect, PlainResponse } from '../dialects/dialect.ts';
 import { lingerMs, maxLargeResponses, streamStallMs } from '../limits.ts';
 import { sessionCookie } from '../request/session-cookie.ts';
 import { Compressor, chooseEncoding } from '../response/compression.ts';
@@ -15,7 +15,7 @@ import type { Outcome, SessionChange } from '../response/outcome.ts';
 import { writeStream } from '../response/stream-writer.ts';
 
 /** An HTTP request with its response. */
-export interface Pair {
+export interface HttpExchange {
   readonly request: IncomingMessage;
   readonly response: ServerResponse;
 }
@@ -25,14 +25,14 @@ const nothing = Buffer.alloc(0);
 const stallWatchBytes = 64 * 1024;
 
 /** A socket's timeout does not expire while a write makes progress. node:http closes the connection when it does. */
-function closeWhenStalled({ request: { socket }, response }: Pair): void {
+function closeWhenStalled({ request: { socket }, response }: HttpExchange): void {
   socket.setTimeout(streamStallMs);
   // Before node:http starts the keep-alive timeout.
   response.prependOnceListener('finish', () => socket.setTimeout(0));
 }
 
 /** Encodes, compresses and sends the results of route handlers, and errors. */
-export class AnswerWriter {
+export class ResponseWriter {
   readonly #clock: Clock;
   readonly #dialect: Dialect;
   /** http_api_response_headers and what is added to every answer */
@@ -56,13 +56,13 @@ export class AnswerWriter {
     if (corsMethods && request.headers.origin) response.setHeader('Access-Control-Allow-Origin', '*');
   }
 
-  async write(pair: Pair, outcome: Outcome, pretty: string | null): Promise<void> {
+  async write(pair: HttpExchange, outcome: Outcome, pretty: string | null): Promise<void> {
     switch (outcome.kind) {
       case 'json': {
         if (outcome.large) this.#admitLarge(pair);
         const form = pretty !== null && pretty !== '0' ? 'pretty' : 'plain';
         const { warnings = [] } = outcome;
-        const value = warnings.length > 0 ? this.#dialect.warned(outcome.value, warnings) : outcome.value;
+        const value = warnings.length > 0 ? this.#dialect.withWarnings(outcome.value, warnings) : outcome.value;
         const { shared = false } = outcome;
         const body =
           (shared && this.#bodies.kept(value, form)) ||
@@ -105,7 +105,7 @@ export class AnswerWriter {
   }
 
   /** Counts a response as large until it is sent or its connection closes. @throws AppError `limit` */
-  #admitLarge({ request: { socket }, response }: Pair): void {
+  #admitLarge({ request: { socket }, response }: HttpExchange): void {
     if (socket.destroyed) throw new AppError('canceled', 'the caller is gone');
     if (this.#sendingLarge.size >= maxLargeResponses)
       throw new AppError('limit', 'another large response is being sent: try again later', {
@@ -121,11 +121,11 @@ export class AnswerWriter {
     socket.once('close', release);
   }
 
-  #session({ request }: Pair, { session }: { readonly session?: SessionChange }): readonly string[] {
+  #session({ request }: HttpExchange, { session }: { readonly session?: SessionChange }): readonly string[] {
     return session ? ['Set-Cookie', sessionCookie(request, session)] : [];
   }
 
-  async bytes(pair: Pair, body: Body, headers: readonly string[], status = 200): Promise<void> {
+  async bytes(pair: HttpExchange, body: Body, headers: readonly string[], status = 200): Promise<void> {
     const { request, response } = pair;
     const isPacked = headers.includes('Content-Encoding');
     const length = Buffer.byteLength(body);
@@ -144,7 +144,7 @@ export class AnswerWriter {
     response.end();
   }
 
-  plain(response: ServerResponse, { status, text, headers }: PlainAnswer): void {
+  plain(response: ServerResponse, { status, text, headers }: PlainResponse): void {
     const type = text === '' ? [] : ['Content-Type', textType];
     const length = String(Buffer.byteLength(text));
     response.writeHead(status, [...this.#fixed, ...headers, ...type, 'Content-Length', length]);
@@ -165,7 +165,7 @@ export class AnswerWriter {
 
   /** Sends an error. With `sending`, the request body is drained first so that the client can read the response. */
   async failure(
-    pair: Pair,
+    pair: HttpExchange,
     failure: Failure,
     after: { readonly sending: boolean; readonly close: boolean },
   ): Promise<void> {

@@ -8,7 +8,7 @@ import { AppError } from '#base';
 import { maxUiFileBytes } from '../limits.ts';
 
 /** The body and headers of a static file of the web UI. */
-export interface UiAnswer {
+export interface UiResponse {
   readonly body: Buffer;
   readonly headers: readonly string[];
 }
@@ -51,7 +51,7 @@ export class UiFiles {
   }
 
   /** Returns the file for a decoded path under /ui. `raw` is the URL as sent, and `gzip` whether it accepts gzip. */
-  async answer(path: string, { raw, gzip }: { raw: string; gzip: boolean }): Promise<UiAnswer> {
+  async answer(path: string, { raw, gzip }: { raw: string; gzip: boolean }): Promise<UiResponse> {
     if (this.#directory === undefined) return { body: disabled, headers: head('.html', 'no-cache') };
     const root = await realpath(this.#directory).catch(() => undefined);
     if (root === undefined) throw new AppError('not-found', 'the UI has not been built');

@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import type { JobLogLine } from '@serai/api';
 import { systemClock } from '#base';
 import { JobLog } from './job-log.ts';
-import { Lines, maxLineLength, timeIn } from './lines.ts';
+import { LineSplitter, maxLineLength, timeIn } from './lines.ts';
 
 const source = (Task: string, ...pieces: readonly (string | Error)[]) => ({
   of: { Alloc: 'a', Group: 'g', Task, Node: 'n', Stream: 'stdout' },
@@ -38,7 +38,7 @@ test('what was written before comes by its times; lines without one stay with th
 });
 
 test('lines are put together from pieces, whatever was cut', () => {
-  const lines = new Lines();
+  const lines = new LineSplitter();
   const bytes = Buffer.from('grün\r\nblau');
   assert.deepEqual(
     [...bytes].flatMap((byte) => lines.push(Uint8Array.of(byte))),

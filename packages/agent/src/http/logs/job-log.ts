@@ -3,7 +3,7 @@
 
 import type { JobLogLine } from '@serai/api';
 import type { Clock } from '#base';
-import { Lines, timeIn } from './lines.ts';
+import { LineSplitter, timeIn } from './lines.ts';
 
 /** One task's log stream that is merged into a job's logs. */
 export interface LogSource {
@@ -42,7 +42,7 @@ export class JobLog {
   /** Reads a source to its end. Never rejects: a failure is reported as an error line. */
   async add({ of, open }: LogSource): Promise<void> {
     this.#open += 1;
-    const lines = new Lines();
+    const lines = new LineSplitter();
     // A line without a time belongs to the one before it: a stack trace.
     let atMs: number | undefined;
     const take = async (texts: readonly string[]): Promise<void> => {

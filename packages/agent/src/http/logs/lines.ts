@@ -8,7 +8,7 @@
 export const maxLineLength = 32_768;
 
 /** Splits a stream of UTF-8 chunks into lines of limited length. */
-export class Lines {
+export class LineSplitter {
   readonly #decoder = new TextDecoder();
   #rest = '';
 

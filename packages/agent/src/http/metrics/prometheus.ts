@@ -30,9 +30,9 @@ function seriesText(snapshot: MetricsSnapshot, labels: Labels): string {
     if (family) family.push(...lines);
     else families.set(name, [heading(name, kind), ...lines]);
   };
-  const metricName = remembering(nameText);
+  const metricName = memoize(nameText);
   // The series of one task share their labels.
-  const ownLabels = remembering((own: Labels) => labelText(own, labels));
+  const ownLabels = memoize((own: Labels) => labelText(own, labels));
   for (const gauge of snapshot.gauges) {
     const name = metricName(gauge.name);
     add(name, 'gauge', `${name}${ownLabels(gauge.labels)} ${valueText(gauge.value)}`);
@@ -61,7 +61,7 @@ function seriesText(snapshot: MetricsSnapshot, labels: Labels): string {
 }
 
 /** Memoizes a function for the duration of one response. */
-function remembering<K, V>(make: (key: K) => V): (key: K) => V {
+function memoize<K, V>(make: (key: K) => V): (key: K) => V {
   const known = new Map<K, V>();
   return (key) => {
     let value = known.get(key);

@@ -9,7 +9,7 @@ import type { Identity } from '../dependencies.ts';
 import type { Outcome } from '../response/outcome.ts';
 
 /** The parts of an HTTP request from which its audit record is built. */
-export interface AuditedParts {
+export interface AuditedRequest {
   readonly request: IncomingMessage;
   readonly route: Route;
   readonly path: string;
@@ -20,7 +20,7 @@ export interface AuditedParts {
 }
 
 /** Describes an HTTP request for the audit log. */
-export function auditedCall(parts: AuditedParts): AuditedCall {
+export function auditedCall(parts: AuditedRequest): AuditedCall {
   const { request, route, path, params, namespace, identity, peer } = parts;
   const { audit } = route.security;
   const userAgent = request.headers['user-agent'];

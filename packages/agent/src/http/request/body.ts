@@ -8,7 +8,7 @@ import { decodeJobBody, jobKeyProblemsInSlices } from '#model';
 import { bodyIdleTimeoutMs, bodyTimeoutMs, maxJsonContainers } from '../limits.ts';
 
 /** Error for a rejected request body. The sender gets a response, and then the connection is closed. */
-export class BodyRefused extends AppError {}
+export class BodyRejectedError extends AppError {}
 
 /** Rejects a request whose Content-Length exceeds the limit, before any of the body is read. */
 export function checkDeclaredLength(request: IncomingMessage, limitBytes: number): void {
@@ -16,20 +16,20 @@ export function checkDeclaredLength(request: IncomingMessage, limitBytes: number
   if (declared > limitBytes) throw tooLarge(limitBytes);
 }
 
-function tooLarge(limitBytes: number): BodyRefused {
-  return new BodyRefused('limit', `request body is too large: the limit here is ${limitBytes} bytes`, {
+function tooLarge(limitBytes: number): BodyRejectedError {
+  return new BodyRejectedError('limit', `request body is too large: the limit here is ${limitBytes} bytes`, {
     status: 413,
   });
 }
 
-/** Reads a whole request body. Rejects with BodyRefused as soon as it is known to be too large or too slow. */
+/** Reads a whole request body. Rejects with BodyRejectedError as soon as it is known to be too large or too slow. */
 export function readBody(request: IncomingMessage, limitBytes: number, clock: Clock): Promise<Buffer> {
   return new Promise((resolve, reject) => {
     const chunks: Buffer[] = [];
     let length = 0;
     const timer = clock.after(bodyTimeoutMs, () => {
       settle();
-      reject(new BodyRefused('timeout', 'request body did not arrive in time', { status: 408 }));
+      reject(new BodyRejectedError('timeout', 'request body did not arrive in time', { status: 408 }));
     });
     const onData = (chunk: Buffer): void => {
       length += chunk.length;
@@ -64,7 +64,7 @@ export async function* streamBody(
 ): AsyncGenerator<Uint8Array> {
   let length = 0;
   const stalled = (): void => {
-    request.destroy(new BodyRefused('timeout', 'request body stalled', { status: 408 }));
+    request.destroy(new BodyRejectedError('timeout', 'request body stalled', { status: 408 }));
   };
   let timer = clock.after(bodyIdleTimeoutMs, stalled);
   try {

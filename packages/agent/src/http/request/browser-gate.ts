@@ -6,7 +6,7 @@
 import { AppError } from '#base';
 
 /** The login routes, which authenticate the caller themselves. The ACL bootstrap is not among them. */
-const waysIn: ReadonlySet<string> = new Set([
+const loginRoutes: ReadonlySet<string> = new Set([
   'acl-tokens.exchange',
   'acl-sessions.create',
   'acl-auth-methods.list',
@@ -34,8 +34,8 @@ export function denyBootstrap(route: { readonly name: string }): void {
  * Denies a request without a token on the browser port, except for login and public key routes. @throws AppError
  * `denied`
  */
-export function needsToken(token: string, route: { readonly name: string }): void {
-  if (token !== '' || waysIn.has(route.name) || publicKeys.has(route.name)) return;
+export function requireToken(token: string, route: { readonly name: string }): void {
+  if (token !== '' || loginRoutes.has(route.name) || publicKeys.has(route.name)) return;
   throw new AppError(
     'denied',
     'Permission denied: this port requires a token; sign in with "serai ui -authenticate"',

@@ -9,17 +9,17 @@ import type { Services } from '../dependencies.ts';
  * Maximum number of permissions recorded for one HTTP request. Further ones are not recorded. Few requests need more
  * than two.
  */
-export const maxRightsNoted = 16;
+export const maxRecordedPermissions = 16;
 
 /** Wraps the services so that the permissions that their RPCs need are added to `rights`. */
-export function notingRights(services: Services, rights: Set<string>): Services {
-  const onRight = (right: string): void => {
-    if (rights.size < maxRightsNoted) rights.add(right);
+export function recordingPermissions(services: Services, rights: Set<string>): Services {
+  const onPermission = (right: string): void => {
+    if (rights.size < maxRecordedPermissions) rights.add(right);
   };
   const { rpc } = services;
   const noting: RpcCaller = {
-    call: (method, args, options) => rpc.call(method, args, { ...options, onRight }),
-    stream: (method, args, options) => rpc.stream(method, args, { ...options, onRight }),
+    call: (method, args, options) => rpc.call(method, args, { ...options, onPermission }),
+    stream: (method, args, options) => rpc.stream(method, args, { ...options, onPermission }),
   };
   return { ...services, rpc: noting };
 }

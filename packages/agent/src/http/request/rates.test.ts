@@ -4,10 +4,10 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { nullMetrics } from '#base';
 import { VirtualClock } from '#testing';
-import { noRates, type RateOptions, Rates } from './rates.ts';
+import { noRateLimits, type RateOptions, HttpRateLimiter } from './rates.ts';
 
-const make = (options: Partial<RateOptions> = {}): Rates =>
-  new Rates(
+const make = (options: Partial<RateOptions> = {}): HttpRateLimiter =>
+  new HttpRateLimiter(
     { perToken: 1, perAddress: 1, exemptManagement: false, ...options },
     { clock: new VirtualClock(), metrics: nullMetrics },
   );
@@ -39,12 +39,12 @@ test('this machine has no limit; a wrong token costs more than a call', () => {
 });
 
 test('a token has its own budget; management tokens too, unless the configuration says otherwise', () => {
-  const spend = (rates: Rates, management: boolean): void => {
+  const spend = (rates: HttpRateLimiter, management: boolean): void => {
     for (let i = 0; i < 20; i++) rates.ofToken({ accessorId: 'a', management }, 'read');
   };
   assert.throws(() => spend(make(), false), /with this token/);
   assert.throws(() => spend(make(), true), /with this token/);
   spend(make({ exemptManagement: true }), true);
   assert.throws(() => spend(make({ exemptManagement: true }), false), /with this token/);
-  spend(make(noRates), false);
+  spend(make(noRateLimits), false);
 });

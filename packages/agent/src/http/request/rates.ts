@@ -28,13 +28,13 @@ export interface RateOptions {
 /**
  * Options that disable rate limiting, for servers without a configuration, as in tests. An agent always has its own.
  */
-export const noRates: RateOptions = { perToken: 0, perAddress: 0, exemptManagement: false };
+export const noRateLimits: RateOptions = { perToken: 0, perAddress: 0, exemptManagement: false };
 
 /** The cost of an invalid token to its address, which slows down guessing. */
 const wrongTokenCost = 100;
 
 /** Enforces the HTTP rate limits per token and per IP address. */
-export class Rates {
+export class HttpRateLimiter {
   readonly #options: RateOptions;
   readonly #metrics: Metrics;
   readonly #tokens: RateLimiter;

@@ -12,7 +12,7 @@ export const recheckMs = 500;
  * Periodically re-authorizes a caller, and calls `refused` once if access is lost. Returns a function that stops the
  * checks.
  */
-export function whileAllowed(
+export function reauthorizePeriodically(
   asked: { readonly credentials: Credentials; readonly route: Route },
   dependencies: { readonly authenticator: Authenticator; readonly clock: Clock },
   refused: (error: AppError) => void,

@@ -29,7 +29,7 @@ export function chooseEncoding(acceptEncoding: string | undefined, length: numbe
 }
 
 /** Whether an Accept-Encoding header selects gzip, for precompressed content. */
-export const takesGzip = (acceptEncoding: string | undefined): boolean =>
+export const acceptsGzip = (acceptEncoding: string | undefined): boolean =>
   chooseEncoding(acceptEncoding, minCompressBytes) === 'gzip';
 
 /** Compresses response bodies, once per buffer and encoding. */

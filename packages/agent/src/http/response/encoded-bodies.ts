@@ -3,11 +3,11 @@
 // share one buffer.
 
 import { type Clock, type SlicedWork, type Timer, unpooledBuffer } from '#base';
-import { encodedCacheBytes, keptUnreadMs, maxCachedAnswerBytes } from '../limits.ts';
-import { type Body, encodeInSlices, type Form } from './json-text.ts';
+import { encodedCacheBytes, cacheIdleMs, maxCachedResponseBytes } from '../limits.ts';
+import { type Body, encodeInSlices, type JsonStyle } from './json-text.ts';
 
 interface Entry {
-  readonly forms: Partial<Record<Form, Buffer>>;
+  readonly forms: Partial<Record<JsonStyle, Buffer>>;
   bytes: number;
   /** Whether it was read since the last sweep for unread entries. */
   isRead: boolean;
@@ -37,7 +37,7 @@ export class EncodedBodies {
     * Encodes a value. `shared` means that it is immutable and may appear in several responses. It is then cached from its
     * second use on, so that objects built for one response are never cached.
    */
-  *encode(value: unknown, form: Form, shared: boolean): SlicedWork<Body> {
+  *encode(value: unknown, form: JsonStyle, shared: boolean): SlicedWork<Body> {
     if (!shared || typeof value !== 'object' || value === null) return yield* encodeInSlices(value, form);
     const found = this.kept(value, form);
     if (found) return found;
@@ -46,21 +46,21 @@ export class EncodedBodies {
     // Another reader may have been quicker.
     const meanwhile = known?.forms[form];
     if (meanwhile) return meanwhile;
-    if (known && Buffer.byteLength(body) <= maxCachedAnswerBytes)
+    if (known && Buffer.byteLength(body) <= maxCachedResponseBytes)
       return this.#keep(known, form, unpooledBuffer(body));
     if (!known) this.#entries.set(value, { forms: {}, bytes: 0, isRead: false });
     return body;
   }
 
   /** Returns the cached encoding of this exact object, if any. */
-  kept(value: unknown, form: Form): Buffer | undefined {
+  kept(value: unknown, form: JsonStyle): Buffer | undefined {
     const known = this.#entries.get(value as object);
     const found = known?.forms[form];
     if (known && found) this.#touch(known);
     return found;
   }
 
-  #keep(entry: Entry, form: Form, body: Buffer): Buffer {
+  #keep(entry: Entry, form: JsonStyle, body: Buffer): Buffer {
     entry.forms[form] = body;
     entry.bytes += body.length;
     this.#bytes += body.length;
@@ -77,7 +77,7 @@ export class EncodedBodies {
     if (entry !== this.#newest) this.#kept.delete(entry);
     this.#newest = entry;
     this.#kept.add(entry);
-    this.#nextLook ??= this.#clock.after(keptUnreadMs, () => this.#dropUnread(), { unref: true });
+    this.#nextLook ??= this.#clock.after(cacheIdleMs, () => this.#dropUnread(), { unref: true });
   }
 
   /** Evicts unread entries. Objects replaced in the state are never requested again. */
@@ -88,7 +88,7 @@ export class EncodedBodies {
       entry.isRead = false;
     }
     if (this.#kept.size > 0)
-      this.#nextLook = this.#clock.after(keptUnreadMs, () => this.#dropUnread(), { unref: true });
+      this.#nextLook = this.#clock.after(cacheIdleMs, () => this.#dropUnread(), { unref: true });
   }
 
   #drop(entry: Entry): void {

@@ -7,13 +7,13 @@ import { DecodeError } from '@serai/api';
 import { AppError, runToCompletion } from '#base';
 import { VirtualClock } from '#testing';
 import { metaHeaders } from '../dialects/nomad.ts';
-import { keptUnreadMs, maxCachedAnswerBytes } from '../limits.ts';
+import { cacheIdleMs, maxCachedResponseBytes } from '../limits.ts';
 import { Compressor, chooseEncoding } from './compression.ts';
 import { EncodedBodies } from './encoded-bodies.ts';
 import { describeFailure } from './failure.ts';
-import { type Body, encodeInSlices, type Form } from './json-text.ts';
+import { type Body, encodeInSlices, type JsonStyle } from './json-text.ts';
 
-const encodeJson = (value: unknown, form: Form): string =>
+const encodeJson = (value: unknown, form: JsonStyle): string =>
   runToCompletion(encodeInSlices(value, form)).toString();
 
 test('JSON is printed as Go does: no escaped HTML, nanoseconds in full', () => {
@@ -130,16 +130,16 @@ test('what nobody reads any more goes', async () => {
   read();
   const kept = read();
   for (let i = 0; i < 5; i++) {
-    await clock.advance(keptUnreadMs);
+    await clock.advance(cacheIdleMs);
     assert.equal(read(), kept, 'it is read');
   }
-  await clock.advance(2 * keptUnreadMs);
+  await clock.advance(2 * cacheIdleMs);
   assert.equal(bodies.bytes, 0);
 });
 
 test('an answer that is too large is not kept', () => {
   const bodies = new EncodedBodies(new VirtualClock());
-  const value = { text: 'x'.repeat(maxCachedAnswerBytes) };
+  const value = { text: 'x'.repeat(maxCachedResponseBytes) };
   for (let i = 0; i < 3; i++) runToCompletion(bodies.encode(value, 'plain', true));
   assert.equal(bodies.bytes, 0);
 });

@@ -5,7 +5,7 @@ import { zeroTime } from '@serai/api';
 import type { SlicedWork } from '#base';
 
 /** Whether a JSON response is compact or indented (`?pretty`). */
-export type Form = 'plain' | 'pretty';
+export type JsonStyle = 'plain' | 'pretty';
 
 /** Elements of a list that are written at one time; a longer one is large. */
 const elementsAtOnce = 100;
@@ -19,7 +19,7 @@ const step = '    ';
 export type Body = Buffer | string;
 
 /** Encodes a value as JSON in slices. The pretty form is indented by four spaces and ends with a newline. */
-export function* encodeInSlices(value: unknown, form: Form): SlicedWork<Body> {
+export function* encodeInSlices(value: unknown, form: JsonStyle): SlicedWork<Body> {
   const end = form === 'pretty' ? '\n' : '';
   if (!isLarge(value, levels)) return withoutZeroTimes(textOf(value, { form, indent: '' })) + end;
   const done: Buffer[] = [];
@@ -35,14 +35,14 @@ export function* encodeInSlices(value: unknown, form: Form): SlicedWork<Body> {
   return done.length === 0 ? last : Buffer.concat([...done, last]);
 }
 
-interface Place {
-  readonly form: Form;
+interface JsonPosition {
+  readonly form: JsonStyle;
   /** spaces before the line that the value begins on */
   readonly indent: string;
 }
 
 /** No piece ends between a key and its value, unless that is large itself. */
-function* pieces(value: unknown, place: Place, depth: number): Generator<string> {
+function* pieces(value: unknown, place: JsonPosition, depth: number): Generator<string> {
   if (!isLarge(value, depth)) {
     yield textOf(value, place);
     return;
@@ -105,14 +105,14 @@ function isLarge(value: unknown, depth: number): value is object {
   return fields > elementsAtOnce;
 }
 
-function textOf(value: unknown, { form, indent }: Place): string {
+function textOf(value: unknown, { form, indent }: JsonPosition): string {
   if (form === 'plain') return JSON.stringify(value) ?? 'null';
   const text = JSON.stringify(value, null, step) ?? 'null';
   return indent === '' ? text : text.replaceAll('\n', `\n${indent}`);
 }
 
 /** What stands between the brackets; nothing for an object whose fields are undefined. */
-function inside(value: object, place: Place): string {
+function inside(value: object, place: JsonPosition): string {
   const text = textOf(value, place);
   const isPretty = place.form === 'pretty' && text.length > 2;
   return text.slice(1, isPretty ? -(place.indent.length + 2) : -1);

@@ -6,7 +6,7 @@ import { AppError } from '#base';
 import type { ExecCall, ExecTarget } from './exec.ts';
 
 /** A job action to run, optionally narrowed to an allocation, group or task. */
-export interface WantedAction {
+export interface ActionRequest {
   readonly JobID: string;
   readonly action: string;
   /** '' for any running allocation. */
@@ -21,7 +21,7 @@ export interface WantedAction {
  */
 export async function findAction(
   call: ExecCall,
-  wanted: WantedAction,
+  wanted: ActionRequest,
   AuthToken = call.read().AuthToken,
 ): Promise<Omit<ExecTarget, 'Tty'>> {
   const { JobID, action, group, task } = wanted;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 import { Alloc_GetAlloc, Alloc_List, Alloc_Stop, type routes } from '@serai/api';
 import type { HandlersOf } from '../request/call.ts';
-import { withOlderFields } from '../response/older-fields.ts';
+import { withLegacyFields } from '../response/legacy-fields.ts';
 import { json } from '../response/outcome.ts';
 import { found, listed } from './found.ts';
 
@@ -16,7 +16,7 @@ export const allocationHandlers: HandlersOf<typeof routes.allocations> = {
   get: async (call) => {
     const args = { ...call.read(), AllocID: call.params.id };
     const reply = await call.services.rpc.call(Alloc_GetAlloc, args, call);
-    return found(reply.Alloc && withOlderFields(reply.Alloc), reply, 'alloc not found');
+    return found(reply.Alloc && withLegacyFields(reply.Alloc), reply, 'alloc not found');
   },
 
   stop: async (call) => {

@@ -15,7 +15,7 @@ import {
 } from '@serai/api';
 import { AppError } from '#base';
 import type { HandlersOf } from '../request/call.ts';
-import { allWithOlderFields } from '../response/older-fields.ts';
+import { allWithLegacyFields } from '../response/legacy-fields.ts';
 import { json } from '../response/outcome.ts';
 import { listed, notFound } from './found.ts';
 
@@ -40,7 +40,7 @@ export const nodeHandlers: HandlersOf<typeof routes.nodes> = {
   allocations: async (call) => {
     const args = { ...call.read(), NodeID: call.params.id, SecretID: '' };
     const reply = await call.services.rpc.call(Node_GetAllocs, args, call);
-    return listed(reply.Allocs && allWithOlderFields(reply.Allocs), reply);
+    return listed(reply.Allocs && allWithLegacyFields(reply.Allocs), reply);
   },
 
   introduce: async (call) => {

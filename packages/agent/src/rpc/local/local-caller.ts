@@ -89,13 +89,13 @@ export class LocalCaller implements RpcCaller {
   }
 
   #context(signal: AbortSignal, options: Pick<CallOptions, 'onRight'> = {}): RpcContext {
-    const { onRight } = options;
+    const { onPermission } = options;
     return {
       origin: 'local',
       remoteAddress: '',
       signal,
       bindNode: (nodeId) => this.#bind(nodeId),
-      ...(onRight === undefined ? {} : { onRight }),
+      ...(onPermission === undefined ? {} : { onPermission }),
     };
   }
 

@@ -135,7 +135,7 @@ export class Guard {
   /** Requires one ACL action. @throws AppError `denied` */
   demand(action: Action): void {
     if (!this.allows(action)) throw this.#refuse(action);
-    this.#call.rpc.onRight?.(describeAction(action));
+    this.#call.rpc.onPermission?.(describeAction(action));
     this.#remember(() => this.demand(action));
   }
 
@@ -225,13 +225,13 @@ export class Guard {
 
   /** Reports the permissions that were used, for the audit log. */
   #note(requirement: Requirement, namespace: string): void {
-    const { onRight } = this.#call.rpc;
-    if (!onRight) return;
-    for (const action of rightsUsed(this.caller.acl, requirement, namespace)) onRight(describeAction(action));
+    const { onPermission } = this.#call.rpc;
+    if (!onPermission) return;
+    for (const action of rightsUsed(this.caller.acl, requirement, namespace)) onPermission(describeAction(action));
   }
 
   #remember(ask: () => void): void {
-    if (this.#asks.length < maxRemembered) this.#asks.push(ask);
+    if (this.#asks.length < maxCachedQueries) this.#asks.push(ask);
   }
 
   #missingHere(): Action {

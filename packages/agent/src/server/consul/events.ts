@@ -3,7 +3,7 @@
 
 import { Coordinate_List, Coordinate_Update, UserEvent_Fire, UserEvent_List } from '@serai/api';
 import { AppError } from '#base';
-import { allows, demand } from '#consul';
+import { allows, requirePermission } from '#consul';
 import { addUserEvent, catalogNodeKey, putCoordinate } from '#state';
 import { type Endpoint, endpoint } from '../core/endpoint.ts';
 import { query } from '../core/query.ts';
@@ -19,7 +19,7 @@ export function userEventEndpoints(context: CatalogContext): readonly Endpoint[]
   return [
     endpoint(UserEvent_Fire, async (args) => {
       const { Event: event } = args;
-      demand(rightsOf(context, args), 'event:write', event.Name);
+      requirePermission(rightsOf(context, args), 'event:write', event.Name);
       if ((event.Payload ?? '').length > maxPayloadLength)
         throw new AppError('limit', 'the payload of an event may have 9 KiB', { status: 413 });
       const ID = context.random.uuid();
@@ -44,7 +44,7 @@ export function coordinateEndpoints(context: CatalogContext): readonly Endpoint[
   return [
     endpoint(Coordinate_Update, async (args) => {
       const { Coordinate: row } = args;
-      demand(rightsOf(context, args), 'node:write', row.Node);
+      requirePermission(rightsOf(context, args), 'node:write', row.Node);
       const { Vec, Error: error, Adjustment, Height } = row.Coord;
       if (Vec?.length !== dimensions || ![...Vec, error, Adjustment, Height].every(Number.isFinite))
         throw new AppError('invalid', 'incompatible coordinate', { status: 500 });

@@ -3,7 +3,7 @@
 
 import { KVS_Apply, KVS_ListKeys, KVS_Read, type KvPair } from '@serai/api';
 import { AppError } from '#base';
-import { allows, demand } from '#consul';
+import { allows, requirePermission } from '#consul';
 import {
   checkAndDeleteKey,
   checkAndSetKey,
@@ -30,7 +30,7 @@ function writes(context: CatalogContext): Endpoint {
   return endpoint(KVS_Apply, async (args) => {
     const { Key: key } = args.Pair;
     const rights = rightsOf(context, args);
-    demand(rights, args.Op === 'delete-tree' ? 'keyPrefix:write' : 'key:write', key);
+    requirePermission(rights, args.Op === 'delete-tree' ? 'keyPrefix:write' : 'key:write', key);
     if (key === '' && args.Op !== 'delete-tree')
       throw new AppError('invalid', 'Must provide key', { status: 500 });
     const nowMs = context.clock.nowMs();
@@ -86,7 +86,7 @@ function reads(context: CatalogContext): Endpoint {
   return endpoint(KVS_Read, (args, rpc) => {
     const { Key: key } = args;
     const rights = rightsOf(context, args);
-    if (!args.Recurse) demand(rights, 'key:read', key);
+    if (!args.Recurse) requirePermission(rights, 'key:read', key);
     return query(context, { args, rpc }, (snapshot, watch) => {
       if (!args.Recurse) {
         watch.row('kvPairs', key);

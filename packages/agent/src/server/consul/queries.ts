@@ -12,7 +12,7 @@ import {
   type QueryMeta,
 } from '@serai/api';
 import { AppError } from '#base';
-import { allows, byDistance, checkTemplate, demand, renderQuery } from '#consul';
+import { allows, byDistance, checkTemplate, requirePermission, renderQuery } from '#consul';
 import { deleteQuery, findQuery, putQuery, type StateSnapshot } from '#state';
 import { type Args, type Endpoint, endpoint } from '../core/endpoint.ts';
 import { metaAt, query } from '../core/query.ts';
@@ -36,7 +36,7 @@ function applies(context: CatalogContext): Endpoint {
     if (op !== 'create' && !known) throw refuse(`Cannot modify non-existent prepared query: '${given.ID}'`);
     // One without a name answers to its ID alone: who knows that may.
     for (const name of [known?.Name ?? '', op === 'delete' ? '' : given.Name])
-      if (name !== '') demand(rights, 'query:write', name);
+      if (name !== '') requirePermission(rights, 'query:write', name);
     if (op === 'delete') {
       const { index } = await context.writes.write('prepared query', (tx) => deleteQuery(tx, given.ID));
       return { ID: given.ID, Index: index };
@@ -88,7 +88,7 @@ function executes(context: CatalogContext): Endpoint {
     const rendered = renderQuery(stored, args.QueryIDOrName);
     if (args.Explain) {
       const rights = rightsOf(context, args);
-      if (stored.Name !== '') demand(rights, 'query:read', stored.Name);
+      if (stored.Name !== '') requirePermission(rights, 'query:read', stored.Name);
       return {
         Query: allows(rights.acl(), 'write') ? rendered : withoutToken(rendered),
         Result: null,

@@ -3,7 +3,7 @@
 // agents can take registrations with the tokens of their users.
 
 import type { Catalog_Register, CatalogNode } from '@serai/api';
-import { type Authorizer, demand } from '#consul';
+import { type Authorizer, requirePermission } from '#consul';
 import { equalObjects } from '#model';
 import { catalogKey, catalogNodeKey, type StateReader } from '#state';
 import type { Args } from '../core/endpoint.ts';
@@ -17,17 +17,17 @@ export function demandRegistration(
   const { Node: node, Service: service, SkipNodeUpdate: skip } = args;
   const known = state.get('catalogNodes', catalogNodeKey(node.Node))?.Node;
   const isSame = known !== undefined && (skip || sameNode(known, node));
-  if (!isSame) demand(rights, 'node:write', node.Node);
+  if (!isSame) requirePermission(rights, 'node:write', node.Node);
   const nameOf = (id: string): string | undefined =>
     state.get('catalogServices', catalogKey(node.Node, id))?.Service.Service;
   const names = service ? [service.Service, nameOf(service.ID || service.Service)] : [];
   for (const { ServiceID: id } of args.Checks ?? []) {
     if (id !== '' && id === service?.ID) continue;
     const name = id === '' ? undefined : nameOf(id);
-    if (name === undefined) demand(rights, 'node:write', node.Node);
+    if (name === undefined) requirePermission(rights, 'node:write', node.Node);
     else names.push(name);
   }
-  for (const name of names) if (name !== undefined) demand(rights, 'service:write', name);
+  for (const name of names) if (name !== undefined) requirePermission(rights, 'service:write', name);
 }
 
 function sameNode(known: CatalogNode, { ID, Address, TaggedAddresses, Meta }: CatalogNode): boolean {

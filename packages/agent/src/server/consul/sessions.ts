@@ -3,7 +3,7 @@
 
 import { type CatalogSession, parseDuration, Session_Apply, Session_List, Session_Renew } from '@serai/api';
 import { AppError } from '#base';
-import { allows, demand } from '#consul';
+import { allows, requirePermission } from '#consul';
 import { catalogNodeKey, createSession, endSession } from '#state';
 import { type Endpoint, endpoint } from '../core/endpoint.ts';
 import { query } from '../core/query.ts';
@@ -28,14 +28,14 @@ export function sessionEndpoints(context: CatalogContext): readonly Endpoint[] {
       if (op === 'destroy') {
         if (session.ID === '') throw refuse('Must provide ID');
         const known = context.store.snapshot().get('catalogSessions', session.ID);
-        if (known) demand(rights, 'session:write', known.Node);
+        if (known) requirePermission(rights, 'session:write', known.Node);
         const { index } = await context.writes.write('end session', (tx) =>
           endSession(tx, session.ID, nowMs),
         );
         return { ID: session.ID, Index: index };
       }
       checkSession(session);
-      demand(rights, 'session:write', session.Node);
+      requirePermission(rights, 'session:write', session.Node);
       const ID = context.random.uuid();
       const { index } = await context.writes.write('session', (tx) => createSession(tx, { ...session, ID }));
       return { ID, Index: index };
@@ -44,7 +44,7 @@ export function sessionEndpoints(context: CatalogContext): readonly Endpoint[] {
       const state = context.store.snapshot();
       const session = state.get('catalogSessions', args.SessionID);
       if (!session) return { Session: null, Index: state.index };
-      demand(rightsOf(context, args), 'session:write', session.Node);
+      requirePermission(rightsOf(context, args), 'session:write', session.Node);
       context.sessions.renew(session);
       return { Session: session, Index: session.ModifyIndex };
     }),

@@ -3,7 +3,7 @@
 
 import { Catalog_Deregister, Catalog_Register, Txn_Apply, type TxnOp, type TxnResult } from '@serai/api';
 import { AppError } from '#base';
-import { type Authorizer, allows, demand, hasRight, type Right, refusal } from '#consul';
+import { type Authorizer, allows, requirePermission, hasPermission, type ConsulPermission, refusal } from '#consul';
 import {
   catalogKey,
   kept,
@@ -80,8 +80,8 @@ function checkDeregistration(
     id !== ''
       ? state.get('catalogServices', catalogKey(node, id))?.Service.Service
       : state.get('catalogChecks', catalogKey(node, check))?.ServiceName;
-  if (service) demand(rights, 'service:write', service);
-  else demand(rights, 'node:write', node);
+  if (service) requirePermission(rights, 'service:write', service);
+  else requirePermission(rights, 'node:write', node);
 }
 
 /** Operations in one transaction. */
@@ -97,7 +97,7 @@ function transactions(context: CatalogContext): Endpoint {
     const rights = rightsOf(context, args);
     const state = context.store.snapshot();
     const refused = ops.flatMap((op, OpIndex) => {
-      const lacking = neededFor(state, op).find(([right, name]) => !hasRight(rights, right, name));
+      const lacking = neededFor(state, op).find(([right, name]) => !hasPermission(rights, right, name));
       return lacking ? [{ OpIndex, What: refusal(rights, ...lacking) }] : [];
     });
     if (refused.length > 0) return { Results: null, Errors: refused, Index: state.index };
@@ -128,7 +128,7 @@ const readVerbs: ReadonlySet<string> = new Set([
 function neededFor(
   state: StateReader,
   { KV, Node, Service, Check }: TxnOp,
-): readonly (readonly [Right, string])[] {
+): readonly (readonly [ConsulPermission, string])[] {
   if (KV?.Verb === 'get-tree') return [['key:list', KV.Key]];
   if (KV?.Verb === 'delete-tree') return [['keyPrefix:write', KV.Key]];
   if (KV) return [[readVerbs.has(KV.Verb) ? 'key:read' : 'key:write', KV.Key]];

@@ -63,7 +63,7 @@ export async function catalogAgent(
         ratePerAddress: 0,
       },
       tokens: {},
-      keepsTokens: false,
+      persistTokens: false,
       downPolicy: 'extend-cache',
     },
   });

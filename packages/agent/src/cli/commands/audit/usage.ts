@@ -2,7 +2,7 @@
 // What the audit log of this machine says of how rights are used.
 
 import { type PostureFinding, routes } from '@serai/api';
-import { parsePolicy, rightsOfLine, type UsedRight } from '#acl';
+import { parsePolicy, permissionsOfAuditLine, type UsedPermission } from '#acl';
 import { linesOf, outcomeOf, readCall, stages } from '#audit';
 import { AppError } from '#base';
 import { dayMs, unusedRights, usageDays } from '#posture';
@@ -43,8 +43,8 @@ export async function usageFindings(
 async function readUsage(
   files: readonly string[],
   nowMs: number,
-): Promise<{ readonly sinceMs: number; readonly rights: ReadonlyMap<string, readonly UsedRight[]> }> {
-  const rights = new Map<string, UsedRight[]>();
+): Promise<{ readonly sinceMs: number; readonly rights: ReadonlyMap<string, readonly UsedPermission[]> }> {
+  const rights = new Map<string, UsedPermission[]>();
   let sinceMs = nowMs;
   for await (const { text } of linesOf(files)) {
     const call = readCall(text);
@@ -54,7 +54,7 @@ async function readUsage(
     const counts = call.stage === stages.complete && outcomeOf(call) !== 'denied';
     if (!counts || nowMs - timeMs > usageDays * dayMs) continue;
     const known = rights.get(call.accessorId) ?? [];
-    known.push(...(rightsOfLine(call) ?? []));
+    known.push(...(permissionsOfAuditLine(call) ?? []));
     rights.set(call.accessorId, known);
   }
   return { sinceMs, rights };

@@ -40,7 +40,7 @@ Exits with 0 when it is allowed, with 2 when it is not.`,
     json: { kind: 'bool', help: 'Output the result as JSON.' },
   },
   run: async (call) => {
-    const { api, flags, args, say } = call;
+    const { api, flags, args, print } = call;
     const [access = '', resource = '', name, ...rest] = args;
     if (resource === '' || rest.length > 0)
       throw new UsageError('Specify an access level and a resource, such as "write key traefik/acme"');
@@ -52,7 +52,7 @@ Exits with 0 when it is allowed, with 2 when it is not.`,
       'Error explaining the permissions',
       api.get<Explanation>('acl/explain', { query }),
     );
-    say(flags.bool('json') ? formatJson(found) : explanationText(found));
+    print(flags.bool('json') ? formatJson(found) : explanationText(found));
     return found.Allowed ? 0 : 2;
   },
 });

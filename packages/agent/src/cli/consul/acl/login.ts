@@ -7,10 +7,10 @@ import { attempting } from '../../failure.ts';
 import type { FlagSpecs } from '../../flags.ts';
 import { formatDuration } from '../../output/format.ts';
 import { type ConsulCall, consulCommand, given } from '../api.ts';
-import { formatFlags, type Indexed, metaLines, show } from '../format.ts';
+import { formatFlags, type ConsulIndexes, metaLines, printFormatted } from '../format.ts';
 import { idByPrefix, type Token } from './objects.ts';
 
-interface AuthMethod extends Indexed {
+interface AuthMethod extends ConsulIndexes {
   readonly Name: string;
   readonly Type: string;
   readonly DisplayName?: string;
@@ -18,7 +18,7 @@ interface AuthMethod extends Indexed {
   readonly MaxTokenTTL?: string;
   readonly Config?: object | null;
 }
-interface BindingRule extends Indexed {
+interface BindingRule extends ConsulIndexes {
   readonly ID: string;
   readonly AuthMethod: string;
   readonly Description: string;
@@ -87,7 +87,7 @@ export const createMethod = consulCommand({
     nameOf(call);
     if (call.flags.text('type') === '') throw new Error("Missing required '-type' flag");
     const made = call.api.put<AuthMethod>('acl/auth-method', { body: await methodBody(call) });
-    show(call, await attempting('Failed to create new auth method', made), methodText);
+    printFormatted(call, await attempting('Failed to create new auth method', made), methodText);
     return 0;
   },
 });
@@ -97,7 +97,7 @@ export const readMethod = consulCommand({
   flags: { name: methodFlags['name'] as FlagSpecs[string], ...formatFlags },
   run: async (call) => {
     const found = call.api.get<AuthMethod>(`acl/auth-method/${encodeURIComponent(nameOf(call))}`);
-    show(call, await attempting('Error reading auth method', found), methodText);
+    printFormatted(call, await attempting('Error reading auth method', found), methodText);
     return 0;
   },
 });
@@ -110,7 +110,7 @@ export const listMethods = consulCommand({
       'Failed to retrieve the auth method list',
       call.api.get<AuthMethod[] | null>('acl/auth-methods'),
     );
-    show(call, found ?? [], (all, meta) =>
+    printFormatted(call, found ?? [], (all, meta) =>
       all
         .map((each) =>
           [`${each.Name}:`, ...methodLines(each, '   '), ...(meta ? metaLines(each, '   ') : [])].join('\n'),
@@ -131,7 +131,7 @@ export const updateMethod = consulCommand({
       call.api.get<AuthMethod>(path),
     );
     const made = call.api.put<AuthMethod>(path, { body: await methodBody(call, before) });
-    show(call, await attempting('Error updating auth method', made), methodText);
+    printFormatted(call, await attempting('Error updating auth method', made), methodText);
     return 0;
   },
 });
@@ -145,7 +145,7 @@ export const removeMethod = consulCommand({
       `Error deleting auth method ${JSON.stringify(name)}`,
       call.api.delete(`acl/auth-method/${encodeURIComponent(name)}`),
     );
-    call.say(`Auth-method ${JSON.stringify(name)} deleted successfully`);
+    call.print(`Auth-method ${JSON.stringify(name)} deleted successfully`);
     return 0;
   },
 });
@@ -191,7 +191,7 @@ export const createRule = consulCommand({
       Selector: flags.text('selector'),
     };
     const made = api.put<BindingRule>('acl/binding-rule', { body });
-    show(call, await attempting('Failed to create new binding rule', made), ruleText);
+    printFormatted(call, await attempting('Failed to create new binding rule', made), ruleText);
     return 0;
   },
 });
@@ -201,7 +201,7 @@ export const readRule = consulCommand({
   flags: { ...ruleId, ...formatFlags },
   run: async (call) => {
     const found = call.api.get<BindingRule>(`acl/binding-rule/${await ruleOf(call)}`);
-    show(call, await attempting('Error reading binding rule', found), ruleText);
+    printFormatted(call, await attempting('Error reading binding rule', found), ruleText);
     return 0;
   },
 });
@@ -214,7 +214,7 @@ export const listRules = consulCommand({
       'Failed to retrieve the binding rule list',
       call.api.get<BindingRule[] | null>('acl/binding-rules'),
     );
-    show(call, found ?? [], (all, meta) =>
+    printFormatted(call, found ?? [], (all, meta) =>
       all
         .map((each) =>
           ruleText(each, meta)
@@ -242,7 +242,7 @@ export const updateRule = consulCommand({
       BindName: value('bind-name', before.BindName),
       Selector: value('selector', before.Selector),
     };
-    show(
+    printFormatted(
       call,
       await attempting('Error updating binding rule', api.put<BindingRule>(path, { body })),
       ruleText,
@@ -260,7 +260,7 @@ export const removeRule = consulCommand({
       `Error deleting binding rule ${JSON.stringify(id)}`,
       call.api.delete(`acl/binding-rule/${id}`),
     );
-    call.say(`Binding rule ${JSON.stringify(id)} deleted successfully`);
+    call.print(`Binding rule ${JSON.stringify(id)} deleted successfully`);
     return 0;
   },
 });

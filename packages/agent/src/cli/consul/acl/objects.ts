@@ -3,10 +3,10 @@
 
 import type { FlagSpecs, Flags } from '../../flags.ts';
 import type { ConsulApi } from '../api.ts';
-import type { Indexed } from '../format.ts';
+import type { ConsulIndexes } from '../format.ts';
 
 /** A reference to a Consul ACL policy or role, by ID or name. */
-export interface Link {
+export interface AclLink {
   readonly ID?: string;
   readonly Name?: string;
 }
@@ -23,30 +23,30 @@ export interface NodeIdentity {
 
 /** The policies and identities attached to a Consul ACL token or role. */
 export interface Grants {
-  readonly Policies?: readonly Link[] | null;
+  readonly Policies?: readonly AclLink[] | null;
   readonly ServiceIdentities?: readonly ServiceIdentity[] | null;
   readonly NodeIdentities?: readonly NodeIdentity[] | null;
 }
 
 /** A Consul ACL token as the HTTP API returns it. */
-export interface Token extends Grants, Indexed {
+export interface Token extends Grants, ConsulIndexes {
   readonly AccessorID: string;
   readonly SecretID?: string;
   readonly Description: string;
-  readonly Roles?: readonly Link[] | null;
+  readonly Roles?: readonly AclLink[] | null;
   readonly Local: boolean;
   readonly AuthMethod?: string;
   readonly CreateTime: string;
   readonly ExpirationTime?: string | null;
 }
 /** A Consul ACL role as the HTTP API returns it. */
-export interface Role extends Grants, Indexed {
+export interface Role extends Grants, ConsulIndexes {
   readonly ID: string;
   readonly Name: string;
   readonly Description: string;
 }
 /** A Consul ACL policy as the HTTP API returns it. */
-export interface Policy extends Indexed {
+export interface Policy extends ConsulIndexes {
   readonly ID: string;
   readonly Name: string;
   readonly Description: string;
@@ -77,12 +77,12 @@ export async function grantsOf(
   api: ConsulApi,
   flags: Flags,
   before: Grants & { readonly Roles?: Token['Roles'] } = {},
-): Promise<Grants & { readonly Roles: readonly Link[] }> {
-  const links = async (kind: 'policy' | 'role', kept: readonly Link[]): Promise<readonly Link[]> => {
+): Promise<Grants & { readonly Roles: readonly AclLink[] }> {
+  const links = async (kind: 'policy' | 'role', kept: readonly AclLink[]): Promise<readonly AclLink[]> => {
     if (!flags.knows(`${kind}-id`)) return kept;
     const ids = await Promise.all(flags.list(`${kind}-id`).map((id) => idByPrefix(api, kind, id)));
     const named = [...ids.map((ID) => ({ ID })), ...flags.list(`${kind}-name`).map((Name) => ({ Name }))];
-    const isNew = (link: Link): boolean =>
+    const isNew = (link: AclLink): boolean =>
       !kept.some(({ ID, Name }) => (link.ID === undefined ? Name === link.Name : ID === link.ID));
     return [...kept, ...named.filter(isNew)];
   };
@@ -145,7 +145,7 @@ async function idByName(api: ConsulApi, kind: 'policy' | 'role', name: string): 
 }
 
 /** Resolves the -id or -name flag to the ID of a Consul ACL policy or role. */
-export async function idOf(api: ConsulApi, kind: 'policy' | 'role', flags: Flags): Promise<string> {
+export async function idFromFlags(api: ConsulApi, kind: 'policy' | 'role', flags: Flags): Promise<string> {
   const [id, name] = [flags.text('id'), flags.text('name')];
   if (id === '' && name === '') throw new Error(`Must specify either the -id or -name parameters`);
   return id === '' ? await idByName(api, kind, name) : await idByPrefix(api, kind, id);

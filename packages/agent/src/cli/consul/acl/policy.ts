@@ -4,8 +4,8 @@
 import { attempting } from '../../failure.ts';
 import type { FlagSpecs } from '../../flags.ts';
 import { type ConsulCall, consulCommand, given } from '../api.ts';
-import { formatFlags, show } from '../format.ts';
-import { idOf, type Policy } from './objects.ts';
+import { formatFlags, printFormatted } from '../format.ts';
+import { idFromFlags, type Policy } from './objects.ts';
 import { policiesText, policyText } from './show.ts';
 
 const contentFlags: FlagSpecs = {
@@ -22,7 +22,7 @@ const contentFlags: FlagSpecs = {
     help: 'Datacenter in which the policy is valid. Default: all.',
   },
 };
-const placeFlags: FlagSpecs = {
+const selectorFlags: FlagSpecs = {
   id: { kind: 'text', hint: 'id', help: 'ID or ID prefix of the policy.' },
   name: { kind: 'text', hint: 'name', help: 'Name of the policy.' },
 };
@@ -52,7 +52,7 @@ export const create = consulCommand({
       Datacenters: flags.list('valid-datacenter'),
       Rules: await rulesOf(call),
     };
-    show(
+    printFormatted(
       call,
       await attempting('Failed to create new policy', api.put<Policy>('acl/policy', { body })),
       policyText,
@@ -64,14 +64,14 @@ export const create = consulCommand({
 export const read = consulCommand({
   usage: 'acl policy read -id=<id>|-name=<name> [options]',
   help: 'Shows a policy.',
-  flags: { ...placeFlags, ...formatFlags },
+  flags: { ...selectorFlags, ...formatFlags },
   run: async (call) => {
-    const id = await attempting('Error determining policy ID', idOf(call.api, 'policy', call.flags));
+    const id = await attempting('Error determining policy ID', idFromFlags(call.api, 'policy', call.flags));
     const policy = await attempting(
       `Error reading policy ${JSON.stringify(id)}`,
       call.api.get<Policy>(`acl/policy/${id}`),
     );
-    show(call, policy, policyText);
+    printFormatted(call, policy, policyText);
     return 0;
   },
 });
@@ -85,7 +85,7 @@ export const list = consulCommand({
       'Failed to retrieve the policy list',
       call.api.get<Policy[] | null>('acl/policies'),
     );
-    show(call, policies ?? [], policiesText);
+    printFormatted(call, policies ?? [], policiesText);
     return 0;
   },
 });
@@ -95,13 +95,13 @@ export const update = consulCommand({
   help: 'Updates a policy. Omitted settings keep their values unless -no-merge is set.',
   flags: {
     ...contentFlags,
-    ...placeFlags,
+    ...selectorFlags,
     ...formatFlags,
     'no-merge': { kind: 'bool', help: 'Replace all settings except the ID instead of merging.' },
   },
   run: async (call) => {
     const { api, flags } = call;
-    const ID = await attempting('Error determining policy ID', idOf(api, 'policy', flags));
+    const ID = await attempting('Error determining policy ID', idFromFlags(api, 'policy', flags));
     const before = await attempting(
       'Error when retrieving current policy',
       api.get<Policy>(`acl/policy/${ID}`),
@@ -116,7 +116,7 @@ export const update = consulCommand({
       Rules: flags.has('rules') || !keep ? await rulesOf(call) : before.Rules,
     };
     const policy = await attempting('Error updating policy', api.put<Policy>(`acl/policy/${ID}`, { body }));
-    show(call, policy, policyText);
+    printFormatted(call, policy, policyText);
     return 0;
   },
 });
@@ -124,11 +124,11 @@ export const update = consulCommand({
 export const remove = consulCommand({
   usage: 'acl policy delete -id=<id>|-name=<name>',
   help: 'Deletes a policy. Tokens and roles that reference it lose its permissions.',
-  flags: placeFlags,
-  run: async ({ api, flags, say }) => {
-    const id = await attempting('Error determining policy ID', idOf(api, 'policy', flags));
+  flags: selectorFlags,
+  run: async ({ api, flags, print }) => {
+    const id = await attempting('Error determining policy ID', idFromFlags(api, 'policy', flags));
     await attempting(`Error deleting policy ${JSON.stringify(id)}`, api.delete(`acl/policy/${id}`));
-    say(`Policy ${JSON.stringify(id)} deleted successfully`);
+    print(`Policy ${JSON.stringify(id)} deleted successfully`);
     return 0;
   },
 });

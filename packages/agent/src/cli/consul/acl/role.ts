@@ -4,11 +4,11 @@
 import { attempting } from '../../failure.ts';
 import type { FlagSpecs } from '../../flags.ts';
 import { consulCommand } from '../api.ts';
-import { formatFlags, show } from '../format.ts';
-import { grantFlags, grantsOf, idOf, type Role } from './objects.ts';
+import { formatFlags, printFormatted } from '../format.ts';
+import { grantFlags, grantsOf, idFromFlags, type Role } from './objects.ts';
 import { rolesText, roleText } from './show.ts';
 
-const placeFlags: FlagSpecs = {
+const selectorFlags: FlagSpecs = {
   id: { kind: 'text', hint: 'id', help: 'ID or ID prefix of the role.' },
   name: { kind: 'text', hint: 'name', help: 'Name of the role.' },
 };
@@ -28,7 +28,7 @@ export const create = consulCommand({
     if (flags.text('name') === '') throw new Error("Missing required '-name' flag");
     const { Roles: _, ...grants } = await attempting('Failed to create new role', grantsOf(api, flags));
     const body = { Name: flags.text('name'), Description: flags.text('description'), ...grants };
-    show(call, await attempting('Failed to create new role', api.put<Role>('acl/role', { body })), roleText);
+    printFormatted(call, await attempting('Failed to create new role', api.put<Role>('acl/role', { body })), roleText);
     return 0;
   },
 });
@@ -36,10 +36,10 @@ export const create = consulCommand({
 export const read = consulCommand({
   usage: 'acl role read -id=<id>|-name=<name> [options]',
   help: 'Shows a role.',
-  flags: { ...placeFlags, ...formatFlags },
+  flags: { ...selectorFlags, ...formatFlags },
   run: async (call) => {
-    const id = await attempting('Error determining role ID', idOf(call.api, 'role', call.flags));
-    show(call, await attempting('Error reading role', call.api.get<Role>(`acl/role/${id}`)), roleText);
+    const id = await attempting('Error determining role ID', idFromFlags(call.api, 'role', call.flags));
+    printFormatted(call, await attempting('Error reading role', call.api.get<Role>(`acl/role/${id}`)), roleText);
     return 0;
   },
 });
@@ -53,7 +53,7 @@ export const list = consulCommand({
       'Failed to retrieve the role list',
       call.api.get<Role[] | null>('acl/roles'),
     );
-    show(call, roles ?? [], rolesText);
+    printFormatted(call, roles ?? [], rolesText);
     return 0;
   },
 });
@@ -62,7 +62,7 @@ export const update = consulCommand({
   usage: 'acl role update -id=<id>|-name=<name> [options]',
   help: 'Updates a role. Policies and identities are added to the existing ones unless -no-merge is set.',
   flags: {
-    ...placeFlags,
+    ...selectorFlags,
     ...description,
     ...grantFlags,
     ...formatFlags,
@@ -70,7 +70,7 @@ export const update = consulCommand({
   },
   run: async (call) => {
     const { api, flags } = call;
-    const ID = await attempting('Error determining role ID', idOf(api, 'role', flags));
+    const ID = await attempting('Error determining role ID', idFromFlags(api, 'role', flags));
     const before = await attempting('Error when retrieving current role', api.get<Role>(`acl/role/${ID}`));
     const keep = !flags.bool('no-merge');
     const { Roles: _, ...grants } = await attempting(
@@ -83,7 +83,7 @@ export const update = consulCommand({
       Description: flags.has('description') || !keep ? flags.text('description') : before.Description,
       ...grants,
     };
-    show(call, await attempting('Error updating role', api.put<Role>(`acl/role/${ID}`, { body })), roleText);
+    printFormatted(call, await attempting('Error updating role', api.put<Role>(`acl/role/${ID}`, { body })), roleText);
     return 0;
   },
 });
@@ -91,11 +91,11 @@ export const update = consulCommand({
 export const remove = consulCommand({
   usage: 'acl role delete -id=<id>|-name=<name>',
   help: 'Deletes a role. Tokens that reference it lose its permissions.',
-  flags: placeFlags,
-  run: async ({ api, flags, say }) => {
-    const id = await attempting('Error determining role ID', idOf(api, 'role', flags));
+  flags: selectorFlags,
+  run: async ({ api, flags, print }) => {
+    const id = await attempting('Error determining role ID', idFromFlags(api, 'role', flags));
     await attempting(`Error deleting role ${JSON.stringify(id)}`, api.delete(`acl/role/${id}`));
-    say(`Role ${JSON.stringify(id)} deleted successfully`);
+    print(`Role ${JSON.stringify(id)} deleted successfully`);
     return 0;
   },
 });

@@ -2,9 +2,9 @@
 // Formats ACL tokens, roles and policies exactly as Consul's CLI does.
 
 import { goTime, metaLines } from '../format.ts';
-import type { Grants, Link, Policy, Role, Token } from './objects.ts';
+import type { Grants, AclLink, Policy, Role, Token } from './objects.ts';
 
-const linkLines = (title: string, links: readonly Link[] | null | undefined, indent: string): string[] =>
+const linkLines = (title: string, links: readonly AclLink[] | null | undefined, indent: string): string[] =>
   links && links.length > 0
     ? [`${indent}${title}:`, ...links.map(({ ID, Name }) => `${indent}   ${ID} - ${Name}`)]
     : [];

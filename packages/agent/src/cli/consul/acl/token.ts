@@ -5,7 +5,7 @@ import { attempting } from '../../failure.ts';
 import type { FlagSpecs, Flags } from '../../flags.ts';
 import { formatDuration } from '../../output/format.ts';
 import { type ConsulApi, consulCommand, given } from '../api.ts';
-import { formatFlags, show } from '../format.ts';
+import { formatFlags, printFormatted } from '../format.ts';
 import { grantFlags, grantsOf, idByPrefix, roleFlags, type Token } from './objects.ts';
 import { tokensText, tokenText } from './show.ts';
 
@@ -50,7 +50,7 @@ export const create = consulCommand({
       ...(expires > 0 ? { ExpirationTTL: formatDuration(expires) } : {}),
       ...(await attempting('Failed to create new token', grantsOf(api, flags))),
     };
-    show(
+    printFormatted(
       call,
       await attempting('Failed to create new token', api.put<Token>('acl/token', { body })),
       tokenText,
@@ -71,7 +71,7 @@ export const read = consulCommand({
     const { api, flags } = call;
     const id = flags.bool('self') ? 'self' : await tokenId(api, flags);
     const what = id === 'self' ? 'Error reading token' : `Error reading token ${JSON.stringify(id)}`;
-    show(call, await attempting(what, api.get<Token>(`acl/token/${id}`)), tokenText);
+    printFormatted(call, await attempting(what, api.get<Token>(`acl/token/${id}`)), tokenText);
     return 0;
   },
 });
@@ -85,7 +85,7 @@ export const list = consulCommand({
       'Failed to retrieve the token list',
       call.api.get<Token[] | null>('acl/tokens'),
     );
-    show(call, tokens ?? [], (all, meta) =>
+    printFormatted(call, tokens ?? [], (all, meta) =>
       tokensText(
         all.map(({ SecretID: _, ...rest }) => rest),
         meta,
@@ -137,7 +137,7 @@ other -merge flags to keep them.`,
       Local: before.Local,
       ...grants,
     };
-    show(
+    printFormatted(
       call,
       await attempting('Error updating token', api.put<Token>(`acl/token/${id}`, { body })),
       tokenText,
@@ -154,7 +154,7 @@ export const clone = consulCommand({
     const { api, flags } = call;
     const id = flags.text('id') === 'anonymous' ? anonymousId : await tokenId(api, flags);
     const body = { Description: flags.text('description') };
-    show(
+    printFormatted(
       call,
       await attempting('Error cloning token', api.put<Token>(`acl/token/${id}/clone`, { body })),
       tokenText,
@@ -169,10 +169,10 @@ export const remove = consulCommand({
   usage: 'acl token delete -id=<id>',
   help: 'Deletes a token, which revokes it immediately.',
   flags: place,
-  run: async ({ api, flags, say }) => {
+  run: async ({ api, flags, print }) => {
     const id = await tokenId(api, flags);
     await attempting(`Error deleting token ${JSON.stringify(id)}`, api.delete(`acl/token/${id}`));
-    say(`Token ${JSON.stringify(id)} deleted successfully`);
+    print(`Token ${JSON.stringify(id)} deleted successfully`);
     return 0;
   },
 });
@@ -194,7 +194,7 @@ directory, and bootstrap again.`,
     const text = source === undefined ? '' : await given(call.context, source === '-' ? '-' : `@${source}`);
     const body = text === '' ? undefined : { BootstrapSecret: text.trim() };
     const token = call.api.put<Token>('acl/bootstrap', body ? { body } : {});
-    show(call, await attempting('Failed ACL bootstrapping', token), tokenText);
+    printFormatted(call, await attempting('Failed ACL bootstrapping', token), tokenText);
     return 0;
   },
 });
@@ -215,7 +215,7 @@ Sets one of the agent's tokens. Kinds: default (for requests without a token and
 operations), recovery (for /v1/agent while no server responds), replication, config-file-registration.
 
 The token is lost when the agent exits, unless acl.enable_token_persistence is set.`,
-  run: async ({ api, args, say }) => {
+  run: async ({ api, args, print }) => {
     const [kind = '', Token] = args;
     if (Token === undefined || args.length !== 2)
       throw new Error('This command takes two arguments: <kind> <secret>');
@@ -226,7 +226,7 @@ The token is lost when the agent exits, unless acl.enable_token_persistence is s
       `Failed to set ACL token ${JSON.stringify(kind)}`,
       api.put(`agent/token/${name}`, { body: { Token } }),
     );
-    say(`ACL token ${JSON.stringify(kind)} set successfully`);
+    print(`ACL token ${JSON.stringify(kind)} set successfully`);
     return 0;
   },
 });

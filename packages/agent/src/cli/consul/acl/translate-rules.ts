@@ -10,11 +10,11 @@ export const translateRules = consulCommand({
   help: `
 Translates legacy rules from before Consul 1.4 into the current syntax. For example, key "app" matched every key with that prefix
 and becomes key_prefix "app". Everything else is left unchanged.`,
-  run: async ({ context, args, say }) => {
+  run: async ({ context, args, print }) => {
     const [source = '', ...rest] = args;
     if (source === '' || rest.length > 0)
       throw new UsageError('Give the rules, @file, or - for standard input');
-    say((await translate(await given(context, source))).trimEnd());
+    print((await translate(await given(context, source))).trimEnd());
     return 0;
   },
 });

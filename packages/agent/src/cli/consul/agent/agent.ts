@@ -6,11 +6,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { testLeafTtlMs, warningText } from '#bootstrap';
 import { type CompiledConfig, compileConfig, systemNetwork } from '#config';
-import { type ConsulConfig, loadConsulConfig, offersOf } from '#consul';
+import { type ConsulConfig, loadConsulConfig, parseConfiguredRegistrations } from '#consul';
 import { downgradeFlag, runAgent } from '../../agent/run-agent.ts';
 import { type Command, type CommandContext, UsageError } from '../../command.ts';
 import type { FlagSpec, FlagSpecs, Flags } from '../../flags.ts';
-import { severalConsuls } from './several-consuls.ts';
+import { missingClusterSettings } from './cluster-settings.ts';
 
 interface KeyFlag extends FlagSpec {
   /** The configuration key that the flag sets, as a dotted path. */
@@ -152,7 +152,7 @@ To run the catalog and jobs in one agent, set catalog { enabled = true } in that
     try {
       const { config, nodeId, warnings } = compiled();
       for (const warning of warnings) context.ui.warn(`==> WARNING: ${warning}`);
-      const missing = severalConsuls(config);
+      const missing = missingClusterSettings(config);
       if (missing !== undefined) throw new Error(`Error starting agent: ${missing}`);
       await takeNodeId(context, config, nodeId);
       return await runAgent(context, config, { readAgain: compiled, endsByApi: true });
@@ -172,7 +172,7 @@ export const validate: Command = {
     try {
       const loaded = loadConsulConfig({ paths: args, flags: {}, environment: {} });
       const { warnings } = compileConfig(loaded.raw, { network: systemNetwork() });
-      offersOf(loaded);
+      parseConfiguredRegistrations(loaded);
       if (!flags.bool('quiet'))
         for (const warning of [...loaded.warnings, ...warnings.map(warningText)])
           context.ui.warn(`==> WARNING: ${warning}`);

@@ -8,7 +8,7 @@ import { consulCommand } from '../api.ts';
 export const info = consulCommand({
   usage: 'info',
   help: 'Prints diagnostic information about the agent.',
-  run: async ({ api, say }) => {
+  run: async ({ api, print }) => {
     type Stats = Readonly<Record<string, Readonly<Record<string, string>>>>;
     const { Stats } = await attempting('Error querying agent', api.get<{ Stats: Stats }>('agent/self'));
     const lines = Object.keys(Stats)
@@ -17,7 +17,7 @@ export const info = consulCommand({
         const values = Object.entries(Stats[group] ?? {}).sort(([a], [b]) => (a < b ? -1 : 1));
         return [`${group}:`, ...values.map(([key, value]) => `\t${key} = ${value}`)];
       });
-    say(lines.join('\n'));
+    print(lines.join('\n'));
     return 0;
   },
 });
@@ -25,9 +25,9 @@ export const info = consulCommand({
 export const reload = consulCommand({
   usage: 'reload',
   help: 'Reloads the agent’s configuration, like SIGHUP.',
-  run: async ({ api, say }) => {
+  run: async ({ api, print }) => {
     await attempting('Error reloading', api.put('agent/reload'));
-    say('Configuration reload triggered');
+    print('Configuration reload triggered');
     return 0;
   },
 });
@@ -51,7 +51,7 @@ export const maint = consulCommand({
     reason: { kind: 'text', hint: 'text', help: 'Reason for the maintenance.' },
     service: { kind: 'text', hint: 'id', help: 'This service instead of the whole node.' },
   },
-  run: async ({ api, flags, say }) => {
+  run: async ({ api, flags, print }) => {
     const [enable, disable, service] = [flags.bool('enable'), flags.bool('disable'), flags.text('service')];
     if (enable && disable) throw new UsageError('Only one of -enable or -disable may be provided');
     if (!enable && !disable && (flags.has('reason') || service !== ''))
@@ -63,15 +63,15 @@ export const maint = consulCommand({
         query: { enable: String(enable), reason: enable ? flags.text('reason') : undefined },
       });
       const what = service === '' ? 'Node maintenance' : `Service maintenance for ${JSON.stringify(service)}`;
-      say(`${what} is now ${enable ? 'enabled' : 'disabled'}`);
+      print(`${what} is now ${enable ? 'enabled' : 'disabled'}`);
       return 0;
     }
     const checks = Object.values((await api.get<Record<string, Check> | null>('agent/checks')) ?? {});
     for (const check of checks) {
       if (check.CheckID === nodeMaintenance)
-        say(`Node:\n  Name:   ${check.Node}\n  Reason: ${check.Notes}\n`);
+        print(`Node:\n  Name:   ${check.Node}\n  Reason: ${check.Notes}\n`);
       else if (check.CheckID.startsWith(serviceMaintenance))
-        say(`Service:\n  ID:     ${check.ServiceID}\n  Reason: ${check.Notes}\n`);
+        print(`Service:\n  ID:     ${check.ServiceID}\n  Reason: ${check.Notes}\n`);
     }
     return 0;
   },
@@ -101,7 +101,7 @@ export const event = consulCommand({
     service: { kind: 'text', hint: 'regex', help: 'Only for nodes with a matching service.' },
     tag: { kind: 'text', hint: 'regex', help: 'Only for services with a matching tag. Requires -service.' },
   },
-  run: async ({ api, flags, args, say }) => {
+  run: async ({ api, flags, args, print }) => {
     const name = flags.text('name');
     if (name === '') throw new UsageError('Event name must be specified');
     if (flags.has('tag') && !flags.has('service'))
@@ -112,7 +112,7 @@ export const event = consulCommand({
       query,
       body: args[0] ?? '',
     });
-    say(`Event ID: ${(await attempting('Error firing event', fired)).ID}`);
+    print(`Event ID: ${(await attempting('Error firing event', fired)).ID}`);
     return 0;
   },
 });
@@ -133,7 +133,7 @@ function distance(a: Coordinate, b: Coordinate): number {
 export const rtt = consulCommand({
   usage: 'rtt <node> [node]',
   help: 'Estimates the round-trip time between two nodes, or between a node and the agent.',
-  run: async ({ api, args, say }) => {
+  run: async ({ api, args, print }) => {
     if (args.length < 1 || args.length > 2) throw new UsageError('One or two node names must be specified');
     interface NodeCoordinate {
       readonly Node: string;
@@ -149,7 +149,7 @@ export const rtt = consulCommand({
       return found.Coord;
     });
     if (a && b)
-      say(
+      print(
         `Estimated ${names[0]} <-> ${names[1]} rtt: ${(distance(a, b) * 1_000).toFixed(3)} ms (using LAN coordinates)`,
       );
     return 0;

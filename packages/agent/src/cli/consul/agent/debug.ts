@@ -39,7 +39,7 @@ interval, and its log. Tokens known to this command are redacted, but review the
     archive: { kind: 'bool', default: true, help: 'Write an archive. With -archive=false, write a directory.' },
   },
   run: async (call) => {
-    const { context, flags, say } = call;
+    const { context, flags, print } = call;
     const wanted = wantedOf(flags);
     const [durationMs, intervalMs] = [flags.durationMs('duration'), flags.durationMs('interval')];
     if (intervalMs <= 0 || durationMs < intervalMs)
@@ -47,7 +47,7 @@ interval, and its log. Tokens known to this command are redacted, but review the
     const seconds = Math.floor(context.clock.nowMs() / 1_000);
     const path = resolve(context.cwd, flags.text('output') || `consul-debug-${seconds}`);
     const isArchive = flags.bool('archive');
-    say(
+    print(
       `Starting debugger and capturing static information...\n${[
         `      Interval: '${flags.text('interval')}'`,
         `      Duration: '${flags.text('duration')}'`,
@@ -63,7 +63,7 @@ interval, and its log. Tokens known to this command are redacted, but review the
       await attempting('Error creating archive', writeArchive(path, archive));
       await rm(path, { recursive: true, force: true });
     }
-    say(`Saved debug ${isArchive ? `archive: ${path}.tar.gz` : `directory: ${path}`}`);
+    print(`Saved debug ${isArchive ? `archive: ${path}.tar.gz` : `directory: ${path}`}`);
     for (const each of failed) context.ui.error(each);
     return failed.length > 0 ? 1 : 0;
   },

@@ -57,7 +57,7 @@ export const members = consulCommand({
     },
     wan: { kind: 'bool', help: 'The servers of all datacenters.' },
   },
-  run: async ({ api, flags, say }) => {
+  run: async ({ api, flags, print }) => {
     const query = { segment: flags.text('segment'), wan: flags.bool('wan') ? '1' : undefined };
     const all =
       (await attempting('Error retrieving members', api.get<Member[] | null>('agent/members', { query }))) ??
@@ -75,11 +75,11 @@ export const members = consulCommand({
         states[each.Status] ?? 'unknown',
         tagText(each),
       ]);
-      say(columns([['Node', 'Address', 'Status', 'Tags'], ...rows]));
+      print(columns([['Node', 'Address', 'Status', 'Tags'], ...rows]));
       return 0;
     }
     const head = ['Node', 'Address', 'Status', 'Type', 'Build', 'Protocol', 'DC', 'Partition', 'Segment'];
-    say(columns([head, ...found.map(standardRow)]));
+    print(columns([head, ...found.map(standardRow)]));
     return 0;
   },
 });
@@ -88,7 +88,7 @@ export const join = consulCommand({
   usage: 'join [options] <address> …',
   help: 'Joins the agent to a cluster. The address of one member is enough.',
   flags: { wan: { kind: 'bool', help: 'Servers of another datacenter.' } },
-  run: async ({ api, flags, args, say, context }) => {
+  run: async ({ api, flags, args, print, context }) => {
     if (args.length === 0) throw new UsageError('At least one address to join must be specified.');
     let joined = 0;
     for (const each of args) {
@@ -104,7 +104,7 @@ export const join = consulCommand({
       }
     }
     if (joined === 0) throw new Error('Failed to join any nodes.');
-    say(`Successfully joined cluster by contacting ${joined} nodes.`);
+    print(`Successfully joined cluster by contacting ${joined} nodes.`);
     return 0;
   },
 });
@@ -112,9 +112,9 @@ export const join = consulCommand({
 export const leave = consulCommand({
   usage: 'leave',
   help: 'Makes the agent leave the cluster gracefully and shut down.',
-  run: async ({ api, say }) => {
+  run: async ({ api, print }) => {
     await attempting('Error leaving', api.put('agent/leave'));
-    say('Graceful leave complete');
+    print('Graceful leave complete');
     return 0;
   },
 });

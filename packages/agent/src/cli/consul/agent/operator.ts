@@ -18,7 +18,7 @@ interface RaftServer {
 export const listPeers = consulCommand({
   usage: 'operator raft list-peers',
   help: 'Lists the servers that hold the state.',
-  run: async ({ api, say }) => {
+  run: async ({ api, print }) => {
     const found = api.get<{ Servers: readonly RaftServer[] }>('operator/raft/configuration');
     const { Servers } = await attempting('Error getting peers', found);
     const rows = Servers.map((each) => [
@@ -29,7 +29,7 @@ export const listPeers = consulCommand({
       String(each.Voter),
       each.ProtocolVersion,
     ]);
-    say(columns([['Node', 'ID', 'Address', 'State', 'Voter', 'RaftProtocol'], ...rows]));
+    print(columns([['Node', 'ID', 'Address', 'State', 'Voter', 'RaftProtocol'], ...rows]));
     return 0;
   },
 });
@@ -41,12 +41,12 @@ export const removePeer = consulCommand({
     id: { kind: 'text', hint: 'id', help: 'ID of the server.' },
     address: { kind: 'text', hint: 'address', help: 'Its address, ip:port.' },
   },
-  run: async ({ api, flags, say }) => {
+  run: async ({ api, flags, print }) => {
     const [id, address] = [flags.text('id'), flags.text('address')];
     if ((id === '') === (address === ''))
       throw new UsageError('An address or id is required for the peer to remove');
     await attempting('Error removing peer', api.delete('operator/raft/peer', { query: { id, address } }));
-    say(
+    print(
       id === ''
         ? `Removed peer with address ${JSON.stringify(address)}`
         : `Removed peer with id ${JSON.stringify(id)}`,
@@ -58,7 +58,7 @@ export const removePeer = consulCommand({
 export const getAutopilot = consulCommand({
   usage: 'operator autopilot get-config',
   help: 'Shows the Autopilot configuration.',
-  run: async ({ api, say }) => {
+  run: async ({ api, print }) => {
     const found = await attempting(
       'Error querying Autopilot configuration',
       api.get<Record<string, unknown>>('operator/autopilot/configuration'),
@@ -73,7 +73,7 @@ export const getAutopilot = consulCommand({
       'DisableUpgradeMigration',
       'UpgradeVersionTag',
     ];
-    say(
+    print(
       shown
         .map(
           (name) =>
@@ -110,10 +110,10 @@ Manages the gossip encryption keys. To rotate the key without downtime, install 
     use: { kind: 'text', hint: 'key', help: 'Make this installed key the primary key.' },
     remove: { kind: 'text', hint: 'key', help: 'Remove this key. It must not be the primary key.' },
   },
-  run: async ({ api, flags, say }) => {
+  run: async ({ api, flags, print }) => {
     const change = changes.find(({ flag }) => flags.has(flag));
     if (change) {
-      say(`==> ${change.doing}`);
+      print(`==> ${change.doing}`);
       await attempting(
         'error',
         api.send(change.method, 'operator/keyring', { body: { Key: flags.text(change.flag) } }),
@@ -123,11 +123,11 @@ Manages the gossip encryption keys. To rotate the key without downtime, install 
     const primary = flags.bool('list-primary');
     if (!primary && !flags.bool('list'))
       throw new UsageError('specify one of -list, -install, -use or -remove');
-    say(`==> Gathering installed ${primary ? 'primary ' : ''}encryption keys...`);
+    print(`==> Gathering installed ${primary ? 'primary ' : ''}encryption keys...`);
     for (const ring of (await attempting('error', api.get<Ring[] | null>('operator/keyring'))) ?? []) {
       const keys = Object.entries((primary ? ring.PrimaryKeys : ring.Keys) ?? {});
-      say(`\n${ring.WAN ? 'WAN' : `${ring.Datacenter} (LAN)`}:`);
-      for (const [key, count] of keys) say(`  ${key} [${count}/${ring.NumNodes}]`);
+      print(`\n${ring.WAN ? 'WAN' : `${ring.Datacenter} (LAN)`}:`);
+      for (const [key, count] of keys) print(`  ${key} [${count}/${ring.NumNodes}]`);
     }
     return 0;
   },

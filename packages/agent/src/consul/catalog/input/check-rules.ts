@@ -7,7 +7,7 @@ import type { CheckDefinition, ServiceDefinition } from './definitions.ts';
 
 const statuses: ReadonlySet<string> = new Set(['', 'passing', 'warning', 'critical']);
 
-const refuse = (text: string, status = 400): AppError => new AppError('invalid', text, { status });
+const invalid = (text: string, status = 400): AppError => new AppError('invalid', text, { status });
 
 /** The type of a Consul health check. */
 export type CheckKind =
@@ -60,29 +60,29 @@ export interface CheckRules {
 }
 
 /** Validates a check definition. @throws AppError with Consul's message */
-export function checkCheck(check: CheckDefinition, rules: CheckRules): void {
+export function validateCheck(check: CheckDefinition, rules: CheckRules): void {
   const problem = problemOf(check);
-  if (problem !== undefined) throw refuse(`Invalid check: ${problem}`);
-  if (!statuses.has(check.Status)) throw refuse("Status for checks must 'passing', 'warning', 'critical'");
+  if (problem !== undefined) throw invalid(`Invalid check: ${problem}`);
+  if (!statuses.has(check.Status)) throw invalid("Status for checks must 'passing', 'warning', 'critical'");
   if (['script', 'docker'].includes(kindOf(check)) && !rules.scripts)
-    throw refuse(
+    throw invalid(
       "Scripts are disabled on this agent from remote calls; to enable, configure 'enable_script_checks' to true",
       500,
     );
 }
 
 /** Validates a service definition. @throws AppError with Consul's message */
-export function checkService(service: ServiceDefinition, rules: CheckRules): void {
-  if (service.Name === '') throw refuse('Missing service name');
+export function validateService(service: ServiceDefinition, rules: CheckRules): void {
+  if (service.Name === '') throw invalid('Missing service name');
   if (service.Address === '0.0.0.0' || service.Address === '::' || service.Address === '[::]')
-    throw refuse('Invalid service address');
+    throw invalid('Invalid service address');
   for (const { Address } of Object.values(service.TaggedAddresses ?? {}))
-    if (Address === '0.0.0.0' || Address === '::') throw refuse('Invalid tagged address');
+    if (Address === '0.0.0.0' || Address === '::') throw invalid('Invalid tagged address');
   if (service.Connect?.SidecarService)
-    throw refuse(
+    throw invalid(
       'Connect.SidecarService: this agent runs no service mesh; register the proxy as a service of its own',
     );
-  for (const check of checksOf(service)) checkCheck(check, rules);
+  for (const check of checksOf(service)) validateCheck(check, rules);
 }
 
 /** Returns all checks of a service definition, from both `Check` and `Checks`. */

@@ -1,18 +1,18 @@
 // SPDX-License-Identifier: MPL-2.0
-// Decodes DNS messages. Any input is handled in a single pass and yields a message or a WireError.
+// Decodes DNS messages. Any input is handled in a single pass and yields a message or a DnsFormatError.
 
 import {
   type ClientSubnet,
   type DnsRecord,
-  type Extension,
-  type Message,
+  type EdnsOptions,
+  type DnsMessage,
   type Name,
   type Question,
   recordType,
 } from './message.ts';
 
 /** Error for a malformed DNS message. */
-export class WireError extends Error {
+export class DnsFormatError extends Error {
   override readonly name = 'WireError';
 }
 
@@ -64,23 +64,23 @@ class Reader {
     let pointers = 0;
     for (;;) {
       const length = this.bytes[at];
-      if (length === undefined) throw new WireError('a name does not end');
+      if (length === undefined) throw new DnsFormatError('a name does not end');
       if (length === 0) break;
       if (length >= 0xc0) {
         const low = this.bytes[at + 1];
-        if (low === undefined) throw new WireError('a name does not end');
+        if (low === undefined) throw new DnsFormatError('a name does not end');
         const target = ((length & 0x3f) << 8) | low;
-        if (target >= before || target < headerBytes) throw new WireError('a name points forward');
-        if (++pointers > maxPointers) throw new WireError('a name has too many compression pointers');
+        if (target >= before || target < headerBytes) throw new DnsFormatError('a name points forward');
+        if (++pointers > maxPointers) throw new DnsFormatError('a name has too many compression pointers');
         end ??= at + 2;
         before = target;
         at = target;
         continue;
       }
-      if (length > maxLabelBytes) throw new WireError('a label of an unknown kind');
+      if (length > maxLabelBytes) throw new DnsFormatError('a label of an unknown kind');
       size += length + 1;
-      if (size > maxNameBytes) throw new WireError('a name is too long');
-      if (at + 1 + length > this.bytes.length) throw new WireError('a label does not end');
+      if (size > maxNameBytes) throw new DnsFormatError('a name is too long');
+      if (at + 1 + length > this.bytes.length) throw new DnsFormatError('a label does not end');
       labels.push(this.bytes.toString('latin1', at + 1, at + 1 + length));
       at += length + 1;
     }
@@ -89,12 +89,12 @@ class Reader {
   }
 
   #need(length: number): void {
-    if (this.at + length > this.bytes.length) throw new WireError('the message ends too early');
+    if (this.at + length > this.bytes.length) throw new DnsFormatError('the message ends too early');
   }
 }
 
-/** Decodes a DNS message. @throws WireError if it is malformed */
-export function decodeMessage(bytes: Buffer): Message {
+/** Decodes a DNS message. @throws DnsFormatError if it is malformed */
+export function decodeMessage(bytes: Buffer): DnsMessage {
   const reader = new Reader(bytes);
   const id = reader.number(2);
   const flags = reader.number(2);
@@ -109,16 +109,16 @@ export function decodeMessage(bytes: Buffer): Message {
     questions.push({ name: reader.name(), type: reader.number(2), class: reader.number(2) });
   const answers: DnsRecord[] = [];
   for (let i = 0; i < answerCount; i++) answers.push(readRecord(reader).record);
-  let extension: Extension | undefined;
+  let extension: EdnsOptions | undefined;
   for (let i = 0; i < authorityCount + additionalCount; i++) {
     const { record, recordClass } = readRecord(reader);
     if (record.type !== recordType.opt) continue;
-    if (extension) throw new WireError('a second OPT record');
+    if (extension) throw new DnsFormatError('a second OPT record');
     extension = readExtension(record, recordClass);
   }
   return {
     id,
-    isAnswer: (flags & 0x8000) !== 0,
+    isResponse: (flags & 0x8000) !== 0,
     opcode: (flags >> 11) & 0xf,
     truncated: (flags & 0x200) !== 0,
     recursionDesired: (flags & 0x100) !== 0,
@@ -145,14 +145,14 @@ function readRecord(reader: Reader): { readonly record: DnsRecord; readonly reco
       return { ...head, kind: 'other', data };
     const inside = new Reader(reader.bytes, start);
     const target = inside.name();
-    if (inside.at !== start + length) throw new WireError('a name is longer than its record');
+    if (inside.at !== start + length) throw new DnsFormatError('a name is longer than its record');
     return { ...head, kind: 'name', target };
   })();
   return { record, recordClass };
 }
 
 /** RFC 6891 6.1.3: the class is a size, the TTL holds the version. */
-function readExtension(record: DnsRecord, udpSize: number): Extension {
+function readExtension(record: DnsRecord, udpSize: number): EdnsOptions {
   const options = new Reader(record.kind === 'other' ? Buffer.from(record.data) : Buffer.alloc(0));
   let subnet: ClientSubnet | undefined;
   while (options.at < options.bytes.length) {
@@ -172,6 +172,6 @@ function readSubnet(data: Buffer): ClientSubnet {
   const address = reader.take(data.length - reader.at);
   const most = family === 1 ? 32 : 128;
   if ((family !== 1 && family !== 2) || sourceBits > most || address.length !== Math.ceil(sourceBits / 8))
-    throw new WireError('a client subnet that is none');
+    throw new DnsFormatError('a client subnet that is none');
   return { family, sourceBits, address };
 }

@@ -4,12 +4,12 @@
 import { maxLabelBytes, maxNameBytes, subnetOption } from './decode.ts';
 import {
   type DnsRecord,
-  type Extension,
-  internet,
-  type Message,
+  type EdnsOptions,
+  internetClass,
+  type DnsMessage,
   type Name,
   type Question,
-  type Reply,
+  type DnsReply,
   recordType,
 } from './message.ts';
 
@@ -45,11 +45,11 @@ class Writer {
   }
 
   u8(value: number): void {
-    this.#room(1);
+    this.#limit(1);
     scratch[this.at++] = value;
   }
   u16(value: number): void {
-    this.#room(2);
+    this.#limit(2);
     scratch[this.at++] = (value >>> 8) & 0xff;
     scratch[this.at++] = value & 0xff;
   }
@@ -58,7 +58,7 @@ class Writer {
     this.u16(value & 0xffff);
   }
   bytes(data: Uint8Array): void {
-    this.#room(data.length);
+    this.#limit(data.length);
     scratch.set(data, this.at);
     this.at += data.length;
   }
@@ -80,21 +80,21 @@ class Writer {
       }
       const label = labels[i] ?? '';
       this.u8(label.length);
-      this.#room(label.length);
+      this.#limit(label.length);
       this.at += scratch.write(label, this.at, 'latin1');
     }
     this.u8(0);
   }
 
-  #room(length: number): void {
+  #limit(length: number): void {
     if (this.at + length > scratch.length) throw new TooLarge();
   }
 }
 
 /** Encodes a DNS response. Returns undefined if it exceeds the maximum message size. */
 export function encodeReply(
-  request: Pick<Message, 'id' | 'opcode' | 'recursionDesired' | 'questions' | 'extension'>,
-  reply: Reply,
+  request: Pick<DnsMessage, 'id' | 'opcode' | 'recursionDesired' | 'questions' | 'extension'>,
+  reply: DnsReply,
   options: EncodeOptions,
 ): Buffer | undefined {
   const writer = new Writer(options.compress);
@@ -143,7 +143,7 @@ function writeQuestion(writer: Writer, question: Question): void {
 function writeRecord(writer: Writer, record: DnsRecord): void {
   writer.name(record.name);
   writer.u16(record.type);
-  writer.u16(internet);
+  writer.u16(internetClass);
   writer.u32(record.ttl);
   writer.u16(0);
   const start = writer.at;
@@ -191,7 +191,7 @@ function writeText(writer: Writer, bytes: Buffer): void {
 }
 
 /** Writes the OPT record, echoing the client's UDP size and subnet. The response does not depend on the subnet. */
-function writeExtension(writer: Writer, { udpSize, subnet }: Extension, code: number): void {
+function writeExtension(writer: Writer, { udpSize, subnet }: EdnsOptions, code: number): void {
   writer.u8(0);
   writer.u16(recordType.opt);
   writer.u16(udpSize);

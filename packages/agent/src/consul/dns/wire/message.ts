@@ -26,13 +26,13 @@ export const responseCode = {
   serverFailure: 2,
   noSuchName: 3,
   notImplemented: 4,
-  refused: 5,
+  rejected: 5,
   /** extended: needs an OPT record */
   badVersion: 16,
 } as const;
 
 /** The DNS class IN. */
-export const internet = 1;
+export const internetClass = 1;
 
 interface RecordHead {
   readonly name: Name;
@@ -100,7 +100,7 @@ export interface ClientSubnet {
 }
 
 /** The EDNS settings in a DNS message's OPT record. */
-export interface Extension {
+export interface EdnsOptions {
   readonly version: number;
   /** largest answer over UDP, in bytes */
   readonly udpSize: number;
@@ -108,20 +108,20 @@ export interface Extension {
 }
 
 /** A decoded DNS query or response. */
-export interface Message {
+export interface DnsMessage {
   readonly id: number;
-  readonly isAnswer: boolean;
+  readonly isResponse: boolean;
   readonly opcode: number;
   readonly truncated: boolean;
   readonly recursionDesired: boolean;
   readonly code: number;
   readonly questions: readonly Question[];
   readonly answers: readonly DnsRecord[];
-  readonly extension: Extension | undefined;
+  readonly extension: EdnsOptions | undefined;
 }
 
 /** The code and records of a DNS response, before encoding. */
-export interface Reply {
+export interface DnsReply {
   readonly code: number;
   readonly answers: readonly DnsRecord[];
   readonly authority: readonly DnsRecord[];

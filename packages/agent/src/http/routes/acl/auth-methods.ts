@@ -11,7 +11,7 @@ import { AppError } from '#base';
 import type { Call, HandlersOf } from '../../request/call.ts';
 import { empty, json, type Outcome } from '../../response/outcome.ts';
 import { found, listed } from '../found.ts';
-import { authMethodAnswer } from './responses.ts';
+import { authMethodResponse } from './responses.ts';
 
 export const aclAuthMethodHandlers: HandlersOf<typeof routes.aclAuthMethods> = {
   list: async (call) => {
@@ -24,7 +24,7 @@ export const aclAuthMethodHandlers: HandlersOf<typeof routes.aclAuthMethods> = {
   get: async (call) => {
     const args = { ...call.read(), MethodName: call.params.name };
     const reply = await call.services.rpc.call(ACL_GetAuthMethod, args, call);
-    const method = reply.AuthMethod && authMethodAnswer(reply.AuthMethod);
+    const method = reply.AuthMethod && authMethodResponse(reply.AuthMethod);
     return found(method, reply, 'ACL auth-method not found');
   },
 
@@ -47,5 +47,5 @@ async function put(
 ): Promise<Outcome> {
   const args = { ...call.write(), AuthMethods: [call.body] };
   const { AuthMethods, Index } = await call.services.rpc.call(ACL_UpsertAuthMethods, args, call);
-  return json((AuthMethods ?? []).map(authMethodAnswer)[0] ?? null, { Index });
+  return json((AuthMethods ?? []).map(authMethodResponse)[0] ?? null, { Index });
 }

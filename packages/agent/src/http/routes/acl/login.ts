@@ -2,12 +2,12 @@
 import { ACL_Login, ACL_OIDCAuthURL, ACL_OIDCCompleteAuth, type routes } from '@serai/api';
 import type { HandlersOf } from '../../request/call.ts';
 import { json } from '../../response/outcome.ts';
-import { tokenAnswer } from './responses.ts';
+import { tokenResponse } from './responses.ts';
 
 export const loginHandlers: HandlersOf<typeof routes.login> = {
   jwt: async (call) => {
     const reply = await call.services.rpc.call(ACL_Login, { ...call.write(), ...call.body }, call);
-    return json(reply.ACLToken && tokenAnswer(reply.ACLToken), { Index: reply.Index });
+    return json(reply.ACLToken && tokenResponse(reply.ACLToken), { Index: reply.Index });
   },
 
   oidcAuthUrl: async (call) =>
@@ -15,6 +15,6 @@ export const loginHandlers: HandlersOf<typeof routes.login> = {
 
   oidcCompleteAuth: async (call) => {
     const reply = await call.services.rpc.call(ACL_OIDCCompleteAuth, { ...call.write(), ...call.body }, call);
-    return json(reply.ACLToken && tokenAnswer(reply.ACLToken), { Index: reply.Index });
+    return json(reply.ACLToken && tokenResponse(reply.ACLToken), { Index: reply.Index });
   },
 };

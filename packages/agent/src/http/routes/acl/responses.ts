@@ -10,13 +10,13 @@ import {
 } from '@serai/api';
 
 /** Converts an ACL token to its HTTP API form. */
-export function tokenAnswer(token: ACLToken): ACLTokenAnswer {
+export function tokenResponse(token: ACLToken): ACLTokenAnswer {
   const { ExpirationTTL: ttl } = token;
   return { ...token, ExpirationTTL: ttl === 0 ? '' : formatDuration(ttl) };
 }
 
 /** Converts an auth method to its HTTP API form. */
-export function authMethodAnswer(method: ACLAuthMethod): ACLAuthMethodAnswer {
+export function authMethodResponse(method: ACLAuthMethod): ACLAuthMethodAnswer {
   const { Config: config } = method;
   return {
     ...method,

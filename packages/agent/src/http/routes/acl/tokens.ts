@@ -15,7 +15,7 @@ import { AppError } from '#base';
 import type { Call, HandlersOf } from '../../request/call.ts';
 import { empty, json, type Outcome } from '../../response/outcome.ts';
 import { found, listed } from '../found.ts';
-import { tokenAnswer } from './responses.ts';
+import { tokenResponse } from './responses.ts';
 
 const notFound = 'ACL token not found';
 
@@ -23,7 +23,7 @@ export const aclTokenHandlers: HandlersOf<typeof routes.aclTokens> = {
   bootstrap: async (call) => {
     const args = { ...call.write(), BootstrapSecret: call.body?.BootstrapSecret ?? '', ResetIndex: 0 };
     const { Tokens, Index } = await call.services.rpc.call(ACL_Bootstrap, args, call);
-    return json((Tokens ?? []).map(tokenAnswer)[0] ?? null, { Index });
+    return json((Tokens ?? []).map(tokenResponse)[0] ?? null, { Index });
   },
 
   list: async (call) => {
@@ -37,7 +37,7 @@ export const aclTokenHandlers: HandlersOf<typeof routes.aclTokens> = {
   self: async (call) => {
     const args = call.read();
     const reply = await call.services.rpc.call(ACL_ResolveToken, { ...args, SecretID: args.AuthToken }, call);
-    return found(reply.Token && tokenAnswer(reply.Token), reply, notFound);
+    return found(reply.Token && tokenResponse(reply.Token), reply, notFound);
   },
 
   oneTime: async (call) => {
@@ -48,13 +48,13 @@ export const aclTokenHandlers: HandlersOf<typeof routes.aclTokens> = {
   exchange: async (call) => {
     const args = { ...call.write(), OneTimeSecretID: call.body.OneTimeSecretID };
     const { Token, Index } = await call.services.rpc.call(ACL_ExchangeOneTimeToken, args, call);
-    return json({ Token: Token && tokenAnswer(Token), Index }, { Index });
+    return json({ Token: Token && tokenResponse(Token), Index }, { Index });
   },
 
   get: async (call) => {
     const args = { ...call.read(), AccessorID: call.params.accessor };
     const reply = await call.services.rpc.call(ACL_GetToken, args, call);
-    return found(reply.Token && tokenAnswer(reply.Token), reply, notFound);
+    return found(reply.Token && tokenResponse(reply.Token), reply, notFound);
   },
 
   put: (call) => {
@@ -76,6 +76,6 @@ async function put(
 ): Promise<Outcome> {
   const args = { ...call.write(), Tokens: [call.body] };
   const { Tokens, Index, Warnings } = await call.services.rpc.call(ACL_UpsertTokens, args, call);
-  const [token = null] = (Tokens ?? []).map(tokenAnswer);
+  const [token = null] = (Tokens ?? []).map(tokenResponse);
   return json(token && Warnings?.length ? { ...token, Warnings } : token, { Index });
 }

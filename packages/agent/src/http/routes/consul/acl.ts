@@ -22,12 +22,12 @@ import {
   struct,
 } from '@serai/api';
 import { AppError } from '#base';
-import { demand } from '#consul';
+import { requirePermission } from '#consul';
 import type { Call, Entry } from '../../request/call.ts';
 import type { Outcome } from '../../response/outcome.ts';
 import { jsonBody, optionalBody } from './body.ts';
-import { get, nameIn, post, put, remove } from './entry.ts';
-import { agentOf, answer, done, json, read, tokenOf, writeArgs } from './rpc-call.ts';
+import { get, pathParam, post, put, remove } from './entry.ts';
+import { agentOf, readResponse, done, json, read, tokenOf, writeArgs } from './rpc-call.ts';
 
 type Object = 'Token' | 'Policy' | 'Role' | 'AuthMethod' | 'BindingRule';
 
@@ -80,7 +80,7 @@ async function find(
   const found = await read(call, CatalogACL_Read, { Kind: kind.kind, ID: '', Name: '', ...by });
   const object = found.reply[kind.object];
   if (!object) throw new AppError('denied', 'ACL not found');
-  return answer(object, found);
+  return readResponse(object, found);
 }
 
 async function list(call: Call, kind: string, of: Kind['list']): Promise<Outcome> {
@@ -90,7 +90,7 @@ async function list(call: Call, kind: string, of: Kind['list']): Promise<Outcome
     RoleID: call.search.get('role') ?? '',
     AuthMethodName: call.search.get('authmethod') ?? '',
   });
-  return answer(found.reply[of] ?? [], found);
+  return readResponse(found.reply[of] ?? [], found);
 }
 
 /** Creates or updates an object. Lint warnings go in a header, since the body is the object alone. */
@@ -107,7 +107,7 @@ async function set(call: Call, kind: Kind, body: object): Promise<Outcome> {
 /** Returns the create, read, update and delete routes of an object type that has IDs. */
 function withIds(path: string, kind: Kind): Entry[] {
   const idOf = (call: Call): string => {
-    const id = nameIn(call, 'id');
+    const id = pathParam(call, 'id');
     if (id === '') throw invalid(`Missing ${kind.what} ID`);
     return id;
   };
@@ -145,7 +145,7 @@ async function setToken(call: Call, accessor: string): Promise<Outcome> {
 }
 
 function accessorOf(call: Call): string {
-  const id = nameIn(call, 'accessor');
+  const id = pathParam(call, 'accessor');
   if (id === '') throw invalid('Missing token ID');
   return id;
 }
@@ -155,7 +155,7 @@ const tokenEntries: readonly Entry[] = [
   ...get('/v1/acl/token/:accessor', async (call) => {
     const found = await read(call, CatalogACL_Read, { Kind: 'token', ID: accessorOf(call), Name: '' });
     if (!found.reply.Token) throw new AppError('denied', 'token does not exist: ACL not found');
-    return answer(found.reply.Token, found);
+    return readResponse(found.reply.Token, found);
   }),
   ...put('/v1/acl/token/:accessor', (call) => setToken(call, accessorOf(call))),
   ...remove('/v1/acl/token/:accessor', async (call) => {
@@ -171,7 +171,7 @@ const tokenEntries: readonly Entry[] = [
 ];
 
 const methodName = (call: Call): string => {
-  const name = nameIn(call);
+  const name = pathParam(call);
   if (name === '') throw invalid('Missing auth method name');
   return name;
 };
@@ -208,10 +208,10 @@ export const aclEntries: readonly Entry[] = [
   }),
   ...tokenEntries,
   ...withIds('/v1/acl/policy', kinds.policy),
-  ...get('/v1/acl/policy/name/:name', (call) => find(call, kinds.policy, { Name: nameIn(call) })),
+  ...get('/v1/acl/policy/name/:name', (call) => find(call, kinds.policy, { Name: pathParam(call) })),
   ...get('/v1/acl/policies', (call) => list(call, 'policy', 'Policies')),
   ...withIds('/v1/acl/role', kinds.role),
-  ...get('/v1/acl/role/name/:name', (call) => find(call, kinds.role, { Name: nameIn(call) })),
+  ...get('/v1/acl/role/name/:name', (call) => find(call, kinds.role, { Name: pathParam(call) })),
   ...get('/v1/acl/roles', (call) => list(call, 'role', 'Roles')),
   ...methodEntries,
   ...withIds('/v1/acl/binding-rule', kinds.rule),
@@ -228,9 +228,9 @@ export const aclEntries: readonly Entry[] = [
   }),
   ...put('/v1/agent/token/:which', async (call) => {
     const agent = agentOf(call);
-    demand(await agent.rights(tokenOf(call)), 'agent:write', agent.local.options.node);
+    requirePermission(await agent.authorizer(tokenOf(call)), 'agent:write', agent.local.options.node);
     const { Token } = await jsonBody(call, struct('AgentToken', { Token: str }));
-    await agent.setToken(nameIn(call, 'which'), Token);
+    await agent.setToken(pathParam(call, 'which'), Token);
     return done;
   }),
   ...get('/v1/acl/replication', () =>
@@ -245,6 +245,6 @@ export const aclEntries: readonly Entry[] = [
       AccessorID: call.search.get('accessor') ?? '',
     });
     const { Index: _i, LastContact: _l, KnownLeader: _k, NextToken: _n, ...explanation } = found.reply;
-    return answer(explanation, found);
+    return readResponse(explanation, found);
   }),
 ];

@@ -2,11 +2,11 @@
 // /v1/agent/health/…: the health of this agent's services, also reflected in the status code for load balancers.
 
 import type { CatalogService } from '@serai/api';
-import { allows, demand, type LocalCatalog, worstOf } from '#consul';
+import { allows, requirePermission, type LocalCatalog, worstOf } from '#consul';
 import type { Call, Entry } from '../../request/call.ts';
 import type { Outcome } from '../../response/outcome.ts';
-import { rightsOf, agentServiceJson } from './agent-services.ts';
-import { get, mustName } from './entry.ts';
+import { authorizerOf, agentServiceJson } from './agent-services.ts';
+import { get, requiredParam } from './entry.ts';
 import { agentOf } from './rpc-call.ts';
 
 type Status = 'passing' | 'warning' | 'critical' | 'maintenance';
@@ -33,7 +33,7 @@ function healthOf(local: LocalCatalog, service: CatalogService): Health {
   return { AggregatedStatus: status, Service: agentServiceJson(service, local.options.datacenter), Checks };
 }
 
-function answer(
+function readResponse(
   call: Call,
   of: { readonly status: Status; readonly code: number; readonly reason: string; readonly value: unknown },
 ): Outcome {
@@ -44,29 +44,29 @@ function answer(
 }
 
 async function byId(call: Call): Promise<Outcome> {
-  const id = mustName(call, 'Missing serviceID', 'id');
+  const id = requiredParam(call, 'Missing serviceID', 'id');
   const { local } = agentOf(call);
   const service = local.service(id);
   if (!service) {
     const value: Health = { AggregatedStatus: 'critical', Service: null, Checks: null };
-    return answer(call, { status: 'critical', code: 404, reason: `ServiceId ${id} not found`, value });
+    return readResponse(call, { status: 'critical', code: 404, reason: `ServiceId ${id} not found`, value });
   }
-  demand(await rightsOf(call), 'service:read', service.Service);
+  requirePermission(await authorizerOf(call), 'service:read', service.Service);
   const value = healthOf(local, service);
   const status = value.AggregatedStatus;
-  return answer(call, { status, code: codes[status], reason: status, value });
+  return readResponse(call, { status, code: codes[status], reason: status, value });
 }
 
 async function byName(call: Call): Promise<Outcome> {
-  const name = mustName(call, 'Missing service Name');
-  const rights = await rightsOf(call);
+  const name = requiredParam(call, 'Missing service Name');
+  const authorizer = await authorizerOf(call);
   const { local } = agentOf(call);
-  demand(rights, 'service:read', name);
+  requirePermission(authorizer, 'service:read', name);
   const services = local
     .services()
-    .filter(({ Service }) => Service === name && allows(rights.service(Service), 'read'));
+    .filter(({ Service }) => Service === name && allows(authorizer.service(Service), 'read'));
   if (services.length === 0)
-    return answer(call, {
+    return readResponse(call, {
       status: 'critical',
       code: 404,
       reason: `ServiceName ${name} Not Found`,
@@ -75,7 +75,7 @@ async function byName(call: Call): Promise<Outcome> {
   const value = services.map((service) => healthOf(local, service));
   const all = value.map(({ AggregatedStatus }) => AggregatedStatus);
   const status = all.includes('maintenance') ? 'maintenance' : worstOf(all);
-  return answer(call, { status, code: codes[status], reason: status, value });
+  return readResponse(call, { status, code: codes[status], reason: status, value });
 }
 
 /** The routes under Consul's /v1/agent/health. */

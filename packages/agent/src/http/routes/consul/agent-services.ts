@@ -4,11 +4,11 @@
 import { createHash } from 'node:crypto';
 import { CatalogCheck, CatalogService, parseDuration, str, struct } from '@serai/api';
 import { AppError } from '#base';
-import { type Authorizer, allows, CheckDefinition, demand, type Level, ServiceDefinition } from '#consul';
+import { type Authorizer, allows, CheckDefinition, requirePermission, type AccessLevel, ServiceDefinition } from '#consul';
 import type { Call, Entry } from '../../request/call.ts';
 import type { Outcome } from '../../response/outcome.ts';
 import { jsonBody } from './body.ts';
-import { get, mustName, put } from './entry.ts';
+import { get, requiredParam, put } from './entry.ts';
 import { agentOf, done, json, tokenOf } from './rpc-call.ts';
 import { filterOf } from './select.ts';
 
@@ -17,7 +17,7 @@ const maxWaitMs = 600_000;
 const usualWaitMs = 300_000;
 
 /** Resolves a Consul API request's token to its authorizer. */
-export const rightsOf = (call: Call): Promise<Authorizer> => agentOf(call).rights(tokenOf(call));
+export const authorizerOf = (call: Call): Promise<Authorizer> => agentOf(call).authorizer(tokenOf(call));
 
 /**
  * Converts a service to the form of Consul's agent API: without catalog indexes, and with mesh fields only if it uses
@@ -38,36 +38,36 @@ export function agentServiceJson(service: CatalogService, datacenter: string): o
 async function services(call: Call): Promise<Outcome> {
   const { datacenter } = agentOf(call).local.options;
   const matches = filterOf(call, CatalogService);
-  const rights = await rightsOf(call);
+  const authorizer = await authorizerOf(call);
   const all = agentOf(call)
     .local.services()
-    .filter((each) => allows(rights.service(each.Service), 'read') && (!matches || matches(each)));
+    .filter((each) => allows(authorizer.service(each.Service), 'read') && (!matches || matches(each)));
   return json(Object.fromEntries(all.map((each) => [each.ID, agentServiceJson(each, datacenter)])));
 }
 
 /** Of a service or of the node. */
-function checkLevel(rights: Authorizer, check: Pick<CatalogCheck, 'ServiceName' | 'Node'>): Level {
-  return check.ServiceName === '' ? rights.node(check.Node) : rights.service(check.ServiceName);
+function checkLevel(authorizer: Authorizer, check: Pick<CatalogCheck, 'ServiceName' | 'Node'>): AccessLevel {
+  return check.ServiceName === '' ? authorizer.node(check.Node) : authorizer.service(check.ServiceName);
 }
 
 /** @throws AppError `denied` */
-function demandCheck(rights: Authorizer, check: Pick<CatalogCheck, 'ServiceName' | 'Node'>): void {
-  if (check.ServiceName === '') demand(rights, 'node:write', check.Node);
-  else demand(rights, 'service:write', check.ServiceName);
+function requireCheckWrite(authorizer: Authorizer, check: Pick<CatalogCheck, 'ServiceName' | 'Node'>): void {
+  if (check.ServiceName === '') requirePermission(authorizer, 'node:write', check.Node);
+  else requirePermission(authorizer, 'service:write', check.ServiceName);
 }
 
 async function checks(call: Call): Promise<Outcome> {
   const matches = filterOf(call, CatalogCheck);
-  const rights = await rightsOf(call);
+  const authorizer = await authorizerOf(call);
   const all = agentOf(call)
     .local.checks()
-    .filter((each) => allows(checkLevel(rights, each), 'read') && (!matches || matches(each)));
+    .filter((each) => allows(checkLevel(authorizer, each), 'read') && (!matches || matches(each)));
   return json(Object.fromEntries(all.map((each) => [each.CheckID, each])));
 }
 
 /** Returns a service. With `?hash`, blocks until its content hash differs. */
 async function service(call: Call): Promise<Outcome> {
-  const id = mustName(call, 'Missing service ID', 'id');
+  const id = requiredParam(call, 'Missing service ID', 'id');
   const { local } = agentOf(call);
   const known = call.search.get('hash') ?? '';
   const wait = parseDuration(call.search.get('wait') ?? '');
@@ -76,7 +76,7 @@ async function service(call: Call): Promise<Outcome> {
   for (;;) {
     const found = local.service(id);
     if (!found) throw new AppError('not-found', `unknown service ID: ${id}`);
-    demand(await rightsOf(call), 'service:read', found.Service);
+    requirePermission(await authorizerOf(call), 'service:read', found.Service);
     const value = agentServiceJson(found, local.options.datacenter);
     const hash = createHash('sha256').update(JSON.stringify(value)).digest('hex').slice(0, 16);
     const leftMs = untilMs - clock.monotonicMs();
@@ -93,9 +93,9 @@ async function service(call: Call): Promise<Outcome> {
 async function register(call: Call): Promise<Outcome> {
   const definition = await jsonBody(call, ServiceDefinition);
   const { local } = agentOf(call);
-  const rights = await rightsOf(call);
+  const authorizer = await authorizerOf(call);
   const known = local.service(definition.ID || definition.Name);
-  for (const name of [definition.Name, known?.Service]) if (name) demand(rights, 'service:write', name);
+  for (const name of [definition.Name, known?.Service]) if (name) requirePermission(authorizer, 'service:write', name);
   const replaceChecks = ['', 'true', '1'].includes(call.search.get('replace-existing-checks') ?? 'no');
   const Token = definition.Token || call.token;
   await local.registerService({ ...definition, Token }, { replaceChecks });
@@ -103,10 +103,10 @@ async function register(call: Call): Promise<Outcome> {
 }
 
 async function deregister(call: Call): Promise<Outcome> {
-  const id = mustName(call, 'Missing service ID', 'id');
+  const id = requiredParam(call, 'Missing service ID', 'id');
   const { local } = agentOf(call);
   const known = local.service(id);
-  if (known) demand(await rightsOf(call), 'service:write', known.Service);
+  if (known) requirePermission(await authorizerOf(call), 'service:write', known.Service);
   await local.deregisterService(id);
   return done;
 }
@@ -121,11 +121,11 @@ export function enableOf(call: Call): boolean {
 }
 
 async function maintenance(call: Call): Promise<Outcome> {
-  const id = mustName(call, 'Missing service ID', 'id');
+  const id = requiredParam(call, 'Missing service ID', 'id');
   const on = enableOf(call);
   const { local } = agentOf(call);
   const known = local.service(id);
-  if (known) demand(await rightsOf(call), 'service:write', known.Service);
+  if (known) requirePermission(await authorizerOf(call), 'service:write', known.Service);
   await local.maintain(on, { service: id, reason: call.search.get('reason') ?? '' });
   return done;
 }
@@ -134,7 +134,7 @@ async function registerCheck(call: Call): Promise<Outcome> {
   const definition = await jsonBody(call, CheckDefinition);
   const { local } = agentOf(call);
   const of = local.service(definition.ServiceID);
-  demandCheck(await rightsOf(call), { ServiceName: of?.Service ?? '', Node: local.options.node });
+  requireCheckWrite(await authorizerOf(call), { ServiceName: of?.Service ?? '', Node: local.options.node });
   await mayChange(call, definition.ID || definition.Name);
   const Token = definition.Token || call.token;
   await local.registerCheck({ ...definition, Token });
@@ -143,11 +143,11 @@ async function registerCheck(call: Call): Promise<Outcome> {
 
 async function mayChange(call: Call, id: string): Promise<void> {
   const known = agentOf(call).local.check(id);
-  if (known) demandCheck(await rightsOf(call), known);
+  if (known) requireCheckWrite(await authorizerOf(call), known);
 }
 
 async function deregisterCheck(call: Call): Promise<Outcome> {
-  const id = mustName(call, 'Missing check ID', 'id');
+  const id = requiredParam(call, 'Missing check ID', 'id');
   await mayChange(call, id);
   await agentOf(call).local.deregisterCheck(id);
   return done;
@@ -156,7 +156,7 @@ async function deregisterCheck(call: Call): Promise<Outcome> {
 const reports =
   (status: 'passing' | 'warning' | 'critical') =>
   async (call: Call): Promise<Outcome> => {
-    const id = mustName(call, 'Missing check ID', 'id');
+    const id = requiredParam(call, 'Missing check ID', 'id');
     await mayChange(call, id);
     await agentOf(call).local.report(id, { status, output: call.search.get('note') ?? '' });
     return done;
@@ -167,7 +167,7 @@ const updateBody = struct('CheckUpdate', { Status: str, Output: str });
 const maxOutputLength = 4_096;
 
 async function update(call: Call): Promise<Outcome> {
-  const id = mustName(call, 'Missing check ID', 'id');
+  const id = requiredParam(call, 'Missing check ID', 'id');
   const { Status: status, Output } = await jsonBody(call, updateBody);
   if (status !== 'passing' && status !== 'warning' && status !== 'critical')
     throw new AppError('invalid', `Invalid check status: '${status}'`);

@@ -8,7 +8,7 @@ import {
   type CatalogNode,
 } from '@serai/api';
 import { AppError } from '#base';
-import { allows, demand } from '#consul';
+import { allows, requirePermission } from '#consul';
 import { logLevelOf } from '#rpc';
 import type { AgentPool } from '../../dependencies.ts';
 import { metricsSummary } from '../../metrics/json-summary.ts';
@@ -16,15 +16,15 @@ import { prometheusBytes, prometheusType } from '../../metrics/prometheus.ts';
 import type { Call, Entry } from '../../request/call.ts';
 import { textType } from '../../response/headers.ts';
 import type { Outcome } from '../../response/outcome.ts';
-import { enableOf, rightsOf } from './agent-services.ts';
-import { get, mustName, put } from './entry.ts';
+import { enableOf, authorizerOf } from './agent-services.ts';
+import { get, requiredParam, put } from './entry.ts';
 import { agentOf, done, json, readArgs } from './rpc-call.ts';
 
 /** The Consul version that the agent reports. Clients check it before they use newer features. */
 export const consulVersion = '1.16.0';
 
 async function mayRead(call: Call, needed: 'read' | 'write' = 'read'): Promise<void> {
-  demand(await rightsOf(call), `agent:${needed}`, agentOf(call).local.options.node);
+  requirePermission(await authorizerOf(call), `agent:${needed}`, agentOf(call).local.options.node);
 }
 
 async function self(call: Call): Promise<Outcome> {
@@ -69,7 +69,7 @@ async function self(call: Call): Promise<Outcome> {
   });
 }
 
-interface MemberFacts {
+interface MemberInfo {
   readonly datacenter: string;
   /** The RPC port of a server, or 0 for a client. */
   readonly port: number;
@@ -78,7 +78,7 @@ interface MemberFacts {
 
 function memberOf(
   { Node, Address, ID }: Pick<CatalogNode, 'Node' | 'Address' | 'ID'>,
-  { datacenter, port, isFailed }: MemberFacts,
+  { datacenter, port, isFailed }: MemberInfo,
 ): object {
   const own =
     port === 0
@@ -100,7 +100,7 @@ function memberOf(
 
 /** Agents of this region, as the catalog knows them. */
 async function members(call: Call): Promise<Outcome> {
-  const rights = await rightsOf(call);
+  const authorizer = await authorizerOf(call);
   const { rpc } = call.services;
   const args = readArgs(call);
   const [{ Nodes }, { Instances }, { Checks }] = await Promise.all([
@@ -117,7 +117,7 @@ async function members(call: Call): Promise<Outcome> {
     (Checks ?? []).filter(({ CheckID }) => CheckID === 'serfHealth').map(({ Node }) => Node),
   );
   const agents = (Nodes ?? []).filter(
-    ({ Meta, Node }) => Meta?.['consul-network-segment'] !== undefined && allows(rights.node(Node), 'read'),
+    ({ Meta, Node }) => Meta?.['consul-network-segment'] !== undefined && allows(authorizer.node(Node), 'read'),
   );
   const onlyServers = call.search.has('wan');
   const { datacenter } = agentOf(call).local.options;
@@ -157,14 +157,14 @@ async function join(call: Call): Promise<Outcome> {
       },
     );
   await mayRead(call, 'write');
-  const { joined, error } = await poolOf(call).join([mustName(call, 'Missing address', 'address')]);
+  const { joined, error } = await poolOf(call).join([requiredParam(call, 'Missing address', 'address')]);
   if (joined === 0) throw new AppError('unavailable', error);
   return done;
 }
 
 async function forceLeave(call: Call): Promise<Outcome> {
-  demand(await rightsOf(call), 'operator:write');
-  const name = mustName(call, 'Missing node name', 'node');
+  requirePermission(await authorizerOf(call), 'operator:write');
+  const name = requiredParam(call, 'Missing node name', 'node');
   const known = await call.services.rpc.call(Catalog_ListNodes, readArgs(call), call);
   if (!known.Nodes?.some(({ Node }) => Node === name))
     throw new AppError('not-found', `agent: No node found with name '${name}'`, { status: 500 });
@@ -173,7 +173,7 @@ async function forceLeave(call: Call): Promise<Outcome> {
 }
 
 /** Renames metrics from `nomad.` to `consul.`, as dashboards expect. */
-function inConsulsWords(summary: ReturnType<typeof metricsSummary>): object {
+function withConsulMetricNames(summary: ReturnType<typeof metricsSummary>): object {
   const renamed = <T extends { readonly Name: string }>(all: readonly T[] | null): T[] =>
     (all ?? []).map((each) => ({ ...each, Name: each.Name.replace(/^nomad\./, 'consul.') }));
   const { Gauges, Counters, Samples } = summary;
@@ -185,7 +185,7 @@ async function metrics(call: Call): Promise<Outcome> {
   const { agent } = call.services;
   const { interval, totals, labels } = agent.metrics();
   if (call.search.get('format') !== 'prometheus')
-    return json(inConsulsWords(metricsSummary(interval, labels)));
+    return json(withConsulMetricNames(metricsSummary(interval, labels)));
   if (!agent.prometheus)
     throw new AppError('invalid', 'Prometheus is not enabled since its retention time is not positive', {
       status: 415,
@@ -215,7 +215,7 @@ async function* bytesOf(lines: AsyncIterable<string>): AsyncGenerator<Uint8Array
 async function maintenance(call: Call): Promise<Outcome> {
   const on = enableOf(call);
   const { local } = agentOf(call);
-  demand(await rightsOf(call), 'node:write', local.options.node);
+  requirePermission(await authorizerOf(call), 'node:write', local.options.node);
   await local.maintain(on, { reason: call.search.get('reason') ?? '' });
   return done;
 }
@@ -227,7 +227,7 @@ export const selfEntries: readonly Entry[] = [
     json({ SHA: '', BuildDate: '2023-06-26T00:00:00Z', HumanVersion: consulVersion, FIPS: '' }),
   ),
   ...get('/v1/agent/host', async (call) => {
-    demand(await rightsOf(call), 'operator:read');
+    requirePermission(await authorizerOf(call), 'operator:read');
     return json({ ...(await call.services.agent.host()), CollectionTime: call.services.clock.nowNs() });
   }),
   ...get('/v1/agent/members', members),

@@ -28,8 +28,8 @@ import {
 import type { Call, Entry } from '../../request/call.ts';
 import type { Outcome } from '../../response/outcome.ts';
 import { jsonBody } from './body.ts';
-import { get, mustName, put } from './entry.ts';
-import { agentOf, answer, json, read, writeArgs } from './rpc-call.ts';
+import { get, requiredParam, put } from './entry.ts';
+import { agentOf, readResponse, json, read, writeArgs } from './rpc-call.ts';
 import { filtered, filterOf, hasMeta, nodeMetaOf, sorted } from './select.ts';
 
 /** Fields of later or Enterprise versions, which are accepted and ignored. */
@@ -200,12 +200,12 @@ async function nodes(call: Call): Promise<Outcome> {
   const wanted = nodeMetaOf(call);
   const fitting = Object.keys(wanted).length === 0 ? all : all.filter((node) => hasMeta(wanted, node));
   const shown = await sorted(call, filtered(call, fitting, CatalogNode), ({ Node }) => Node);
-  return answer(shown, found, shown === all);
+  return readResponse(shown, found, shown === all);
 }
 
 async function services(call: Call): Promise<Outcome> {
   const found = await read(call, Catalog_ListServices, { NodeMeta: nodeMetaOf(call) }, { cacheable: true });
-  return answer(found.reply.Services ?? {}, found);
+  return readResponse(found.reply.Services ?? {}, found);
 }
 
 /** An instance as `/v1/catalog/service/…` shows it. */
@@ -276,7 +276,7 @@ function flatList(instances: readonly CatalogInstance[]): readonly object[] {
 const instancesOf =
   (Connect: boolean) =>
   async (call: Call): Promise<Outcome> => {
-    const ServiceName = mustName(call, 'Missing service name');
+    const ServiceName = requiredParam(call, 'Missing service name');
     filterOf(call, flat);
     const Tags = call.search.getAll('tag').filter((tag) => tag !== '');
     const own = { ServiceName, Tags, Passing: false, Connect };
@@ -287,29 +287,29 @@ const instancesOf =
     const near = await sorted(call, fitting, ({ Node }) => Node.Node);
     const list = flatList(near);
     const shown = filtered(call, list, flat);
-    return answer(shown, found, near === all && shown === list);
+    return readResponse(shown, found, near === all && shown === list);
   };
 
 async function node(call: Call): Promise<Outcome> {
-  const Node = mustName(call, 'Missing node name');
+  const Node = requiredParam(call, 'Missing node name');
   filterOf(call, CatalogService);
   const found = await read(call, Catalog_NodeServices, { Node });
-  if (!found.reply.Node) return answer(null, found);
+  if (!found.reply.Node) return readResponse(null, found);
   const all = filtered(call, found.reply.Services ?? [], CatalogService);
   const Services = Object.fromEntries(all.map((service) => [service.ID, service]));
-  return answer({ Node: found.reply.Node, Services }, found);
+  return readResponse({ Node: found.reply.Node, Services }, found);
 }
 
 async function nodeServices(call: Call): Promise<Outcome> {
-  const Node = mustName(call, 'Missing node name');
+  const Node = requiredParam(call, 'Missing node name');
   const found = await read(call, Catalog_NodeServices, { Node });
   const Services = filtered(call, found.reply.Services ?? [], CatalogService);
-  return answer({ Node: found.reply.Node, Services }, found);
+  return readResponse({ Node: found.reply.Node, Services }, found);
 }
 
 async function gatewayServices(call: Call): Promise<Outcome> {
-  mustName(call, 'Missing gateway name');
-  return answer([], await read(call, Catalog_ListNodes, { MinQueryIndex: 0 }));
+  requiredParam(call, 'Missing gateway name');
+  return readResponse([], await read(call, Catalog_ListNodes, { MinQueryIndex: 0 }));
 }
 
 /** The routes under Consul's /v1/catalog. */

@@ -4,7 +4,7 @@
 
 import type { HttpMethod, Route } from '@serai/api';
 import { AppError } from '#base';
-import { demand, type Right, sensitiveRight } from '#consul';
+import { requirePermission, type ConsulPermission, sensitivePermission } from '#consul';
 import type { Call, Entry } from '../../request/call.ts';
 import type { Outcome } from '../../response/outcome.ts';
 import { agentOf } from './rpc-call.ts';
@@ -17,7 +17,7 @@ const bodyRoomBytes = 4 * 1024 * 1024;
 const archiveBytes = 4 * 1024 * 1024 * 1024;
 
 /** The handler of a Consul API route. */
-export type Handle = (call: Call) => Promise<Outcome> | Outcome;
+export type ConsulHandler = (call: Call) => Promise<Outcome> | Outcome;
 
 interface Options {
   /** The rate class. Default: by the method. */
@@ -26,22 +26,22 @@ interface Options {
 }
 
 /** Declares a GET route of Consul's API. */
-export const get = (path: string, handle: Handle, options?: Options): Entry[] =>
+export const get = (path: string, handle: ConsulHandler, options?: Options): Entry[] =>
   entries(['GET'], path, handle, options);
 /** Declares a PUT route of Consul's API. */
-export const put = (path: string, handle: Handle, options?: Options): Entry[] =>
+export const put = (path: string, handle: ConsulHandler, options?: Options): Entry[] =>
   entries(['PUT'], path, handle, options);
 /** Declares a POST route of Consul's API. */
-export const post = (path: string, handle: Handle, options?: Options): Entry[] =>
+export const post = (path: string, handle: ConsulHandler, options?: Options): Entry[] =>
   entries(['POST'], path, handle, options);
 /** Declares a DELETE route of Consul's API. */
-export const remove = (path: string, handle: Handle, options?: Options): Entry[] =>
+export const remove = (path: string, handle: ConsulHandler, options?: Options): Entry[] =>
   entries(['DELETE'], path, handle, options);
 
 function entries(
   methods: readonly HttpMethod[],
   path: string,
-  handle: Handle,
+  handle: ConsulHandler,
   options: Options = {},
 ): Entry[] {
   const [method = 'GET'] = methods;
@@ -63,11 +63,11 @@ function entries(
       audit: reads ? 'read' : 'write',
     },
   };
-  const right = sensitiveRight(path, !reads);
-  const checked: Handle = (call) => {
+  const right = sensitivePermission(path, !reads);
+  const checked: ConsulHandler = (call) => {
     agentOf(call).admit({ path, writes: !reads, from: call.head.remoteAddress });
     checkPath(call);
-    return right ? demandExplicit(call, right).then(() => handle(call)) : handle(call);
+    return right ? requireExplicitPermission(call, right).then(() => handle(call)) : handle(call);
   };
   const bare = /^(.*\/):\w+$/.exec(path)?.[1];
   const all = [{ route, handle: checked }];
@@ -77,12 +77,12 @@ function entries(
 }
 
 /** In a region with ACLs, requires the permission of the token that the request itself presents. */
-async function demandExplicit(call: Call, right: Right): Promise<void> {
+async function requireExplicitPermission(call: Call, right: ConsulPermission): Promise<void> {
   // Every token may read itself.
-  if (right === 'acl:read' && nameIn(call, 'accessor') === 'self') return;
+  if (right === 'acl:read' && pathParam(call, 'accessor') === 'self') return;
   const agent = agentOf(call);
-  const rights = await agent.explicitRights(call.token);
-  if (rights) demand(rights, right, right.startsWith('agent:') ? agent.local.options.node : '');
+  const authorizer = await agent.explicitAuthorizer(call.token);
+  if (authorizer) requirePermission(authorizer, right, right.startsWith('agent:') ? agent.local.options.node : '');
 }
 
 /** Rejects path parameters that contain control characters. */
@@ -92,13 +92,13 @@ function checkPath(call: Call): void {
 }
 
 /** Returns a path parameter of a request, or '' if the path ends before it. */
-export function nameIn(call: Call, name = 'name'): string {
+export function pathParam(call: Call, name = 'name'): string {
   return (call.params as Readonly<Record<string, string>>)[name] ?? '';
 }
 
 /** Returns a required path parameter. @throws AppError `invalid` with the message `missing` if it is empty */
-export function mustName(call: Call, missing: string, name = 'name'): string {
-  const value = nameIn(call, name);
+export function requiredParam(call: Call, missing: string, name = 'name'): string {
+  const value = pathParam(call, name);
   if (value === '') throw new AppError('invalid', missing);
   return value;
 }

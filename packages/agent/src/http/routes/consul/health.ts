@@ -5,8 +5,8 @@ import { Catalog_ListChecks, Catalog_ServiceInstances, CatalogCheck, CatalogInst
 import { AppError } from '#base';
 import type { Call, Entry } from '../../request/call.ts';
 import type { Outcome } from '../../response/outcome.ts';
-import { get, mustName } from './entry.ts';
-import { answer, read } from './rpc-call.ts';
+import { get, requiredParam } from './entry.ts';
+import { readResponse, read } from './rpc-call.ts';
 import { filtered, filterOf, hasMeta, nodeMetaOf, sorted } from './select.ts';
 
 type Of = 'Node' | 'ServiceName' | 'State';
@@ -14,13 +14,13 @@ type Of = 'Node' | 'ServiceName' | 'State';
 const checksBy =
   (field: Of, missing: string) =>
   async (call: Call): Promise<Outcome> => {
-    const value = mustName(call, missing);
+    const value = requiredParam(call, missing);
     filterOf(call, CatalogCheck);
     const own = { Node: '', ServiceName: '', State: '', [field]: value };
     const found = await read(call, Catalog_ListChecks, own);
     const all = found.reply.Checks ?? [];
     const shown = await sorted(call, filtered(call, all, CatalogCheck), ({ Node }) => Node);
-    return answer(shown, found);
+    return readResponse(shown, found);
   };
 
 /** Parses `?passing`, which is true without a value. */
@@ -35,7 +35,7 @@ function passingOf(call: Call): boolean {
 const instancesOf =
   (Connect: boolean) =>
   async (call: Call): Promise<Outcome> => {
-    const ServiceName = mustName(call, 'Missing service name');
+    const ServiceName = requiredParam(call, 'Missing service name');
     filterOf(call, CatalogInstance);
     const Tags = call.search.getAll('tag').filter((tag) => tag !== '');
     const own = { ServiceName, Tags, Passing: passingOf(call), Connect };
@@ -44,7 +44,7 @@ const instancesOf =
     const wanted = nodeMetaOf(call);
     const fitting = Object.keys(wanted).length === 0 ? all : all.filter(({ Node }) => hasMeta(wanted, Node));
     const shown = await sorted(call, filtered(call, fitting, CatalogInstance), ({ Node }) => Node.Node);
-    return answer(shown, found, shown === all);
+    return readResponse(shown, found, shown === all);
   };
 
 /** The routes under Consul's /v1/health. */

@@ -26,8 +26,8 @@ import { textType } from '../../response/headers.ts';
 import type { Outcome } from '../../response/outcome.ts';
 import { jsonBody, rawBody } from './body.ts';
 import { checkBody, checkFrom, serviceBody, serviceFrom } from './catalog.ts';
-import { get, maxValueBytes, nameIn, put, remove } from './entry.ts';
-import { agentOf, answer, json, read, writeArgs } from './rpc-call.ts';
+import { get, maxValueBytes, pathParam, put, remove } from './entry.ts';
+import { agentOf, readResponse, json, read, writeArgs } from './rpc-call.ts';
 
 /** Maximum number of operations in one KV transaction. Requests with more get a 413. */
 const maxOps = 128;
@@ -70,14 +70,14 @@ function shownPair({ LongFlags, ...pair }: KvPair): object {
 }
 
 async function getKey(call: Call): Promise<Outcome> {
-  const Key = nameIn(call, 'key');
+  const Key = pathParam(call, 'key');
   if (call.search.has('keys')) {
     const found = await read(call, KVS_ListKeys, {
       Prefix: Key,
       Separator: call.search.get('separator') ?? '',
     });
     const keys = found.reply.Keys ?? [];
-    return keys.length === 0 && Key !== '' ? nothing(found) : answer(keys, found);
+    return keys.length === 0 && Key !== '' ? nothing(found) : readResponse(keys, found);
   }
   const Recurse = call.search.has('recurse');
   if (Key === '' && !Recurse) throw new AppError('invalid', 'Missing key name');
@@ -86,7 +86,7 @@ async function getKey(call: Call): Promise<Outcome> {
   if (!first) return nothing(found);
   if (!Recurse && call.search.has('raw')) return raw(first, found);
   const pairs = found.reply.Pairs ?? [];
-  return answer(pairs.some(({ LongFlags }) => LongFlags !== undefined) ? pairs.map(shownPair) : pairs, found);
+  return readResponse(pairs.some(({ LongFlags }) => LongFlags !== undefined) ? pairs.map(shownPair) : pairs, found);
 }
 
 function nothing({ reply, headers }: Awaited<ReturnType<typeof read>>): Outcome {
@@ -109,7 +109,7 @@ function raw(pair: KvPair, { reply, headers }: Awaited<ReturnType<typeof read<ty
 }
 
 async function putKey(call: Call): Promise<Outcome> {
-  const Key = nameIn(call, 'key');
+  const Key = pathParam(call, 'key');
   if (Key === '') throw new AppError('invalid', 'Missing key name');
   checkFlags(call, ['cas', 'acquire', 'release']);
   const acquire = call.search.get('acquire');
@@ -117,24 +117,24 @@ async function putKey(call: Call): Promise<Outcome> {
   const ModifyIndex = numberIn(call, 'cas');
   const body = await rawBody(call);
   const Op = call.search.has('cas') ? 'cas' : acquire !== null ? 'lock' : release !== null ? 'unlock' : 'set';
-  const Pair = make(KvPair, {
+  const HttpExchange = make(KvPair, {
     ...{ Key, ...flagsOf(call), ModifyIndex },
     Value: body.length === 0 ? null : body.toString('base64'),
     Session: acquire ?? release ?? '',
   });
-  const { Done } = await call.services.rpc.call(KVS_Apply, { ...writeArgs(call), Op, Pair }, call);
+  const { Done } = await call.services.rpc.call(KVS_Apply, { ...writeArgs(call), Op, HttpExchange }, call);
   return json(Done);
 }
 
 async function deleteKey(call: Call): Promise<Outcome> {
-  const Key = nameIn(call, 'key');
+  const Key = pathParam(call, 'key');
   const recurse = call.search.has('recurse');
   if (Key === '' && !recurse) throw new AppError('invalid', 'Missing key name');
   checkFlags(call, ['cas', 'recurse']);
   const Op = recurse ? 'delete-tree' : call.search.has('cas') ? 'delete-cas' : 'delete';
-  const Pair = make(KvPair, { Key, ModifyIndex: numberIn(call, 'cas') });
+  const HttpExchange = make(KvPair, { Key, ModifyIndex: numberIn(call, 'cas') });
   // Index 0 means one that is not there.
-  const { Done } = await call.services.rpc.call(KVS_Apply, { ...writeArgs(call), Op, Pair }, call);
+  const { Done } = await call.services.rpc.call(KVS_Apply, { ...writeArgs(call), Op, HttpExchange }, call);
   return json(Done);
 }
 

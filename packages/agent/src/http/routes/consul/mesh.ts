@@ -6,8 +6,8 @@ import { Catalog_ListNodes } from '@serai/api';
 import { AppError } from '#base';
 import type { Call, Entry } from '../../request/call.ts';
 import type { Outcome } from '../../response/outcome.ts';
-import { get, mustName, nameIn, post, put, remove } from './entry.ts';
-import { answer, json, read } from './rpc-call.ts';
+import { get, requiredParam, pathParam, post, put, remove } from './entry.ts';
+import { readResponse, json, read } from './rpc-call.ts';
 
 const noMesh = (): never => {
   throw new AppError(
@@ -22,11 +22,11 @@ const empty =
   (value: unknown) =>
   async (call: Call): Promise<Outcome> => {
     const found = await read(call, Catalog_ListNodes, { MinQueryIndex: 0 });
-    return answer(value, { ...found, reply: { ...found.reply, Index: 1 } });
+    return readResponse(value, { ...found, reply: { ...found.reply, Index: 1 } });
   };
 
 async function entry(call: Call): Promise<Outcome> {
-  const [kind = '', name = ''] = mustName(call, 'Must provide a kind', 'kind').split(/\/(.*)/s);
+  const [kind = '', name = ''] = requiredParam(call, 'Must provide a kind', 'kind').split(/\/(.*)/s);
   if (name === '') return await empty([])(call);
   throw new AppError(
     'not-found',
@@ -63,7 +63,7 @@ export const meshEntries: readonly Entry[] = [
   ...remove('/v1/connect/intentions/exact', noMesh),
   ...put('/v1/config', noMesh),
   ...get('/v1/config/:kind', entry),
-  ...remove('/v1/config/:kind', (call) => (nameIn(call, 'kind') === '' ? noMesh() : json({}))),
+  ...remove('/v1/config/:kind', (call) => (pathParam(call, 'kind') === '' ? noMesh() : json({}))),
   ...get('/v1/peerings', () => json([])),
   ...get('/v1/exported-services', () => json([])),
   ...get('/v1/discovery-chain/:name', noMesh),

@@ -22,13 +22,13 @@ import {
   uint,
 } from '@serai/api';
 import { AppError } from '#base';
-import { demand } from '#consul';
+import { requirePermission } from '#consul';
 import type { Call, Entry } from '../../request/call.ts';
 import type { Outcome } from '../../response/outcome.ts';
 import { operatorHandlers } from '../operator.ts';
-import { rightsOf } from './agent-services.ts';
+import { authorizerOf } from './agent-services.ts';
 import { jsonBody } from './body.ts';
-import { get, type Handle, post, put, remove } from './entry.ts';
+import { get, type ConsulHandler, post, put, remove } from './entry.ts';
 import { agentOf, done, json, readArgs, regionOf, writeArgs } from './rpc-call.ts';
 import { usage } from './usage.ts';
 
@@ -160,7 +160,7 @@ async function transfer(call: Call): Promise<Outcome> {
 
 /** Clients look at the headers of every read, also of this one. */
 async function saveSnapshot(call: Call): Promise<Outcome> {
-  demand(await rightsOf(call), 'acl:write');
+  requirePermission(await authorizerOf(call), 'acl:write');
   const { Index } = await call.services.rpc.call(Catalog_ListNodes, readArgs(call), call);
   const saved = await operatorHandlers.snapshotSave(call as never);
   const known = {
@@ -175,7 +175,7 @@ async function saveSnapshot(call: Call): Promise<Outcome> {
 const keyring =
   (operation: 'list' | 'install' | 'use' | 'remove') =>
   async (call: Call): Promise<Outcome> => {
-    demand(await rightsOf(call), operation === 'list' ? 'keyring:read' : 'keyring:write');
+    requirePermission(await authorizerOf(call), operation === 'list' ? 'keyring:read' : 'keyring:write');
     const pool = call.services.agent.pool();
     if (!pool)
       throw new AppError('unsupported', 'this agent does not gossip: send the request to a server', { status: 501 });
@@ -193,14 +193,14 @@ const keyBody = struct('Keyring', { Key: str });
 
 /** Requires Consul's `operator` permission. The servers check the region's own ACLs separately. */
 const may =
-  (needed: 'read' | 'write', handle: Handle): Handle =>
+  (needed: 'read' | 'write', handle: ConsulHandler): ConsulHandler =>
   async (call) => {
-    demand(await rightsOf(call), `operator:${needed}`);
+    requirePermission(await authorizerOf(call), `operator:${needed}`);
     return await handle(call);
   };
 
 async function restoreSnapshot(call: Call): Promise<Outcome> {
-  demand(await rightsOf(call), 'acl:write');
+  requirePermission(await authorizerOf(call), 'acl:write');
   if (regionOf(call) !== agentOf(call).local.options.region)
     throw new AppError('unavailable', 'No path to datacenter');
   return await operatorHandlers.snapshotRestore(call as never);

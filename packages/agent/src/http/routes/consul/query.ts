@@ -20,8 +20,8 @@ import { AppError } from '#base';
 import type { Call, Entry } from '../../request/call.ts';
 import type { Outcome } from '../../response/outcome.ts';
 import { jsonBody } from './body.ts';
-import { get, mustName, nameIn, post, put, remove } from './entry.ts';
-import { agentOf, answer, done, json, read, writeArgs } from './rpc-call.ts';
+import { get, requiredParam, pathParam, post, put, remove } from './entry.ts';
+import { agentOf, readResponse, done, json, read, writeArgs } from './rpc-call.ts';
 
 const queryBody = struct('PreparedQuery', {
   ...{ ID: str, Name: str, Session: str, Token: str },
@@ -61,17 +61,17 @@ async function apply(call: Call, Op: string, Query: PreparedQuery): Promise<stri
 }
 
 async function update(call: Call): Promise<Outcome> {
-  const ID = mustName(call, 'Missing query ID', 'id');
+  const ID = requiredParam(call, 'Missing query ID', 'id');
   await apply(call, 'update', { ...(await queryIn(call)), ID });
   return done;
 }
 
 async function listed(call: Call): Promise<Outcome> {
-  const QueryID = nameIn(call, 'id');
+  const QueryID = pathParam(call, 'id');
   const found = await read(call, PreparedQuery_List, { QueryID });
   const queries = found.reply.Queries ?? [];
   if (QueryID !== '' && queries.length === 0) throw new AppError('not-found', 'Query not found');
-  return answer(queries, found);
+  return readResponse(queries, found);
 }
 
 const executed =
@@ -80,7 +80,7 @@ const executed =
     const limit = call.search.get('limit') ?? '';
     if (limit !== '' && !/^\d{1,9}$/.test(limit)) throw new AppError('invalid', 'Invalid limit');
     const own = {
-      QueryIDOrName: nameIn(call, 'id'),
+      QueryIDOrName: pathParam(call, 'id'),
       ...{ Explain, Limit: Number(limit), Connect: call.search.get('connect') === 'true' },
       Near: call.search.get('near') ?? '',
       Agent: agentOf(call).local.options.node,
@@ -92,7 +92,7 @@ const executed =
       ...{ Index: 0, LastContact: 0, KnownLeader: true },
       ConsistencyLevel: found.headers['X-Consul-Effective-Consistency'],
     };
-    return answer(Explain ? { Query, ...meta } : { ...Result, ...meta }, found);
+    return readResponse(Explain ? { Query, ...meta } : { ...Result, ...meta }, found);
   };
 
 /** The routes of Consul's prepared query API. */
@@ -102,7 +102,7 @@ export const queryEntries: readonly Entry[] = [
   ...get('/v1/query/:id', listed),
   ...put('/v1/query/:id', update),
   ...remove('/v1/query/:id', async (call) => {
-    await apply(call, 'delete', make(PreparedQuery, { ID: mustName(call, 'Missing query ID', 'id') }));
+    await apply(call, 'delete', make(PreparedQuery, { ID: requiredParam(call, 'Missing query ID', 'id') }));
     return done;
   }),
   ...get('/v1/query/:id/execute', executed(false)),

@@ -19,11 +19,11 @@ import { AppError } from '#base';
 import type { Call, Entry } from '../../request/call.ts';
 import type { Outcome } from '../../response/outcome.ts';
 import { jsonBody, rawBody } from './body.ts';
-import { get, mustName, put } from './entry.ts';
-import { agentOf, answer, done, json, read, readArgs, writeArgs } from './rpc-call.ts';
+import { get, requiredParam, put } from './entry.ts';
+import { agentOf, readResponse, done, json, read, readArgs, writeArgs } from './rpc-call.ts';
 
 async function fire(call: Call): Promise<Outcome> {
-  const Name = mustName(call, 'Missing name');
+  const Name = requiredParam(call, 'Missing name');
   const filter = (name: string): string => {
     const text = call.search.get(name) ?? '';
     if (text !== '' && !isPattern(text))
@@ -85,7 +85,7 @@ async function coordinates(call: Call, Node: string): Promise<Outcome> {
     const { Index, KnownLeader, LastContact } = found.reply;
     return { kind: 'empty', status: 404, meta: { Index, KnownLeader, LastContact } };
   }
-  return answer(all, found);
+  return readResponse(all, found);
 }
 
 const updateBody = struct('Coordinate', {
@@ -106,7 +106,7 @@ export const regionEntries: readonly Entry[] = [
   ...get('/v1/event/list', events),
   ...get('/v1/coordinate/datacenters', datacenters),
   ...get('/v1/coordinate/nodes', (call) => coordinates(call, '')),
-  ...get('/v1/coordinate/node/:name', (call) => coordinates(call, mustName(call, 'Missing node name'))),
+  ...get('/v1/coordinate/node/:name', (call) => coordinates(call, requiredParam(call, 'Missing node name'))),
   ...put('/v1/coordinate/update', update),
   ...get('/v1/status/leader', async (call) =>
     json(await call.services.rpc.call(Status_Leader, readArgs(call), call)),

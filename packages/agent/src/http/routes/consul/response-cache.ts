@@ -9,43 +9,43 @@ const maxKept = 1_000;
 const usualAgeMs = 1_000;
 
 /** The directives of a request's Cache-Control header. */
-export interface CacheWish {
+export interface CacheControl {
   readonly maxAgeMs: number;
   /** The maximum age of a cached response that is returned if the read fails. */
   readonly staleIfErrorMs: number;
 }
 
 /** Parses a request's Cache-Control header into its `max-age` and `stale-if-error` times. @throws AppError `invalid` */
-export function cacheWishOf(header: string | undefined): CacheWish {
-  const wish = { maxAgeMs: usualAgeMs, staleIfErrorMs: 0 };
+export function parseCacheControl(header: string | undefined): CacheControl {
+  const cacheControl = { maxAgeMs: usualAgeMs, staleIfErrorMs: 0 };
   for (const part of (header ?? '').split(',')) {
     const [name = '', value = ''] = part.trim().toLowerCase().split('=');
-    if (name === 'must-revalidate') wish.maxAgeMs = 0;
+    if (name === 'must-revalidate') cacheControl.maxAgeMs = 0;
     if (name !== 'max-age' && name !== 'stale-if-error') continue;
     if (!/^\d{1,9}$/.test(value)) throw new AppError('invalid', 'Invalid Cache-Control header.');
-    if (name === 'max-age') wish.maxAgeMs = Number(value) * 1_000;
-    else wish.staleIfErrorMs = Number(value) * 1_000;
+    if (name === 'max-age') cacheControl.maxAgeMs = Number(value) * 1_000;
+    else cacheControl.staleIfErrorMs = Number(value) * 1_000;
   }
-  return wish;
+  return cacheControl;
 }
 
-interface Kept {
+interface CachedReply {
   readonly value: unknown;
   readonly atMs: number;
 }
 
 /** A read that may be served from the agent's response cache. */
-export interface CacheQuestion {
+export interface CacheLookup {
   readonly key: string;
-  readonly wish: CacheWish;
+  readonly cacheControl: CacheControl;
   /** Whether it is a blocking query, which is never served from the cache. */
   readonly waits: boolean;
-  readonly ask: () => Promise<unknown>;
+  readonly fetchReply: () => Promise<unknown>;
 }
 
-class AnswerCache {
+class ResponseCache {
   readonly #clock: Clock;
-  readonly #kept = new Map<string, Kept>();
+  readonly #kept = new Map<string, CachedReply>();
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -53,34 +53,34 @@ class AnswerCache {
 
   async get({
     key,
-    wish,
+    cacheControl,
     waits,
-    ask,
-  }: CacheQuestion): Promise<{ value: unknown; hit: boolean; ageMs: number }> {
+    fetchReply,
+  }: CacheLookup): Promise<{ value: unknown; hit: boolean; ageMs: number }> {
     const known = this.#kept.get(key);
     const ageMs = known ? this.#clock.monotonicMs() - known.atMs : Number.POSITIVE_INFINITY;
-    if (known && !waits && ageMs <= wish.maxAgeMs) return { value: known.value, hit: true, ageMs };
+    if (known && !waits && ageMs <= cacheControl.maxAgeMs) return { value: known.value, hit: true, ageMs };
     try {
-      const value = await ask();
+      const value = await fetchReply();
       this.#kept.delete(key);
       this.#kept.set(key, { value, atMs: this.#clock.monotonicMs() });
       if (this.#kept.size > maxKept) this.#kept.delete(this.#kept.keys().next().value ?? '');
       return { value, hit: false, ageMs: 0 };
     } catch (error) {
-      if (known && ageMs <= wish.staleIfErrorMs) return { value: known.value, hit: true, ageMs };
+      if (known && ageMs <= cacheControl.staleIfErrorMs) return { value: known.value, hit: true, ageMs };
       throw error;
     }
   }
 }
 
 /** One for each agent. */
-const caches = new WeakMap<object, AnswerCache>();
+const caches = new WeakMap<object, ResponseCache>();
 
 /** Returns an agent's cache for Consul API requests with `?cached`, creating it on first use. */
-export function answerCache(agent: object, clock: Clock): AnswerCache {
+export function responseCache(agent: object, clock: Clock): ResponseCache {
   let cache = caches.get(agent);
   if (!cache) {
-    cache = new AnswerCache(clock);
+    cache = new ResponseCache(clock);
     caches.set(agent, cache);
   }
   return cache;

@@ -13,9 +13,9 @@ import { AppError, must } from '#base';
 import type { CatalogAgent } from '#consul';
 import type { Call } from '../../request/call.ts';
 import type { Outcome } from '../../response/outcome.ts';
-import { answerCache, type CacheWish, cacheWishOf } from './response-cache.ts';
+import { responseCache, type CacheControl, parseCacheControl } from './response-cache.ts';
 
-const refuse = (text: string): AppError => new AppError('invalid', text);
+const invalid = (text: string): AppError => new AppError('invalid', text);
 
 /** Returns the catalog agent that serves a Consul API request. */
 export function agentOf(call: Call): CatalogAgent {
@@ -56,12 +56,12 @@ function consistencyOf(call: Call): Consistency {
   const maxStale = call.search.get('max_stale');
   const maxStaleNs = maxStale === null ? undefined : parseDuration(maxStale);
   if (maxStale !== null && maxStaleNs === undefined)
-    throw refuse(`Invalid max_stale value ${JSON.stringify(maxStale)}`);
+    throw invalid(`Invalid max_stale value ${JSON.stringify(maxStale)}`);
   const stale = has(call, 'stale') || maxStale !== null;
   if (stale && has(call, 'consistent'))
-    throw refuse('Cannot specify ?stale with ?consistent, conflicting semantics.');
+    throw invalid('Cannot specify ?stale with ?consistent, conflicting semantics.');
   if (has(call, 'cached') && has(call, 'consistent'))
-    throw refuse('Cannot specify ?cached with ?consistent, conflicting semantics.');
+    throw invalid('Cannot specify ?cached with ?consistent, conflicting semantics.');
   return {
     mode: stale ? 'stale' : has(call, 'consistent') ? 'consistent' : 'leader',
     maxStaleMs: maxStaleNs === undefined ? undefined : maxStaleNs / 1e6,
@@ -71,10 +71,10 @@ function consistencyOf(call: Call): Consistency {
 /** Returns the common RPC fields for a Consul API read, including its blocking and consistency options. */
 export function readArgs(call: Call, { mode } = consistencyOf(call)): QueryOptions {
   const index = call.search.get('index') ?? '';
-  if (index !== '' && !/^\d{1,20}$/.test(index)) throw refuse('Invalid index');
+  if (index !== '' && !/^\d{1,20}$/.test(index)) throw invalid('Invalid index');
   const wait = call.search.get('wait') ?? '';
   const waitNs = wait === '' ? 0 : parseDuration(wait);
-  if (waitNs === undefined) throw refuse('Invalid wait time');
+  if (waitNs === undefined) throw invalid('Invalid wait time');
   return {
     Region: regionOf(call),
     Namespace: '',
@@ -94,7 +94,7 @@ export function readArgs(call: Call, { mode } = consistencyOf(call)): QueryOptio
 type ReadMethod = RpcMethod & { readonly reply: { readonly _type?: QueryMeta } };
 
 /** The reply of a read RPC with the Consul response headers that describe it. */
-export interface Read<R> {
+export interface ReadReply<R> {
   readonly reply: R;
   readonly headers: Readonly<Record<string, string>>;
 }
@@ -111,21 +111,21 @@ export async function read<M extends ReadMethod>(
   method: M,
   own: Own<M>,
   { cacheable = false }: { readonly cacheable?: boolean } = {},
-): Promise<Read<ReplyOf<M>>> {
+): Promise<ReadReply<ReplyOf<M>>> {
   const consistency = consistencyOf(call);
   const args = { ...readArgs(call, consistency), ...own };
-  const wish = cacheable && has(call, 'cached') ? cacheWishOf(call.head.headers['cache-control']) : undefined;
+  const cacheControl = cacheable && has(call, 'cached') ? parseCacheControl(call.head.headers['cache-control']) : undefined;
   const headers = { 'X-Consul-Effective-Consistency': consistency.mode };
-  if (wish) return await fromCache(call, { method, args, wish, headers });
-  const reply = await ask(call, method, args);
+  if (cacheControl) return await fromCache(call, { method, args, cacheControl, headers });
+  const reply = await fetchReply(call, method, args);
   const { maxStaleMs } = consistency;
   if (maxStaleMs === undefined || (reply as unknown as QueryMeta).LastContact / 1e6 <= maxStaleMs)
     return { reply, headers };
-  const fresh = await ask(call, method, { ...args, AllowStale: false });
+  const fresh = await fetchReply(call, method, { ...args, AllowStale: false });
   return { reply: fresh, headers: { 'X-Consul-Effective-Consistency': 'leader' } };
 }
 
-async function ask<M extends RpcMethod>(call: Call, method: M, args: object): Promise<ReplyOf<M>> {
+async function fetchReply<M extends RpcMethod>(call: Call, method: M, args: object): Promise<ReplyOf<M>> {
   return await call.services.rpc.call(method, args as never, { signal: call.signal });
 }
 
@@ -134,16 +134,16 @@ async function fromCache<M extends ReadMethod>(
   of: {
     readonly method: M;
     readonly args: QueryOptions;
-    readonly wish: CacheWish;
+    readonly cacheControl: CacheControl;
     readonly headers: Readonly<Record<string, string>>;
   },
-): Promise<Read<ReplyOf<M>>> {
-  const { method, args, wish, headers } = of;
-  const found = await answerCache(agentOf(call), call.services.clock).get({
+): Promise<ReadReply<ReplyOf<M>>> {
+  const { method, args, cacheControl, headers } = of;
+  const found = await responseCache(agentOf(call), call.services.clock).get({
     key: JSON.stringify([method.name, args]),
-    wish,
+    cacheControl,
     waits: args.MinQueryIndex > 0,
-    ask: () => ask(call, method, args),
+    fetchReply: () => fetchReply(call, method, args),
   });
   const age = found.hit ? { Age: String(Math.floor(found.ageMs / 1000)) } : {};
   return {
@@ -156,7 +156,7 @@ async function fromCache<M extends ReadMethod>(
  * Builds a JSON response from a value and a read's metadata. `shared` means that the value is immutable and later
  * readers may get the same object.
  */
-export function answer(value: unknown, of: Read<unknown>, shared = false): Outcome {
+export function readResponse(value: unknown, of: ReadReply<unknown>, shared = false): Outcome {
   const { Index, KnownLeader, LastContact } = of.reply as QueryMeta;
   return { kind: 'json', value, meta: { Index, KnownLeader, LastContact }, headers: of.headers, shared };
 }

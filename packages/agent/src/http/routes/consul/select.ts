@@ -21,7 +21,7 @@ export function filtered<T extends object>(call: Call, items: readonly T[], sche
 export function filterOf(call: Call, schema: Schema): ((item: object) => boolean) | undefined {
   const text = call.search.get('filter') ?? '';
   if (text === '') return undefined;
-  const refuse = (error: unknown): AppError => {
+  const invalid = (error: unknown): AppError => {
     const { message } = AppError.from(error);
     const unknown = /: \/([^:]*) at part \d+: couldn't find/.exec(message)?.[1];
     const reason =
@@ -36,11 +36,11 @@ export function filterOf(call: Call, schema: Schema): ((item: object) => boolean
       try {
         return matches(item);
       } catch (error) {
-        throw refuse(error);
+        throw invalid(error);
       }
     };
   } catch (error) {
-    throw refuse(error);
+    throw invalid(error);
   }
 }
 

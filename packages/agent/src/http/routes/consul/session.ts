@@ -17,8 +17,8 @@ import { AppError } from '#base';
 import type { Call, Entry } from '../../request/call.ts';
 import type { Outcome } from '../../response/outcome.ts';
 import { optionalBody } from './body.ts';
-import { get, mustName, put } from './entry.ts';
-import { agentOf, answer, json, read, writeArgs } from './rpc-call.ts';
+import { get, requiredParam, put } from './entry.ts';
+import { agentOf, readResponse, json, read, writeArgs } from './rpc-call.ts';
 
 const createBody = struct('SessionRequest', {
   ID: str,
@@ -59,14 +59,14 @@ async function create(call: Call): Promise<Outcome> {
 }
 
 async function destroy(call: Call): Promise<Outcome> {
-  const ID = mustName(call, 'Missing session', 'id');
+  const ID = requiredParam(call, 'Missing session', 'id');
   const args = { ...writeArgs(call), Op: 'destroy', Session: make(CatalogSession, { ID }) };
   await call.services.rpc.call(Session_Apply, args, call);
   return json(true);
 }
 
 async function renew(call: Call): Promise<Outcome> {
-  const SessionID = mustName(call, 'Missing session', 'id');
+  const SessionID = requiredParam(call, 'Missing session', 'id');
   const { Session } = await call.services.rpc.call(Session_Renew, { ...writeArgs(call), SessionID }, call);
   if (!Session) throw new AppError('not-found', `Session id '${SessionID}' not found`);
   return json([Session]);
@@ -77,7 +77,7 @@ async function listed(
   own: { readonly SessionID?: string; readonly Node?: string },
 ): Promise<Outcome> {
   const found = await read(call, Session_List, { SessionID: '', Node: '', ...own });
-  return answer(found.reply.Sessions ?? [], found);
+  return readResponse(found.reply.Sessions ?? [], found);
 }
 
 /** The routes under Consul's /v1/session. */
@@ -86,8 +86,8 @@ export const sessionEntries: readonly Entry[] = [
   ...put('/v1/session/destroy/:id', destroy),
   ...put('/v1/session/renew/:id', renew),
   ...get('/v1/session/info/:id', (call) =>
-    listed(call, { SessionID: mustName(call, 'Missing session', 'id') }),
+    listed(call, { SessionID: requiredParam(call, 'Missing session', 'id') }),
   ),
-  ...get('/v1/session/node/:name', (call) => listed(call, { Node: mustName(call, 'Missing node name') })),
+  ...get('/v1/session/node/:name', (call) => listed(call, { Node: requiredParam(call, 'Missing node name') })),
   ...get('/v1/session/list', (call) => listed(call, {})),
 ];

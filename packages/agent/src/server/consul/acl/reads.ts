@@ -10,7 +10,7 @@ import {
   type RequestOf,
 } from '@serai/api';
 import { AppError } from '#base';
-import { allows, type Level, namedResources, type Resource, wholeResources } from '#consul';
+import { allows, type AccessLevel, namedResources, type Resource, unnamedResources } from '#consul';
 import {
   type CatalogTokenRow,
   catalogGrant,
@@ -66,7 +66,7 @@ function own(context: RightsContext, secret: string): ReplyOf<typeof CatalogACL_
 function one(
   context: CatalogContext,
   state: StateReader,
-  { args, level }: { readonly args: RequestOf<typeof CatalogACL_Read>; readonly level: Level },
+  { args, level }: { readonly args: RequestOf<typeof CatalogACL_Read>; readonly level: AccessLevel },
 ): Omit<ReplyOf<typeof CatalogACL_Read>, 'Index' | 'LastContact' | 'KnownLeader' | 'NextToken'> {
   const { Kind: kind, ID: id, Name: name } = args;
   switch (kind) {
@@ -149,7 +149,7 @@ function listed(
 }
 
 const named: readonly string[] = namedResources;
-const whole: readonly string[] = wholeResources;
+const whole: readonly string[] = unnamedResources;
 
 /** One's own rights, or with the right to read access control those of anybody. */
 function explain(
@@ -174,13 +174,13 @@ function explain(
   const { level, rule } = caller.management
     ? { level: 'write' as const, rule: undefined }
     : caller.authorizer.decide(resource as Resource, name);
-  const allowed = allows(level, access as Exclude<Level, 'deny'>);
+  const allowed = allows(level, access as Exclude<AccessLevel, 'deny'>);
   const wanted = named.includes(resource)
     ? `${resource} ${JSON.stringify(name)} { policy = "${access}" }`
     : `${resource} = "${access}"`;
   return {
     Allowed: allowed,
-    Level: level,
+    AccessLevel: level,
     AccessorID: caller.accessorId,
     Description: caller.token?.Description ?? '',
     Policies: caller.rights.map((each) => ({ ID: '', Name: each.name })),

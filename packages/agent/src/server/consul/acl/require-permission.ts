@@ -2,7 +2,7 @@
 // Access control is itself guarded by the right `acl`.
 
 import { AppError } from '#base';
-import { demand, type Level } from '#consul';
+import { requirePermission, type AccessLevel } from '#consul';
 import type { CatalogAuthority } from './token-resolver.ts';
 
 export interface RightsContext {
@@ -13,10 +13,10 @@ export interface RightsContext {
 export function demandAcl(
   { catalogAuthority }: RightsContext,
   token: string,
-  needed: Exclude<Level, 'deny'>,
-): Level {
+  needed: Exclude<AccessLevel, 'deny'>,
+): AccessLevel {
   if (!catalogAuthority.options.enabled) throw new AppError('unauthenticated', 'ACL support disabled');
   const rights = catalogAuthority.rights(token);
-  demand(rights, `acl:${needed}`);
+  requirePermission(rights, `acl:${needed}`);
   return rights.acl();
 }

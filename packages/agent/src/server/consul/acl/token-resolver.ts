@@ -7,8 +7,8 @@ import { AppError, type Clock, type Secret } from '#base';
 import {
   type Authorizer,
   allowAll,
-  type CompiledRights,
-  compileRights,
+  type CompiledAuthorizer,
+  compileAuthorizer,
   denyAll,
   nodeIdentity,
   parseRules,
@@ -58,7 +58,7 @@ export interface CatalogCaller {
   readonly accessorId: string;
   readonly management: boolean;
   readonly rights: readonly Rights[];
-  readonly authorizer: CompiledRights;
+  readonly authorizer: CompiledAuthorizer;
   readonly token: CatalogTokenRow | undefined;
 }
 
@@ -206,8 +206,8 @@ export class CatalogAuthority {
     }
   }
 
-  #compile(rights: readonly Rights[]): CompiledRights {
-    return compileRights(rights, this.options.allowByDefault ? mayAllButAcl : denyAll);
+  #compile(rights: readonly Rights[]): CompiledAuthorizer {
+    return compileAuthorizer(rights, this.options.allowByDefault ? mayAllButAcl : denyAll);
   }
 
   #isHere(datacenters: readonly string[] | null | undefined): boolean {

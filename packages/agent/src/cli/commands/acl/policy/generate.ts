@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
 
-import { generatePolicy, rightsOfLine, type UsedRight } from '#acl';
+import { generatePolicy, permissionsOfAuditLine, type UsedPermission } from '#acl';
 import { type LoggedCall, linesOf, outcomeOf, readCall, stages } from '#audit';
 import { type Command, UsageError } from '../../../command.ts';
 import { logFiles, logFlags } from '../../audit/log-files.ts';
@@ -26,7 +26,7 @@ is proposed before it is used: it allows what was done, good or bad.`,
     const accessor = flags.text('token');
     if (accessor === '') throw new UsageError('Must specify the accessor ID of a token with -token');
     const { files } = await logFiles(context, flags, args);
-    const used: UsedRight[] = [];
+    const used: UsedPermission[] = [];
     const unclear = new Set<string>();
     const managing = new Set<string>();
     const accessors = new Set<string>();
@@ -36,7 +36,7 @@ is proposed before it is used: it allows what was done, good or bad.`,
       if (!call || !isWanted(call, accessor)) continue;
       calls += 1;
       accessors.add(call.accessorId);
-      const rights = rightsOfLine(call);
+      const rights = permissionsOfAuditLine(call);
       if (rights?.some((each) => each.on === 'management')) managing.add(call.operation);
       if (rights) used.push(...rights);
       else unclear.add(`${call.operation} (needs ${call.capability})`);

@@ -2,9 +2,9 @@
 
 import { dirname, isAbsolute, join } from 'node:path';
 import {
-  brokenExpectations,
+  failedExpectations,
   type ExpectationFile,
-  formatBroken,
+  formatFailedExpectation,
   type ParsedPolicy,
   parseExpectations,
   parsePolicy,
@@ -39,7 +39,7 @@ Exits with 0 when all expectations hold, with 1 when one does not, and then says
       const policyOf = (name: string): ParsedPolicy =>
         policies.get(name) ?? { name, rules: [], warnings: [] };
       total += file.tests.flatMap((test) => test.expectations).length;
-      broken.push(...brokenExpectations(file, policyOf).map((each) => formatBroken(each, path)));
+      broken.push(...failedExpectations(file, policyOf).map((each) => formatFailedExpectation(each, path)));
     }
     if (broken.length === 0) {
       context.ui.output(`${total} expectations hold.`);

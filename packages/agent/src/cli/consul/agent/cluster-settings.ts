@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import type { CompiledConfig } from '#config';
 
 /** Describes what a multi-server Consul configuration lacks. Returns undefined if it is complete or has one server. */
-export function severalConsuls({
+export function missingClusterSettings({
   server,
   join: { server: others },
   gossipKey,

@@ -2,10 +2,10 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Gate } from './gate.ts';
+import { ConcurrencyLimiter } from './concurrency-limiter.ts';
 
 test('a class that is full refuses, the others go on', () => {
-  const gate = new Gate({ read: 2, write: 1, expensive: 1, stream: 1 });
+  const gate = new ConcurrencyLimiter({ read: 2, write: 1, expensive: 1, stream: 1 });
   gate.enter('expensive');
   assert.throws(() => gate.enter('expensive'), {
     code: 'limit',

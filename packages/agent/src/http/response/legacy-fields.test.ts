@@ -3,11 +3,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { mockAlloc } from '#testing';
-import { allWithOlderFields, withOlderFields } from './older-fields.ts';
+import { allWithLegacyFields, withLegacyFields } from './legacy-fields.ts';
 
 test('an allocation shows what it has in the fields that older tools read', () => {
   const alloc = mockAlloc();
-  const shown = withOlderFields(alloc);
+  const shown = withLegacyFields(alloc);
   const tasks = Object.entries(alloc.AllocatedResources?.Tasks ?? {});
   assert.ok(tasks.length > 0);
   for (const [name, task] of tasks) {
@@ -23,10 +23,10 @@ test('an allocation shows what it has in the fields that older tools read', () =
 
 test('the same allocation gives the same answer; one without resources stays as it is', () => {
   const alloc = mockAlloc();
-  assert.equal(withOlderFields(alloc), withOlderFields(alloc));
+  assert.equal(withLegacyFields(alloc), withLegacyFields(alloc));
   const list = [alloc, mockAlloc()];
-  assert.equal(allWithOlderFields(list), allWithOlderFields(list));
-  assert.equal(allWithOlderFields(list)[0], withOlderFields(alloc));
+  assert.equal(allWithLegacyFields(list), allWithLegacyFields(list));
+  assert.equal(allWithLegacyFields(list)[0], withLegacyFields(alloc));
   const none = { ...alloc, AllocatedResources: null };
-  assert.equal(withOlderFields(none), none);
+  assert.equal(withLegacyFields(none), none);
 });

@@ -8,7 +8,7 @@ import { type PeerIdentity, TlsAcceptor, type TlsStore } from '#pki';
 import { defaultHandshakeTimeoutMs } from '../limits.ts';
 import type { Connections } from './connections.ts';
 
-export interface FrontParts {
+export interface ConnectionAcceptorOptions {
   readonly handshakeTimeoutMs: number | undefined;
   /** Never requests a client certificate, regardless of `verify_https_client`. */
   readonly browsers: boolean;
@@ -24,7 +24,7 @@ export interface FrontParts {
 const tlsRecord = 0x16;
 
 const text = 'Client sent an HTTP request to an HTTPS server.\n';
-const plainAnswer = [
+const plainHttpResponse = [
   'HTTP/1.0 400 Bad Request',
   'Content-Type: text/plain; charset=utf-8',
   `Content-Length: ${text.length}`,
@@ -34,13 +34,13 @@ const plainAnswer = [
 ].join('\r\n');
 
 /** Accepts TCP connections for an HTTP listener: applies the connection limit and terminates TLS. */
-export class Front {
-  readonly #parts: FrontParts;
+export class ConnectionAcceptor {
+  readonly #parts: ConnectionAcceptorOptions;
   readonly #acceptor: TlsAcceptor | undefined;
   readonly #timeoutMs: number;
   readonly #peers = new WeakMap<Socket, PeerIdentity>();
 
-  constructor(parts: FrontParts) {
+  constructor(parts: ConnectionAcceptorOptions) {
     this.#parts = parts;
     this.#timeoutMs = parts.handshakeTimeoutMs || defaultHandshakeTimeoutMs;
     this.#acceptor =
@@ -81,7 +81,7 @@ export class Front {
     const first = await this.#firstByte(raw);
     if (first === undefined) return;
     if (first !== tlsRecord) {
-      raw.end(plainAnswer, () => raw.destroy());
+      raw.end(plainHttpResponse, () => raw.destroy());
       throw new AppError('denied', 'the peer uses plain HTTP, but tls.http is enabled: use https://');
     }
     const accepted = await this.#acceptor?.accept(raw);

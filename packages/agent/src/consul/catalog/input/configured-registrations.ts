@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: MPL-2.0
 // The services and checks defined in an agent's configuration files, which it registers at startup.
 
-import { decodeKnown } from './input/decode.ts';
-import { CheckDefinition, ServiceDefinition } from './input/definitions.ts';
+import { decodeKnown } from './decode.ts';
+import { CheckDefinition, ServiceDefinition } from './definitions.ts';
 
 /** The services and checks defined in an agent's configuration files. */
-export interface Offers {
+export interface ConfiguredRegistrations {
   readonly services: readonly ServiceDefinition[];
   readonly checks: readonly CheckDefinition[];
 }
@@ -14,10 +14,10 @@ export interface Offers {
  * Decodes and validates the services and checks from configuration files, given with the API's field names. @throws
  * AppError `invalid` that names the invalid one
  */
-export function offersOf(written: {
+export function parseConfiguredRegistrations(written: {
   readonly services: readonly { readonly [key: string]: unknown }[];
   readonly checks: readonly { readonly [key: string]: unknown }[];
-}): Offers {
+}): ConfiguredRegistrations {
   const name = (each: { readonly [key: string]: unknown }): string =>
     JSON.stringify(each['Name'] ?? each['ID'] ?? '');
   return {

@@ -3,12 +3,12 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { compileConfig, systemNetwork } from '#config';
 import { loadConsulConfig } from '#consul';
-import { severalConsuls } from './several-consuls.ts';
+import { missingClusterSettings } from './cluster-settings.ts';
 
 function missing(flags: Parameters<typeof loadConsulConfig>[0]['flags']): string | undefined {
   const common = { data_dir: '/nowhere', bind_addr: '127.0.0.1' };
   const { raw } = loadConsulConfig({ paths: [], flags: { ...common, ...flags } });
-  return severalConsuls(compileConfig(raw, { network: systemNetwork() }).config);
+  return missingClusterSettings(compileConfig(raw, { network: systemNetwork() }).config);
 }
 
 test('several servers hear of the key and the certificates that Consul does without', () => {

@@ -17,7 +17,7 @@ const completed = new WeakMap<Allocation, Allocation>();
  * Returns an allocation with the legacy fields Resources, SharedResources and TaskResources. It also adds a network
  * status once the client has reported, since Nomad's clients always send one.
  */
-export function withOlderFields(alloc: Allocation): Allocation {
+export function withLegacyFields(alloc: Allocation): Allocation {
   const { AllocatedResources: allocated } = alloc;
   if (!allocated || alloc.TaskResources) return alloc;
   const known = completed.get(alloc);
@@ -33,10 +33,10 @@ const completedLists = new WeakMap<readonly Allocation[], readonly Allocation[]>
 /**
  * Adds the legacy fields to each allocation in a list. The result is cached, so the same list gives the same object.
  */
-export function allWithOlderFields(allocs: readonly Allocation[]): readonly Allocation[] {
+export function allWithLegacyFields(allocs: readonly Allocation[]): readonly Allocation[] {
   const known = completedLists.get(allocs);
   if (known) return known;
-  const made = allocs.map(withOlderFields);
+  const made = allocs.map(withLegacyFields);
   completedLists.set(allocs, made);
   return made;
 }

@@ -4,7 +4,7 @@
 
 import type { Clock, Logger } from '#base';
 import { TaskSet } from '#base';
-import type { Answer, CatalogSource, InstanceQuery, QueryCall, ReadOptions } from '../catalog/source.ts';
+import type { ReadResult, CatalogSource, InstanceQuery, QueryCall, ReadOptions } from '../catalog/source.ts';
 
 /** The number of reads, each within `idleMs` of the last, after which a result is kept current by a blocking query. */
 const hotReads = 8;
@@ -19,15 +19,15 @@ export const maxFollowed = 256;
  * Maximum number of catalog results that the DNS server caches for use when no server is reachable. Beyond it, entries
  * are evicted.
  */
-export const maxKeptAnswers = 5_000;
+export const maxCachedResults = 5_000;
 /** The minimum delay in milliseconds between two blocking queries for the same result. */
 const pauseMs = 20;
 const retryMs = 1_000;
 
 type Source = Pick<CatalogSource, 'node' | 'instances' | 'execute'>;
 
-interface Kept {
-  answer: Answer<unknown>;
+interface CachedRead {
+  answer: ReadResult<unknown>;
   atMs: number;
   readMs: number;
   reads: number;
@@ -37,13 +37,13 @@ interface Kept {
 }
 
 /** The DNS server's cache of catalog reads. Blocking queries keep frequently read results current. */
-export class LiveReads {
+export class CatalogReadCache {
   /** Increases whenever a watched result changes. */
   version = 0;
   readonly #source: Source;
   readonly #clock: Clock;
   readonly #work: TaskSet;
-  readonly #kept = new Map<string, Kept>();
+  readonly #kept = new Map<string, CachedRead>();
   #followed = 0;
 
   constructor(source: Source, dependencies: { readonly clock: Clock; readonly log: Logger }) {
@@ -62,11 +62,11 @@ export class LiveReads {
     const read = async <T>(
       key: readonly unknown[],
       options: ReadOptions,
-      call: (options: ReadOptions) => Promise<Answer<T>>,
-    ): Promise<Answer<T>> => {
+      call: (options: ReadOptions) => Promise<ReadResult<T>>,
+    ): Promise<ReadResult<T>> => {
       const kept = await this.#read(JSON.stringify([key, options.token, options.datacenter]), options, call);
       isLive &&= kept.live;
-      return kept.answer as Answer<T>;
+      return kept.answer as ReadResult<T>;
     };
     return {
       isLive: () => isLive,
@@ -84,8 +84,8 @@ export class LiveReads {
   async #read(
     key: string,
     options: ReadOptions,
-    call: (options: ReadOptions) => Promise<Answer<unknown>>,
-  ): Promise<Kept> {
+    call: (options: ReadOptions) => Promise<ReadResult<unknown>>,
+  ): Promise<CachedRead> {
     const nowMs = this.#clock.monotonicMs();
     const known = this.#kept.get(key);
     if (known) {
@@ -93,7 +93,7 @@ export class LiveReads {
       known.readMs = nowMs;
       if (known.live) return known;
     }
-    let answer: Answer<unknown>;
+    let answer: ReadResult<unknown>;
     try {
       answer = await call(options);
     } catch (error) {
@@ -110,18 +110,18 @@ export class LiveReads {
   }
 
   /** Stores a result and evicts the least recently used one. */
-  #keep(key: string, kept: Kept): void {
+  #keep(key: string, kept: CachedRead): void {
     this.#kept.delete(key);
     this.#kept.set(key, kept);
-    if (this.#kept.size <= maxKeptAnswers) return;
+    if (this.#kept.size <= maxCachedResults) return;
     const oldest = this.#kept.keys().next().value;
     if (oldest !== undefined) this.#kept.delete(oldest);
   }
 
   async #follow(
-    kept: Kept,
+    kept: CachedRead,
     options: ReadOptions & { readonly signal: AbortSignal },
-    call: (options: ReadOptions) => Promise<Answer<unknown>>,
+    call: (options: ReadOptions) => Promise<ReadResult<unknown>>,
   ): Promise<void> {
     kept.followed = true;
     this.#followed += 1;

@@ -8,7 +8,7 @@ import { maxConcurrentCalls } from '../limits.ts';
 type RateClass = Security['rate'];
 
 /** Limits the number of concurrent HTTP requests per rate class. */
-export class Gate {
+export class ConcurrencyLimiter {
   readonly #limits: Readonly<Record<RateClass, number>>;
   readonly #working: Record<RateClass, number> = { read: 0, write: 0, expensive: 0, stream: 0 };
 

@@ -36,11 +36,11 @@ const mistakes: Readonly<Record<string, RegExp>> = {
   'read on namespace x': /namespace has no capability "read"/,
   'submit-job on agent': /agent has no capability "submit-job"\. There are: read, write\./,
   'read on moon': /"moon" is no object of a policy/,
-  'read on node x': /"x" is too much/,
+  'read on node x': /unexpected "x" at the end/,
   'read on node pool': /the name of the node pool is missing/,
   'read on variable x of y': /"namespace" is expected, not "y"/,
-  'read on any node': /"any" stands before/,
-  'read on variable "a\\q"': /is not quoted as a string is/,
+  'read on any node': /"any" must be followed by/,
+  'read on variable "a\\q"': /is not a valid quoted string/,
 };
 
 test('what can not be read says what can be written', () => {

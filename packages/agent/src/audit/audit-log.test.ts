@@ -154,9 +154,9 @@ test('what was changed, removed, moved, cut off or put in is found, and which li
   assert.deepEqual(found, [
     'changed: 5 changed: line 5 was changed',
     'removed: 5 removed: line 5 is missing before this one',
-    'moved: 6 moved: line 5 stands after line 6',
+    'moved: 6 moved: line 5 appears after line 6',
     'cut off: 7 removed: lines 8 to 10 are missing after this one, at the end',
-    'foreign: 5 foreign: this is no line of an audit log, or one that was cut',
+    'foreign: 5 foreign: this line is truncated or is not an audit log line',
   ]);
 });
 

@@ -42,7 +42,8 @@ export class HashChain {
   }
 }
 
-function hashOf(body: string): string {
+/** Returns the hash of an audit line, given its text before the `hash` field. */
+export function hashOf(body: string): string {
   return hash('sha256', body, 'base64url');
 }
 

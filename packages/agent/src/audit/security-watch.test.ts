@@ -57,6 +57,6 @@ test('whoever is refused again and again does not fill the log', async () => {
   assert.equal(lines.length, maxDenialLogLines);
   await clock.advance(1_000);
   refuse();
-  assert.deepEqual(lines.slice(-2), ['further calls were refused 5', 'authentication failed undefined']);
+  assert.deepEqual(lines.slice(-2), ['further calls were denied 5', 'authentication failed undefined']);
   assert.equal(count('nomad.client.acl.auth_failure'), maxDenialLogLines + 6);
 });

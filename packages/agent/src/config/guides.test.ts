@@ -27,11 +27,11 @@ function load(
 
 const warnings: Readonly<Record<string, readonly RegExp[]>> = {
   '000-acl.hcl': [/no acl\.default_policy/, /no acl\.enable_token_persistence/],
-  '000-encrypt.hcl': [/encrypt belongs into the server block: server \{ encrypt = "…" \}/],
-  '001-acl.hcl': [/"30d" is taken as "720h"\. Write token_ttl = "720h"/, /Write policy_ttl = "720h"/],
+  '000-encrypt.hcl': [/encrypt belongs in the server block: server \{ encrypt = "…" \}/],
+  '001-acl.hcl': [/"30d" is treated as "720h"\. Write token_ttl = "720h"/, /Write policy_ttl = "720h"/],
   '001-auto-encrypt-server.hcl': [/Nomad has no auto_encrypt/],
   '001-auto-encrypt-client.hcl': [/Nomad has no auto_encrypt/],
-  '001-gossip-client.hcl': [/Clients take no part in gossip; encrypt belongs into the server block/],
+  '001-gossip-client.hcl': [/Clients do not gossip; encrypt belongs in the server block/],
   '001-drivers.hcl': [
     /The argument "options" was already set/,
     /"driver\.whitelist" is now called "driver\.allowlist"/,

@@ -24,7 +24,7 @@ export interface RpcCaller {
   stream(
     method: StreamMethod,
     args: Record<string, unknown>,
-    options?: Pick<CallOptions, 'signal' | 'onRight'>,
+    options?: Pick<CallOptions, 'signal' | 'onPermission'>,
   ): Promise<RpcStream>;
 }
 

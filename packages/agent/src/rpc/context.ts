@@ -19,7 +19,7 @@ export interface RpcContext {
   /** Node that was bound to this connection; missing where there is none to bind. */
   readonly boundNode?: () => string | undefined;
   /** Whoever calls wants to know which rights were needed: see CallOptions. */
-  readonly onPermission?: CallOptions['onRight'];
+  readonly onPermission?: CallOptions['onPermission'];
   /** Says that this node is at the other end, so that it can be called back. The first node of a connection wins. */
   bindNode(nodeId: string): void;
 }

@@ -81,7 +81,7 @@ const http = new HttpServer(
       isServer: true,
       admit: () => {},
       defaultToken: () => '',
-      rights: async () => allowAll,
+      authorizer: async () => allowAll,
       setToken: async () => {},
       explicitAuthorizer: async () => undefined,
     },

@@ -56,7 +56,7 @@ agent { policy = "write" }`);
 const wrong: readonly (readonly [text: string, ...errors: RegExp[]])[] = [
   ['namespaces "a" {\n policy = "read"\n}', /^p:1,1-11: Unsupported block type.*Did you mean "namespace"/],
   ['namespace "a" {\n polcy = "read"\n}', /^p:2,2-7: Unsupported argument.*Did you mean "policy"/],
-  ['node_prefix "" {\n policy = "write"\n}', /^p:1,1-12: Policy of Consul; A block node_prefix belongs into/],
+  ['node_prefix "" {\n policy = "write"\n}', /^p:1,1-12: Consul policy; The block node_prefix belongs in/],
   ['path "sys/*" {\n capabilities = ["update"]\n}', /^p:1,1-5: Policy of Vault/],
   ['namespace {\n policy = "read"\n}', /^p:1,1-10: Missing name for namespace/],
   ['agent "x" {\n policy = "read"\n}', /^p:1,7-10: Extraneous label for agent/],
@@ -83,7 +83,7 @@ const wrong: readonly (readonly [text: string, ...errors: RegExp[]])[] = [
   ],
   [
     'namespace "a" {\n capabilities = ["purge-job"]\n}',
-    /"purge-job" can not be granted alone .* "submit-job"/,
+    /"purge-job" cannot be granted separately: .* "submit-job"/,
   ],
   ['namespace "a" {\n capabilities = "submit-job"\n}', /^p:2,17-29: Incorrect attribute value type/],
   [
@@ -98,7 +98,7 @@ const wrong: readonly (readonly [text: string, ...errors: RegExp[]])[] = [
     'namespace "a" {\n variables {\n path "" { capabilities = ["read"] }\n}\n}',
     /^p:3,7-9: Invalid variable path/,
   ],
-  ['namespace "a" {\n variables {\n path "/x" { capabilities = ["read"] }\n}\n}', /^p:3,7-11: .*never apply/],
+  ['namespace "a" {\n variables {\n path "/x" { capabilities = ["read"] }\n}\n}', /^p:3,7-11: .*can never match/],
   ['# nothing', /^p:1,1-10: Invalid policy; It has no rules/],
   ['namespace "a" {', /^p:1/],
   ['{"agent": 5}', /JSON object is required/, /^p:1,2-9: Missing required argument/],
@@ -132,7 +132,7 @@ test('the policies of the guides load; what is called otherwise here is named', 
       'deployer-policy.hcl:15,12-18: Unusual policy ',
       'deployer-policy.hcl:18,12-18: Unusual policy ',
       'deployer-policy.hcl:21,12-18: Unusual policy ',
-      'deployer-policy.hcl:23,1-9: Unusual block This is taken for "default" only.',
+      'deployer-policy.hcl:23,1-9: Unusual block This block applies only to "default".',
     ],
   );
   assert.deepEqual(shown(deployer).slice(4), [

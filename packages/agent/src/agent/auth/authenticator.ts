@@ -12,7 +12,7 @@ import type { AgentRequest, Caller, Server } from '#server';
 import { authorizeByNomad } from './nomad-authorization.ts';
 
 /** Maximum number of authorization responses that a client agent caches. The oldest are evicted first. */
-export const maxCachedResults = 1_000;
+export const maxKeptAnswers = 1_000;
 /**
  * Maximum age in milliseconds of an authorization response cached by a client agent, even if `acl.token_ttl` is longer.
  * After that the servers are queried again, so deleted tokens and changed policies take effect within this time.
@@ -217,7 +217,7 @@ export class ClientAuthenticator implements Authenticator {
       untilMs: nowMs + Math.min(this.#options.ttlMs, maxAnswerAgeMs),
       expiresMs,
     });
-    if (this.#kept.size > maxCachedResults) {
+    if (this.#kept.size > maxKeptAnswers) {
       const oldest = this.#kept.keys().next().value;
       if (oldest !== undefined) this.#kept.delete(oldest);
     }

@@ -54,7 +54,7 @@ test('the certificates of the guide, with the flag that Consul never had', async
   assert.equal((await run(['tls', 'ca', 'create'], { cwd })).code, 0);
   const made = await run(['tls', 'cert', 'create', '-server', '-d=3650'], { cwd });
   assert.equal(made.code, 0, made.ui.err);
-  assert.match(made.ui.err, /-d is taken as -days/);
+  assert.match(made.ui.err, /-d is treated as -days/);
   assert.match(
     made.ui.out,
     /==> Using consul-agent-ca\.pem and consul-agent-ca-key\.pem\n==> Saved dc1-server-consul-0\.pem/,

@@ -76,7 +76,7 @@ const mistakes: Readonly<Record<string, RegExp>> = {
   '{{ GetAllInterfaces | limit x | attr "address" }}': /needs a whole number/,
   '{{ GetAllInterfaces | attr "color" }}': /no attribute "color"/,
   '{{ GetAllInterfaces | include "color" "red" | attr "address" }}': /can't be chosen by "color"/,
-  '{{ GetAllInterfaces | include "network" "x" | attr "address" }}': /"x" is no network/,
+  '{{ GetAllInterfaces | include "network" "x" | attr "address" }}': /"x" is not a network/,
   '{{ GetAllInterfaces | include "name" "(" | attr "address" }}': /invalid regular expression/,
   '{{ GetAllInterfaces | include "flags" "shiny" | attr "address" }}': /no flag "shiny"/,
   '{{ GetAllInterfaces | include "rfc" "1" | attr "address" }}': /RFC 1 is not known/,

@@ -248,7 +248,7 @@ const refused: Readonly<Record<string, readonly [string, AgentFlags, RegExp]>> =
   'reserved ports that are none': [
     'client {\n reserved {\n  reserved_ports = "80,x"\n }\n}\n',
     base,
-    /reserved\.reserved_ports "80,x" invalid: "x" is no port/,
+    /reserved\.reserved_ports "80,x" invalid: "x" is not a port/,
   ],
   'reserved ports of a host network': [
     'client {\n host_network "n" {\n  reserved_ports = "9-8"\n }\n}\n',
@@ -278,7 +278,7 @@ const refused: Readonly<Record<string, readonly [string, AgentFlags, RegExp]>> =
   'a cloud to ask for servers': [
     'client {\n server_join {\n  retry_join = ["10.0.0.1", "provider=aws tag_key=x"]\n }\n}\n',
     base,
-    /:3,3-.*"provider=aws tag_key=x": clouds are not asked for addresses; write/,
+    /:3,3-.*"provider=aws tag_key=x": cloud auto-join is not supported; use/,
   ],
   'start_join for a client': [
     'client {\n server_join {\n  start_join = ["a"]\n }\n}\n',

@@ -27,8 +27,8 @@ test('a token and identities at once: told that identities win, and what the res
   const both = warnings(`${token}\n  default_identity {\n    aud = ["vault.io"]\n  }`);
   assert.match(
     both,
-    /by their identity .*allow_unauthenticated .*count only for jobs that were submitted before/,
+    /with their workload identity .*allow_unauthenticated .*apply only to jobs that were submitted earlier/,
   );
   assert.doesNotMatch(both, /s\.x/);
-  assert.doesNotMatch(warnings(token), /by their identity/);
+  assert.doesNotMatch(warnings(token), /with their workload identity/);
 });

@@ -85,17 +85,17 @@ node_prefix "" { policy = "write" }`,
   );
   assert.equal(rules.length, 4);
   assert.equal(warnings.length, 2);
-  assert.match(warnings[0] ?? '', /key "traefik" matches that one key .* write key_prefix "traefik"/);
-  assert.match(warnings[1] ?? '', /session "" matches nothing.* write session_prefix ""/);
+  assert.match(warnings[0] ?? '', /key "traefik" matches that one key .* use key_prefix "traefik"/);
+  assert.match(warnings[1] ?? '', /session "" matches nothing.* use session_prefix ""/);
   const acl = compileAuthorizer([{ name: 'traefik', rules }]);
   assert.deepEqual([acl.key('traefik/a'), acl.session('n')], ['deny', 'deny'], 'a slip opens nothing');
 });
 
 const warned: readonly (readonly [string, RegExp])[] = [
   ['nodde_prefix "" { policy = "write" }', /nodde_prefix grants nothing.* Did you mean "node_prefix"/],
-  ['service "web-*" { policy = "read" }', /"\*" stands for itself.* service_prefix "web-"/],
-  ['namespace "default" { policy = "read" }', /Consul Enterprise only\. If this is a policy of Nomad/],
-  ['key_prefix "a/b" { policy = "read" sentinel { code = "x" } }', /Sentinel rules of keys/],
+  ['service "web-*" { policy = "read" }', /"\*" is not a wildcard.* service_prefix "web-"/],
+  ['namespace "default" { policy = "read" }', /only in Consul Enterprise\. If this is a Nomad policy/],
+  ['key_prefix "a/b" { policy = "read" sentinel { code = "x" } }', /Sentinel rules for keys/],
   ['service "web" { policy = "read" intention = "read" }', /intention has no effect.* "intentions"/],
 ];
 for (const [text, message] of warned) {

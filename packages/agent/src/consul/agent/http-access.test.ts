@@ -17,5 +17,5 @@ test('only the named networks change something; all may read', () => {
   admit({ path: '/v1/kv/:key', writes: true, from: '::ffff:127.0.0.1' });
   admit({ path: '/v1/kv/:key', writes: false, from: far });
   assert.throws(() => admit({ path: '/v1/kv/:key', writes: true, from: far }), /Access is restricted/);
-  assert.throws(() => httpAccess({ blocked: [], writers: ['here'] }), /"here" is no network/);
+  assert.throws(() => httpAccess({ blocked: [], writers: ['here'] }), /"here" is not a network/);
 });

@@ -91,7 +91,7 @@ test('what a running Consul has in its files is taken, and what has no effect is
 });
 
 test('the ID of a node is a UUID', () => {
-  assert.match(translateConsul(parse('node_id = "web1"')).errors[0] ?? '', /"web1" is no UUID/);
+  assert.match(translateConsul(parse('node_id = "web1"')).errors[0] ?? '', /"web1" is not a UUID/);
 });
 
 test('a client asks the servers that it is to join, and runs no jobs', () => {

@@ -110,14 +110,14 @@ test('above its rate an address hears only that it may come over TCP, and half o
 
 test('without recursors other names are refused, for everybody', async () => {
   const { responder } = setUp([]);
-  assert.equal((await answered(responder, query('example.com', recordType.a))).code, responseCode.rejected);
+  assert.equal((await answered(responder, query('example.com', recordType.a))).code, responseCode.refused);
 });
 
 test('with recursors strangers are refused all the same', async () => {
   const recursors = { ...options.recursors, addresses: ['127.0.0.1:1'] };
   const { responder } = setUp([], { recursors });
   const packet = query('example.com', recordType.a);
-  assert.equal((await answered(responder, packet, { from: stranger })).code, responseCode.rejected);
+  assert.equal((await answered(responder, packet, { from: stranger })).code, responseCode.refused);
 });
 
 test('what is no question is not answered, what can not be read gets a header', async () => {

@@ -173,7 +173,7 @@ export class DnsResponder {
     request: DnsMessage,
     to: { readonly client: DnsClient; readonly settings: DnsSettings },
   ): Promise<Buffer> {
-    if (!to.client.recursionAvailable) return encodeFitting(request, plain(responseCode.rejected), to);
+    if (!to.client.recursionAvailable) return encodeFitting(request, plain(responseCode.refused), to);
     const answer = await this.#setup.recursors.forward(packet, to.client.transport);
     if (!answer) return encodeFitting(request, plain(responseCode.serverFailure), to);
     const most = Math.max(plainUdpBytes, request.extension?.udpSize ?? 0);

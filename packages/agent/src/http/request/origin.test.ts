@@ -24,7 +24,7 @@ test('the own page passes, also behind a proxy that changed the host', () => {
 });
 
 test('a page of elsewhere may not change anything', () => {
-  const refused = { status: 403, message: 'a page of another origin may not change anything here' };
+  const refused = { status: 403, message: 'cross-origin requests may not make changes' };
   for (const origin of [
     'https://evil.example',
     'null',

@@ -16,7 +16,7 @@ export { maxFilterDepth, maxFilterLength, maxFilterNodes } from './parser.ts';
 export type Filter = (object: object) => boolean;
 
 /** Maximum number of compiled filters cached per schema. The oldest are evicted first. */
-const maxCachedQueries = 128;
+const maxRemembered = 128;
 
 /**
  * Maximum number of regular expression instructions in a cached filter. Larger filters are compiled for each request.
@@ -61,7 +61,7 @@ function testOf(text: string, schema: Schema | undefined): Test {
     );
   const test = build(expression, schema);
   if (size > maxRememberedRegexSize) return test;
-  if (known.size >= maxCachedQueries) known.delete(known.keys().next().value ?? '');
+  if (known.size >= maxRemembered) known.delete(known.keys().next().value ?? '');
   known.set(text, test);
   return test;
 }

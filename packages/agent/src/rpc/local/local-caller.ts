@@ -66,7 +66,7 @@ export class LocalCaller implements RpcCaller {
   async stream(
     method: StreamMethod,
     args: Record<string, unknown>,
-    options?: Pick<CallOptions, 'signal' | 'onRight'>,
+    options?: Pick<CallOptions, 'signal' | 'onPermission'>,
   ): Promise<RpcStream> {
     const route = this.#dependencies.router.findStream(method.name);
     if (!route) throw new AppError('unsupported', explainUnknownStream(method.name));
@@ -88,7 +88,7 @@ export class LocalCaller implements RpcCaller {
     await this.#streams.stop();
   }
 
-  #context(signal: AbortSignal, options: Pick<CallOptions, 'onRight'> = {}): RpcContext {
+  #context(signal: AbortSignal, options: Pick<CallOptions, 'onPermission'> = {}): RpcContext {
     const { onPermission } = options;
     return {
       origin: 'local',

@@ -72,7 +72,7 @@ test('policies are checked, stored and told to their holders only', async (t) =>
   );
 
   const unusual = await put('top', { Rules: 'variable {\npath = "*"\ncapabilities = ["read"]\n}' });
-  assert.match(unusual.text, /^\{"Warnings":\["top:1,1-9: Unusual block; Variables belong into a namespace/);
+  assert.match(unusual.text, /^\{"Warnings":\["top:1,1-9: Unusual block; Variables belong in a namespace/);
   assert.equal((await put('top', { Rules: '' })).text, '');
   assert.equal((await ask(root, 'DELETE /v1/acl/policy/top')).status, 200);
 

@@ -18,7 +18,7 @@ export interface GuardedCall {
   readonly token: string;
   /** The request's namespace; `*` means all. */
   readonly namespace: string;
-  readonly rpc: Pick<RpcContext, 'remoteAddress' | 'origin' | 'onRight'>;
+  readonly rpc: Pick<RpcContext, 'remoteAddress' | 'origin' | 'onPermission'>;
   /** Whether the peer authenticated as a server. */
   readonly fromServer: boolean;
 }
@@ -231,7 +231,7 @@ export class Guard {
   }
 
   #remember(ask: () => void): void {
-    if (this.#asks.length < maxCachedQueries) this.#asks.push(ask);
+    if (this.#asks.length < maxRemembered) this.#asks.push(ask);
   }
 
   #missingHere(): Action {

@@ -3,7 +3,7 @@
 
 import { Catalog_Deregister, Catalog_Register, Txn_Apply, type TxnOp, type TxnResult } from '@serai/api';
 import { AppError } from '#base';
-import { type Authorizer, allows, requirePermission, hasPermission, type ConsulPermission, refusal } from '#consul';
+import { type Authorizer, allows, requirePermission, hasPermission, type ConsulPermission, denialMessage } from '#consul';
 import {
   catalogKey,
   kept,
@@ -98,7 +98,7 @@ function transactions(context: CatalogContext): Endpoint {
     const state = context.store.snapshot();
     const refused = ops.flatMap((op, OpIndex) => {
       const lacking = neededFor(state, op).find(([right, name]) => !hasPermission(rights, right, name));
-      return lacking ? [{ OpIndex, What: refusal(rights, ...lacking) }] : [];
+      return lacking ? [{ OpIndex, What: denialMessage(rights, ...lacking) }] : [];
     });
     if (refused.length > 0) return { Results: null, Errors: refused, Index: state.index };
     const nowMs = context.clock.nowMs();

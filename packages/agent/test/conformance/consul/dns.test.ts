@@ -9,7 +9,7 @@ import { type TestContext, test } from 'node:test';
 import { promisify } from 'node:util';
 import { nullLogger, systemClock, systemRandom } from '#base';
 import { DnsServer, type DnsServerOptions, defaultDnsSettings } from '#consul';
-import { MemoryCatalog, type OneInstance } from '../../../src/consul/dns/fixture.ts';
+import { MemoryCatalog, type InstanceSpec } from '../../../src/consul/dns/fixture.ts';
 import { encodeQuery } from '../../../src/consul/dns/wire/encode.ts';
 
 const dig = '/usr/bin/dig';
@@ -17,7 +17,7 @@ const skip = !existsSync(dig) && 'dig is not installed here';
 
 async function serve(
   t: TestContext,
-  instances: readonly OneInstance[],
+  instances: readonly InstanceSpec[],
   more: Partial<DnsServerOptions> = {},
 ): Promise<number> {
   const server = new DnsServer(
@@ -54,7 +54,7 @@ async function ask(port: number, ...words: string[]): Promise<string> {
   return stdout;
 }
 
-const web: readonly OneInstance[] = [
+const web: readonly InstanceSpec[] = [
   { node: 'n1', nodeAddress: '10.0.0.1', service: 'web', port: 8080, tags: ['v1'] },
 ];
 const many = Array.from({ length: 60 }, (_, i) => ({

@@ -56,7 +56,7 @@ test('the guide with cfssl, step by step', {
     const plain = guide.shell('nomad node-status');
     assert.equal(plain.code, 1);
     assert.match(plain.stderr, /https:\/\//);
-    await server.until(/speaks plain HTTP, and tls\.http is on/);
+    await server.until(/uses plain HTTP, but tls\.http is enabled/);
   });
 
   await t.test('node-status with flags, and with variables', async () => {

@@ -6,7 +6,7 @@ import fc from 'fast-check';
 import { nullLogger, seededRandom, systemClock } from '#base';
 import { defaultDnsSettings } from '#consul';
 import { MemoryCatalog } from '../../../src/consul/dns/fixture.ts';
-import { Responder } from '../../../src/consul/dns/respond.ts';
+import { DnsResponder } from '../../../src/consul/dns/respond.ts';
 import { encodeQuery } from '../../../src/consul/dns/wire/encode.ts';
 
 const burst = fc.record({
@@ -47,7 +47,7 @@ async function staysBounded(input: Burst): Promise<void> {
       service: 'web',
     })),
   );
-  const responder = new Responder(
+  const responder = new DnsResponder(
     {
       settings: defaultDnsSettings,
       recursors: { addresses: [], timeoutMs: 100, strategy: 'sequential' },

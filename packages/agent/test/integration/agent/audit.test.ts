@@ -108,7 +108,7 @@ test("a guide's audit blocks: its greps, a search, and a tampered line", async (
   appendFileSync(join(directory, 'audit.log'), `${found[0]}\n`);
   const verified = await command(['audit', 'verify', ...data, 'audit.log'], directory);
   assert.equal(verified.code, 1);
-  assert.match(verified.ui.out, /^audit\.log:\d+: line 2 stands after line \d+$/m);
+  assert.match(verified.ui.out, /^audit\.log:\d+: line 2 appears after line \d+$/m);
 });
 
 test("an agent whose audit log can't be written does not start; Nomad's block", async (t) => {

@@ -188,11 +188,11 @@ test('what is no message, and what is too long, ends the conversation and the pr
   assert.equal((await talk.closed).code, 1009);
 });
 
-test('a page of another origin gets nowhere', async (t) => {
+test('cross-origin requests gets nowhere', async (t) => {
   const { open, http } = await setUp(t, echo);
   assert.match(
     await open(`task=web&${command}`, { origin: 'https://evil.example' }).refused,
-    /^403 a page of another origin/,
+    /^403 cross-origin requests/,
   );
   assert.match(await open(`task=web&${command}`, { 'sec-fetch-site': 'cross-site' }).refused, /^403 /);
   const own = await open(`task=web&${command}`, { origin: `http://127.0.0.1:${http.port}` }).opened();
@@ -204,7 +204,7 @@ test('what can not become a WebSocket is told why', async (t) => {
   const { open, http } = await setUp(t, echo);
   assert.match(await open(command).refused, /^400 must provide task name/);
   for (const bad of ['', 'command=ls', 'command=[]', 'command=[7]', 'command={}'])
-    assert.match(await open(`task=web&${bad}`).refused, /^400 command must be a JSON list/, bad);
+    assert.match(await open(`task=web&${bad}`).refused, /^400 command must be a JSON array/, bad);
   assert.match(await open(`task=web&tty=maybe&${command}`).refused, /^400 /);
   const path = `/v1/client/allocation/a1/exec?task=web&${command}`;
   const plain = await http.ask(`GET ${path}`);

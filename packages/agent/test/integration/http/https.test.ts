@@ -139,14 +139,14 @@ test('plain HTTP to the HTTPS port is told so, as Go tells it', async (t) => {
     answer,
     /^HTTP\/1\.0 400 Bad Request\r\n[\s\S]*Client sent an HTTP request to an HTTPS server\.\n$/,
   );
-  assert.match(stage.lines.join('\n'), /speaks plain HTTP, and tls\.http is on/);
+  assert.match(stage.lines.join('\n'), /uses plain HTTP, but tls\.http is enabled/);
   assert.deepEqual(stage.peers, []);
 });
 
 test('TLS to the plain port is told in the log', async (t) => {
   const stage = await serve(t, undefined);
   await assert.rejects(get(stage, await caller(t, ca)));
-  assert.match(stage.lines.join('\n'), /speaks TLS, and tls\.http is off/);
+  assert.match(stage.lines.join('\n'), /uses TLS, but tls\.http is disabled/);
 });
 
 test('who says nothing after connecting is let go, and its place comes back', async (t) => {

@@ -109,7 +109,7 @@ test('a page of elsewhere cannot register a job through the browser of somebody'
   const refused = await ask('POST /v1/jobs', { headers, body: '{"Job":{"ID":"x"}}' });
   assert.deepEqual(
     [refused.status, refused.text],
-    [403, 'a page of another origin may not change anything here'],
+    [403, 'cross-origin requests may not make changes'],
   );
   assert.deepEqual(rpc.calls, []);
 });

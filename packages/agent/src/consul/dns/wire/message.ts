@@ -26,7 +26,7 @@ export const responseCode = {
   serverFailure: 2,
   noSuchName: 3,
   notImplemented: 4,
-  rejected: 5,
+  refused: 5,
   /** extended: needs an OPT record */
   badVersion: 16,
 } as const;

@@ -117,12 +117,12 @@ async function putKey(call: Call): Promise<Outcome> {
   const ModifyIndex = numberIn(call, 'cas');
   const body = await rawBody(call);
   const Op = call.search.has('cas') ? 'cas' : acquire !== null ? 'lock' : release !== null ? 'unlock' : 'set';
-  const HttpExchange = make(KvPair, {
+  const Pair = make(KvPair, {
     ...{ Key, ...flagsOf(call), ModifyIndex },
     Value: body.length === 0 ? null : body.toString('base64'),
     Session: acquire ?? release ?? '',
   });
-  const { Done } = await call.services.rpc.call(KVS_Apply, { ...writeArgs(call), Op, HttpExchange }, call);
+  const { Done } = await call.services.rpc.call(KVS_Apply, { ...writeArgs(call), Op, Pair }, call);
   return json(Done);
 }
 
@@ -132,9 +132,9 @@ async function deleteKey(call: Call): Promise<Outcome> {
   if (Key === '' && !recurse) throw new AppError('invalid', 'Missing key name');
   checkFlags(call, ['cas', 'recurse']);
   const Op = recurse ? 'delete-tree' : call.search.has('cas') ? 'delete-cas' : 'delete';
-  const HttpExchange = make(KvPair, { Key, ModifyIndex: numberIn(call, 'cas') });
+  const Pair = make(KvPair, { Key, ModifyIndex: numberIn(call, 'cas') });
   // Index 0 means one that is not there.
-  const { Done } = await call.services.rpc.call(KVS_Apply, { ...writeArgs(call), Op, HttpExchange }, call);
+  const { Done } = await call.services.rpc.call(KVS_Apply, { ...writeArgs(call), Op, Pair }, call);
   return json(Done);
 }
 

@@ -180,7 +180,7 @@ function explain(
     : `${resource} = "${access}"`;
   return {
     Allowed: allowed,
-    AccessLevel: level,
+    Level: level,
     AccessorID: caller.accessorId,
     Description: caller.token?.Description ?? '',
     Policies: caller.rights.map((each) => ({ ID: '', Name: each.name })),

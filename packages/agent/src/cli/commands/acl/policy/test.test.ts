@@ -66,7 +66,7 @@ x.hcl:3: a reader: write on node
 
 x.hcl:3: a reader: a management token
   - allow
-  + deny: no rule speaks of it
+  + deny: no rule matches
 
 x.hcl:5: a reader: read on node
   - deny
@@ -77,7 +77,7 @@ x.hcl:5: a reader: read on node
 
 const mistakes: Readonly<Record<string, RegExp>> = {
   '': /No tests/,
-  'test "x" {}': /x\.hcl:1,1-9: Empty test; It expects nothing/,
+  'test "x" {}': /x\.hcl:1,1-9: Empty test; The test has no expectations/,
   'test "x" {\n allow = ["fly"]\n}': /x\.hcl:2,11-16: Invalid action; .*no capability "fly"/,
   'test "x" {\n workload {}\n deny = ["read-job"]\n}': /x\.hcl:2,2-10: .*A workload needs the id of its job/,
   'test "x" {\n policy = "a"\n deny = ["read-job"]\n}': /An argument named "policy" is not expected here/,
@@ -97,7 +97,7 @@ test('mistakes in the file of tests are errors with their place', async () => {
 test('policies are validated without an agent', async () => {
   const good = await run('acl policy validate read-only-policy.hcl deployer-policy.hcl');
   assert.deepEqual([good.code, good.out], [0, 'Policies are valid!\n']);
-  assert.match(good.err, /deployer-policy\.hcl:15,12-18: Unusual policy; "none" is called "deny"/);
+  assert.match(good.err, /deployer-policy\.hcl:15,12-18: Unusual policy; "none" is treated as "deny"/);
   const bad = await run('acl policy validate x.hcl', { 'x.hcl': 'agent {\n polcy = "read"\n}' });
   assert.deepEqual([bad.code, bad.out], [1, '']);
   assert.match(bad.err, /x\.hcl:2,2-7: Unsupported argument; .* Did you mean "policy"\?/);

@@ -15,7 +15,11 @@ export interface LoggedRequirement {
 }
 
 /** Returns the permissions that an audited call needed, or undefined if the line is not specific enough. */
-export function permissionsOfAuditLine({ rights, capability, namespace }: LoggedRequirement): UsedPermission[] | undefined {
+export function permissionsOfAuditLine({
+  rights,
+  capability,
+  namespace,
+}: LoggedRequirement): UsedPermission[] | undefined {
   if (rights.length > 0) return actionsOf(rights, namespace);
   if (capability === 'none' || capability.startsWith('any token')) return [];
   if (capability.startsWith('any capability')) return [{ on: 'any-of-namespace', namespace }];

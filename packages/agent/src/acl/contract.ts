@@ -46,8 +46,8 @@ export interface Decision {
       }
     | undefined;
   /**
-    * A policy that would allow the action, or a comment naming the deny rule to remove. For an action on one object, it
-    * removes no other permission. Empty if the action is allowed or requires a management token.
+   * A policy that would allow the action, or a comment naming the deny rule to remove. For an action on one object, it
+   * removes no other permission. Empty if the action is allowed or requires a management token.
    */
   readonly remedy: string;
 }

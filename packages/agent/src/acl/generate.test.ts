@@ -48,5 +48,8 @@ node {
 
 test('nothing used, nothing granted; management is no matter of policies', () => {
   assert.equal(generate(), '');
-  assert.match(generate('management', 'read on agent'), /^# Some of the recorded .* management token.*\n\nagent \{/);
+  assert.match(
+    generate('management', 'read on agent'),
+    /^# Some of the recorded .* management token.*\n\nagent \{/,
+  );
 });

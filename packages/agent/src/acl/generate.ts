@@ -67,7 +67,9 @@ class Used {
       action.on === 'namespace' ? words.has(action.capability) : words.size + paths.size > 0,
     );
     if (!isEnough)
-      this.#namespace(grantNamespace(name)).words.add(action.on === 'namespace' ? action.capability : 'list-jobs');
+      this.#namespace(grantNamespace(name)).words.add(
+        action.on === 'namespace' ? action.capability : 'list-jobs',
+      );
   }
 
   #settleVariable(action: Extract<Action, { on: 'variable' }>): void {
@@ -81,7 +83,9 @@ class Used {
       ),
     );
     if (isEnough) return;
-    getOrAdd(this.#namespace(grantNamespace(action.namespace)).paths, action.path, newWords).add(action.capability);
+    getOrAdd(this.#namespace(grantNamespace(action.namespace)).paths, action.path, newWords).add(
+      action.capability,
+    );
   }
 
   #namespace(name: string): { readonly words: Set<string>; readonly paths: Map<string, Set<string>> } {
@@ -119,7 +123,9 @@ export function generatePolicy(rights: Iterable<UsedPermission>): string {
         }),
       ),
     ...sorted(used.nodePools).map(([name, words]) => formatNamedBlock('node_pool', name, [...words].sort())),
-    ...sorted(used.hostVolumes).map(([name, words]) => formatNamedBlock('host_volume', name, [...words].sort())),
+    ...sorted(used.hostVolumes).map(([name, words]) =>
+      formatNamedBlock('host_volume', name, [...words].sort()),
+    ),
     ...sorted(used.coarse).map(([on, access]) =>
       formatCoarseBlock(on, access === 'list' && on !== 'plugin' ? 'read' : access),
     ),

@@ -13,7 +13,7 @@ import {
 } from '#base';
 import type { Auditor, AuditRecord } from './auditor.ts';
 import { type AuditedCall, type AuditedOutcome, type AuditedSubject, type Stage, stages } from './call.ts';
-import { HashChain, type ChainHead, emptyChain, keyId, signHead } from './chain.ts';
+import { type ChainHead, emptyChain, HashChain, keyId, signHead } from './chain.ts';
 import { type LogTail, loadHead, loadSigningKey, readTail, saveHead } from './chain-files.ts';
 import { type FormattedCall, formatCall, formatCompleteEvent, formatReceivedEvent } from './event-text.ts';
 import { type AuditFilter, AuditFilters } from './filter.ts';

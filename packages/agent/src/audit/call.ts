@@ -34,8 +34,8 @@ export interface AuditedCall extends AuditedSubject {
   /** The interface that received the call. */
   readonly entry: 'http' | 'rpc' | 'task-api';
   /**
-    * How the call is recorded. `none`: only if denied. `critical`: flushed to disk before it runs. `rescue`: recorded
-    * when possible but never rejected, because operators need it to diagnose and fix a failing audit log.
+   * How the call is recorded. `none`: only if denied. `critical`: flushed to disk before it runs. `rescue`: recorded
+   * when possible but never rejected, because operators need it to diagnose and fix a failing audit log.
    */
   readonly weight: 'none' | 'read' | 'write' | 'critical' | 'rescue';
   /** `job.register` */

@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import fc from 'fast-check';
 import { Secret } from '#base';
 import type { AuditedCall } from './call.ts';
-import { HashChain, emptyChain, readLink } from './chain.ts';
+import { emptyChain, HashChain, readLink } from './chain.ts';
 import { formatCall, formatCompleteEvent, formatReceivedEvent } from './event-text.ts';
 import { readCall } from './reading/search.ts';
 
@@ -39,7 +39,9 @@ test('only what is listed is written: neither further fields nor secrets', () =>
 });
 
 test("the line has the fields of Nomad's audit log", () => {
-  const line = new HashChain(emptyChain).link(formatCompleteEvent(formatCall('id', plain), at, { status: 200 }));
+  const line = new HashChain(emptyChain).link(
+    formatCompleteEvent(formatCall('id', plain), at, { status: 200 }),
+  );
   const { payload, ...top } = JSON.parse(line) as Record<string, Record<string, unknown>>;
   assert.deepEqual([top['created_at'], top['event_type']], [at, 'audit']);
   assert.deepEqual(payload?.['auth'], { accessor_id: 'anonymous' });

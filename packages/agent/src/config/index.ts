@@ -9,7 +9,12 @@
 
 export { isLoopback, isPrivate, isUnspecified, joinHostPort, splitHostPort } from './address/ip.ts';
 export { defaultRouteOf, type InterfaceAddress, type NetworkInfo, systemNetwork } from './address/network.ts';
-export { expandAddressTemplate, privateAddresses, publicAddresses, TemplateError } from './address/template.ts';
+export {
+  expandAddressTemplate,
+  privateAddresses,
+  publicAddresses,
+  TemplateError,
+} from './address/template.ts';
 export { changedKeys, customizedKeys } from './changes.ts';
 export type { AdvertiseAddresses, BindAddresses } from './compile/addresses.ts';
 export * from './compile/compile.ts';

@@ -77,7 +77,8 @@ export function mergeAclEntries(policies: readonly ParsedPolicy[]): Map<Resource
   for (const [first, ...others] of groups.values()) {
     const on = first?.sources[0]?.rule.on;
     if (!first || on === undefined) continue;
-    const entry = others.length === 0 ? first : new AclEntry([first, ...others].flatMap((each) => each.sources));
+    const entry =
+      others.length === 0 ? first : new AclEntry([first, ...others].flatMap((each) => each.sources));
     const list = joined.get(on);
     if (list) list.push(entry);
     else joined.set(on, [entry]);

@@ -30,9 +30,17 @@ export function remedyFor(action: Action, ruleSet: AclRuleSet): string {
         variables: new Map([[action.path, variableWords(action, ruleSet)]]),
       });
     case 'node-pool':
-      return formatNamedBlock('node_pool', action.name, rule?.exact ? [action.capability] : merged(action, ruleSet));
+      return formatNamedBlock(
+        'node_pool',
+        action.name,
+        rule?.exact ? [action.capability] : merged(action, ruleSet),
+      );
     case 'host-volume':
-      return formatNamedBlock('host_volume', action.name, rule?.exact ? [action.capability] : merged(action, ruleSet));
+      return formatNamedBlock(
+        'host_volume',
+        action.name,
+        rule?.exact ? [action.capability] : merged(action, ruleSet),
+      );
     default:
       return formatCoarseBlock(
         action.on,

@@ -2,7 +2,7 @@
 // Converts the HCL blocks of an ACL policy into rules.
 
 import { type Attribute, type Block, type Content, type Diagnostics, didYouMean, schemaOf } from '#hcl';
-import { deny, type ResourceType, vocabularies, parentCapability } from '../capabilities.ts';
+import { deny, parentCapability, type ResourceType, vocabularies } from '../capabilities.ts';
 import type { PolicyRule } from '../policy.ts';
 
 const named: Readonly<Record<string, { on: ResourceType; what: string; pattern: RegExp }>> = {
@@ -118,7 +118,11 @@ export class RuleReader {
 
   #checkPath(path: string, range: Block['headRange']): void {
     if (path === '') {
-      this.#diagnostics.error('Invalid variable path', 'The path is empty. Use "*" to match all paths.', range);
+      this.#diagnostics.error(
+        'Invalid variable path',
+        'The path is empty. Use "*" to match all paths.',
+        range,
+      );
     } else if (path.startsWith('/')) {
       this.#diagnostics.error(
         'Invalid variable path',
@@ -177,10 +181,7 @@ export class RuleReader {
       return [deny];
     }
     if (word === 'scale') {
-      attribute.warning(
-        'Unusual policy',
-        '"scale" applies only to namespaces. It grants nothing here.',
-      );
+      attribute.warning('Unusual policy', '"scale" applies only to namespaces. It grants nothing here.');
       return [];
     }
     attribute.error(

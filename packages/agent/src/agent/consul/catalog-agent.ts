@@ -7,13 +7,13 @@ import type { CatalogOptions } from '#consul';
 import {
   AgentTokens,
   type Authorizer,
+  AuthorizerCache,
   type CatalogAgent,
+  type ConfiguredRegistrations,
   compileAuthorizer,
   DnsServer,
   httpAccess,
-  AuthorizerCache,
   LocalCatalog,
-  type ConfiguredRegistrations,
   type Rule,
   type RunProgram,
   rpcSource,
@@ -93,7 +93,9 @@ export async function startCatalogAgent(
     (listeners) => new DnsServer({ ...dnsOptions, listeners }, dnsDependencies),
   );
   await lifecycle.start('dns', dns);
-  const offer = async ({ services, checks }: ConfiguredRegistrations = { services: [], checks: [] }): Promise<void> => {
+  const offer = async (
+    { services, checks }: ConfiguredRegistrations = { services: [], checks: [] },
+  ): Promise<void> => {
     const token = tokens.get('config_file_service_registration') || tokens.get('default');
     await local.configure({
       services: services.map((each) => ({ ...each, Token: each.Token || token })),

@@ -6,8 +6,8 @@ export interface Sink {
   readonly name: string;
   open(): Promise<void>;
   /**
-    * Writes whole lines. After a rejection, the next call starts with the same lines, and the sink must skip the part
-    * that it already wrote.
+   * Writes whole lines. After a rejection, the next call starts with the same lines, and the sink must skip the part
+   * that it already wrote.
    */
   write(lines: readonly string[]): Promise<void>;
   /** Resolves when what was written survives a loss of power. */

@@ -3,7 +3,14 @@
 
 import { createServer, isIP } from 'node:net';
 import type { AgentPlace } from '#bootstrap';
-import { isLoopback, isUnspecified, joinHostPort, type NetworkInfo, privateAddresses, publicAddresses } from '#config';
+import {
+  isLoopback,
+  isUnspecified,
+  joinHostPort,
+  type NetworkInfo,
+  privateAddresses,
+  publicAddresses,
+} from '#config';
 import { UsageError } from '../command.ts';
 import type { FlagSpecs, Flags } from '../flags.ts';
 

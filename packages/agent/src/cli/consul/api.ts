@@ -15,10 +15,7 @@ export const consulFlags: FlagSpecs = {
     'address',
     'Address of an agent with the catalog. Default: CONSUL_HTTP_ADDR, else http://127.0.0.1:8500.',
   ),
-  token: text(
-    'secret',
-    'Secret ID of a token. Default: CONSUL_HTTP_TOKEN, else the agent’s default token.',
-  ),
+  token: text('secret', 'Secret ID of a token. Default: CONSUL_HTTP_TOKEN, else the agent’s default token.'),
   'token-file': text('path', 'File with the secret ID, instead of -token. Default: CONSUL_HTTP_TOKEN_FILE.'),
   datacenter: text('name', 'Datacenter to query. Default: the agent’s datacenter.'),
   stale: { kind: 'bool', help: 'Allow any server to respond, even without a leader.' },
@@ -27,10 +24,7 @@ export const consulFlags: FlagSpecs = {
     'PEM file with the CAs that may have signed the agent’s certificate. Default: CONSUL_CACERT.',
   ),
   'ca-path': text('path', 'Directory of CA certificate files. Default: CONSUL_CAPATH.'),
-  'client-cert': text(
-    'path',
-    'PEM file with the client certificate. Default: CONSUL_CLIENT_CERT.',
-  ),
+  'client-cert': text('path', 'PEM file with the client certificate. Default: CONSUL_CLIENT_CERT.'),
   'client-key': text('path', 'PEM file with its private key. Default: CONSUL_CLIENT_KEY.'),
   'tls-server-name': text(
     'name',
@@ -83,7 +77,11 @@ export class ConsulApi {
   readonly #signal: AbortSignal;
 
   constructor(
-    options: { readonly token: () => Promise<string>; readonly always: ConsulQuery; readonly signal: AbortSignal },
+    options: {
+      readonly token: () => Promise<string>;
+      readonly always: ConsulQuery;
+      readonly signal: AbortSignal;
+    },
     send: ApiTransport,
   ) {
     this.#token = options.token;

@@ -3,7 +3,15 @@
 
 import { UsageError } from '../command.ts';
 import type { FlagSpecs, Flags } from '../flags.ts';
-import { type ConsulApi, ConsulError, consulCommand, given, readArgumentBytes, encodeKeyPath, type ConsulQuery } from './api.ts';
+import {
+  type ConsulApi,
+  ConsulError,
+  type ConsulQuery,
+  consulCommand,
+  encodeKeyPath,
+  given,
+  readArgumentBytes,
+} from './api.ts';
 import { columns } from './format.ts';
 
 interface Pair {
@@ -93,7 +101,10 @@ export const get = consulCommand({
 
 const casFlags: FlagSpecs = {
   cas: { kind: 'bool', help: 'Check-and-set: proceed only if the key is unchanged since -modify-index.' },
-  'modify-index': { kind: 'int', help: 'Index that -cas compares with. 0 means that the key must not exist.' },
+  'modify-index': {
+    kind: 'int',
+    help: 'Index that -cas compares with. 0 means that the key must not exist.',
+  },
 };
 
 function casOf(flags: Flags): string | undefined {
@@ -153,7 +164,9 @@ export const remove = consulCommand({
     if (recurse && flags.bool('cas')) throw new Error('Cannot specify both -cas and -recurse!');
     if (flags.bool('cas') && flags.int('modify-index') === 0)
       throw new Error('Must specify -modify-index with -cas and a value > 0!');
-    const done = await api.delete<boolean>(`kv/${encodeKeyPath(key)}`, { query: { recurse, cas: casOf(flags) } });
+    const done = await api.delete<boolean>(`kv/${encodeKeyPath(key)}`, {
+      query: { recurse, cas: casOf(flags) },
+    });
     if (!done) throw new Error(`Error! Did not delete key ${key}: CAS failed`);
     print(recurse ? `Success! Deleted keys with prefix: ${key}` : `Success! Deleted key: ${key}`);
     return 0;

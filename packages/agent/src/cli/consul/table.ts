@@ -63,7 +63,11 @@ export const consulCommands: readonly CommandEntry[] = [
     'Change a binding rule',
     async () => (await import('./acl/login.ts')).updateRule,
   ),
-  entry('acl bootstrap', 'Create the first management token', async () => (await import('./acl/token.ts')).bootstrap),
+  entry(
+    'acl bootstrap',
+    'Create the first management token',
+    async () => (await import('./acl/token.ts')).bootstrap,
+  ),
   entry(
     'acl explain',
     'Explain whether a token may perform an action',
@@ -84,11 +88,7 @@ export const consulCommands: readonly CommandEntry[] = [
     'Set one of the agent’s tokens',
     async () => (await import('./acl/token.ts')).setAgentToken,
   ),
-  entry(
-    'acl token clone',
-    'Clone a token',
-    async () => (await import('./acl/token.ts')).clone,
-  ),
+  entry('acl token clone', 'Clone a token', async () => (await import('./acl/token.ts')).clone),
   entry('acl token create', 'Create a token', async () => (await import('./acl/token.ts')).create),
   entry('acl token delete', 'Delete a token', async () => (await import('./acl/token.ts')).remove),
   entry('acl token list', 'List the tokens', async () => (await import('./acl/token.ts')).list),
@@ -111,18 +111,18 @@ export const consulCommands: readonly CommandEntry[] = [
   ),
   entry('catalog nodes', 'List the nodes', async () => (await import('./catalog.ts')).nodes),
   entry('catalog services', 'List the services', async () => (await import('./catalog.ts')).services),
-  entry(
-    'debug',
-    'Record a debug archive of an agent',
-    async () => (await import('./agent/debug.ts')).debug,
-  ),
+  entry('debug', 'Record a debug archive of an agent', async () => (await import('./agent/debug.ts')).debug),
   entry('event', 'Send an event', async () => (await import('./agent/control.ts')).event),
   entry(
     'force-leave',
     'Mark a failed node as having left',
     async () => (await import('./agent/members.ts')).forceLeave,
   ),
-  entry('info', 'Show diagnostic information about the agent', async () => (await import('./agent/control.ts')).info),
+  entry(
+    'info',
+    'Show diagnostic information about the agent',
+    async () => (await import('./agent/control.ts')).info,
+  ),
   entry('join', 'Join the agent to a cluster', async () => (await import('./agent/members.ts')).join),
   entry('keygen', 'Generate a gossip encryption key', async () => (await import('./plain.ts')).keygen),
   entry(
@@ -166,7 +166,11 @@ export const consulCommands: readonly CommandEntry[] = [
     'Reload the agent’s configuration',
     async () => (await import('./agent/control.ts')).reload,
   ),
-  entry('rtt', 'Estimate the round-trip time between two nodes', async () => (await import('./agent/control.ts')).rtt),
+  entry(
+    'rtt',
+    'Estimate the round-trip time between two nodes',
+    async () => (await import('./agent/control.ts')).rtt,
+  ),
   entry(
     'services deregister',
     'Remove services from the agent',
@@ -178,11 +182,7 @@ export const consulCommands: readonly CommandEntry[] = [
     async () => (await import('./services.ts')).register,
   ),
   entry('snapshot inspect', 'Inspect a snapshot file', async () => (await import('./snapshot.ts')).inspect),
-  entry(
-    'snapshot restore',
-    'Restore a snapshot',
-    async () => (await import('./snapshot.ts')).restore,
-  ),
+  entry('snapshot restore', 'Restore a snapshot', async () => (await import('./snapshot.ts')).restore),
   entry('snapshot save', 'Save a snapshot', async () => (await import('./snapshot.ts')).save),
   entry('tls ca create', 'Create a certificate authority', async () => (await import('./tls.ts')).createCa),
   entry(

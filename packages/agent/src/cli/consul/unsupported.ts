@@ -5,10 +5,7 @@ const mesh = 'the catalog runs no service mesh.';
 
 /** Consul commands that Serai does not implement, each with the reason and an alternative. */
 export const unsupportedConsulCommands: ReadonlyMap<string, string> = new Map([
-  [
-    'consul config',
-    `${mesh} Put a service's settings in its registration: "consul services register".`,
-  ],
+  ['consul config', `${mesh} Put a service's settings in its registration: "consul services register".`],
   [
     'consul connect',
     `${mesh} Services discover each other through DNS and "consul catalog services", and handle TLS themselves.`,

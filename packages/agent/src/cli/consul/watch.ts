@@ -5,7 +5,7 @@ import { spawn } from 'node:child_process';
 import { UsageError } from '../command.ts';
 import type { Flags } from '../flags.ts';
 import { formatJson } from '../output/format.ts';
-import { type ConsulCall, ConsulError, consulCommand, encodeKeyPath, type ConsulQuery } from './api.ts';
+import { type ConsulCall, ConsulError, type ConsulQuery, consulCommand, encodeKeyPath } from './api.ts';
 
 interface View {
   readonly path: string;

@@ -4,10 +4,10 @@ import { type TestContext, test } from 'node:test';
 import { AppError, nullLogger, seededRandom } from '#base';
 import { advanceUntil, FakeNodeServer, mockAlloc, mockRegistration, VirtualClock } from '#testing';
 import {
+  fullSyncIntervalMs,
   maxCallLength,
   maxRegistrationsPerCall,
   RegistrationSync,
-  fullSyncIntervalMs,
 } from './registration-sync.ts';
 
 const alloc = mockAlloc();

@@ -14,7 +14,7 @@ export function familyOf(address: string): Family | undefined {
 
 /**
  * Private networks (RFC 1918, RFC 6598, unique local IPv6) and those that RFC 6890 sets aside for documentation and
-  * tests. go-sockaddr's template functions count all of these as private.
+ * tests. go-sockaddr's template functions count all of these as private.
  */
 const privateNetworks = [
   '10.0.0.0/8',

@@ -3,7 +3,12 @@
 
 import { isLoopback, isUnspecified, joinHostPort, splitHostPort } from '../address/ip.ts';
 import type { NetworkInfo } from '../address/network.ts';
-import { expandAddressTemplate, privateAddresses, publicAddresses, TemplateError } from '../address/template.ts';
+import {
+  expandAddressTemplate,
+  privateAddresses,
+  publicAddresses,
+  TemplateError,
+} from '../address/template.ts';
 import type { AgentSettings } from '../schema/agent.ts';
 import type { ConfigProblems } from './problems.ts';
 
@@ -59,7 +64,11 @@ export function advertiseAddresses(bind: BindAddresses, context: Context): Adver
 }
 
 /** Expands the address templates in a configuration value. On an error, reports it and returns ''. */
-export function expandAddressSetting(path: string, text: string, context: Pick<Context, 'network' | 'problems'>): string {
+export function expandAddressSetting(
+  path: string,
+  text: string,
+  context: Pick<Context, 'network' | 'problems'>,
+): string {
   try {
     const result = expandAddressTemplate(text, context.network);
     if (text.trim() !== '' && result === '') {

@@ -131,7 +131,7 @@ test('addresses that nobody can reach are refused', () => {
     /a\.hcl:1,1-24: .*Defaulting advertise to localhost is unsafe, please set advertise manually/,
   );
   assert.match(errors('advertise {\n rpc = "0.0.0.0"\n}\n'), /a\.hcl:2,2-17: .*is not advertisable/);
-  assert.match(errors('advertise {\n rpc = "a:b:c:99999"\n}\n'), /is no address: write host or host:port/);
+  assert.match(errors('advertise {\n rpc = "a:b:c:99999"\n}\n'), /is not an address: use host or host:port/);
   assert.match(errors('bind_addr = "{{ GetInterfaceIP \\"nope\\" }}"\n'), /found no address on this machine/);
   assert.match(
     errors('bind_addr = "{{ GetFoo }}"\n'),

@@ -123,7 +123,10 @@ function build(raw: RawConfig, context: Context): CompiledConfig {
       template: { ...written.client.template, functionDenylist: functionDenylist(written, problems) },
     },
     catalog: catalogOf(written, problems),
-    consul: { ...written.consul, address: expandAddressSetting('consul.address', written.consul.address, context) },
+    consul: {
+      ...written.consul,
+      address: expandAddressSetting('consul.address', written.consul.address, context),
+    },
   };
   const addresses = { settings, network, problems, dev: raw.dev };
   const bind = bindAddresses(addresses);

@@ -102,7 +102,11 @@ function checkAuto(settings: AgentSettings, problems: ConfigProblems, options: T
 }
 
 /** Validates the configuration's `tls` block. */
-export function checkTls(settings: AgentSettings, problems: ConfigProblems, options: TlsCheckOptions = {}): void {
+export function checkTls(
+  settings: AgentSettings,
+  problems: ConfigProblems,
+  options: TlsCheckOptions = {},
+): void {
   const { tls } = settings;
   checkAuto(settings, problems, options);
   for (const name of tls.tlsCipherSuites.split(',').filter((each) => each !== '')) {

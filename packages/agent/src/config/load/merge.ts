@@ -3,7 +3,7 @@
 
 import type { Diagnostics } from '#hcl';
 import type { AnyValueField, Shape } from '../schema/field.ts';
-import { ConfigNode, type ConfigEntry } from './node.ts';
+import { type ConfigEntry, ConfigNode } from './node.ts';
 
 /** Merges two configuration layers into a new tree, in which `after` wins. The arguments are not modified. */
 export function mergeNodes(

@@ -7,16 +7,16 @@ import {
   between,
   block,
   type Compiled,
+  duration,
   flag,
   integer,
   named,
   opaque,
   type Shape,
   secret,
-  duration,
-  text,
-  stringMap,
   stringList,
+  stringMap,
+  text,
 } from './field.ts';
 import { autopilot, consul, limits, rpc, telemetry, ui, vault } from './integration.ts';
 import { acl, audit, keyring, reporting, sentinel, tls } from './security.ts';

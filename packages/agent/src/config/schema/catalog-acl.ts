@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // The `catalog { acl { … } }` block, which configures Consul-compatible ACLs.
 
-import { block, choice, flag, type Shape, secret, duration } from './field.ts';
+import { block, choice, duration, flag, type Shape, secret } from './field.ts';
 
 const second = 1000;
 

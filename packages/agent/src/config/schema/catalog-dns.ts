@@ -1,7 +1,17 @@
 // SPDX-License-Identifier: MPL-2.0
 // The `catalog { dns_config { … } }` block. Keys and defaults are Consul's, except for the last two.
 
-import { between, block, choice, flag, integer, type Shape, duration, stringMap, stringList } from './field.ts';
+import {
+  between,
+  block,
+  choice,
+  duration,
+  flag,
+  integer,
+  type Shape,
+  stringList,
+  stringMap,
+} from './field.ts';
 
 const second = 1000;
 const hour = 3_600 * second;

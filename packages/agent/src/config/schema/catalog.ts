@@ -3,7 +3,7 @@
 
 import { catalogAcl } from './catalog-acl.ts';
 import { catalogDns } from './catalog-dns.ts';
-import { between, block, flag, integer, type Shape, text, stringMap, stringList } from './field.ts';
+import { between, block, flag, integer, type Shape, stringList, stringMap, text } from './field.ts';
 
 /** -1: off */
 const port = between(-1, 65_535);

@@ -5,6 +5,7 @@ import { isNetwork } from '../address/ip.ts';
 import {
   between,
   block,
+  duration,
   flag,
   float,
   integer,
@@ -12,10 +13,9 @@ import {
   type Shape,
   secret,
   size,
-  duration,
-  text,
-  stringMap,
   stringList,
+  stringMap,
+  text,
 } from './field.ts';
 import { serverJoin } from './server.ts';
 

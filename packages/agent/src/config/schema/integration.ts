@@ -1,7 +1,18 @@
 // SPDX-License-Identifier: MPL-2.0
 // The blocks consul, vault, telemetry, ui, limits, autopilot, rpc.
 
-import { between, block, flag, integer, type Shape, secret, duration, text, stringMap, stringList } from './field.ts';
+import {
+  between,
+  block,
+  duration,
+  flag,
+  integer,
+  type Shape,
+  secret,
+  stringList,
+  stringMap,
+  text,
+} from './field.ts';
 
 const second = 1000;
 const minute = 60 * second;

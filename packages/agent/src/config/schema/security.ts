@@ -1,7 +1,18 @@
 // SPDX-License-Identifier: MPL-2.0
 // The blocks acl, tls, audit, keyring, sentinel.
 
-import { block, choice, flag, integer, named, type Shape, secret, duration, text, stringList } from './field.ts';
+import {
+  block,
+  choice,
+  duration,
+  flag,
+  integer,
+  named,
+  type Shape,
+  secret,
+  stringList,
+  text,
+} from './field.ts';
 
 const second = 1000;
 const minute = 60 * second;

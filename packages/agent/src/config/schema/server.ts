@@ -5,6 +5,7 @@ import {
   between,
   block,
   choice,
+  duration,
   flag,
   float,
   integer,
@@ -12,9 +13,8 @@ import {
   type Shape,
   secret,
   size,
-  duration,
-  text,
   stringList,
+  text,
 } from './field.ts';
 import { state } from './state.ts';
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // The configuration of `operator snapshot agent`, with Nomad's key names.
 
-import { between, block, flag, integer, type Shape, secret, duration, text } from './field.ts';
+import { between, block, duration, flag, integer, type Shape, secret, text } from './field.ts';
 
 const hour = 3_600_000;
 

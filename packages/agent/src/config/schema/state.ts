@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // The `server.state` block, which configures the region's storage. Not in Nomad.
 
-import { between, choice, integer, type Shape, size, text, stringList } from './field.ts';
+import { between, choice, integer, type Shape, size, stringList, text } from './field.ts';
 
 const mebibyte = 1024 * 1024;
 

@@ -42,7 +42,10 @@ export class AuthorizerCache {
   readonly #clock: Clock;
   readonly #known = new Map<string, Known>();
 
-  constructor(options: AuthorizerCacheOptions, dependencies: { readonly rpc: RpcCaller; readonly clock: Clock }) {
+  constructor(
+    options: AuthorizerCacheOptions,
+    dependencies: { readonly rpc: RpcCaller; readonly clock: Clock },
+  ) {
     this.#options = options;
     this.#rpc = dependencies.rpc;
     this.#clock = dependencies.clock;

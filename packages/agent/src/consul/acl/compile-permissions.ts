@@ -2,7 +2,7 @@
 // Compiles a token's policies into an authorizer. An exact name decides, then the longest prefix, then the default. For
 // identical rules in several policies, the precedence is deny, write, list, read.
 
-import { type Authorizer, denyAll, type AccessLevel } from './authorizer.ts';
+import { type AccessLevel, type Authorizer, denyAll } from './authorizer.ts';
 import type { NamedResource, Resource, Rights, Rule } from './rule.ts';
 
 /** The result of a catalog access check: the level, and the rule that decided, or none if the default applied. */
@@ -32,13 +32,17 @@ const strength: readonly AccessLevel[] = ['deny', 'read', 'list', 'write'];
 const stronger = (a: OwnedRule, b: OwnedRule): OwnedRule =>
   precedence.indexOf(a.level) >= precedence.indexOf(b.level) ? a : b;
 
-const weakest = (a: AccessLevel, b: AccessLevel): AccessLevel => (strength.indexOf(a) <= strength.indexOf(b) ? a : b);
+const weakest = (a: AccessLevel, b: AccessLevel): AccessLevel =>
+  strength.indexOf(a) <= strength.indexOf(b) ? a : b;
 
 /**
  * Compiles catalog policies into an authorizer. `fallback` is the `default_policy`, which applies where no rule
  * matches.
  */
-export function compileAuthorizer(permissions: readonly Rights[], fallback: Authorizer = denyAll): CompiledAuthorizer {
+export function compileAuthorizer(
+  permissions: readonly Rights[],
+  fallback: Authorizer = denyAll,
+): CompiledAuthorizer {
   const tables = tablesOf(permissions);
   const find = (on: Resource, name: string): OwnedRule | undefined => {
     const table = tables.get(on);

@@ -21,7 +21,13 @@ import {
 } from '#hcl';
 import type { AccessLevel } from './authorizer.ts';
 import { lintRule } from './lint.ts';
-import { namedResources, type ParsedConsulPolicy, type Resource, type Rule, unnamedResources } from './rule.ts';
+import {
+  namedResources,
+  type ParsedConsulPolicy,
+  type Resource,
+  type Rule,
+  unnamedResources,
+} from './rule.ts';
 
 /** Policies are read on the event loop of a server. */
 const policyLimits: HclLimits = inlineLimits;
@@ -38,9 +44,9 @@ const known = new Set<string>([...blocks, ...unnamedResources]);
 const others: Readonly<Record<string, string>> = {
   namespace:
     'Namespaces exist only in Consul Enterprise. If this is a Nomad policy, pass it to "serai acl policy apply"',
-      namespace_prefix: 'Namespaces exist only in Consul Enterprise',
-      partition: 'Partitions exist only in Consul Enterprise',
-      partition_prefix: 'Partitions exist only in Consul Enterprise',
+  namespace_prefix: 'Namespaces exist only in Consul Enterprise',
+  partition: 'Partitions exist only in Consul Enterprise',
+  partition_prefix: 'Partitions exist only in Consul Enterprise',
 };
 
 /** Parses a Consul policy's rules. @throws AppError `invalid` with Consul's message and, as in Consul, status 500 */

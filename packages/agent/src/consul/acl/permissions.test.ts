@@ -3,13 +3,14 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import { AppError } from '#base';
-import { allowAll, allows, denyAll, type AccessLevel } from './authorizer.ts';
+import { type AccessLevel, allowAll, allows, denyAll } from './authorizer.ts';
 import { compileAuthorizer } from './compile-permissions.ts';
 import { nodeIdentity, serviceIdentity } from './identities.ts';
 import { parseRules } from './parse-rules.ts';
 import { namedResources, type Rule } from './rule.ts';
 
-const permissions = (...texts: string[]) => compileAuthorizer(texts.map((text, i) => parseRules(text, `p${i}`)));
+const permissions = (...texts: string[]) =>
+  compileAuthorizer(texts.map((text, i) => parseRules(text, `p${i}`)));
 
 test('each level holds those below it; a list of keys takes more than reading one', () => {
   const levels: readonly AccessLevel[] = ['deny', 'read', 'list', 'write'];

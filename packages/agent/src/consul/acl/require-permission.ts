@@ -2,7 +2,7 @@
 // Permission checks with Consul's denial messages, which name the token and the missing permission.
 
 import { AppError } from '#base';
-import { type Authorizer, allows, type AccessLevel } from './authorizer.ts';
+import { type AccessLevel, type Authorizer, allows } from './authorizer.ts';
 
 /** A catalog permission, such as `service:write`. */
 export type ConsulPermission = `${Exclude<keyof Authorizer, 'accessorId'>}:${Exclude<AccessLevel, 'deny'>}`;
@@ -18,7 +18,8 @@ export function hasPermission(permissions: Authorizer, right: ConsulPermission, 
 
 /** Requires a catalog permission. @throws AppError `denied` */
 export function requirePermission(permissions: Authorizer, right: ConsulPermission, name = ''): void {
-  if (!hasPermission(permissions, right, name)) throw new AppError('denied', denialMessage(permissions, right, name));
+  if (!hasPermission(permissions, right, name))
+    throw new AppError('denied', denialMessage(permissions, right, name));
 }
 
 /** Formats Consul's "Permission denied" message for a missing permission. */

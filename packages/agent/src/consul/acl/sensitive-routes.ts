@@ -3,13 +3,14 @@
 
 import type { ConsulPermission } from './require-permission.ts';
 
-const sensitiveRoutes: readonly (readonly [path: RegExp, read: ConsulPermission, write: ConsulPermission])[] = [
-  [/^\/v1\/operator\/keyring$/, 'keyring:read', 'keyring:write'],
-  [/^\/v1\/snapshot$/, 'acl:write', 'acl:write'],
-  [/^\/v1\/acl\/(token|polic|role|auth-method|binding-rule)/, 'acl:read', 'acl:write'],
-  [/^\/v1\/agent\/(monitor|join|leave|reload|token)\b/, 'agent:read', 'agent:write'],
-  [/^\/v1\/agent\/force-leave\//, 'operator:write', 'operator:write'],
-];
+const sensitiveRoutes: readonly (readonly [path: RegExp, read: ConsulPermission, write: ConsulPermission])[] =
+  [
+    [/^\/v1\/operator\/keyring$/, 'keyring:read', 'keyring:write'],
+    [/^\/v1\/snapshot$/, 'acl:write', 'acl:write'],
+    [/^\/v1\/acl\/(token|polic|role|auth-method|binding-rule)/, 'acl:read', 'acl:write'],
+    [/^\/v1\/agent\/(monitor|join|leave|reload|token)\b/, 'agent:read', 'agent:write'],
+    [/^\/v1\/agent\/force-leave\//, 'operator:write', 'operator:write'],
+  ];
 
 /** Returns the permission that the request's own token needs for a route, or undefined if the route is not sensitive. */
 export function sensitivePermission(path: string, writes: boolean): ConsulPermission | undefined {

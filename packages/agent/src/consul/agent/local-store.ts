@@ -52,7 +52,12 @@ export class LocalStore {
     }
     try {
       const { services, checks, removed, configured } = decode(fileSchema, JSON.parse(text));
-      return { services: services ?? [], checks: checks ?? [], removed: removed ?? [], configured: configured ?? [] };
+      return {
+        services: services ?? [],
+        checks: checks ?? [],
+        removed: removed ?? [],
+        configured: configured ?? [],
+      };
     } catch (cause) {
       throw new AppError(
         'internal',

@@ -12,7 +12,7 @@ import {
 } from '@serai/api';
 import { AppError } from '#base';
 import type { RpcCaller } from '#rpc';
-import type { ReadResult, CatalogSource, ReadOptions } from './source.ts';
+import type { CatalogSource, ReadOptions, ReadResult } from './source.ts';
 
 export interface RpcSourceOptions {
   readonly region: string;

@@ -147,7 +147,9 @@ export function translateConsul(config: PlainObject): TranslatedConfig {
       'verify_outgoing: all agents use mutual TLS, including clients: set cert_file and key_file, created with "consul tls cert create -client".',
     );
   if (from.flag('acl.enabled') && from.text('acl.default_policy') === '')
-    warnings.push('acl.default_policy is not set, so anything that no policy denies is allowed: set it to "deny".');
+    warnings.push(
+      'acl.default_policy is not set, so anything that no policy denies is allowed: set it to "deny".',
+    );
   const nodeId = from.text('node_id');
   if (nodeId !== '' && !uuid.test(nodeId))
     errors.push(`node_id: ${JSON.stringify(nodeId)} is not a UUID. Omit node_id to have one generated.`);
@@ -222,8 +224,8 @@ function serverOf(from: Reader, port: (name: keyof typeof ports) => number): Pla
 }
 
 /**
-  * Returns the `client` block. Clients do not gossip, so they contact the join addresses over RPC. Drivers are disabled
-  * because this agent runs no jobs, and so is network fingerprinting, because the advertised address is used.
+ * Returns the `client` block. Clients do not gossip, so they contact the join addresses over RPC. Drivers are disabled
+ * because this agent runs no jobs, and so is network fingerprinting, because the advertised address is used.
  */
 function clientOf(from: Reader, rpcPort: number): PlainObject {
   const hosts = from.list('retry_join').map((address) => splitHostPort(address)?.host ?? address);

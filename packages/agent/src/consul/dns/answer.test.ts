@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { AppError, seededRandom, systemClock } from '#base';
 import { resolveQuery } from './answer.ts';
-import { MemoryCatalog, type InstanceSpec } from './fixture.ts';
+import { type InstanceSpec, MemoryCatalog } from './fixture.ts';
 import { ReverseNames } from './reverse-names.ts';
 import { type DnsSettings, defaultDnsSettings, serviceTtl } from './settings.ts';
 import { nameOf } from './wire/encode.ts';
@@ -59,7 +59,11 @@ async function ask(
   });
 }
 
-async function shown(name: string, type?: keyof typeof recordType, asked?: HttpAccessRequest): Promise<string[]> {
+async function shown(
+  name: string,
+  type?: keyof typeof recordType,
+  asked?: HttpAccessRequest,
+): Promise<string[]> {
   const reply = await ask(name, type, asked);
   if (reply === 'foreign') return ['foreign'];
   return [

@@ -4,16 +4,16 @@
 import type { CatalogInstance, CatalogNode } from '@serai/api';
 import { AppError, parseIp, type Random } from '#base';
 import { hasReason } from '#rpc';
-import type { ReadResult, CatalogSource, ReadOptions } from '../catalog/source.ts';
+import type { CatalogSource, ReadOptions, ReadResult } from '../catalog/source.ts';
 import { type Lookup, lookupOf } from './lookup.ts';
 import {
   addressesOf,
   addressRecord,
   aliasRecord,
   isCritical,
-  srvRecordsOf,
   nodeName,
   serviceName,
+  srvRecordsOf,
   textRecords,
   wants,
   type Zone,
@@ -22,9 +22,9 @@ import type { ReverseNames } from './reverse-names.ts';
 import { type DnsSettings, serviceTtl } from './settings.ts';
 import {
   type DnsRecord,
+  type DnsReply,
   type NameRecord,
   type Question,
-  type DnsReply,
   recordType,
   responseCode,
 } from './wire/message.ts';

@@ -4,7 +4,7 @@
 
 import type { DnsSettings } from './settings.ts';
 import { encodeReply, maxMessageBytes } from './wire/encode.ts';
-import { type DnsRecord, type DnsMessage, type DnsReply, recordType } from './wire/message.ts';
+import { type DnsMessage, type DnsRecord, type DnsReply, recordType } from './wire/message.ts';
 
 /** Maximum size in bytes of a UDP DNS response to a client without EDNS (RFC 1035). */
 export const plainUdpBytes = 512;

@@ -10,7 +10,7 @@ import {
   type PreparedQueryResult,
 } from '@serai/api';
 import { AppError } from '#base';
-import type { ReadResult, CatalogSource, InstanceQuery } from '../catalog/source.ts';
+import type { CatalogSource, InstanceQuery, ReadResult } from '../catalog/source.ts';
 
 /** A short description of a service instance for tests. */
 export interface InstanceSpec {

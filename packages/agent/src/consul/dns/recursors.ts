@@ -7,9 +7,9 @@ import { AppError, type Clock, type Random } from '#base';
 import { decodeMessage } from './wire/decode.ts';
 import { encodeQuery } from './wire/encode.ts';
 import {
+  type DnsMessage,
   type DnsRecord,
   internetClass,
-  type DnsMessage,
   type Question,
   recordType,
   responseCode,

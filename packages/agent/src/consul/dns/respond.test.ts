@@ -4,12 +4,12 @@ import { test } from 'node:test';
 import fc from 'fast-check';
 import { nullLogger, seededRandom } from '#base';
 import { advanceUntil, VirtualClock } from '#testing';
-import { MemoryCatalog, type InstanceSpec } from './fixture.ts';
+import { type InstanceSpec, MemoryCatalog } from './fixture.ts';
 import { DnsResponder, type ResponderOptions } from './respond.ts';
 import { defaultDnsSettings } from './settings.ts';
-import { decodeMessage, DnsFormatError } from './wire/decode.ts';
+import { DnsFormatError, decodeMessage } from './wire/decode.ts';
 import { encodeQuery, encodeReply } from './wire/encode.ts';
-import { type EdnsOptions, type DnsMessage, recordType, responseCode } from './wire/message.ts';
+import { type DnsMessage, type EdnsOptions, recordType, responseCode } from './wire/message.ts';
 
 const near = '10.9.9.9';
 const stranger = '203.0.113.9';

@@ -55,7 +55,7 @@ export class ReverseNames {
     const names = new Map<string, ReverseName>();
     const services = Object.keys((await this.#source.services(options)).value);
     for (let from = 0; from < services.length; from += batchSize) {
-    const some = services.slice(from, from + batchSize);
+      const some = services.slice(from, from + batchSize);
       const answers = await Promise.all(some.map((service) => this.#source.instances({ service }, options)));
       for (const { Service } of answers.flatMap(({ value }) => value)) {
         const key = keyOf(Service.Address);

@@ -66,8 +66,8 @@ export class Connections {
   }
 
   /**
-    * Closes a connection now, or after its response. With `first`, a new connection may still send one request, since a
-    * client would not retry it, as it does on a reused connection.
+   * Closes a connection now, or after its response. With `first`, a new connection may still send one request, since a
+   * client would not retry it, as it does on a reused connection.
    */
   retire(socket: Socket, options: { readonly first: boolean }): void {
     const idle = (this.#open.get(socket) ?? 0) === 0;

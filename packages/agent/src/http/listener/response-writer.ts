@@ -62,7 +62,8 @@ export class ResponseWriter {
         if (outcome.large) this.#admitLarge(pair);
         const form = pretty !== null && pretty !== '0' ? 'pretty' : 'plain';
         const { warnings = [] } = outcome;
-        const value = warnings.length > 0 ? this.#dialect.withWarnings(outcome.value, warnings) : outcome.value;
+        const value =
+          warnings.length > 0 ? this.#dialect.withWarnings(outcome.value, warnings) : outcome.value;
         const { shared = false } = outcome;
         const body =
           (shared && this.#bodies.kept(value, form)) ||

@@ -63,8 +63,7 @@ export class UiFiles {
     const file = name === '' ? undefined : await readBelow(root, name);
     if (file) return { body: file, headers };
     // A page left open across an upgrade requests assets of the old build, and must get a 404 rather than index.html.
-    if (name.startsWith('assets/'))
-      throw new AppError('not-found', 'the UI was updated: reload the page');
+    if (name.startsWith('assets/')) throw new AppError('not-found', 'the UI was updated: reload the page');
     const page = await readBelow(root, 'index.html');
     if (!page) throw new AppError('not-found', 'the UI has not been built');
     return { body: withRoot(page, depthOf(raw)), headers: head('.html', 'no-cache') };

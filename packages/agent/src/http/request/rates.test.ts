@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { nullMetrics } from '#base';
 import { VirtualClock } from '#testing';
-import { noRateLimits, type RateOptions, HttpRateLimiter } from './rates.ts';
+import { HttpRateLimiter, noRateLimits, type RateOptions } from './rates.ts';
 
 const make = (options: Partial<RateOptions> = {}): HttpRateLimiter =>
   new HttpRateLimiter(

@@ -33,8 +33,8 @@ export function readSession(headers: IncomingHttpHeaders): string {
 }
 
 /**
-  * Whether a request comes from a same-origin page. Browsers omit `Sec-Fetch-Site` over plain HTTP to other hosts. It
-  * then takes an Origin, sent with WebSockets and writes, or a custom header that only a same-origin page can set.
+ * Whether a request comes from a same-origin page. Browsers omit `Sec-Fetch-Site` over plain HTTP to other hosts. It
+ * then takes an Origin, sent with WebSockets and writes, or a custom header that only a same-origin page can set.
  */
 function isOwnPage(headers: IncomingHttpHeaders): boolean {
   const { origin = '', 'sec-fetch-site': site } = headers;

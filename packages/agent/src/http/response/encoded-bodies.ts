@@ -3,7 +3,7 @@
 // share one buffer.
 
 import { type Clock, type SlicedWork, type Timer, unpooledBuffer } from '#base';
-import { encodedCacheBytes, cacheIdleMs, maxCachedResponseBytes } from '../limits.ts';
+import { cacheIdleMs, encodedCacheBytes, maxCachedResponseBytes } from '../limits.ts';
 import { type Body, encodeInSlices, type JsonStyle } from './json-text.ts';
 
 interface Entry {
@@ -34,8 +34,8 @@ export class EncodedBodies {
   }
 
   /**
-    * Encodes a value. `shared` means that it is immutable and may appear in several responses. It is then cached from its
-    * second use on, so that objects built for one response are never cached.
+   * Encodes a value. `shared` means that it is immutable and may appear in several responses. It is then cached from its
+   * second use on, so that objects built for one response are never cached.
    */
   *encode(value: unknown, form: JsonStyle, shared: boolean): SlicedWork<Body> {
     if (!shared || typeof value !== 'object' || value === null) return yield* encodeInSlices(value, form);

@@ -37,7 +37,10 @@ export async function findAction(
   if (!only) throw new AppError('not-found', `action "${action}" not found in job "${JobID}"`);
   if (found.length > 1) {
     const places = found.map((one) => `${one.TaskGroupName}/${one.TaskName}`).join(', ');
-    throw new AppError('invalid', `action "${action}" is in several tasks: ${places}; specify group and task`);
+    throw new AppError(
+      'invalid',
+      `action "${action}" is in several tasks: ${places}; specify group and task`,
+    );
   }
   const AllocID = wanted.allocID !== '' ? wanted.allocID : await runningAlloc(call, args, only.TaskGroupName);
   return { AllocID, Task: only.TaskName, Cmd: [], JobID, Action: action };

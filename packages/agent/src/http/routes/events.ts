@@ -27,7 +27,10 @@ export const eventHandlers: HandlersOf<typeof routes.events> = {
 function wantedIndex(text: string | undefined): number {
   if (text === undefined) return 0;
   if (!/^\d{1,20}$/.test(text)) {
-    throw new AppError('invalid', `Unable to parse index: ${JSON.stringify(text.slice(0, 100))} is not an index`);
+    throw new AppError(
+      'invalid',
+      `Unable to parse index: ${JSON.stringify(text.slice(0, 100))} is not an index`,
+    );
   }
   return Math.min(Number(text), Number.MAX_SAFE_INTEGER);
 }

@@ -227,7 +227,8 @@ export class Guard {
   #note(requirement: Requirement, namespace: string): void {
     const { onPermission } = this.#call.rpc;
     if (!onPermission) return;
-    for (const action of rightsUsed(this.caller.acl, requirement, namespace)) onPermission(describeAction(action));
+    for (const action of rightsUsed(this.caller.acl, requirement, namespace))
+      onPermission(describeAction(action));
   }
 
   #remember(ask: () => void): void {

@@ -12,7 +12,7 @@ import {
   type QueryMeta,
 } from '@serai/api';
 import { AppError } from '#base';
-import { allows, byDistance, checkTemplate, requirePermission, renderQuery } from '#consul';
+import { allows, byDistance, checkTemplate, renderQuery, requirePermission } from '#consul';
 import { deleteQuery, findQuery, putQuery, type StateSnapshot } from '#state';
 import { type Args, type Endpoint, endpoint } from '../core/endpoint.ts';
 import { metaAt, query } from '../core/query.ts';

@@ -3,7 +3,14 @@
 
 import { Catalog_Deregister, Catalog_Register, Txn_Apply, type TxnOp, type TxnResult } from '@serai/api';
 import { AppError } from '#base';
-import { type Authorizer, allows, requirePermission, hasPermission, type ConsulPermission, denialMessage } from '#consul';
+import {
+  type Authorizer,
+  allows,
+  type ConsulPermission,
+  denialMessage,
+  hasPermission,
+  requirePermission,
+} from '#consul';
 import {
   catalogKey,
   kept,

@@ -9,7 +9,7 @@ import { type TestContext, test } from 'node:test';
 import { promisify } from 'node:util';
 import { nullLogger, systemClock, systemRandom } from '#base';
 import { DnsServer, type DnsServerOptions, defaultDnsSettings } from '#consul';
-import { MemoryCatalog, type InstanceSpec } from '../../../src/consul/dns/fixture.ts';
+import { type InstanceSpec, MemoryCatalog } from '../../../src/consul/dns/fixture.ts';
 import { encodeQuery } from '../../../src/consul/dns/wire/encode.ts';
 
 const dig = '/usr/bin/dig';

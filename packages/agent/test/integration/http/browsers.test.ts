@@ -53,10 +53,10 @@ test('every route asks for a token, also those that are open elsewhere', async (
   for (const path of ['/v1/agent/health', '/v1/status/leader', '/v1/jobs', '/v1/agent/self']) {
     const refused = await ask(browsers, path);
     assert.equal(refused.status, 403, path);
-    assert.match(refused.text, /asks for a token/);
+    assert.match(refused.text, /requires a token/);
   }
   assert.equal((await ask(browsers, '/v1/acl/auth-methods')).status, 200, 'ways to a token are open');
-  assert.doesNotMatch((await ask(browsers, '/.well-known/jwks.json')).text, /asks for a token/);
+  assert.doesNotMatch((await ask(browsers, '/.well-known/jwks.json')).text, /requires a token/);
   assert.equal((await ask(browsers, '/v1/agent/health', { 'X-Nomad-Token': 'one' })).status, 200);
   assert.equal((await ask(browsers, '/v1/agent/health', { Authorization: 'Bearer one' })).status, 200);
 });

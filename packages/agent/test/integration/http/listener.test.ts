@@ -107,10 +107,7 @@ test('a page of elsewhere cannot register a job through the browser of somebody'
   const { ask, rpc } = await testHttp(t);
   const headers = { Origin: 'https://evil.example', 'Content-Type': 'text/plain' };
   const refused = await ask('POST /v1/jobs', { headers, body: '{"Job":{"ID":"x"}}' });
-  assert.deepEqual(
-    [refused.status, refused.text],
-    [403, 'cross-origin requests may not make changes'],
-  );
+  assert.deepEqual([refused.status, refused.text], [403, 'cross-origin requests may not make changes']);
   assert.deepEqual(rpc.calls, []);
 });
 

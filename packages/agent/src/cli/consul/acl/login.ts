@@ -7,7 +7,7 @@ import { attempting } from '../../failure.ts';
 import type { FlagSpecs } from '../../flags.ts';
 import { formatDuration } from '../../output/format.ts';
 import { type ConsulCall, consulCommand, given } from '../api.ts';
-import { formatFlags, type ConsulIndexes, metaLines, printFormatted } from '../format.ts';
+import { type ConsulIndexes, formatFlags, metaLines, printFormatted } from '../format.ts';
 import { idByPrefix, type Token } from './objects.ts';
 
 interface AuthMethod extends ConsulIndexes {
@@ -165,7 +165,11 @@ const ruleFlags: FlagSpecs = {
   description: { kind: 'text', hint: 'text', help: 'What the rule is for.' },
   'bind-type': { kind: 'text', hint: 'type', help: 'Type of binding: service, node or role.' },
   'bind-name': { kind: 'text', hint: 'name', help: 'Name to bind to. ${claim} is interpolated.' },
-  selector: { kind: 'text', hint: 'expression', help: 'Selects the logins that the rule applies to. Default: all.' },
+  selector: {
+    kind: 'text',
+    hint: 'expression',
+    help: 'Selects the logins that the rule applies to. Default: all.',
+  },
 };
 const ruleId: FlagSpecs = { id: { kind: 'text', hint: 'id', help: 'ID or ID prefix of the rule.' } };
 const ruleOf = async ({ api, flags }: ConsulCall): Promise<string> =>

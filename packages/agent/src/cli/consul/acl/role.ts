@@ -28,7 +28,11 @@ export const create = consulCommand({
     if (flags.text('name') === '') throw new Error("Missing required '-name' flag");
     const { Roles: _, ...grants } = await attempting('Failed to create new role', grantsOf(api, flags));
     const body = { Name: flags.text('name'), Description: flags.text('description'), ...grants };
-    printFormatted(call, await attempting('Failed to create new role', api.put<Role>('acl/role', { body })), roleText);
+    printFormatted(
+      call,
+      await attempting('Failed to create new role', api.put<Role>('acl/role', { body })),
+      roleText,
+    );
     return 0;
   },
 });
@@ -39,7 +43,11 @@ export const read = consulCommand({
   flags: { ...selectorFlags, ...formatFlags },
   run: async (call) => {
     const id = await attempting('Error determining role ID', idFromFlags(call.api, 'role', call.flags));
-    printFormatted(call, await attempting('Error reading role', call.api.get<Role>(`acl/role/${id}`)), roleText);
+    printFormatted(
+      call,
+      await attempting('Error reading role', call.api.get<Role>(`acl/role/${id}`)),
+      roleText,
+    );
     return 0;
   },
 });
@@ -83,7 +91,11 @@ export const update = consulCommand({
       Description: flags.has('description') || !keep ? flags.text('description') : before.Description,
       ...grants,
     };
-    printFormatted(call, await attempting('Error updating role', api.put<Role>(`acl/role/${ID}`, { body })), roleText);
+    printFormatted(
+      call,
+      await attempting('Error updating role', api.put<Role>(`acl/role/${ID}`, { body })),
+      roleText,
+    );
     return 0;
   },
 });

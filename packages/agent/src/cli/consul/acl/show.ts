@@ -2,7 +2,7 @@
 // Formats ACL tokens, roles and policies exactly as Consul's CLI does.
 
 import { goTime, metaLines } from '../format.ts';
-import type { Grants, AclLink, Policy, Role, Token } from './objects.ts';
+import type { AclLink, Grants, Policy, Role, Token } from './objects.ts';
 
 const linkLines = (title: string, links: readonly AclLink[] | null | undefined, indent: string): string[] =>
   links && links.length > 0

@@ -36,7 +36,11 @@ interval, and its log. Tokens known to this command are redacted, but review the
       hint: 'path',
       help: 'Where to write it, without .tar.gz. Default: consul-debug-<time> in this directory.',
     },
-    archive: { kind: 'bool', default: true, help: 'Write an archive. With -archive=false, write a directory.' },
+    archive: {
+      kind: 'bool',
+      default: true,
+      help: 'Write an archive. With -archive=false, write a directory.',
+    },
   },
   run: async (call) => {
     const { context, flags, print } = call;
@@ -74,7 +78,8 @@ function wantedOf(flags: Flags): readonly string[] {
   if (given.includes('pprof'))
     throw new UsageError('pprof is not supported. Use "serai operator debug" to capture Node.js profiles');
   const unknown = given.find((each) => !captures.includes(each));
-  if (unknown !== undefined) throw new UsageError(`-capture ${unknown}: expected one of ${captures.join(', ')}`);
+  if (unknown !== undefined)
+    throw new UsageError(`-capture ${unknown}: expected one of ${captures.join(', ')}`);
   return given.length > 0 ? given : captures;
 }
 

@@ -3,9 +3,9 @@
 
 import {
   type ClientSubnet,
+  type DnsMessage,
   type DnsRecord,
   type EdnsOptions,
-  type DnsMessage,
   type Name,
   type Question,
   recordType,

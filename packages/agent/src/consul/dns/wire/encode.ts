@@ -3,13 +3,13 @@
 
 import { maxLabelBytes, maxNameBytes, subnetOption } from './decode.ts';
 import {
+  type DnsMessage,
   type DnsRecord,
+  type DnsReply,
   type EdnsOptions,
   internetClass,
-  type DnsMessage,
   type Name,
   type Question,
-  type DnsReply,
   recordType,
 } from './message.ts';
 
@@ -64,8 +64,8 @@ class Writer {
   }
 
   /**
-    * Writes a name, with a compression pointer to a suffix written earlier. With `whole` it is not compressed, as record
-    * types newer than RFC 1035 require (RFC 3597), but later names may still point to it.
+   * Writes a name, with a compression pointer to a suffix written earlier. With `whole` it is not compressed, as record
+   * types newer than RFC 1035 require (RFC 3597), but later names may still point to it.
    */
   name(labels: Name, whole = false): void {
     for (let i = 0; i < labels.length; i++) {

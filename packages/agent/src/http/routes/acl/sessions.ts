@@ -54,7 +54,8 @@ async function tokenFor(call: SignIn): Promise<string> {
   const { rpc } = call.services;
   const args = call.write();
   const ways = [SecretID !== '', OneTimeSecretID !== '', JWT !== null, OIDC !== null].filter(Boolean).length;
-  if (ways !== 1) throw new AppError('invalid', 'specify exactly one of SecretID, OneTimeSecretID, JWT and OIDC');
+  if (ways !== 1)
+    throw new AppError('invalid', 'specify exactly one of SecretID, OneTimeSecretID, JWT and OIDC');
   if (SecretID !== '') return SecretID.trim();
   if (OneTimeSecretID !== '') {
     const { Token } = await rpc.call(ACL_ExchangeOneTimeToken, { ...args, OneTimeSecretID }, call);

@@ -27,7 +27,7 @@ import type { Call, Entry } from '../../request/call.ts';
 import type { Outcome } from '../../response/outcome.ts';
 import { jsonBody, optionalBody } from './body.ts';
 import { get, pathParam, post, put, remove } from './entry.ts';
-import { agentOf, readResponse, done, json, read, tokenOf, writeArgs } from './rpc-call.ts';
+import { agentOf, done, json, read, readResponse, tokenOf, writeArgs } from './rpc-call.ts';
 
 type Object = 'Token' | 'Policy' | 'Role' | 'AuthMethod' | 'BindingRule';
 

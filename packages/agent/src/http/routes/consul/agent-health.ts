@@ -2,10 +2,10 @@
 // /v1/agent/health/…: the health of this agent's services, also reflected in the status code for load balancers.
 
 import type { CatalogService } from '@serai/api';
-import { allows, requirePermission, type LocalCatalog, worstOf } from '#consul';
+import { allows, type LocalCatalog, requirePermission, worstOf } from '#consul';
 import type { Call, Entry } from '../../request/call.ts';
 import type { Outcome } from '../../response/outcome.ts';
-import { authorizerOf, agentServiceJson } from './agent-services.ts';
+import { agentServiceJson, authorizerOf } from './agent-services.ts';
 import { get, requiredParam } from './entry.ts';
 import { agentOf } from './rpc-call.ts';
 

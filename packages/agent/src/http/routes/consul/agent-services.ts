@@ -4,11 +4,18 @@
 import { createHash } from 'node:crypto';
 import { CatalogCheck, CatalogService, parseDuration, str, struct } from '@serai/api';
 import { AppError } from '#base';
-import { type Authorizer, allows, CheckDefinition, requirePermission, type AccessLevel, ServiceDefinition } from '#consul';
+import {
+  type AccessLevel,
+  type Authorizer,
+  allows,
+  CheckDefinition,
+  requirePermission,
+  ServiceDefinition,
+} from '#consul';
 import type { Call, Entry } from '../../request/call.ts';
 import type { Outcome } from '../../response/outcome.ts';
 import { jsonBody } from './body.ts';
-import { get, requiredParam, put } from './entry.ts';
+import { get, put, requiredParam } from './entry.ts';
 import { agentOf, done, json, tokenOf } from './rpc-call.ts';
 import { filterOf } from './select.ts';
 
@@ -95,7 +102,8 @@ async function register(call: Call): Promise<Outcome> {
   const { local } = agentOf(call);
   const authorizer = await authorizerOf(call);
   const known = local.service(definition.ID || definition.Name);
-  for (const name of [definition.Name, known?.Service]) if (name) requirePermission(authorizer, 'service:write', name);
+  for (const name of [definition.Name, known?.Service])
+    if (name) requirePermission(authorizer, 'service:write', name);
   const replaceChecks = ['', 'true', '1'].includes(call.search.get('replace-existing-checks') ?? 'no');
   const Token = definition.Token || call.token;
   await local.registerService({ ...definition, Token }, { replaceChecks });

@@ -16,8 +16,8 @@ import { prometheusBytes, prometheusType } from '../../metrics/prometheus.ts';
 import type { Call, Entry } from '../../request/call.ts';
 import { textType } from '../../response/headers.ts';
 import type { Outcome } from '../../response/outcome.ts';
-import { enableOf, authorizerOf } from './agent-services.ts';
-import { get, requiredParam, put } from './entry.ts';
+import { authorizerOf, enableOf } from './agent-services.ts';
+import { get, put, requiredParam } from './entry.ts';
 import { agentOf, done, json, readArgs } from './rpc-call.ts';
 
 /** The Consul version that the agent reports. Clients check it before they use newer features. */
@@ -117,7 +117,8 @@ async function members(call: Call): Promise<Outcome> {
     (Checks ?? []).filter(({ CheckID }) => CheckID === 'serfHealth').map(({ Node }) => Node),
   );
   const agents = (Nodes ?? []).filter(
-    ({ Meta, Node }) => Meta?.['consul-network-segment'] !== undefined && allows(authorizer.node(Node), 'read'),
+    ({ Meta, Node }) =>
+      Meta?.['consul-network-segment'] !== undefined && allows(authorizer.node(Node), 'read'),
   );
   const onlyServers = call.search.has('wan');
   const { datacenter } = agentOf(call).local.options;

@@ -28,8 +28,8 @@ import {
 import type { Call, Entry } from '../../request/call.ts';
 import type { Outcome } from '../../response/outcome.ts';
 import { jsonBody } from './body.ts';
-import { get, requiredParam, put } from './entry.ts';
-import { agentOf, readResponse, json, read, writeArgs } from './rpc-call.ts';
+import { get, put, requiredParam } from './entry.ts';
+import { agentOf, json, read, readResponse, writeArgs } from './rpc-call.ts';
 import { filtered, filterOf, hasMeta, nodeMetaOf, sorted } from './select.ts';
 
 /** Fields of later or Enterprise versions, which are accepted and ignored. */

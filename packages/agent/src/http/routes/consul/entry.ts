@@ -4,7 +4,7 @@
 
 import type { HttpMethod, Route } from '@serai/api';
 import { AppError } from '#base';
-import { requirePermission, type ConsulPermission, sensitivePermission } from '#consul';
+import { type ConsulPermission, requirePermission, sensitivePermission } from '#consul';
 import type { Call, Entry } from '../../request/call.ts';
 import type { Outcome } from '../../response/outcome.ts';
 import { agentOf } from './rpc-call.ts';
@@ -82,7 +82,8 @@ async function requireExplicitPermission(call: Call, right: ConsulPermission): P
   if (right === 'acl:read' && pathParam(call, 'accessor') === 'self') return;
   const agent = agentOf(call);
   const authorizer = await agent.explicitAuthorizer(call.token);
-  if (authorizer) requirePermission(authorizer, right, right.startsWith('agent:') ? agent.local.options.node : '');
+  if (authorizer)
+    requirePermission(authorizer, right, right.startsWith('agent:') ? agent.local.options.node : '');
 }
 
 /** Rejects path parameters that contain control characters. */

@@ -6,7 +6,7 @@ import { AppError } from '#base';
 import type { Call, Entry } from '../../request/call.ts';
 import type { Outcome } from '../../response/outcome.ts';
 import { get, requiredParam } from './entry.ts';
-import { readResponse, read } from './rpc-call.ts';
+import { read, readResponse } from './rpc-call.ts';
 import { filtered, filterOf, hasMeta, nodeMetaOf, sorted } from './select.ts';
 
 type Of = 'Node' | 'ServiceName' | 'State';

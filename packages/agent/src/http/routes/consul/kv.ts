@@ -27,7 +27,7 @@ import type { Outcome } from '../../response/outcome.ts';
 import { jsonBody, rawBody } from './body.ts';
 import { checkBody, checkFrom, serviceBody, serviceFrom } from './catalog.ts';
 import { get, maxValueBytes, pathParam, put, remove } from './entry.ts';
-import { agentOf, readResponse, json, read, writeArgs } from './rpc-call.ts';
+import { agentOf, json, read, readResponse, writeArgs } from './rpc-call.ts';
 
 /** Maximum number of operations in one KV transaction. Requests with more get a 413. */
 const maxOps = 128;
@@ -86,7 +86,10 @@ async function getKey(call: Call): Promise<Outcome> {
   if (!first) return nothing(found);
   if (!Recurse && call.search.has('raw')) return raw(first, found);
   const pairs = found.reply.Pairs ?? [];
-  return readResponse(pairs.some(({ LongFlags }) => LongFlags !== undefined) ? pairs.map(shownPair) : pairs, found);
+  return readResponse(
+    pairs.some(({ LongFlags }) => LongFlags !== undefined) ? pairs.map(shownPair) : pairs,
+    found,
+  );
 }
 
 function nothing({ reply, headers }: Awaited<ReturnType<typeof read>>): Outcome {

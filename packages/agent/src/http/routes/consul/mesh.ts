@@ -6,8 +6,8 @@ import { Catalog_ListNodes } from '@serai/api';
 import { AppError } from '#base';
 import type { Call, Entry } from '../../request/call.ts';
 import type { Outcome } from '../../response/outcome.ts';
-import { get, requiredParam, pathParam, post, put, remove } from './entry.ts';
-import { readResponse, json, read } from './rpc-call.ts';
+import { get, pathParam, post, put, remove, requiredParam } from './entry.ts';
+import { json, read, readResponse } from './rpc-call.ts';
 
 const noMesh = (): never => {
   throw new AppError(

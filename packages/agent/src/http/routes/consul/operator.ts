@@ -28,7 +28,7 @@ import type { Outcome } from '../../response/outcome.ts';
 import { operatorHandlers } from '../operator.ts';
 import { authorizerOf } from './agent-services.ts';
 import { jsonBody } from './body.ts';
-import { get, type ConsulHandler, post, put, remove } from './entry.ts';
+import { type ConsulHandler, get, post, put, remove } from './entry.ts';
 import { agentOf, done, json, readArgs, regionOf, writeArgs } from './rpc-call.ts';
 import { usage } from './usage.ts';
 
@@ -178,7 +178,9 @@ const keyring =
     requirePermission(await authorizerOf(call), operation === 'list' ? 'keyring:read' : 'keyring:write');
     const pool = call.services.agent.pool();
     if (!pool)
-      throw new AppError('unsupported', 'this agent does not gossip: send the request to a server', { status: 501 });
+      throw new AppError('unsupported', 'this agent does not gossip: send the request to a server', {
+        status: 501,
+      });
     const key = operation === 'list' ? '' : (await jsonBody(call, keyBody)).Key;
     const { Keys, PrimaryKeys, NumNodes, Messages } = await pool.keyring(operation, key);
     if (operation !== 'list') return done;

@@ -20,8 +20,8 @@ import { AppError } from '#base';
 import type { Call, Entry } from '../../request/call.ts';
 import type { Outcome } from '../../response/outcome.ts';
 import { jsonBody } from './body.ts';
-import { get, requiredParam, pathParam, post, put, remove } from './entry.ts';
-import { agentOf, readResponse, done, json, read, writeArgs } from './rpc-call.ts';
+import { get, pathParam, post, put, remove, requiredParam } from './entry.ts';
+import { agentOf, done, json, read, readResponse, writeArgs } from './rpc-call.ts';
 
 const queryBody = struct('PreparedQuery', {
   ...{ ID: str, Name: str, Session: str, Token: str },
@@ -46,7 +46,10 @@ async function queryIn(call: Call): Promise<PreparedQuery> {
   const body = await jsonBody(call, queryBody);
   const { Service: service, ID, Name, Session, Token, Template, DNS } = body;
   if (service.Failover.Targets)
-    throw new AppError('invalid', 'Failover.Targets: cluster peering is not supported; use Failover.Datacenters');
+    throw new AppError(
+      'invalid',
+      'Failover.Targets: cluster peering is not supported; use Failover.Datacenters',
+    );
   const { SamenessGroup: _s, Namespace: _n, Partition: _p, Peer: _r, ...rest } = service;
   const { NearestN, Datacenters } = service.Failover;
   return make(PreparedQuery, {

@@ -19,15 +19,18 @@ import { AppError } from '#base';
 import type { Call, Entry } from '../../request/call.ts';
 import type { Outcome } from '../../response/outcome.ts';
 import { jsonBody, rawBody } from './body.ts';
-import { get, requiredParam, put } from './entry.ts';
-import { agentOf, readResponse, done, json, read, readArgs, writeArgs } from './rpc-call.ts';
+import { get, put, requiredParam } from './entry.ts';
+import { agentOf, done, json, read, readArgs, readResponse, writeArgs } from './rpc-call.ts';
 
 async function fire(call: Call): Promise<Outcome> {
   const Name = requiredParam(call, 'Missing name');
   const filter = (name: string): string => {
     const text = call.search.get(name) ?? '';
     if (text !== '' && !isPattern(text))
-      throw new AppError('invalid', `Invalid ${name} filter: ${text.slice(0, 100)} is not a regular expression`);
+      throw new AppError(
+        'invalid',
+        `Invalid ${name} filter: ${text.slice(0, 100)} is not a regular expression`,
+      );
     return text;
   };
   const payload = await rawBody(call);

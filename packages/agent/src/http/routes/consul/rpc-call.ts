@@ -13,7 +13,7 @@ import { AppError, must } from '#base';
 import type { CatalogAgent } from '#consul';
 import type { Call } from '../../request/call.ts';
 import type { Outcome } from '../../response/outcome.ts';
-import { responseCache, type CacheControl, parseCacheControl } from './response-cache.ts';
+import { type CacheControl, parseCacheControl, responseCache } from './response-cache.ts';
 
 const invalid = (text: string): AppError => new AppError('invalid', text);
 
@@ -114,7 +114,8 @@ export async function read<M extends ReadMethod>(
 ): Promise<ReadReply<ReplyOf<M>>> {
   const consistency = consistencyOf(call);
   const args = { ...readArgs(call, consistency), ...own };
-  const cacheControl = cacheable && has(call, 'cached') ? parseCacheControl(call.head.headers['cache-control']) : undefined;
+  const cacheControl =
+    cacheable && has(call, 'cached') ? parseCacheControl(call.head.headers['cache-control']) : undefined;
   const headers = { 'X-Consul-Effective-Consistency': consistency.mode };
   if (cacheControl) return await fromCache(call, { method, args, cacheControl, headers });
   const reply = await fetchReply(call, method, args);

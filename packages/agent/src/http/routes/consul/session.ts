@@ -17,8 +17,8 @@ import { AppError } from '#base';
 import type { Call, Entry } from '../../request/call.ts';
 import type { Outcome } from '../../response/outcome.ts';
 import { optionalBody } from './body.ts';
-import { get, requiredParam, put } from './entry.ts';
-import { agentOf, readResponse, json, read, writeArgs } from './rpc-call.ts';
+import { get, put, requiredParam } from './entry.ts';
+import { agentOf, json, read, readResponse, writeArgs } from './rpc-call.ts';
 
 const createBody = struct('SessionRequest', {
   ID: str,
@@ -88,6 +88,8 @@ export const sessionEntries: readonly Entry[] = [
   ...get('/v1/session/info/:id', (call) =>
     listed(call, { SessionID: requiredParam(call, 'Missing session', 'id') }),
   ),
-  ...get('/v1/session/node/:name', (call) => listed(call, { Node: requiredParam(call, 'Missing node name') })),
+  ...get('/v1/session/node/:name', (call) =>
+    listed(call, { Node: requiredParam(call, 'Missing node name') }),
+  ),
   ...get('/v1/session/list', (call) => listed(call, {})),
 ];

@@ -10,7 +10,7 @@ import {
   type RequestOf,
 } from '@serai/api';
 import { AppError } from '#base';
-import { allows, type AccessLevel, namedResources, type Resource, unnamedResources } from '#consul';
+import { type AccessLevel, allows, namedResources, type Resource, unnamedResources } from '#consul';
 import {
   type CatalogTokenRow,
   catalogGrant,

@@ -2,7 +2,7 @@
 // Access control is itself guarded by the right `acl`.
 
 import { AppError } from '#base';
-import { requirePermission, type AccessLevel } from '#consul';
+import { type AccessLevel, requirePermission } from '#consul';
 import type { CatalogAuthority } from './token-resolver.ts';
 
 export interface RightsContext {

@@ -2,8 +2,8 @@
 
 import { dirname, isAbsolute, join } from 'node:path';
 import {
-  failedExpectations,
   type ExpectationFile,
+  failedExpectations,
   formatFailedExpectation,
   type ParsedPolicy,
   parseExpectations,

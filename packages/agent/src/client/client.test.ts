@@ -3,7 +3,7 @@
 
 import assert from 'node:assert/strict';
 import { existsSync } from 'node:fs';
-import { readdir, readFile, writeFile } from 'node:fs/promises';
+import { readdir, readFile, rm, symlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { AppError } from '#base';
@@ -37,6 +37,36 @@ test('an agent that ends leaves its tasks alone; the next one takes them over', 
   assert.equal(bench.tasks.of('web').stopped, undefined);
   bench.tasks.exit('web', 0, { signal: 0 });
   await bench.until(() => bench.events(alloc.ID, 'web').includes('Terminated'));
+});
+
+test('a task that replaced a shared directory keeps running after an agent restart', async (t) => {
+  const bench = await ClientBench.create(t);
+  const alloc = fakeAlloc([fakeTask('web')]);
+  bench.server.put(alloc);
+  await bench.untilStatus(alloc.ID, 'running');
+  const data = join(bench.dir, 'alloc', alloc.ID, 'alloc/data');
+  await rm(data, { recursive: true });
+  await symlink('/volume', data);
+  await bench.restart();
+  await bench.until(() => bench.server.nodes.length === 2);
+  await bench.pass(500);
+  assert.equal(bench.state(alloc.ID, 'web').State, 'running');
+  assert.equal(bench.tasks.started.length, 1);
+  assert.equal(bench.tasks.of('web').stopped, undefined);
+});
+
+test('an allocation whose setup fails after an agent restart stops its running tasks', async (t) => {
+  const bench = await ClientBench.create(t);
+  const alloc = fakeAlloc([fakeTask('web')]);
+  bench.server.put(alloc);
+  await bench.untilStatus(alloc.ID, 'running');
+  const directory = join(bench.dir, 'alloc', alloc.ID);
+  await rm(directory, { recursive: true });
+  await writeFile(directory, '');
+  await bench.restart();
+  await bench.untilStatus(alloc.ID, 'failed');
+  assert.notEqual(bench.tasks.of('web').stopped, undefined);
+  assert.ok(bench.events(alloc.ID, 'web').includes('Setup Failure'));
 });
 
 test('a driver that sweeps before recovery is told which tasks to keep', async (t) => {

@@ -231,6 +231,7 @@ export class AllocRunner {
       if (this.#detached || signal.aborted) return;
       if (!this.#endWish.signal.aborted) {
         this.#failSetup(error);
+        await this.untilOver(signal);
         await this.#cleanUp(signal);
         return;
       }
@@ -247,11 +248,14 @@ export class AllocRunner {
     await runHooks('postrun', this.#deps.allocHooks.toReversed(), this.#context(signal));
   }
 
+  /** Fails all tasks. Their loops still run, to stop processes that were started before an agent restart. */
   #failSetup(error: unknown): void {
     const message = `failed to setup alloc: ${AppError.from(error).message}`;
     this.#log.error('allocation could not be set up', { error });
-    for (const task of this.#tasks.all) task.failSetup(message);
-    this.#changed.notify();
+    for (const task of this.#tasks.all) {
+      task.kill(taskEvents.setupFailure(message), { skipShutdownDelay: true });
+      this.#runTask(task);
+    }
   }
 
   #runTask(task: TaskRunner): void {

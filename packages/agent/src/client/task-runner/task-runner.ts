@@ -188,14 +188,6 @@ export class TaskRunner {
     this.#machine.tell(event);
   }
 
-  /** Nothing of it will run: the allocation could not be set up. */
-  failSetup(message: string): void {
-    if (this.#machine.kind === 'dead') return;
-    this.#machine.add(taskEvents.setupFailure(message));
-    this.#machine.die({ failed: true });
-    void this.#machine.changed({ urgent: true });
-  }
-
   /** The agent stops: the loop ends, the process goes on. */
   detach(): void {
     this.#launch.processEnded();

@@ -116,10 +116,15 @@ export class AllocDir {
     for (const name of taskNames) checkTaskName(name);
     const id = this.#options.allocId;
     if (await this.#buildFresh(taskNames)) return;
-    await this.#all.mkdir(id, { recursive: true, mode: baseMode });
+    await this.buildRoot();
     for (const { path, mode } of sharedDirs)
       await this.#all.mkdir(`${id}/${path}`, { recursive: true, mode });
     for (const name of taskNames) await this.buildTask(name);
+  }
+
+  /** Creates the allocation's own directory, which no task can replace, if it is missing. */
+  async buildRoot(): Promise<void> {
+    await this.#all.mkdir(this.#options.allocId, { recursive: true, mode: baseMode });
   }
 
   /** Lets other users of the host pass through the allocation directory, or stops them. */

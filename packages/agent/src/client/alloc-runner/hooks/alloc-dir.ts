@@ -5,9 +5,10 @@ import type { AllocHook } from '../alloc-hook.ts';
 
 export const allocDirHook = ({ drivers }: { readonly drivers: TaskDrivers }): AllocHook => ({
   name: 'alloc_dir',
-  prerun: async ({ dir, group }) => {
+  prerun: async ({ dir, group, restored }) => {
     const tasks = group.Tasks ?? [];
-    await dir.build(tasks.map((task) => task.Name));
+    // Running tasks may have replaced their directories, which must not fail them. Each start builds what it needs.
+    await (restored ? dir.buildRoot() : dir.build(tasks.map((task) => task.Name)));
     const seesHost = (driver: string): boolean =>
       drivers.names.includes(driver) && needsTraversal(drivers.get(driver));
     await dir.setTraversable(tasks.some((task) => seesHost(task.Driver)));

@@ -20,6 +20,7 @@ const steps: readonly Step[] = [
     env: { SERAI_TEST_FULL: '1' },
   },
   { name: 'fuzz tests', args: ['scripts/fuzz.ts', '--requests', '300000'] },
+  { name: 'regular expressions that backtrack', args: ['packages/agent/test/fuzz/regex-growth.ts'] },
   {
     name: 'packages on fresh machines',
     args: ['scripts/test.ts', 'packages/agent/test/e2e/machines/packages.test.ts'],

@@ -56,5 +56,5 @@ export function formatDuration(nanoseconds: number): string {
 }
 
 function trim(value: number, digits: number): string {
-  return value.toFixed(digits).replace(/\.?0+$/, '');
+  return value.toFixed(digits).replace(/\.?(?<!0)0+$/, '');
 }

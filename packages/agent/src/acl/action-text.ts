@@ -116,7 +116,7 @@ class ActionTokens {
 
   constructor(text: string) {
     this.#text = text;
-    this.#words = text.match(/"(?:[^"\\]|\\.)*"|[^\s"]+|"/g) ?? [];
+    this.#words = text.match(/(?<!\\)"(?:[^"\\]|\\.)*"|[^\s"]+|"/g) ?? [];
   }
 
   get atEnd(): boolean {

@@ -131,9 +131,9 @@ const unitMs: Readonly<Record<string, number>> = {
 export function parseDurationMs(text: string): number | undefined {
   if (text === '0') return 0;
   const body = text.replace(/^[+-]/, '');
-  if (!/^((\d+\.?\d*|\.\d+)(ns|us|µs|ms|s|m|h))+$/.test(body)) return undefined;
+  if (!/^((\d+(?:\.\d*)?|\.\d+)(ns|us|µs|ms|s|m|h))+$/.test(body)) return undefined;
   let total = 0;
-  for (const part of body.matchAll(/([\d.]+)(ns|us|µs|ms|s|m|h)/g))
+  for (const part of body.matchAll(/([\d.]+)(ns|us|µs|ms|s|m|h)/gy))
     total += Number(part[1]) * (unitMs[part[2] ?? ''] ?? 0);
   return text.startsWith('-') ? -total : total;
 }

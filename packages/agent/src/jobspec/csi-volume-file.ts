@@ -86,7 +86,7 @@ const volumeSpec: BlockSpec = blockSpec(VolumeFile, {
 /** Whether a volume specification describes a CSI volume, judging by its content. */
 export function isCsiVolumeFile(source: string): boolean {
   return (
-    /^\s*"?type"?\s*[=:]\s*"csi"/im.test(source) ||
+    /^[ \t]*"?type"?\s*[=:]\s*"csi"/im.test(source) ||
     (looksLikeJson(source) && /"(ExternalID|RequestedCapacityMin|Volumes)"\s*:/.test(source))
   );
 }

@@ -8,7 +8,7 @@ import { didYouMean, runToCompletion, type SlicedWork } from '#base';
 const maxProblems = 20;
 
 /** Strings, brackets and commas; everything else is a number, a word or a blank. */
-const token = /"(?:[^"\\]|\\.)*"|[{}[\],]/g;
+const token = /"(?:[^"\\]|\\.)*"?|[{}[\],]/g;
 
 /** A value that says nothing is no loss. */
 const emptyValue = /\s*:\s*(?:null|false|0|""|\[\s*\]|\{\s*\})\s*[,}]/y;

@@ -83,6 +83,6 @@ export async function mustRun(run: RunProgram, program: Program): Promise<string
 const maxQuotedLength = 600;
 
 export function shortText(text: string): string {
-  const line = text.trim().replace(/\s*\n\s*/g, '; ');
+  const line = text.trim().replace(/(?<!\s)\s*\n\s*/g, '; ');
   return line.length > maxQuotedLength ? `${line.slice(0, maxQuotedLength)}…` : line;
 }

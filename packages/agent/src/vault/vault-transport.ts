@@ -122,5 +122,7 @@ function urlOf(address: string, path: string): URL {
   const [way = ''] = path.split('?');
   if (way.split('/').some((part) => /^(\.|%2e){1,2}$/i.test(part)))
     throw new AppError('invalid', `invalid Vault path ${JSON.stringify(way)}: it contains "." or ".."`);
-  return new URL(`${address.replace(/\/+$/, '')}/v1/${path.replace(/^\/+/, '').replaceAll('#', '%23')}`);
+  return new URL(
+    `${address.replace(/(?<!\/)\/+$/, '')}/v1/${path.replace(/^\/+/, '').replaceAll('#', '%23')}`,
+  );
 }

@@ -83,7 +83,7 @@ export function externalOptions(config: CompiledConfig): EngineOptions {
   return {
     kind: 'external',
     endpoints: state.endpoints,
-    prefix: state.prefix === '' ? `serai/${region}/` : `${state.prefix.replace(/\/+$/, '')}/`,
+    prefix: state.prefix === '' ? `serai/${region}/` : `${state.prefix.replace(/(?<!\/)\/+$/, '')}/`,
     limits: { operations: state.maxTxnOps, bytes: state.maxRequestSizeBytes },
     // Read for each connection, so that renewed files apply without a restart.
     tls: () => ({

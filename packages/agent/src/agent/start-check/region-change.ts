@@ -23,7 +23,7 @@ function regionIn(path: string): string | undefined {
   if (!existsSync(path)) return undefined;
   try {
     const { subjectAltName = '' } = new X509Certificate(readFileSync(path));
-    return /DNS:server\.([^,\s]+)\.(?:nomad|serai)(?:,|$)/.exec(subjectAltName)?.[1];
+    return /DNS:server\.([^,\s]{1,253})\.(?:nomad|serai)(?:,|$)/.exec(subjectAltName)?.[1];
   } catch {
     // The code that uses the file reports damage.
     return undefined;

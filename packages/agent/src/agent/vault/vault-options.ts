@@ -61,7 +61,7 @@ export function clientVaults(config: CompiledConfig): readonly ClientVaultOption
   return enabledBlocks(config).map(([name, block]) => ({
     name,
     server: vaultServer(block),
-    jwtMount: block.jwtAuthBackendPath.replace(/^\/+|\/+$/g, '').replace(/^auth\//, ''),
+    jwtMount: block.jwtAuthBackendPath.replace(/^\/+|(?<!\/)\/+$/g, '').replace(/^auth\//, ''),
     role: block.createFromRole,
   }));
 }

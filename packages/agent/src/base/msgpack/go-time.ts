@@ -70,7 +70,12 @@ function civilText(seconds: number, nanoseconds: number): string {
   const unixDays = Math.floor((seconds - unixSecondsOfYear1) / secondsPerDay);
   const ofDay = seconds % secondsPerDay;
   const [year, month, day] = civilFromDays(unixDays);
-  const fraction = nanoseconds === 0 ? '' : `.${String(nanoseconds).padStart(9, '0').replace(/0+$/, '')}`;
+  const fraction =
+    nanoseconds === 0
+      ? ''
+      : `.${String(nanoseconds)
+          .padStart(9, '0')
+          .replace(/(?<!0)0+$/, '')}`;
   const clock = `${two(Math.floor(ofDay / 3600))}:${two(Math.floor(ofDay / 60) % 60)}:${two(ofDay % 60)}`;
   return `${String(year).padStart(4, '0')}-${two(month)}-${two(day)}T${clock}${fraction}`;
 }

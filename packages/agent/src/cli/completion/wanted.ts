@@ -161,7 +161,7 @@ function flagValue(name: string, spec: FlagSpec | undefined, prefix: string): Pa
 
 /** `<job> [<group>] <count>`: what the argument at this position is. */
 function argumentKind(command: Command, position: number): ObjectKind | undefined {
-  const args = [...command.usage.replace('[options]', '').matchAll(/[<[]+([a-z][a-z -]*)[^\s]*/g)].map(
+  const args = [...command.usage.replace('[options]', '').matchAll(/[<[]([a-z][a-z -]*)[^\s]*/g)].map(
     (match) => (match[1] ?? '').trim(),
   );
   const repeats = /\.\.\.\]?$/.test(command.usage);

@@ -131,7 +131,7 @@ export function apiSettings(
 }
 
 function url(address: string): string {
-  const text = address.replace(/\/+$/, '');
+  const text = address.replace(/(?<!\/)\/+$/, '');
   return /^[a-z]+:\/\//.test(text) ? text : `http://${text}`;
 }
 

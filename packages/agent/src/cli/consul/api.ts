@@ -226,7 +226,7 @@ function apiOf(context: CommandContext, flags: Flags): ConsulApi {
 
 /** `host:port`, `http://…`, `https://…` or `unix://…` */
 function addressOf(given: string, secure: boolean): string {
-  const address = given === '' ? '127.0.0.1:8500' : given.replace(/\/+$/, '');
+  const address = given === '' ? '127.0.0.1:8500' : given.replace(/(?<!\/)\/+$/, '');
   return /^[a-z]+:\/\//.test(address) ? address : `${secure ? 'https' : 'http'}://${address}`;
 }
 

@@ -41,7 +41,7 @@ export function dialWebSocket(target: SocketTarget): WebSocket {
 
 export function socketUrl(address: string, path: string): string {
   if (address.startsWith('unix://')) return `ws+unix:${address.slice('unix://'.length)}:${path}`;
-  return address.replace(/^http/, 'ws').replace(/\/+$/, '') + path;
+  return address.replace(/^http/, 'ws').replace(/(?<!\/)\/+$/, '') + path;
 }
 
 /** Resolves when it is open. @throws AppError with the agent's answer when it refuses. */

@@ -21,7 +21,9 @@ interface Call {
 /** Expands go-sockaddr templates such as `{{ GetPrivateIP }}` in a string. @throws TemplateError */
 export function expandAddressTemplate(text: string, network: NetworkInfo): string {
   if (!text.includes('{{')) return text.trim();
-  const expanded = text.replace(/\{\{-?\s*(.*?)\s*-?\}\}/gs, (_, body: string) => run(body, network));
+  const expanded = text.replace(/\{\{-?((?:(?!\{\{).)*?)-?\}\}/gs, (_, body: string) =>
+    run(body.trim(), network),
+  );
   if (expanded.includes('{{'))
     throw new TemplateError(`unable to parse address template ${JSON.stringify(text)}: "{{" is never closed`);
   return expanded.trim();

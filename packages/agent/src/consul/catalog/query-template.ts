@@ -26,7 +26,7 @@ export function renderQuery(query: PreparedQuery, name: string): PreparedQuery {
   if (query.Template.Type === '') return query;
   const values = valuesOf(query, name);
   const fill = (text: string): string =>
-    text.replace(/\$\{([^}]*)\}/g, (_, expression: string) => partOf(expression.trim(), values));
+    text.replace(/\$\{((?:(?!\$\{)[^}])*)\}/g, (_, expression: string) => partOf(expression.trim(), values));
   const { Service: service, Template } = query;
   const tags = (service.Tags ?? []).map(fill);
   return {

@@ -27,7 +27,7 @@ export function dnsOptions(config: CompiledConfig): DnsServerOptions {
 
 function settingsOf({ datacenter, catalog }: CompiledConfig): DnsSettings {
   const { dnsConfig: dns } = catalog;
-  const plain = (domain: string): string => domain.toLowerCase().replace(/^\.+|\.+$/g, '');
+  const plain = (domain: string): string => domain.toLowerCase().replace(/^\.+|(?<!\.)\.+$/g, '');
   const alternative = plain(catalog.altDomain);
   return {
     datacenter,

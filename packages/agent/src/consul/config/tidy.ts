@@ -17,16 +17,17 @@ export function tidyConfig(text: string): TidiedConfig {
 }
 
 /** Matches quoted strings first, so that comment markers inside them are left alone. */
-const comment = /"(?:[^"\\\n]|\\.)*"|\/\/[^\n]*|#[^\n]*|\/\*[\s\S]*?\*\//g;
+const comment = /"(?:[^"\\\n]|\\.)*"?|\/\/[^\n]*|#[^\n]*|\/\*[\s\S]*?(?:\*\/|$)/g;
 
 function tidyJson(text: string): TidiedConfig {
   const warnings: string[] = [];
   const plain = text.replace(comment, (found) => {
-    if (found.startsWith('"')) return found;
+    const isUnclosed = found.startsWith('/*') && !found.endsWith('*/');
+    if (found.startsWith('"') || isUnclosed) return found;
     warnings.push('JSON does not allow comments: they are ignored');
     return blank(found);
   });
-  const trailing = /"(?:[^"\\\n]|\\.)*"|,(?=\s*[}\]])/g;
+  const trailing = /"(?:[^"\\\n]|\\.)*"?|,(?=\s*[}\]])/g;
   const tidied = plain.replace(trailing, (found) => {
     if (found !== ',') return found;
     warnings.push('JSON does not allow trailing commas: they are ignored');

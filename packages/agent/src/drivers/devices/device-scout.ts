@@ -91,7 +91,7 @@ async function namedNodes({ list }: DeviceMachine, pattern: string): Promise<Dev
     .filter((name) => glob.matches(name))
     .sort()
     .map((id) => {
-      const type = id.replace(/\d+$/, '');
+      const type = id.replace(/(?<!\d)\d+$/, '');
       const nodes = [`${folder}/${id}`];
       return { vendor: 'dev', type, name: type, id, busId: '', attributes: {}, nodes, env: {} };
     });

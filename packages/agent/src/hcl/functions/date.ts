@@ -128,7 +128,12 @@ function printTimestamp(moment: Moment): string {
   const at = calendarOf(moment);
   if (at.year < 0 || at.year > 9999)
     throw new ArgumentError(1, 'the result lies outside of the years 0 to 9999');
-  const fraction = at.nanosecond === 0 ? '' : `.${String(at.nanosecond).padStart(9, '0').replace(/0+$/, '')}`;
+  const fraction =
+    at.nanosecond === 0
+      ? ''
+      : `.${String(at.nanosecond)
+          .padStart(9, '0')
+          .replace(/(?<!0)0+$/, '')}`;
   const date = `${pad(at.year, 4)}-${pad(at.month)}-${pad(at.day)}`;
   const zone = moment.offsetMinutes === 0 ? 'Z' : zoneText(moment.offsetMinutes, ':');
   return `${date}T${pad(at.hour)}:${pad(at.minute)}:${pad(at.second)}${fraction}${zone}`;
@@ -160,7 +165,7 @@ function parseGoDuration(value: string): bigint {
   const match = /^([+-]?)((?:(?:\d+(?:\.\d*)?|\.\d+)(?:ns|us|µs|μs|ms|s|m|h))+|0)$/.exec(value);
   if (!match || value.length > 64) throw invalid();
   let total = 0;
-  for (const [, amount, unit] of (match[2] ?? '').matchAll(/(\d+(?:\.\d*)?|\.\d+)(ns|us|µs|μs|ms|s|m|h)/g)) {
+  for (const [, amount, unit] of (match[2] ?? '').matchAll(/(\d+(?:\.\d*)?|\.\d+)(ns|us|µs|μs|ms|s|m|h)/gy)) {
     total += Number(amount) * (units[unit ?? ''] ?? 0);
   }
   if (total >= 2 ** 63) throw invalid();

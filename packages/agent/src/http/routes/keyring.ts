@@ -57,7 +57,7 @@ export const wellKnownHandlers: HandlersOf<typeof routes.wellKnown> = {
     if (issuer === '') throw new AppError('not-found', 'OIDC Discovery endpoint disabled');
     const configuration = {
       issuer,
-      jwks_uri: `${issuer.replace(/\/+$/, '')}/.well-known/jwks.json`,
+      jwks_uri: `${issuer.replace(/(?<!\/)\/+$/, '')}/.well-known/jwks.json`,
       response_types_supported: ['code'],
       id_token_signing_alg_values_supported: ['RS256', 'EdDSA'],
       subject_types_supported: ['public'],

@@ -16,7 +16,7 @@ export function composeJobName(text: string): string {
     text
       .toLowerCase()
       .replace(/[^a-z0-9_-]+/g, '-')
-      .replace(/^-+|-+$/g, '') || 'stack'
+      .replace(/^-+|(?<!-)-+$/g, '') || 'stack'
   );
 }
 

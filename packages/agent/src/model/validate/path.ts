@@ -8,7 +8,8 @@
  */
 export function escapesAllocDir(path: string, startDepth = 1): boolean {
   let depth = startDepth;
-  for (const part of path.replace(/\$\{[^}]*\}/g, 'x').split(/[/\\]/)) {
+  const literal = path.replace(/\$\{[^}]*\}?/g, (found) => (found.endsWith('}') ? 'x' : found));
+  for (const part of literal.split(/[/\\]/)) {
     if (part === '' || part === '.') continue;
     depth += part === '..' ? -1 : 1;
     if (depth < 0) return true;

@@ -26,7 +26,7 @@ export interface TransitDependencies {
 
 function transitKey(options: TransitOptions, vault: VaultClient): KeyWrapper {
   const { token } = options;
-  const mount = options.mountPath.replace(/^\/+|\/+$/g, '');
+  const mount = options.mountPath.replace(/^\/+|(?<!\/)\/+$/g, '');
   const call = async (
     verb: 'encrypt' | 'decrypt',
     body: object,

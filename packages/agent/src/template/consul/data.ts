@@ -136,7 +136,7 @@ const vaultFunctions = (asked: Asked): FunctionTable => {
   const pathOf = (path: Value): string => {
     const text = textOf(path)
       .trim()
-      .replace(/^\/+|\/+$/g, '');
+      .replace(/^\/+|(?<!\/)\/+$/g, '');
     if (text === '') throw new Error('the path is empty');
     return text;
   };

@@ -65,7 +65,7 @@ function parsedInteger(text: string, bits: 'int' | 'uint'): Value {
 
 export function parsedFloat(written: string): number | undefined {
   const text = written.replace(/(?<=\d)_(?=\d)/g, '');
-  if (/^[+-]?(\d+\.?\d*|\.\d+)(e[+-]?\d+)?$/i.test(text)) {
+  if (/^[+-]?(\d+(?:\.\d*)?|\.\d+)(e[+-]?\d+)?$/i.test(text)) {
     const value = Number(text);
     return Number.isFinite(value) ? value : undefined;
   }

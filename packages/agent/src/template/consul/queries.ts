@@ -22,7 +22,7 @@ function parts(what: string, form: RegExp, text: string): readonly (string | und
 export function variableQuery(text: string, place: Place): Of<'nomad.var'> {
   const [path = '', namespace = place.namespace, region = place.region] = parts(
     'nomad.var.get',
-    /^\/*([^@]+?)\/*(?:@([\w-]+)(?:\.([\w-]+))?)?$/,
+    /^\/*([^@/](?:[^@]*[^@/])?)\/*(?:@([\w-]+)(?:\.([\w-]+))?)?$/,
     text,
   );
   return { kind: 'nomad.var', path, namespace, region };

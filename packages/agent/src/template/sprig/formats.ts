@@ -63,7 +63,7 @@ function toBase32(bytes: Uint8Array): string {
 }
 
 function fromBase32(text: string): Uint8Array {
-  const digits = text.replace(/=+$/, '');
+  const digits = text.replace(/(?<!=)=+$/, '');
   if (text.length % 8 !== 0 || !/^[A-Z2-7]*$/.test(digits)) throw new Error('the text is not valid base32');
   const bits = Array.from(digits, (c) => base32Digits.indexOf(c).toString(2).padStart(5, '0')).join('');
   return Uint8Array.from(bits.match(/.{8}/g) ?? [], (byte) => Number.parseInt(byte, 2));

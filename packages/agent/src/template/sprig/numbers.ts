@@ -31,7 +31,9 @@ export function float64Of(value: Value): number {
   if (typeof value === 'number' || typeof value === 'bigint' || typeof value === 'boolean')
     return Number(value);
   const text = value instanceof GoNumber ? value.text : value;
-  return typeof text === 'string' && /^[+-]?(\d+\.?\d*|\.\d+)(e[+-]?\d+)?$/i.test(text) ? Number(text) : 0;
+  return typeof text === 'string' && /^[+-]?(\d+(?:\.\d*)?|\.\d+)(e[+-]?\d+)?$/i.test(text)
+    ? Number(text)
+    : 0;
 }
 
 const wrap = (value: bigint): Value => integer(BigInt.asIntN(64, value));

@@ -63,7 +63,7 @@ function satisfies(version: Version, { operator, version: from, given }: Bound):
 
 function matches(constraint: string, version: Version): boolean {
   return constraint.split('||').some((all) => {
-    const range = all.replace(/(\S+)\s+-\s+(\S+)/g, '>=$1 <=$2').replace(/([=!<>~^])\s+/g, '$1');
+    const range = all.replace(/(?<!\S)(\S+)\s+-\s+(\S+)/g, '>=$1 <=$2').replace(/([=!<>~^])\s+/g, '$1');
     const bounds = range.split(/[\s,]+/).filter((text) => text !== '');
     return bounds.map(boundOf).every((bound) => satisfies(version, bound));
   });

@@ -3,7 +3,7 @@
 
 /** An escape, a character class, a counted repetition, or any other character. */
 const token =
-  /\\Q[\s\S]*?(?:\\E|$)|\\[pPx]\{[^}]*\}|\\[\s\S]|\[\^?\]?(?:\[:\^?\w+:\]|\\[\s\S]|[^\]\\])*\]|\{(\d+)(?:,(\d*))?\}|[\s\S]/g;
+  /\\Q[\s\S]*?(?:\\E|$)|\\[pPx]\{\w*\}|\\[\s\S]|\[\^?\]?(?:\[:\^?\w+:\]|\\[\s\S]|[^\]\\])*\]?|\{(\d+)(?:,(\d*))?\}|[\s\S]/g;
 
 /** Repetitions side by side add up; nested ones multiply. */
 export function expandedSize(pattern: string): number {

@@ -256,7 +256,7 @@ function exponential(value: number, digits: number, letter: string): string {
 function generalText(value: number, precision: number, letter: string): string {
   const significant = Math.max(1, precision);
   const power = value === 0 ? 0 : Number(value.toExponential(significant - 1).split('e')[1]);
-  const trim = (text: string): string => (text.includes('.') ? text.replace(/\.?0+$/, '') : text);
+  const trim = (text: string): string => (text.includes('.') ? text.replace(/\.?(?<!0)0+$/, '') : text);
   if (power >= -4 && power < significant) return trim(fixed(value, Math.max(0, significant - 1 - power)));
   const [mantissa = ''] = value.toExponential(significant - 1).split('e');
   return `${trim(mantissa)}${letter}${exponentText(power)}`;

@@ -101,7 +101,7 @@ function fraction({ nanoseconds }: Moment, chunk: string): string {
     .padStart(9, '0')
     .slice(0, chunk.length - 1);
   if (chunk[1] === '0') return `${chunk[0]}${digits.padEnd(chunk.length - 1, '0')}`;
-  const short = digits.replace(/0+$/, '');
+  const short = digits.replace(/(?<!0)0+$/, '');
   return short === '' ? '' : `${chunk[0]}${short}`;
 }
 

@@ -17,7 +17,7 @@ const askedTtl = '8760h';
 
 /** Returns a signer that uses the Vault PKI engine mounted at `path`. */
 export function vaultSigner(path: string, vaults: () => VaultClusters, ttl = askedTtl): CaSigner {
-  const mount = path.replace(/^\/+|\/+$/g, '');
+  const mount = path.replace(/^\/+|(?<!\/)\/+$/g, '');
   const signing = [mount, 'root', 'sign-intermediate'].join('/');
   return {
     name: `vault ${mount}`,

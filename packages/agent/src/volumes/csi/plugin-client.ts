@@ -156,7 +156,7 @@ function withoutSecrets(said: string, request: object): string {
     readonly capability?: CsiWireCapability;
   };
   const flags = (capability?.mount?.mountFlags ?? []).flatMap((flag) => {
-    const [, value = ''] = /(?:pass|secret|key|token|cred)[^=]*=(.*)/i.exec(flag) ?? [];
+    const [, value = ''] = /(?:pass|secret|key|token|cred)[^=]{0,100}=(.*)/i.exec(flag) ?? [];
     return value;
   });
   return [...Object.values(secrets), ...flags]

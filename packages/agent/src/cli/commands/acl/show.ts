@@ -121,4 +121,4 @@ function configText(value: unknown): string {
 
 /** `OIDCDiscoveryURL` → `OIDC Discovery URL`, `AllowedRedirectURIs` → `Allowed Redirect URIs` */
 const wordsOf = (name: string): string =>
-  name.replace(/([a-z])([A-Z])/g, '$1 $2').replace(/([A-Z]+)([A-Z][a-z]{2})/g, '$1 $2');
+  name.replace(/([a-z])([A-Z])/g, '$1 $2').replace(/([A-Z])([A-Z][a-z]{2})/g, '$1 $2');

@@ -17,7 +17,7 @@ export async function withVaultRoles(
   return all;
 }
 
-const trimmed = (address: string): string => address.replace(/\/+$/, '');
+const trimmed = (address: string): string => address.replace(/(?<!\/)\/+$/, '');
 
 async function checked({ env, clock }: CommandContext, finding: PostureFinding): Promise<PostureFinding[]> {
   const { unsafeVaultRoles, vaultOf } = await import('#vault');

@@ -102,7 +102,7 @@ async function setupOf(context: CommandContext, flags: Flags): Promise<VaultSetu
   const caFile = flags.text('jwks-ca-file');
   const url =
     flags.text('jwks-url') ||
-    `${apiSettings(flags, context.env).address.replace(/\/+$/, '')}/.well-known/jwks.json`;
+    `${apiSettings(flags, context.env).address.replace(/(?<!\/)\/+$/, '')}/.well-known/jwks.json`;
   if (!/^https?:\/\//.test(url))
     throw new UsageError(
       `-jwks-url ${JSON.stringify(url)} is no address that Vault can ask: write https://…, or use -fixed-keys`,
@@ -113,7 +113,7 @@ async function setupOf(context: CommandContext, flags: Flags): Promise<VaultSetu
         jwks: ((await api.client.value(routes.wellKnown.keys, {})).keys ?? []) as JsonWebKey[],
       }
     : { kind: 'url', url, caPem: caFile === '' ? '' : await context.readInput(caFile, maxCaBytes) };
-  const plain = (name: string): string => flags.text(name).replace(/^\/+|\/+$/g, '');
+  const plain = (name: string): string => flags.text(name).replace(/^\/+|(?<!\/)\/+$/g, '');
   return {
     mount: plain('auth-path'),
     role: plain('role'),

@@ -46,7 +46,7 @@ interface Parsed {
   readonly problem?: string;
 }
 
-const piece = /'([^']*)'|"((?:[^"\\]|\\.)*)"|(#[\s\S]*)|([^'"#]+)|(['"])/gy;
+const piece = /'([^']*)'|"((?:[^"\\]|\\.)*)"|(#[\s\S]*)|([^'"#]+)|(['"])[\s\S]*/gy;
 
 function parseValue(value: string): Parsed {
   if (/[\x00-\x1f]/.test(value)) return { text: '', problem: 'has a control character' };

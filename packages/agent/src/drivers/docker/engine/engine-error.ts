@@ -9,7 +9,7 @@ const maxShownBytes = 2_000;
 
 /** The cause lies in the task, whatever status the daemon gives it: a program that is not there stays away. */
 const startMistakes: readonly RegExp[] = [
-  /executable file .*not found/i,
+  /executable file .{0,1000}not found/i,
   /no such file or directory/i,
   /exec format error/i,
   /permission denied: unknown$/i,
@@ -17,7 +17,7 @@ const startMistakes: readonly RegExp[] = [
 ];
 
 /** Podman answers with 500 where Docker says 409. */
-const conflicts = /name .* is already in use|container state improper/;
+const conflicts = /name .{0,1000} is already in use|container state improper/;
 
 function codeOf(status: number, message: string): ErrorCode {
   if (status === 400) return 'invalid';

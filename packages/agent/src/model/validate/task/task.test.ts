@@ -219,3 +219,9 @@ test('constraints of tasks', () => {
     'Unknown constraint type "~"; known operators are',
   );
 });
+
+test('an unclosed variable in a path is literal text, however often it repeats', () => {
+  assert.equal(escapesAllocDir('${a/../../..'), true);
+  // With backtracking this input takes hours.
+  assert.equal(escapesAllocDir('${'.repeat(2_000_000)), false);
+});

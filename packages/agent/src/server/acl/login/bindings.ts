@@ -8,7 +8,7 @@ import { compileFilter } from '#model';
 import { aclPolicy, aclRoleByName, type StateReader } from '#state';
 import { type Mapped, ownText } from './claims.ts';
 
-const placeholder = /\$\{([^}]*)\}/g;
+const placeholder = /\$\{((?:(?!\$\{)[^}])*)\}/g;
 
 /** Substitutes `${value.<name>}` and the `known` variables in a template. Returns undefined if a placeholder has no value. */
 export function fillTemplate(

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Functions that need something from outside. What is not known yet is noted as missing, and stands in for nothing: the
-// template is rendered again once it is there.
+// Template functions that read external data. A dependency that has not been fetched yet is recorded as missing and
+// yields an empty value; the template is rendered again when the data arrives.
 
 import type { ServiceRegistration, Variable, VariableMetadata } from '@serai/api';
 import {
@@ -33,12 +33,13 @@ import {
   variableView,
 } from './views.ts';
 
-/** The newest value, and the newest that was there; null: it is known not to be. */
+/** The fetched data of a dependency: its current `value` (null if it does not exist) and the `last` non-null one. */
 export interface Known {
   readonly value: unknown;
   readonly last: unknown;
 }
 
+/** Looks up dependency data during one rendering, and records which dependencies were used and which are missing. */
 export class Asked {
   readonly #recall: (dependency: Dependency) => Known | undefined;
   readonly used = new Map<string, Dependency>();
@@ -48,7 +49,7 @@ export class Asked {
     this.#recall = recall;
   }
 
-  /** `empty` until it is known. */
+  /** Returns the dependency's current value, or `empty` until it has been fetched. */
   get(dependency: Dependency, view: (value: unknown) => Value, empty: Value): Value {
     const known = this.#ask(dependency);
     if (known) return view(known.value);
@@ -56,7 +57,7 @@ export class Asked {
     return empty;
   }
 
-  /** The same for what has to be there: it is waited for, and stays as it was when it goes. */
+  /** Like `get`, but the template waits until the value exists, and keeps the last value if it is deleted. */
   block(dependency: Dependency, view: (value: unknown) => Value, empty: Value): Value {
     const last = this.#ask(dependency)?.last ?? null;
     if (last !== null) return view(last);
@@ -64,7 +65,7 @@ export class Asked {
     return empty;
   }
 
-  lacks(dependency: Dependency): void {
+  markMissing(dependency: Dependency): void {
     this.missing.add(labelOf(dependency, false));
   }
 
@@ -74,7 +75,7 @@ export class Asked {
   }
 }
 
-/** Of a value that many templates use, or one many times. */
+/** Cache of converted values, since many templates, or one template many times, may use the same data. */
 const views = new WeakMap<object, Value>();
 
 function seen<T>(make: (value: T) => Value): (value: unknown) => Value {
@@ -91,7 +92,7 @@ const nomadFunctions = (asked: Asked, place: Place): FunctionTable => {
     takes([0, 1], (prefix = '') => {
       const query = variablesQuery(textOf(prefix), place);
       const found = asked.get(query, (all) => (all as readonly VariableMetadata[]).map(metadataView), []);
-      if (safe && Array.isArray(found) && found.length === 0) asked.lacks(query);
+      if (safe && Array.isArray(found) && found.length === 0) asked.markMissing(query);
       return found;
     });
   return {
@@ -126,7 +127,7 @@ function writtenData(pairs: readonly Value[]): Readonly<Record<string, string>> 
   return Object.fromEntries(
     texts.map((pair) => {
       const at = pair.indexOf('=');
-      if (at < 0) throw new Error('what follows the path is not of the form key=value');
+      if (at < 0) throw new Error('arguments after the path must have the form key=value');
       return [pair.slice(0, at).trim(), pair.slice(at + 1).trim()];
     }),
   );
@@ -147,7 +148,7 @@ const vaultFunctions = (asked: Asked): FunctionTable => {
         pairs.length === 0
           ? { kind: 'vault.read', path: pathOf(path) }
           : { kind: 'vault.write', path: pathOf(path), data: writtenData(pairs) };
-      // made anew each time: a template may change the maps in it
+      // Not cached, because a template may mutate the maps in it.
       return asked.block(query, (value) => secretView(value as VaultSecret), undefined);
     }),
     secrets: takesTexts(1, (path = '') =>
@@ -180,7 +181,7 @@ const consulFunctions = (asked: Asked): FunctionTable => {
       const wanted = (all: unknown): Value =>
         (all as readonly ConsulKeyPair[]).filter(({ Key }) => isWanted(Key)).map(pairView);
       const found = asked.get(query, wanted, []);
-      if (safe && Array.isArray(found) && found.length === 0) asked.lacks(query);
+      if (safe && Array.isArray(found) && found.length === 0) asked.markMissing(query);
       return found;
     });
   const catalog = (query: ConsulQuery, by: string, empty: Value = []): TemplateFunction =>
@@ -225,6 +226,7 @@ const consulFunctions = (asked: Asked): FunctionTable => {
 const fileText = (value: unknown): string =>
   value instanceof Uint8Array ? textOfBytes(value) : String(value);
 
+/** Returns the template functions that read Nomad, Vault, Consul and local files. */
 export const dataFunctions = (asked: Asked, place: Place): FunctionTable => ({
   ...nomadFunctions(asked, place),
   ...vaultFunctions(asked),

@@ -10,6 +10,7 @@ import { yamlText } from './yaml-writer.ts';
 
 const emptyMap = (): GoMap => new GoMap(new Map());
 
+/** consul-template's functions that parse and serialize JSON, YAML and TOML. */
 export const formatFunctions: FunctionTable = {
   parseJSON: takesTexts(1, (text = '') => (text === '' ? emptyMap() : parseJson(text))),
   parseYAML: takesTexts(1, (text = '') => (text === '' ? emptyMap() : parseYaml(text))),

@@ -15,7 +15,7 @@ function put(map: GoMap, path: string, value: Value): void {
   for (const part of parts) {
     if (!inner.has(part)) inner.set(part, new GoMap(new Map()));
     const next = inner.get(part);
-    if (!(next instanceof GoMap)) throw new Error('a key has a value, and others below it');
+    if (!(next instanceof GoMap)) throw new Error('a key has both a value and nested keys');
     inner = next;
   }
   if (last !== '') inner.set(last, value);
@@ -63,6 +63,7 @@ function metaKey(wanted: string, item: Value): string {
   return parts.join('_');
 }
 
+/** consul-template's functions that merge, nest and group maps, keys and services. */
 export const mapFunctions: FunctionTable = {
   mergeMap: takes(2, (into, from) => mergedMaps(mapOf(into), mapOf(from), false)),
   mergeMapWithOverride: takes(2, (into, from) => mergedMaps(mapOf(into), mapOf(from), true)),

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// consul-template's numbers: integers of 64 bits that overflow as Go's do, and floats as soon as one of them is one.
+// consul-template's numeric functions. Integers are 64-bit and overflow as in Go; a float operand makes the result a float.
 
 import { listOf, takes, takesTexts } from '../values/arguments.ts';
 import { checkList } from '../values/limits.ts';
@@ -63,6 +63,7 @@ function parsedInteger(text: string, bits: 'int' | 'uint'): Value {
   return integer(value);
 }
 
+/** Parses a decimal float like Go's `strconv.ParseFloat`. Returns undefined if it is invalid or out of range. */
 export function parsedFloat(written: string): number | undefined {
   const text = written.replace(/(?<=\d)_(?=\d)/g, '');
   if (/^[+-]?(\d+(?:\.\d*)?|\.\d+)(e[+-]?\d+)?$/i.test(text)) {
@@ -120,6 +121,7 @@ const some = (of: { readonly atEnd: boolean; readonly stopsAt: boolean }): Templ
     return found ? !of.atEnd : of.atEnd;
   });
 
+/** consul-template's functions for arithmetic, number parsing and list membership. */
 export const numberFunctions: FunctionTable = {
   add: operation({ whole: (a, b) => a + b, float: (a, b) => a + b }),
   subtract: operation({ whole: (a, b) => a - b, float: (a, b) => a - b }),

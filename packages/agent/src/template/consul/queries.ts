@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: MPL-2.0
-// From the text that a template names something with to a dependency, and to what users read while it is missing.
+// Parses the query strings of template functions into dependencies, and formats dependencies for users.
 
 import { createHash } from 'node:crypto';
 import type { Dependency } from '../source/dependency.ts';
 
-/** Where the task is: what a query leaves out is taken from here. */
+/** The task's namespace and region, which apply when a template query names none. */
 export interface Place {
   readonly namespace: string;
   readonly region: string;
@@ -18,7 +18,7 @@ function parts(what: string, form: RegExp, text: string): readonly (string | und
   return match.slice(1);
 }
 
-/** `path`, `path@namespace`, `path@namespace.region` */
+/** Parses the argument of `nomadVar`: `path`, `path@namespace` or `path@namespace.region`. */
 export function variableQuery(text: string, place: Place): Of<'nomad.var'> {
   const [path = '', namespace = place.namespace, region = place.region] = parts(
     'nomad.var.get',
@@ -28,6 +28,7 @@ export function variableQuery(text: string, place: Place): Of<'nomad.var'> {
   return { kind: 'nomad.var', path, namespace, region };
 }
 
+/** Parses the argument of `nomadVarList`: `prefix[@namespace[.region]]`. */
 export function variablesQuery(text: string, place: Place): Of<'nomad.vars'> {
   const [prefix = '', namespace = place.namespace, region = place.region] = parts(
     'nomad.var.list',
@@ -37,7 +38,7 @@ export function variablesQuery(text: string, place: Place): Of<'nomad.vars'> {
   return { kind: 'nomad.vars', prefix, namespace, region };
 }
 
-/** `tag.name@region` */
+/** Parses the argument of `nomadService`: `[tag.]name[@region]`. */
 export function serviceQuery(text: string, choose: string, place: Place): Of<'nomad.service'> {
   const [tag = '', name = '', region = place.region] = parts(
     'nomad.service',
@@ -47,12 +48,13 @@ export function serviceQuery(text: string, choose: string, place: Place): Of<'no
   return { kind: 'nomad.service', name, tag, region, choose };
 }
 
+/** Parses the argument of `nomadServices`: `[@region]`. */
 export function servicesQuery(text: string, place: Place): Of<'nomad.services'> {
   const [region = place.region] = parts('nomad.services', /^(?:@([\w.-]+))?$/, text);
   return { kind: 'nomad.services', region };
 }
 
-/** In consul-template's words: people search for them. `waits`: until it is there */
+/** Formats a dependency as consul-template does, such as `kv.block(app/key)`. `waits` selects the blocking form. */
 export function labelOf(of: Dependency, waits: boolean): string {
   const action = waits ? 'block' : 'get';
   switch (of.kind) {
@@ -86,7 +88,7 @@ export function labelOf(of: Dependency, waits: boolean): string {
   }
 }
 
-/** Tells two writes apart without saying what they write. */
+/** A short hash that distinguishes Vault writes without revealing their data. */
 function digest(data: Readonly<Record<string, string>>): string {
   return createHash('sha256')
     .update(JSON.stringify(Object.entries(data).sort()))

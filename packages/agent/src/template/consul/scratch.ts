@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: MPL-2.0
-// `scratch`: what a template notes down while it is rendered.
+// consul-template's `scratch` function.
 
 import { takes, textOf } from '../values/arguments.ts';
 import { GoMap, GoStruct, type Value } from '../values/value.ts';
 
+/** Creates the key-value store that `scratch` returns. It lasts for one rendering. */
 export function scratchPad(): GoStruct {
   const values = new Map<string, Value>();
   const inMap = (key: Value): GoMap => {

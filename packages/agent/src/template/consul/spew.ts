@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Values with their types, for whoever looks for a mistake in a template. What the original prints to the output of its
-// own process goes nowhere: it would be the agent's log.
+// consul-template's `spew` debugging functions.
 
 import { many, takes, textOf } from '../values/arguments.ts';
 import { byteLength } from '../values/bytes.ts';
@@ -34,6 +33,7 @@ function dumped(value: Value, pad: string): string {
   return `(${typeName(value)}) ${plainText(value)}`;
 }
 
+/** Functions that format values with their types. Those that print to stdout in consul-template do nothing here. */
 export const spewFunctions: FunctionTable = {
   spew_dump: takes([0, many], () => ''),
   spew_printf: takes([1, many], () => ''),

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// A template of a task: consul-template's language over what the task's sources have said so far. Pure: the same input
-// gives the same text, and nothing but the text comes of it.
+// Renders a task's template in consul-template's language from the data fetched so far. Rendering is deterministic and
+// has no side effects.
 
 import { AppError } from '#base';
 import { builtinFunctions } from '../go/builtin.ts';
@@ -21,34 +21,37 @@ import { scratchPad } from './scratch.ts';
 import { spewFunctions } from './spew.ts';
 import { textFunctions } from './text.ts';
 
+/** How a task's template is parsed and rendered. */
 export interface TaskTemplateOptions {
-  /** in front of messages */
+  /** The template's name in error messages. */
   readonly name: string;
-  /** '': the usual ones */
+  /** The action delimiters. Empty: `{{` and `}}`. */
   readonly left: string;
   readonly right: string;
-  /** a key that a map does not have is an error */
+  /** Whether a missing map key is an error (`error_on_missing_key`). */
   readonly strict: boolean;
   /** functions that fail when they are called */
   readonly denied: readonly string[];
 }
 
+/** The data and environment for one rendering of a task's template. */
 export interface RenderInput extends Place {
-  /** undefined: nothing is known yet */
+  /** Returns the fetched data of a dependency, or undefined if there is none yet. */
   readonly recall: (dependency: Dependency) => Known | undefined;
-  /** the task's own; the agent's is never looked at */
+  /** The task's environment. The agent's own is never exposed. */
   readonly env: Readonly<Record<string, string>>;
   readonly nowMs: number;
-  /** the same bytes for the same template as long as the allocation lives: a file does not change by itself */
+  /** Random bytes that are stable for the allocation's lifetime, so that re-rendering does not change the file. */
   readonly chance: (count: number) => Uint8Array;
-  /** an address of this machine by a template of go-sockaddr; throws when there is none */
+  /** Evaluates a go-sockaddr template on this host. Throws if no address matches. */
   readonly sockaddr: (template: string) => string;
 }
 
+/** The output of one rendering and the dependencies that it used. */
 export interface Rendered {
   readonly bytes: Buffer;
   readonly used: readonly Dependency[];
-  /** what it waits for, in consul-template's words; the bytes mean nothing before this is empty */
+  /** Labels of the dependencies that the template waits for. `bytes` is valid only when this is empty. */
   readonly missing: readonly string[];
 }
 
@@ -58,10 +61,10 @@ const fixedFunctions: FunctionTable = {
   ...mapFunctions,
   ...formatFunctions,
   ...spewFunctions,
-  // the executor runs it, which alone knows the named templates
+  // A placeholder: the executor implements it, because only it knows the named templates.
   executeTemplate: takes([1, 2], () => ''),
   plugin: refused(
-    'runs a program with the rights of the agent, which this client never does: use a task with lifecycle { hook = "prestart" }',
+    'runs a command with the permissions of the agent, which is not allowed: use a task with lifecycle { hook = "prestart" }',
   ),
   writeToFile: refused('writes outside of the template: use a template block with its own destination'),
 };
@@ -112,11 +115,12 @@ const nothingKnown: RenderInput = {
   sockaddr: () => '',
 };
 
-/** Names are the same for each template; only what they do depends on the task. */
+/** The names of all functions that a task's template may call. */
 export const functionNames: ReadonlySet<string> = new Set(
   Object.keys(ownFunctions(nothingKnown, new Asked(() => undefined))),
 );
 
+/** A parsed `template` block of a task, with consul-template's and sprig's functions. */
 export class TaskTemplate {
   readonly #template: GoTemplate;
   readonly #options: TaskTemplateOptions;
@@ -136,7 +140,7 @@ export class TaskTemplate {
     return new TaskTemplate(template, options);
   }
 
-  /** In steps of a few milliseconds. @throws TemplateError without any value in its message */
+  /** Renders the template, yielding every few milliseconds. @throws TemplateError, which never contains data */
   *render(input: RenderInput): Generator<void, Rendered> {
     const asked = new Asked(input.recall);
     const functions: Record<string, TemplateFunction> = { ...ownFunctions(input, asked) };
@@ -146,7 +150,7 @@ export class TaskTemplate {
     try {
       text = yield* this.#template.steps(undefined, { functions, missingKey });
     } catch (error) {
-      // it may have failed for want of what is missing
+      // The failure may be caused by the missing data.
       if (asked.missing.size === 0 || !(error instanceof AppError)) throw error;
     }
     return { bytes: bytesOfText(text), used: [...asked.used.values()], missing: [...asked.missing] };

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// consul-template's functions on texts. The value comes last, so that it can be piped in.
+// consul-template's string functions. The value is the last argument, so that it can be piped in.
 
 import { createHash, createHmac } from 'node:crypto';
 import { listOf, mapFrom, takes, takesTexts, textOf, wholeOf } from '../values/arguments.ts';
@@ -35,6 +35,7 @@ function split(by: string, text: string): readonly string[] {
 const hash = (algorithm: string, text: string): string =>
   createHash(algorithm).update(bytesOfText(text)).digest('hex');
 
+/** consul-template's functions for strings, regular expressions, base64 and hashes. */
 export const textFunctions: FunctionTable = {
   toLower: takesTexts(1, (text = '') => lowerCase(text)),
   toUpper: takesTexts(1, (text = '') => upperCase(text)),

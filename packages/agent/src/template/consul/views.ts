@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What sources yield, as templates see it: the fields and methods that consul-template documents.
+// Converts fetched data to template values with the fields and methods that consul-template documents.
 
 import type { ServiceRegistration, Variable, VariableMetadata } from '@serai/api';
 import type { ConsulKeyPair, VaultCertificate, VaultSecret } from '../source/dependency.ts';
@@ -29,11 +29,12 @@ const metadataFields = (of: VariableMetadata): readonly (readonly [string, Value
   ['ModifyTime', moment(of.ModifyTime)],
 ];
 
+/** Converts a variable's metadata to an element of `nomadVarList`. */
 export function metadataView(of: VariableMetadata): GoStruct {
   return new GoStruct('*dependency.NomadVarMeta', new Map(metadataFields(of)), null, { text: of.Path });
 }
 
-/** Its items, which know the variable that they are of. */
+/** Converts a variable to the result of `nomadVar`: a map of items that link back to their variable. */
 export function variableView(variable: Variable): GoMap {
   const metadata = takes(0, () => metadataView(variable));
   const parent = takes(0, () => {
@@ -65,6 +66,7 @@ export function variableView(variable: Variable): GoMap {
 
 const sorted = (tags: readonly string[] | null): readonly string[] => [...(tags ?? [])].sort(compareBytes);
 
+/** Converts service registrations to the result of `nomadService`, filtered by `tag` unless it is empty. */
 export function servicesView(services: readonly ServiceRegistration[], tag: string): readonly Value[] {
   return services
     .filter(({ Tags }) => tag === '' || Tags?.includes(tag))
@@ -85,6 +87,7 @@ export function servicesView(services: readonly ServiceRegistration[], tag: stri
 
 type Stub = Pick<ServiceRegistration, 'ServiceName' | 'Tags'>;
 
+/** Converts service names and tags to the sorted result of `nomadServices`. */
 export function serviceNamesView(services: readonly Stub[]): readonly Value[] {
   return [...services]
     .sort((a, b) => compareBytes(a.ServiceName, b.ServiceName))
@@ -93,6 +96,7 @@ export function serviceNamesView(services: readonly Stub[]): readonly Value[] {
     );
 }
 
+/** Converts a Vault secret to the result of `secret`. */
 export function secretView(secret: VaultSecret): GoStruct {
   const { LeaseDuration } = secret;
   const fields = Object.entries(secret).map(([name, value]) => [name, fromJson(value, asWritten)] as const);
@@ -104,6 +108,7 @@ export function secretView(secret: VaultSecret): GoStruct {
   );
 }
 
+/** Converts a Vault certificate to the result of `pkiCert`. */
 export function certificateView({ Cert, Key, CA }: VaultCertificate): GoStruct {
   // Each PEM block ends with a newline, so that blocks can be concatenated.
   const pem = (text: string): string => (text === '' || text.endsWith('\n') ? text : `${text}\n`);
@@ -114,13 +119,14 @@ export function certificateView({ Cert, Key, CA }: VaultCertificate): GoStruct {
   return view;
 }
 
+/** Converts a KV pair to an element of `ls` or `tree`. */
 export function pairView({ Path, Key, Value }: ConsulKeyPair): GoStruct {
   return struct('*dependency.KeyPair', { Path, Key, Value });
 }
 
 const portOrFloat = (value: number): Value => (Number.isSafeInteger(value) ? value : new GoFloat(value));
 
-/** An object of the catalog: what it does not have is an error, as for every struct. */
+/** Converts catalog data to template values. Objects become structs, so reading an unknown field is an error. */
 export function catalogView(value: unknown): Value {
   if (Array.isArray(value)) return value.map(catalogView);
   const view = fromJson(value, portOrFloat);

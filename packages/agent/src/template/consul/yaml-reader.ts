@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// YAML 1.1, as consul-template reads it: `yes` is true, 010 is eight, a date is a text.
+// Parses YAML 1.1 as consul-template does: `yes` is true, 010 is eight, and a date is a string.
 
 import { type CollectionTag, parseDocument, type ScalarTag } from 'yaml';
 import { maxTemplateDepth, maxTemplateMatched } from '../values/limits.ts';
@@ -17,6 +17,7 @@ const octal: ScalarTag = {
   resolve: (text) => BigInt(text.replace(/^[-+]/, '')) * (text.startsWith('-') ? -1n : 1n),
 };
 
+/** Parses YAML into a template value, for `parseYAML`. Errors never quote the input. */
 export function parseYaml(text: string): Value {
   if (text.length > maxTemplateMatched)
     throw new Error(`the text is longer than ${maxTemplateMatched} characters`);

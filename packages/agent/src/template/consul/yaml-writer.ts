@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// YAML in the form in which Go's library writes it, so that a file does not change with the program that renders it:
-// sorted keys, lists not indented, quotes only where a text would be read as something else. Long lines are not folded.
+// Writes YAML as Go's library does, so that files do not change after a migration from Nomad: sorted keys, unindented
+// lists, and quotes only where a string would be misread. Long lines are not folded.
 
 import { maxTemplateDepth } from '../values/limits.ts';
 import { floatText } from '../values/print.ts';
@@ -15,6 +15,7 @@ import {
   type Value,
 } from '../values/value.ts';
 
+/** Serializes a template value as YAML, for `toYAML`. */
 export function yamlText(value: Value): string {
   return written(value, 0).trim();
 }

@@ -13,6 +13,7 @@ export interface StoredValue {
   readonly exists: boolean;
 }
 
+/** Everything that an evaluator needs to render one template. */
 export interface RenderRequest {
   readonly source: Uint8Array;
   readonly options: TaskTemplateOptions;
@@ -40,6 +41,7 @@ export interface RenderResult {
   readonly secrets: readonly string[];
 }
 
+/** The job that a rendering belongs to, for fair scheduling and cancellation. */
 export interface RenderOwner {
   readonly namespace: string;
   readonly job: string;
@@ -47,6 +49,7 @@ export interface RenderOwner {
   readonly signal: AbortSignal;
 }
 
+/** Renders task templates, normally in a separate process with time and memory limits. */
 export interface TemplateEvaluator {
   /** @throws AppError that names the template. After `timeout` and `unavailable`, the same request may succeed later. */
   render(request: RenderRequest, owner: RenderOwner): Promise<RenderResult>;

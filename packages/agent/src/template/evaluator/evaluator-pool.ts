@@ -12,6 +12,7 @@ interface Queued extends RenderOwner {
   readonly result: PromiseWithResolvers<RenderResult>;
 }
 
+/** A `TemplateEvaluator` that distributes requests fairly over a bounded pool of child processes. */
 export class EvaluatorPool implements TemplateEvaluator {
   readonly #options: EvaluatorOptions;
   readonly #clock: Clock;

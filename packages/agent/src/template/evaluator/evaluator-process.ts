@@ -13,6 +13,7 @@ import {
   templateRenderTimeoutMs,
 } from './limits.ts';
 
+/** How template evaluator processes are started. */
 export interface EvaluatorOptions {
   /** Path of the script that calls `serveRenderRequests`. */
   readonly entry: string;
@@ -50,6 +51,7 @@ type Outcome =
   | { readonly kind: 'timeout' }
   | { readonly kind: 'exited'; readonly cause: string };
 
+/** The agent's handle on one child process that renders templates. */
 export class EvaluatorProcess {
   readonly #child: ChildProcess;
   readonly #clock: Clock;

@@ -16,6 +16,7 @@ import {
   maxTemplateDependencies,
 } from './limits.ts';
 
+/** The host services that rendering a template needs. */
 export interface RenderHost {
   /** Evaluates a go-sockaddr template against this machine's interfaces. */
   readonly sockaddr: (template: string) => string;
@@ -23,7 +24,7 @@ export interface RenderHost {
   readonly onProgress?: () => void;
 }
 
-/** @throws AppError that names the template and contains none of its data. */
+/** Parses and renders a template in this process. @throws AppError that names the template and contains no data */
 export function renderRequest(request: RenderRequest, host: RenderHost): RenderResult {
   const { options, data } = request;
   const text = textOfBytes(request.source);

@@ -10,7 +10,7 @@ import { type RenderHost, renderRequest } from './render-request.ts';
 /** The agent enforces the time limit. This later deadline only ends a process whose agent died during a long call. */
 const orphanDeadlineMs = templateRenderTimeoutMs + 5_000;
 
-/** An idle process exits by itself when the IPC channel closes, because nothing else keeps its event loop alive. */
+/** Runs a template evaluator process: serves render requests over IPC, and exits when the channel closes. */
 export function serveRenderRequests({ sockaddr }: Pick<RenderHost, 'sockaddr'>): void {
   const agent = process.ppid;
   const onProgress = (): void => {

@@ -118,6 +118,7 @@ const compared = (call: (a: Value, b: Value) => boolean): TemplateFunction => ({
   call: ([a, b]) => call(a, b),
 });
 
+/** The built-in functions of Go's text/template. */
 export const builtinFunctions: FunctionTable = {
   and: { min: 1, max: many, call: (args) => args.find((arg) => !isTrue(arg)) ?? args.at(-1) },
   or: { min: 1, max: many, call: (args) => args.find(isTrue) ?? args.at(-1) },

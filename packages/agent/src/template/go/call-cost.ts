@@ -30,7 +30,7 @@ const accessOf: ReadonlyMap<string, Access> = new Map(
   ),
 );
 
-/** @throws Error if an argument is too large to be processed at all. */
+/** Returns the steps to charge before a template function call. @throws Error if an argument is too large */
 export function callCost(name: string, known: TemplateFunction, args: readonly Value[]): number {
   const access = accessOf.get(name);
   const size =
@@ -38,6 +38,7 @@ export function callCost(name: string, known: TemplateFunction, args: readonly V
   return Math.floor((known.cost?.(args) ?? 0) + size * (known.weight ?? 1));
 }
 
+/** Returns the steps to charge for a template function's result. @throws Error if it is too large */
 export function resultCost(name: string, result: Value): number {
   if (typeof result === 'string' && result.length > maxTemplateOutput) throw tooLong();
   const access = accessOf.get(name);

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Runs a tree over a value. Everything is counted: steps, calls of templates, characters that come out. What loops and
-// branches is a generator that stops every few thousand steps, so that its caller can let others have their turn.
+// Executes a parsed template within limits on steps, nested template calls and output size. Execution is a generator that
+// yields every few thousand steps, so that the caller can do other work.
 
 import { maxTemplateCalls, maxTemplateOutput, maxTemplateSteps } from '../values/limits.ts';
 import { printed } from '../values/print.ts';
@@ -21,15 +21,16 @@ import type { Branch, Command, Node, Operand, Pipe, Tree } from './node.ts';
 import { operandText } from './operand-text.ts';
 import { TemplateError } from './template-error.ts';
 
-/** Steps between two stops: a few milliseconds. */
+/** Steps between two yields: a few milliseconds. */
 const stepsPerTurn = 20_000;
 
 /**
- * What a key gives that a map does not have. invalid: no value, on which nothing can be looked up; zero: the zero of the
- * map's type; error: the template fails.
+ * What a missing map key evaluates to, as in Go's `missingkey` option. `invalid`: no value, whose fields cannot be read;
+ * `zero`: the zero value of the map's element type; `error`: the template fails.
  */
 export type MissingKey = 'invalid' | 'zero' | 'error';
 
+/** The functions and missing-key behavior for one template execution. */
 export interface ExecutorOptions {
   readonly functions: FunctionTable;
   readonly missingKey: MissingKey;
@@ -60,6 +61,7 @@ interface Known {
   readonly known: TemplateFunction;
 }
 
+/** Executes a parsed Go template once. */
 export class Executor {
   readonly #tree: Tree;
   readonly #functions: FunctionTable;
@@ -217,7 +219,7 @@ export class Executor {
     if (!body) throw this.#fail(node, `template ${JSON.stringify(node.name)} not defined`);
     this.#calls += 1;
     if (this.#calls > maxTemplateCalls)
-      throw this.#fail(node, `more than ${maxTemplateCalls} templates inside each other`);
+      throw this.#fail(node, `more than ${maxTemplateCalls} nested template calls`);
     const outer = { variables: this.#variables, template: this.#template };
     this.#variables = [{ name: '$', value }];
     this.#template = node.name;

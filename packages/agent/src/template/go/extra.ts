@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Functions beyond those of Go: what people know from sprig and consul-template, with the value last, so that it can be
-// piped in.
+// Additional functions for the CLI's `-t` templates. The value is the last argument, so that it can be piped in.
 
 import { plainText, quoted } from '../values/print.ts';
 import {
@@ -68,6 +67,7 @@ const jsonFunction = (indent: number): TemplateFunction => ({
   call: ([value]) => JSON.stringify(toPlain(value), null, indent),
 });
 
+/** The common sprig and consul-template functions that the CLI's `-t` templates offer beyond Go's built-ins. */
 export const extraFunctions: FunctionTable = {
   json: jsonFunction(0),
   toJSON: jsonFunction(0),

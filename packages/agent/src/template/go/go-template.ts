@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// A template that was parsed once and can be run over many values.
+// The entry point of the Go template implementation.
 
 import type { FunctionTable, Value } from '../values/value.ts';
 import { builtinFunctions } from './builtin.ts';
@@ -13,11 +13,12 @@ const commandLineFunctions: FunctionTable = { ...extraFunctions, ...builtinFunct
 const commandLineNames: ReadonlySet<string> = new Set(Object.keys(commandLineFunctions));
 
 export interface GoTemplateOptions {
-  /** functions that may be called; left out: those of the command line */
+  /** Names of the functions that may be called. Default: those of the CLI's `-t` flag. */
   readonly functions?: ReadonlySet<string>;
   readonly delimiters?: Delimiters;
 }
 
+/** A parsed Go text/template that can be executed any number of times. */
 export class GoTemplate {
   readonly #tree: Tree;
 
@@ -30,7 +31,7 @@ export class GoTemplate {
     return new GoTemplate(parseTree(text, { name, functions: commandLineNames, ...options }));
   }
 
-  /** The text that comes out; throws a TemplateError as well. */
+  /** Executes the template with the CLI's functions and returns the output. @throws TemplateError */
   run(data: Value): string {
     const run = this.steps(data, { functions: commandLineFunctions, missingKey: 'invalid' });
     for (;;) {
@@ -39,7 +40,7 @@ export class GoTemplate {
     }
   }
 
-  /** The same, with a stop every few milliseconds. */
+  /** Executes the template with the given functions, yielding every few milliseconds. */
   steps(data: Value, options: ExecutorOptions): Generator<void, string> {
     return new Executor(this.#tree, options).run(data);
   }

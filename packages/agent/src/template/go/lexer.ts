@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Cuts a template into text and the words of its actions.
+// The lexer for Go templates.
 
 import { TemplateError } from './template-error.ts';
 
@@ -19,13 +19,14 @@ export type TokenKind =
   | 'sign'
   | 'end';
 
+/** A lexical token of a Go template, with its source offset. */
 export interface Token {
   readonly kind: TokenKind;
   readonly text: string;
   readonly offset: number;
 }
 
-/** What actions stand between. */
+/** The strings that open and close a template action. */
 export interface Delimiters {
   readonly left: string;
   readonly right: string;
@@ -35,6 +36,7 @@ export const usualDelimiters: Delimiters = { left: '{{', right: '}}' };
 
 const blanks = ' \t\r\n';
 
+/** Splits a Go template into literal text and the tokens of its actions. */
 export class Lexer {
   readonly #name: string;
   readonly #text: string;

@@ -14,7 +14,7 @@ const simple: Readonly<Record<string, string>> = {
   "'": "'",
 };
 
-/** The text between the quotes; undefined when an escape is wrong. */
+/** Decodes a quoted Go string or character literal. Returns undefined for an invalid escape sequence. */
 export function unquote(literal: string): string | undefined {
   const body = literal.slice(1, -1);
   if (literal.startsWith('`')) return body.replaceAll('\r', '');
@@ -42,7 +42,7 @@ export function unquote(literal: string): string | undefined {
   return Buffer.concat(bytes).toString('utf8');
 }
 
-/** `'x'` as the number of its character. */
+/** Returns the code point of a Go character literal such as `'x'`, or undefined if it is invalid. */
 export function characterCode(literal: string): number | undefined {
   const text = unquote(literal);
   const [only, ...more] = text === undefined ? [] : [...text];
@@ -54,6 +54,7 @@ export interface NumberLiteral {
   readonly value: number;
 }
 
+/** Parses a Go integer or float literal. Returns undefined if it is invalid. */
 export function parseNumber(text: string): NumberLiteral | undefined {
   const negative = text.startsWith('-');
   const digits = text.replace(/^[+-]/, '');

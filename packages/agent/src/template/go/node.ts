@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: MPL-2.0
-// The tree of a parsed template. `offset` is where a part begins in the text.
+// The syntax tree of a Go template. `offset` is a node's position in the source.
 
 interface At {
   readonly offset: number;
 }
 
+/** A term of a template command: a literal, field, variable, function name or parenthesized pipeline. */
 export type Operand = At &
   (
     | { readonly kind: 'dot' }
@@ -23,11 +24,12 @@ export type Operand = At &
     | { readonly kind: 'pipe'; readonly pipe: Pipe }
   );
 
-/** A function with its arguments, or a single value. */
+/** One stage of a template pipeline: a function with its arguments, or a single value. */
 export interface Command extends At {
   readonly args: readonly Operand[];
 }
 
+/** A template pipeline: commands joined by `|`, optionally assigned to variables. */
 export interface Pipe extends At {
   /** variables that take the value; two only in `range` */
   readonly variables: readonly string[];
@@ -36,6 +38,7 @@ export interface Pipe extends At {
   readonly commands: readonly Command[];
 }
 
+/** An `if`, `with` or `range` action. `otherwise` is its `else` branch. */
 export interface Branch extends At {
   readonly kind: 'if' | 'with' | 'range';
   readonly pipe: Pipe;
@@ -43,6 +46,7 @@ export interface Branch extends At {
   readonly otherwise: readonly Node[];
 }
 
+/** A node of a Go template's syntax tree: literal text or an action. */
 export type Node =
   | (At & { readonly kind: 'text'; readonly text: string })
   | (At & { readonly kind: 'action'; readonly pipe: Pipe })
@@ -50,10 +54,11 @@ export type Node =
   | (At & { readonly kind: 'break' | 'continue' })
   | Branch;
 
+/** A parsed Go template with its source and named subtemplates. */
 export interface Tree {
   readonly name: string;
   readonly text: string;
   readonly body: readonly Node[];
-  /** of `define` and `block` */
+  /** The templates declared by `define` and `block`, by name. */
   readonly defined: ReadonlyMap<string, readonly Node[]>;
 }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 import type { Operand } from './node.ts';
 
-/** An operand as its template has it, for messages: no value is in it. */
+/** Formats an operand as it is written in the template, for error messages. Contains no runtime data. */
 export function operandText(operand: Operand): string {
   switch (operand.kind) {
     case 'dot':

@@ -8,13 +8,14 @@ import type { Branch, Command, Node, Operand, Pipe, Tree } from './node.ts';
 import { TemplateError } from './template-error.ts';
 
 export interface ParseOptions {
-  /** in front of error texts */
+  /** The template's name in error messages. */
   readonly name: string;
   /** functions that may be called, beside the built-in ones */
   readonly functions: ReadonlySet<string>;
   readonly delimiters?: Delimiters;
 }
 
+/** Parses the source of a Go template. @throws TemplateError at the first syntax error */
 export function parseTree(text: string, options: ParseOptions): Tree {
   if (text.length > maxTemplateLength) {
     const at = { name: options.name, text: '', offset: 0 };

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: MPL-2.0
-// What is wrong with a template, and where.
+// The error type of templates.
 
 import { AppError } from '#base';
 
+/** A syntax or execution error in a template, with its line and column. */
 export class TemplateError extends AppError {
   /** from 1 */
   readonly line: number;

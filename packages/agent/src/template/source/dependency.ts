@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
-// What a template asks for outside of itself. The part of `kind` before the dot names the source that answers.
+// The external data that templates read.
 
+/** One piece of external data that a template reads. The part of `kind` before the dot names its source. */
 export type Dependency =
   /** `nomadVar`, `nomadVarExists`: a `Variable` of the API; null: there is none. Region '': the task's own */
   | {
@@ -30,15 +31,16 @@ export type Dependency =
   | { readonly kind: 'local.file'; readonly path: string }
   /** `secret` with a path: a `VaultSecret`; null: nothing is there. The path may end in `?version=2` */
   | { readonly kind: 'vault.read'; readonly path: string }
-  /** `secret` with `key=value`: a `VaultSecret` that the write was answered with */
+  /** `secret` with `key=value`: the `VaultSecret` that the write returned */
   | { readonly kind: 'vault.write'; readonly path: string; readonly data: Readonly<Record<string, string>> }
   /** `secrets`: `string[]` */
   | { readonly kind: 'vault.list'; readonly path: string }
-  /** `pkiCert`: a `VaultCertificate`; kept for as long as it is good, also when the template is rendered again */
+  /** `pkiCert`: a `VaultCertificate`, which is reused across renderings while it is valid */
   | { readonly kind: 'vault.pki'; readonly path: string; readonly data: Readonly<Record<string, string>> }
-  /** functions of the catalog: what is asked, as written in the template */
+  /** Catalog and KV functions. `query` is the argument as written in the template. */
   | { readonly kind: `consul.${ConsulQuery}`; readonly query: string };
 
+/** The kinds of catalog and KV data that a template can read. */
 export type ConsulQuery =
   /** `key`, `keyExists`, `keyOrDefault`: a text; null: there is none */
   | 'key'
@@ -54,12 +56,13 @@ export type ConsulQuery =
   | 'ca-roots'
   | 'ca-leaf';
 
+/** The systems that templates read data from. */
 export type SourceName = 'nomad' | 'local' | 'vault' | 'consul';
 
-/** What `secret` gives, by the names that templates use. Numbers in `Data` are best kept as a reader of JSON gives them. */
+/** A Vault response as the template function `secret` returns it, with consul-template's field names. */
 export interface VaultSecret {
   readonly RequestID: string;
-  /** '': it does not end */
+  /** Empty if the secret has no lease. */
   readonly LeaseID: string;
   /** seconds */
   readonly LeaseDuration: number;
@@ -70,25 +73,27 @@ export interface VaultSecret {
   readonly WrapInfo: Readonly<Record<string, unknown>> | null;
 }
 
-/** PEM texts */
+/** A certificate issued by Vault, with its private key and CA, each in PEM format. */
 export interface VaultCertificate {
   readonly Cert: string;
   readonly Key: string;
   readonly CA: string;
 }
 
+/** A KV entry as the template functions `ls` and `tree` return it. */
 export interface ConsulKeyPair {
-  /** without the prefix that was asked for */
+  /** The path without the queried prefix. */
   readonly Key: string;
   readonly Value: string;
   readonly Path: string;
 }
 
+/** Returns the name of the source that provides a dependency. */
 export function sourceOf({ kind }: Dependency): SourceName {
   return kind.slice(0, kind.indexOf('.')) as SourceName;
 }
 
-/** The same for all that are answered by one watch. */
+/** Returns a canonical key for a dependency. Dependencies with equal keys share one watch. */
 export function keyOf(dependency: Dependency): string {
   return JSON.stringify(Object.entries(dependency).sort(([a], [b]) => (a < b ? -1 : 1)));
 }

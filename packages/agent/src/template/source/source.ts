@@ -1,31 +1,31 @@
 // SPDX-License-Identifier: MPL-2.0
-// Where templates get their data. The client gives each task its own sources, which ask with the task's rights; this
-// module knows none of them.
-//
-//   one source for each name in `SourceName`; the client calls `watch` once for each dependency, whichever and however
-//   many templates of the task use it, and ends it by the signal when none does any more.
+// The interface through which templates get their data. The client gives each task one source per `SourceName`, which
+// reads with the task's permissions. It calls `watch` once per dependency, however many of the task's templates use it,
+// and aborts the signal when none does any longer.
 //
 // Rules for a source:
-//   - `watch` yields the present value as soon as it has it, then each new one, and goes on until the signal is aborted.
-//     It may yield an equal value again: nothing comes of that.
-//   - `index` does not fall while one watch lasts: a reading with a smaller one is older than what is known, and left out.
-//   - It throws an AppError when it can't answer. The caller waits and begins anew, as `vault_retry`, `consul_retry` and
-//     `nomad_retry` of the agent say: so a source does not try again by itself, nor end a task. What is known stays in use
-//     meanwhile. `denied` says that the task may not read it: after 30 s at the latest it is asked again.
-//   - The text of an error may be shown to users: it says what was asked and why it failed, never a value.
-//   - A lease is the source's to renew, for as long as the watch lasts. When it can't be renewed any more, the source gets
-//     the secret anew and yields it; the template then tells the task as its `change_mode` says. At the signal it
-//     leaves the lease alone: the task may live on under the next agent, and leases end with the task's token.
+//   - `watch` yields the current value as soon as it has it, then each new one, until the signal is aborted. Yielding an
+//     equal value again has no effect.
+//   - `index` must not decrease during a watch. A reading with a lower index is stale and is ignored.
+//   - On failure it throws an AppError. The caller backs off and watches again according to the agent's `vault_retry`,
+//     `consul_retry` and `nomad_retry`, so a source neither retries nor stops a task. The last data stays in use
+//     meanwhile. `denied` means that the task lacks permission; the caller retries within 30 s.
+//   - Error messages may be shown to users. They name the query and the cause, and never contain a value.
+//   - The source renews a lease for as long as the watch lasts. When renewal is no longer possible, it fetches the secret
+//     again and yields it, which triggers the template's `change_mode`. On abort it does not revoke the lease, because
+//     the task may keep running under the next agent. Leases expire with the task's token.
 
 import type { Dependency } from './dependency.ts';
 
+/** One version of a dependency's data. */
 export interface Reading {
   /** grows with each change */
   readonly index: number;
-  /** plain data without class instances, of the shape that `Dependency` gives for its kind; null: it is known not to be there */
+  /** Plain data without class instances, in the shape documented on `Dependency`. Null if it does not exist. */
   readonly value: unknown;
 }
 
+/** Streams the current and future values of template dependencies from one system, such as Vault. */
 export interface TemplateSource {
   watch(dependency: Dependency, signal: AbortSignal): AsyncIterable<Reading>;
 }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// sprig's lists and dicts. The functions whose names begin with `must` are the same: a mistake is always an error.
+// sprig's list and dict functions. The `must…` variants are identical, because invalid input is always an error.
 
 import { listOf, many, mapFrom, mapOf, takes, textOf, wholeOf } from '../values/arguments.ts';
 import { checkList, maxTemplateCompared } from '../values/limits.ts';
@@ -21,7 +21,7 @@ import {
 import { int64Of } from './numbers.ts';
 import { textual } from './texts.ts';
 
-/** reflect.DeepEqual */
+/** Deep equality of template values, like Go's `reflect.DeepEqual`. */
 export function isEqual(a: Value, b: Value): boolean {
   if (a === b) return true;
   if (isNil(a) || isNil(b)) return isNil(a) && isNil(b);
@@ -88,7 +88,7 @@ const plainLists: FunctionTable = {
   slice: takes([1, many], (of, from, to) => {
     const all = items(of);
     const [start, end] = [Number(int64Of(from)), to === undefined ? all.length : Number(int64Of(to))];
-    if (start < 0 || end > all.length || start > end) throw new Error('the slice leads out of the list');
+    if (start < 0 || end > all.length || start > end) throw new Error('slice bounds out of range');
     return all.length === 0 ? undefined : all.slice(start, end);
   }),
   chunk: takes(2, (size, of) => chunked(wholeOf(size), items(of))),
@@ -140,6 +140,7 @@ const must = Object.fromEntries(
   ]),
 );
 
+/** sprig's list and dict functions. */
 export const collectionFunctions: FunctionTable = {
   ...sameWithMust,
   ...must,

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// sprig's dates. The local time zone is UTC, whatever the machine says: a file is the same on each node.
+// sprig's date functions. The local time zone is always UTC, so that a file renders the same on every node.
 
 import { parseDuration } from '@serai/api';
 import { takes, textOf } from '../values/arguments.ts';
@@ -35,6 +35,7 @@ function known(zone: string): string {
   }
 }
 
+/** Returns sprig's date and duration functions. `now` is the current time in Unix nanoseconds. */
 export function dateFunctions(now: bigint): FunctionTable {
   /** A time, or Unix seconds; everything else is now. */
   const momentOf = (value: Value): bigint =>

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// sprig's functions on values of any kind: what stands in for empty ones, and types.
+// sprig's default, flow control and reflection functions.
 
 import { many, takes, takesTexts, textOf } from '../values/arguments.ts';
 import {
@@ -26,6 +26,7 @@ function kindOf(value: Value): string {
   return typeof value === 'object' ? 'string' : typeName(value);
 }
 
+/** sprig's functions for default values, conditions and type reflection. */
 export const defaultFunctions: FunctionTable = {
   default: takes([1, many], (fallback, value) => (isTrue(value) ? value : fallback)),
   empty: takes(1, (value) => !isTrue(value)),
@@ -37,8 +38,8 @@ export const defaultFunctions: FunctionTable = {
     return which ? yes : no;
   }),
   fail: takesTexts(1, () => {
-    // not its text: that may be made of secrets
-    throw new Error('the template gave up by itself');
+    // The argument is not reported, because it may contain secrets.
+    throw new Error('the template called fail');
   }),
   typeOf: takes(1, typeName),
   typeIs: takes(2, (name, value) => name === typeName(value)),

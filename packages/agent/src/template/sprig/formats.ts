@@ -115,6 +115,7 @@ const patterns: FunctionTable = Object.fromEntries(
   Object.entries(searches).map(([name, known]) => [name, { ...known, weight: patternWeight }]),
 );
 
+/** sprig's functions for JSON, paths, encodings and regular expressions. */
 export const formatFunctions: FunctionTable = {
   ...json,
   ...paths,

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// sprig's numbers: whatever looks like one is taken for one, and everything else for zero.
+// sprig's numeric functions. They convert anything that looks like a number, and treat everything else as zero.
 
 import { many, takes, textOf, wholeOf } from '../values/arguments.ts';
 import { checkList } from '../values/limits.ts';
@@ -12,7 +12,7 @@ import {
   type Value,
 } from '../values/value.ts';
 
-/** Texts as in Go's source: 0x10, 017. */
+/** Converts a value to an integer as sprig does. Strings are parsed like Go literals (0x10, 017); invalid ones give 0. */
 export function int64Of(value: Value): bigint {
   if (typeof value === 'number' || typeof value === 'bigint') return BigInt(value);
   if (typeof value === 'boolean') return value ? 1n : 0n;
@@ -26,6 +26,7 @@ export function int64Of(value: Value): bigint {
   return (match[1] === '-' ? -1n : 1n) * BigInt(digits);
 }
 
+/** Converts a value to a float as sprig does. Anything that is not numeric gives 0. */
 export function float64Of(value: Value): number {
   if (value instanceof GoFloat) return value.value;
   if (typeof value === 'number' || typeof value === 'bigint' || typeof value === 'boolean')
@@ -126,6 +127,7 @@ function sequence(...values: readonly Value[]): string {
   return steps(from, to + direction, step).join(' ');
 }
 
+/** sprig's integer, float and sequence functions. */
 export const numberFunctions: FunctionTable = {
   atoi: takes(1, (text) => (/^[+-]?\d+$/.test(textOf(text)) ? wrap(BigInt(textOf(text))) : 0)),
   int: takes(1, (value) => wrap(int64Of(value))),

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// sprig's functions that need chance, and those that hide something. What is random stays the same for the life of an
-// allocation: else each rendering would make a new file, and restart the task.
+// sprig's random and cryptographic functions. Random values are stable for an allocation's lifetime; otherwise each
+// rendering would change the file and restart the task.
 
 import { createCipheriv, createDecipheriv } from 'node:crypto';
 import { encodeBase64, hashSync } from 'bcryptjs';
@@ -74,6 +74,7 @@ function decrypted(password: string, text: string): string {
   }
 }
 
+/** Returns sprig's random, password hashing and encryption functions, drawing from `random`. */
 export function secretFunctions(random: RandomBytes): FunctionTable {
   const bcrypt = (password = ''): string =>
     hashSync(password, `$2a$${bcryptCost}$${encodeBase64([...random(16)], 16)}`);
@@ -95,7 +96,7 @@ export function secretFunctions(random: RandomBytes): FunctionTable {
     bcrypt: { ...takesTexts(1, bcrypt), cost: () => bcryptSteps },
     htpasswd: {
       ...takes(2, (user, password) => {
-        if (textOf(user).includes(':')) throw new Error('the name of a user has no colon');
+        if (textOf(user).includes(':')) throw new Error('the user name must not contain a colon');
         return `${textOf(user)}:${bcrypt(textOf(password))}`;
       }),
       cost: () => bcryptSteps,

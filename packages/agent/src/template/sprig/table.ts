@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The library sprig, whose functions templates call with `sprig_` in front.
+// The sprig library, whose functions templates call with the prefix `sprig_`.
 
 import { many, prefixed, takes } from '../values/arguments.ts';
 import type { FunctionTable } from '../values/value.ts';
@@ -13,12 +13,12 @@ import { textFunctions } from './texts.ts';
 import { urlFunctions } from './urls.ts';
 import { versionFunctions } from './versions.ts';
 
-/** Those that look at the agent's machine, or keep it busy; with what to use instead. */
+/** Functions that are disabled because they expose the agent's host or are too expensive, with the error to report. */
 const refused: Readonly<Record<string, string>> = {
   ...Object.fromEntries(
-    ['env', 'expandenv'].map((name) => [name, 'the variables of the agent are not for tasks: use env']),
+    ['env', 'expandenv'].map((name) => [name, 'tasks cannot read the environment of the agent: use env']),
   ),
-  getHostByName: 'names are not looked up in templates: use nomadService, or let the program do it',
+  getHostByName: 'templates cannot resolve host names: use nomadService, or resolve the name in the task',
   ...Object.fromEntries(
     [
       'genPrivateKey',
@@ -30,7 +30,7 @@ const refused: Readonly<Record<string, string>> = {
       'genSignedCertWithKey',
       'buildCustomCert',
       'derivePassword',
-    ].map((name) => [name, 'keys and certificates are not made in templates: use pkiCert, or a variable']),
+    ].map((name) => [name, 'templates cannot generate keys or certificates: use pkiCert, or a variable']),
   ),
 };
 
@@ -52,6 +52,7 @@ const fixedFunctions = prefixed('sprig_', {
   ),
 });
 
+/** Returns all `sprig_…` template functions for one rendering. */
 export const sprigFunctions = (of: {
   readonly now: bigint;
   readonly chance: RandomBytes;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// sprig's functions on texts: the value comes last. Positions count bytes, as there.
+// sprig's string functions. The value is the last argument, and positions count bytes, as in Go.
 
 import { createHash } from 'node:crypto';
 import { many, mapFrom, takes, takesTexts, textOf, wholeOf } from '../values/arguments.ts';
@@ -9,10 +9,10 @@ import { checkText } from '../values/limits.ts';
 import { plainText, quoted } from '../values/print.ts';
 import { compareBytes, type FunctionTable, isList, isNil, type Value } from '../values/value.ts';
 
-/** What `toString` gives. */
+/** Converts any value to a string, like sprig's `toString`. */
 export const textual = (value: Value): string => (isNil(value) ? '<nil>' : plainText(value));
 
-/** The texts of a list without its nils, or the one text. */
+/** Converts a list to strings, omitting nils, like sprig's `toStrings`. Any other value gives one string. */
 export function textsOf(value: Value): readonly string[] {
   if (isNil(value)) return [];
   return isList(value) ? value.filter((item) => !isNil(item)).map(textual) : [textual(value)];
@@ -145,6 +145,7 @@ const casing: FunctionTable = {
   camelcase: takesTexts(1, (text = '') => camelCase(text)),
 };
 
+/** sprig's string and checksum functions. */
 export const textFunctions: FunctionTable = {
   ...cutting,
   ...casing,

@@ -49,6 +49,7 @@ function joined(parts: GoMap): string {
   return after(scheme, ':') + authority + slash + encodeURI(path) + tail;
 }
 
+/** sprig's `urlParse` and `urlJoin`. */
 export const urlFunctions: FunctionTable = {
   urlParse: takesTexts(1, (text = '') => parsed(text)),
   urlJoin: takes(1, (parts) => joined(mapOf(parts))),

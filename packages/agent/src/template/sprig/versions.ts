@@ -86,6 +86,7 @@ function versionValue(text: string): GoStruct {
   return new GoStruct('*semver.Version', new Map(), full, { text: full, methods });
 }
 
+/** sprig's `semver` and `semverCompare`. */
 export const versionFunctions: FunctionTable = {
   semver: takesTexts(1, (text = '') => versionValue(text)),
   semverCompare: takesTexts(2, (constraint = '', version = '') => matches(constraint, versionOf(version))),

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What functions take. No message has a value in it: values may be secrets, and messages are shown.
+// Defines template functions and checks their arguments. Errors never contain a value, because values may be secrets.
 
 import {
   type FunctionTable,
@@ -14,8 +14,10 @@ import {
   type Value,
 } from './value.ts';
 
+/** The maximum argument count of a variadic template function. */
 export const many = Number.POSITIVE_INFINITY;
 
+/** Defines a template function that takes exactly `count` arguments, or between [min, max]. */
 export function takes(
   count: number | readonly [number, number],
   call: (...args: readonly Value[]) => Value,
@@ -24,16 +26,17 @@ export function takes(
   return { min, max, call: (args) => call(...args) };
 }
 
-/** All arguments are texts. */
+/** Defines a template function that takes `count` string arguments. */
 export function takesTexts(count: number, call: (...args: readonly string[]) => Value): TemplateFunction {
   return { min: count, max: count, call: (args) => call(...args.map(textOf)) };
 }
 
-/** The same functions under names with something in front. */
+/** Returns the functions with a prefix added to each name. */
 export function prefixed(prefix: string, table: FunctionTable): FunctionTable {
   return Object.fromEntries(Object.entries(table).map(([name, known]) => [prefix + name, known]));
 }
 
+/** Returns a template function's argument as a string. @throws Error for any other type */
 export function textOf(value: Value): string {
   if (typeof value === 'string') return value;
   if (value instanceof GoNumber) return value.text;
@@ -42,27 +45,32 @@ export function textOf(value: Value): string {
   throw new Error(`expected string; got ${typeName(value)}`);
 }
 
+/** Returns a template function's argument as a list; nil is an empty one. @throws Error for any other type */
 export function listOf(value: Value): readonly Value[] {
   if (isList(value)) return value;
   if (isNil(value)) return [];
   throw new Error(`expected a list; got ${typeName(value)}`);
 }
 
+/** Returns a template function's argument as a map; nil is an empty one. @throws Error for any other type */
 export function mapOf(value: Value): GoMap {
   if (value instanceof GoMap) return value;
   if (isNil(value)) return new GoMap(new Map());
   throw new Error(`expected a map; got ${typeName(value)}`);
 }
 
+/** Returns a template function's argument as an integer. @throws Error for any other type */
 export function wholeOf(value: Value): number {
   if (typeof value === 'number') return value;
   throw new Error(`expected an integer; got ${typeName(value)}`);
 }
 
+/** Creates a template map from key-value pairs. */
 export function mapFrom(entries: Iterable<readonly [string, Value]>): GoMap {
   return new GoMap(new Map(entries));
 }
 
+/** Returns an integer or float argument as a number. @throws Error for any other type */
 export function numberOf(value: Value): number {
   if (value instanceof GoFloat) return value.value;
   if (typeof value === 'number' || typeof value === 'bigint') return Number(value);

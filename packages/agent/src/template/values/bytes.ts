@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: MPL-2.0
-// Go's strings are bytes: a keystore goes through base64Decode into a file. Here a text is made of characters, and a byte
-// that is not part of one stands in it as a lone surrogate, U+DC80 to U+DCFF. Texts may be cut and joined as in Go.
+// Go strings may hold arbitrary bytes, such as a keystore from `base64Decode`. To represent them in JavaScript strings,
+// each byte that is not valid UTF-8 is stored as a lone surrogate from U+DC80 to U+DCFF.
 
 import { isUtf8 } from 'node:buffer';
 
 const escapeBase = 0xdc00;
 
+/** Decodes UTF-8 without loss: invalid bytes become lone surrogates, which `bytesOfText` restores. */
 export function textOfBytes(bytes: Uint8Array): string {
   const buffer = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
   if (isUtf8(buffer)) return buffer.toString('utf8');
@@ -33,6 +34,7 @@ function characterLength(bytes: Buffer, at: number): number {
   return length > 0 && at + length <= bytes.length && isUtf8(bytes.subarray(at, at + length)) ? length : 0;
 }
 
+/** Encodes a template string as UTF-8, restoring the raw bytes that `textOfBytes` escaped. */
 export function bytesOfText(text: string): Buffer {
   if (text.isWellFormed()) return Buffer.from(text);
   const parts: Buffer[] = [];
@@ -45,12 +47,13 @@ export function bytesOfText(text: string): Buffer {
   return Buffer.concat(parts);
 }
 
-/** The byte that a character of a text stands for; undefined: it is a character. */
+/** Returns the raw byte that a lone surrogate represents, or undefined for an ordinary character. */
 export function loneByte(character: string): number | undefined {
   const code = character.length === 1 ? character.charCodeAt(0) : 0;
   return code >= escapeBase + 0x80 && code <= escapeBase + 0xff ? code - escapeBase : undefined;
 }
 
+/** Returns the length of a template string in bytes, as Go's `len` does. */
 export function byteLength(text: string): number {
   return text.isWellFormed() ? Buffer.byteLength(text) : bytesOfText(text).length;
 }

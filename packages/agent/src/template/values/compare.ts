@@ -33,6 +33,7 @@ function scalar(value: Value): boolean | number | bigint | string {
   return value as boolean | number | bigint | string;
 }
 
+/** Equality as in a Go template's `eq`. @throws Error if the types are not comparable */
 export function equal(a: Value, b: Value): boolean {
   if (isNil(a) || isNil(b)) return isNil(a) && isNil(b);
   for (const value of [a, b])
@@ -46,12 +47,13 @@ export function equal(a: Value, b: Value): boolean {
   return scalar(a) === scalar(b);
 }
 
-/** `eq a b c`: a is one of the others. */
+/** Implements `eq a b c`: whether the first value equals any of the others. */
 export function equalsAny(first: Value, others: readonly Value[]): boolean {
   if (others.length === 0) throw new Error('missing argument for comparison');
   return others.some((other) => equal(first, other));
 }
 
+/** Ordering as in a Go template's `lt`. @throws Error if the types have no common order */
 export function less(a: Value, b: Value): boolean {
   const kind = basicKind(a);
   if (kind === undefined || basicKind(b) === undefined) throw new Error('invalid type for comparison');

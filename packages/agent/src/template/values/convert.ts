@@ -4,7 +4,7 @@
 import type { Schema } from '@serai/api';
 import { GoDuration, GoFloat, GoMap, GoStruct, type Value } from './value.ts';
 
-/** With a schema: structs, whose fields are known, durations that print as such. Without: maps, lists and scalars. */
+/** Converts JSON data to a template value. With an API schema, objects become structs and durations keep their type. */
 export function toValue(value: unknown, schema?: Schema): Value {
   if (value === undefined || value === null) return empty(schema);
   if (schema !== undefined && schema.kind !== 'any') return typed(value, schema);

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: MPL-2.0
-// Texts cut and replaced as Go's `strings` does it.
+// String operations that behave like Go's `strings` package.
 
 import { checkList, checkText, maxTemplateList } from './limits.ts';
 
+/** Removes all leading and trailing characters that are in `cutset`, like Go's `strings.Trim`. */
 export function trimmed(text: string, cutset: string): string {
   const cut = new Set(cutset);
   const characters = [...text];
@@ -23,6 +24,7 @@ export function withoutEnd(text: string, end: string): string {
   return end !== '' && text.endsWith(end) ? text.slice(0, -end.length) : text;
 }
 
+/** Replaces every occurrence, like Go's `strings.ReplaceAll`, within the string size limit. */
 export function replacedAll(text: string, from: string, to: string): string {
   if (to.length > from.length) checkText(text.length + (text.split(from).length + 1) * to.length);
   if (from !== '') return text.replaceAll(from, () => to);
@@ -31,13 +33,14 @@ export function replacedAll(text: string, from: string, to: string): string {
 
 const single = (from: string, to: string): string => ([...to].length === 1 ? to : from);
 
-/** Character by character: ß stays, since its capital is two. */
+/** Converts to uppercase one character at a time, as Go does: ß is unchanged, because its uppercase is two letters. */
 export function upperCase(text: string): string {
   return text
     .replace(/[^\x00-\x7f]/gu, (c) => single(c, c.toUpperCase()))
     .replace(/[a-z]/g, (c) => c.toUpperCase());
 }
 
+/** Converts to lowercase one character at a time, as Go does. */
 export function lowerCase(text: string): string {
   return text
     .replace(/[^\x00-\x7f]/gu, (c) => [...c.toLowerCase()][0] ?? c)

@@ -4,6 +4,7 @@
 import { maxTemplateDepth } from './limits.ts';
 import { GoFloat, GoMap, GoNumber, GoStruct, isList, isNil, type Value } from './value.ts';
 
+/** Parses JSON into a template value, with numbers as floats. Errors never quote the input. */
 export function parseJson(text: string): Value {
   let value: unknown;
   try {
@@ -19,9 +20,10 @@ export function parseJson(text: string): Value {
 type NumberOf = (value: number) => Value;
 
 export const asFloat: NumberOf = (value) => new GoFloat(value);
-/** As Vault's secrets have them: texts to functions, as they were written when printed. */
+/** Converts a JSON number to Go's `json.Number`, as in Vault secrets: it prints unchanged and acts as a string. */
 export const asWritten: NumberOf = (value) => new GoNumber(String(value));
 
+/** Converts parsed JSON to a template value, using `numberOf` for numbers. */
 export function fromJson(value: unknown, numberOf: NumberOf = asFloat, depth = 0): Value {
   if (depth > maxTemplateDepth) throw new Error(`the data is nested deeper than ${maxTemplateDepth} levels`);
   if (typeof value === 'number') return numberOf(value);
@@ -35,11 +37,13 @@ export function fromJson(value: unknown, numberOf: NumberOf = asFloat, depth = 0
   return new GoMap(new Map(entries));
 }
 
+/** Whether JSON output is indented, and whether `<`, `>` and `&` are escaped. */
 export interface JsonStyle {
   readonly pretty: boolean;
   readonly html: boolean;
 }
 
+/** Serializes a template value as Go's `encoding/json` does. */
 export function jsonText(value: Value, style: JsonStyle): string {
   const text = written(value, style.pretty ? '\n' : '', style.pretty);
   return style.html ? text : text.replace(/\\u003c|\\u003e|\\u0026|\\\\/g, (c) => plain[c] ?? c);

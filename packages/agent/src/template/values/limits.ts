@@ -33,13 +33,13 @@ export const maxTemplateCompared = 1_000;
 /** Maximum field width and precision of a template's `printf`. Higher values are clamped. */
 export const maxPrintWidth = 10_000;
 
-/** Before a text is made. */
+/** Throws if a string of this length would exceed `maxTemplateText`. Call it before building the string. */
 export function checkText(length: number): void {
   if (length > maxTemplateText)
     throw new Error(`the text would be longer than ${maxTemplateText} characters`);
 }
 
-/** Before a list is made. */
+/** Throws if a list of this length would exceed `maxTemplateList`. Call it before building the list. */
 export function checkList(length: number): void {
   if (length > maxTemplateList) throw new Error(`the list would be longer than ${maxTemplateList} items`);
 }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 import { GoMap, isTrue } from './value.ts';
 
-/** The first map with what the others add; maps inside are merged, too. An empty value counts as missing. */
+/** Deep-merges two maps into a new one. Without `overwrites`, `from` only fills keys that are missing or empty. */
 export function mergedMaps(into: GoMap, from: GoMap, overwrites: boolean): GoMap {
   const entries = new Map(into.entries);
   for (const [key, value] of from.entries) {

@@ -5,7 +5,7 @@
 const token =
   /\\Q[\s\S]*?(?:\\E|$)|\\[pPx]\{\w*\}|\\[\s\S]|\[\^?\]?(?:\[:\^?\w+:\]|\\[\s\S]|[^\]\\])*\]?|\{(\d+)(?:,(\d*))?\}|[\s\S]/g;
 
-/** Repetitions side by side add up; nested ones multiply. */
+/** Estimates the size of a regular expression with its counted repetitions expanded. Nested ones multiply. */
 export function expandedSize(pattern: string): number {
   const outer: number[] = [];
   /** Size of the current group so far, and of its last element. */

@@ -4,12 +4,13 @@
 import { loneByte } from './bytes.ts';
 import { GoDuration, GoFloat, GoMap, GoNumber, GoStruct, isList, type Value } from './value.ts';
 
+/** Formats a value as a template action prints it: like `%v`, but a missing value is `<no value>`. */
 export function printed(value: Value): string {
   if (value === undefined) return '<no value>';
   return plainText(value);
 }
 
-/** %v */
+/** Formats a value like Go's `%v`. */
 export function plainText(value: Value): string {
   if (value === undefined || value === null) return '<nil>';
   if (typeof value === 'string') return value;
@@ -29,7 +30,7 @@ export function plainText(value: Value): string {
 /** From this power of ten on, numbers are written with an exponent. */
 const plainPower = 6;
 
-/** The shortest digits that give the number back; with an exponent when it is very large or very small. */
+/** Formats a float like Go's `%v`: the shortest exact digits, with an exponent if it is very large or small. */
 export function floatText(value: number): string {
   if (Number.isNaN(value)) return 'NaN';
   if (!Number.isFinite(value)) return value > 0 ? '+Inf' : '-Inf';
@@ -52,7 +53,7 @@ function fixedText(value: number): string {
   return `${sign}${digits.padEnd(power + 1, '0')}`;
 }
 
-/** At least two digits: e+06 */
+/** Formats an exponent with a sign and at least two digits, such as `+06`. */
 export function exponentText(power: number): string {
   return `${power < 0 ? '-' : '+'}${String(Math.abs(power)).padStart(2, '0')}`;
 }
@@ -63,7 +64,7 @@ const smallUnits: readonly (readonly [string, number])[] = [
   ['ns', 1],
 ];
 
-/** 1h2m3.5s */
+/** Formats nanoseconds like Go's `Duration.String`, such as `1h2m3.5s`. */
 export function durationText(nanoseconds: number): string {
   if (nanoseconds === 0) return '0s';
   const sign = nanoseconds < 0 ? '-' : '';
@@ -83,7 +84,7 @@ export function durationText(nanoseconds: number): string {
   return minutes > 0 ? `${sign}${minutes}m${seconds}` : `${sign}${seconds}`;
 }
 
-/** "…" with escapes, as %q writes it. */
+/** Quotes and escapes a string like Go's `%q`. */
 export function quoted(text: string, onlyAscii = false): string {
   const names: Readonly<Record<string, string>> = {
     '\u0007': '\\a',
@@ -110,12 +111,12 @@ export function quoted(text: string, onlyAscii = false): string {
   return `"${body.join('')}"`;
 }
 
-/** Letters, marks, numbers, punctuation, symbols and the plain space. */
+/** Whether a character is printable in Go's sense: a letter, mark, number, punctuation, symbol or ASCII space. */
 export function isPrintable(character: string): boolean {
   return character === ' ' || /^[\p{L}\p{M}\p{N}\p{P}\p{S}]$/u.test(character);
 }
 
-/** Sprint: a space between operands of which neither is a text. */
+/** Go's `fmt.Sprint`: adds a space between two operands when neither is a string. */
 export function sprint(values: readonly Value[]): string {
   let text = '';
   for (const [i, value] of values.entries()) {
@@ -125,7 +126,7 @@ export function sprint(values: readonly Value[]): string {
   return text;
 }
 
-/** Sprintln */
+/** Go's `fmt.Sprintln`: joins the operands with spaces and appends a newline. */
 export function sprintln(values: readonly Value[]): string {
   return `${values.map(plainText).join(' ')}\n`;
 }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Go's printf, with its notes in the output where format and arguments do not fit: %!d(string=x).
+// Go's formatted printing.
 
 import { bytesOfText } from './bytes.ts';
 import { maxPrintWidth } from './limits.ts';
@@ -43,6 +43,7 @@ class Arguments {
   }
 }
 
+/** Go's `fmt.Sprintf`, including its inline errors for mismatched arguments, such as `%!d(string=x)`. */
 export function sprintf(format: string, values: readonly Value[]): string {
   const args = new Arguments(values);
   const directive = /%([-+# 0]*)(\[\d+\])?(\*|\d+)?(?:\.(\[\d+\])?(\*|\d+)?)?(\[\d+\])?([\s\S]|$)/uy;

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: MPL-2.0
-// Go's regular expressions: linear in the text, whatever the pattern.
+// Regular expressions for templates, using RE2, which matches in linear time.
 
 import { RE2JS } from 're2js';
 import { checkText, maxTemplateMatched } from './limits.ts';
 import { expandedSize } from './pattern-size.ts';
 
-/** Of a function that searches with one, beside one that copies. */
+/** The `weight` of template functions that match a regular expression: their cost relative to copying the input. */
 export const patternWeight = 32;
 
 type Matcher = ReturnType<RE2JS['matcher']>;
@@ -18,6 +18,7 @@ export const maxTemplatePattern = 4_096;
  */
 export const maxExpandedPattern = 20_000;
 
+/** Compiles an RE2 pattern and returns a matcher for `text`. @throws Error if it is invalid or either is too large */
 export function compilePattern(pattern: string, text: string): Matcher {
   if (pattern.length > maxTemplatePattern || expandedSize(pattern) > maxExpandedPattern)
     throw new Error(
@@ -35,13 +36,14 @@ export function compilePattern(pattern: string, text: string): Matcher {
   return compiled.matcher(text);
 }
 
+/** One match of a regular expression: its range, and its capture groups by number or name. */
 export interface Match {
   readonly from: number;
   readonly to: number;
   readonly group: (name: string) => string;
 }
 
-/** As Go counts them: an empty match right after another one is none. */
+/** Yields all matches of a pattern. As in Go, an empty match directly after another match is skipped. */
 export function* matchesOf(pattern: string, text: string): Generator<Match> {
   const matcher = compilePattern(pattern, text);
   let last = -1;
@@ -63,7 +65,7 @@ export function* matchesOf(pattern: string, text: string): Generator<Match> {
   }
 }
 
-/** `$1`, `${1}`, `${name}` in the replacement; `$$` is a dollar. */
+/** Replaces all matches of a pattern. Unless `literal` is set, `$1`, `${name}` and `$$` in `to` are expanded. */
 export function replaceMatches(pattern: string, text: string, to: string, literal = false): string {
   const parts: string[] = [];
   let [at, length] = [0, 0];

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Go's time.Time, and its layouts: a date is written as the second of January 2006, 15:04:05, would be. Times are in UTC
-// unless a zone is asked for.
+// Go's time.Time and its layouts, which are written in terms of the reference time 2006-01-02 15:04:05. Times are in UTC
+// unless a zone is given.
 
 import { GoDuration, GoStruct, isNil, type TemplateFunction, type Value } from './value.ts';
 
@@ -34,7 +34,7 @@ interface Moment {
   readonly zoneName: string;
 }
 
-/** @throws RangeError when nobody knows the zone */
+/** @throws RangeError for an unknown time zone */
 function momentIn(ns: bigint, zone: string): Moment {
   const rest = ((ns % nsPerSecond) + nsPerSecond) % nsPerSecond;
   const ms = Number((ns - rest) / nsPerMs);
@@ -56,6 +56,7 @@ function momentIn(ns: bigint, zone: string): Moment {
 
 const two = (value: number): string => String(value).padStart(2, '0');
 
+/** Formats Unix nanoseconds with a Go time layout. */
 export function formatTime(ns: bigint, layout: string, zone = 'UTC'): string {
   const moment = momentIn(ns, zone);
   return layout.replace(chunks, (chunk) => chunkText(moment, chunk));
@@ -133,7 +134,7 @@ const patterns: readonly (readonly [RegExp, string])[] = [
 /** Maximum number of fields in a time layout that a template parses with. Layouts with more match nothing. */
 const maxLayoutParts = 16;
 
-/** Nanoseconds since 1970; undefined: the text is not written like the layout. */
+/** Parses a time with a Go layout into Unix nanoseconds. Returns undefined if it does not match the layout. */
 export function parseTime(layout: string, text: string): bigint | undefined {
   const names: string[] = [];
   let pattern = '';
@@ -179,7 +180,7 @@ const method = (count: number, call: (...args: readonly Value[]) => Value): Temp
   call: (args) => call(...args),
 });
 
-/** time.Time, with the methods that templates use. */
+/** Creates a template value for Go's `time.Time` from Unix nanoseconds, with the methods that templates use. */
 export function timeValue(ns: bigint): GoStruct {
   const moment = momentIn(ns, 'UTC');
   const { wall } = moment;
@@ -220,7 +221,7 @@ function durationOf(value: Value): number {
   throw new Error('expected a duration');
 }
 
-/** Of a time; undefined: it is none. */
+/** Returns the Unix nanoseconds of a `time.Time` value, or undefined for any other value. */
 export function nanosecondsOf(value: Value): bigint | undefined {
   if (!(value instanceof GoStruct) || value.typeName !== 'time.Time') return undefined;
   const ns = value.methods['UnixNano']?.call([]);

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// What templates work on. undefined is Go's nil without a type ("no value"), null a nil pointer; strings and bools are
-// themselves, a number is an integer, as is a bigint where a number is not exact, an array a slice; the rest are the classes
-// below. They keep what they were made of, for `json`. A text may hold bytes that are no characters (bytes.ts).
+// Go's values as templates see them. Structs and maps keep the data that they were converted from, for `json`. Strings may
+// hold raw bytes (see bytes.ts).
 
 /** A function of the template language, or a method of a value. */
 export interface TemplateFunction {
@@ -9,14 +8,16 @@ export interface TemplateFunction {
   readonly max: number;
   /** Steps that are charged before a call, in addition to those for the size of its arguments and result. */
   readonly cost?: (args: readonly Value[]) => number;
-  /** how many times more work than copying it does with each character; left out: 1 */
+  /** Cost per character, relative to copying it. Default: 1. */
   readonly weight?: number;
-  /** Throws an Error whose message says what is wrong, without the values; the place is added by the caller. */
+  /** On failure, throws an Error without values in its message. The executor adds the position. */
   readonly call: (args: readonly Value[]) => Value;
 }
 
+/** Template functions by name. */
 export type FunctionTable = Readonly<Record<string, TemplateFunction>>;
 
+/** A Go `float64` in a template. A plain JavaScript number represents an integer. */
 export class GoFloat {
   readonly value: number;
   constructor(value: number) {
@@ -24,7 +25,7 @@ export class GoFloat {
   }
 }
 
-/** json.Number: a number as it was written, which is a text to functions */
+/** Go's `json.Number`: a number that keeps its source text and acts as a string. */
 export class GoNumber {
   readonly text: string;
   constructor(text: string) {
@@ -40,11 +41,12 @@ export class GoDuration {
   }
 }
 
+/** A Go struct in a template: fixed fields and methods. Reading an unknown field is an error. */
 export class GoStruct {
   readonly typeName: string;
   readonly fields: ReadonlyMap<string, Value>;
   readonly source: unknown;
-  /** what it prints as; undefined: its fields */
+  /** The result of its `String` method. If undefined, it prints as its fields. */
   readonly text: string | undefined;
   readonly methods: FunctionTable;
   constructor(
@@ -70,6 +72,7 @@ interface MapOptions {
   readonly methods?: FunctionTable;
 }
 
+/** A mutable Go map with string keys. It iterates in key order, as Go templates do. */
 export class GoMap {
   readonly #entries: Map<string, Value>;
   /** sorted by key */
@@ -116,6 +119,10 @@ export class GoMap {
   }
 }
 
+/**
+ * A value in a Go template. `undefined` is an untyped nil ("no value"), `null` a nil pointer, a number or bigint an
+ * integer, and an array a slice.
+ */
 export type Value =
   | undefined
   | null
@@ -140,13 +147,13 @@ export function isNil(value: Value): value is undefined | null {
 
 const ascii = /^[\x00-\x7f]*$/;
 
-/** Go compares strings byte by byte, which is by code point. */
+/** Compares two strings by their UTF-8 bytes, as Go does. */
 export function compareBytes(a: string, b: string): number {
   if (ascii.test(a) && ascii.test(b)) return a < b ? -1 : a > b ? 1 : 0;
   return Buffer.compare(Buffer.from(a), Buffer.from(b));
 }
 
-/** Not the zero of its type, in the sense of `if`. */
+/** Whether a template's `if` treats the value as true: it is neither nil, zero nor empty. */
 export function isTrue(value: Value): boolean {
   if (isNil(value)) return false;
   if (typeof value === 'string' || isList(value)) return value.length > 0;
@@ -157,6 +164,7 @@ export function isTrue(value: Value): boolean {
   return value instanceof GoStruct || Boolean(value);
 }
 
+/** Returns the Go type name of a template value, as `%T` prints it. */
 export function typeName(value: Value): string {
   if (isNil(value)) return '<nil>';
   if (typeof value === 'string') return 'string';
@@ -170,13 +178,13 @@ export function typeName(value: Value): string {
   return value instanceof GoStruct ? value.typeName : 'map[string]interface {}';
 }
 
-/** An integer in the form that it has among values. */
+/** Converts an integer to its template representation: a number if that is exact, otherwise a bigint. */
 export function integer(value: bigint): number | bigint {
   const small = Number(value);
   return Number.isSafeInteger(small) ? small : value;
 }
 
-/** Plain JSON: what the value was made of, where it was made of something. */
+/** Converts a template value to plain JSON data, reusing the data that it was converted from if possible. */
 export function toPlain(value: Value): unknown {
   if (value === undefined) return null;
   if (isList(value)) return value.map(toPlain);

@@ -4,8 +4,13 @@
 // by their schemas. `source/` is the interface through which task templates read variables, services, secrets and
 // files. `evaluator/` runs task templates in child processes with time and memory limits.
 
-export type { Known } from './consul/data.ts';
-export { functionNames, type Rendered, type RenderInput, TaskTemplate } from './consul/task-template.ts';
+export type { FetchedValue } from './consul/data.ts';
+export {
+  type RenderedTemplate,
+  type RenderInput,
+  TaskTemplate,
+  taskTemplateFunctionNames,
+} from './consul/task-template.ts';
 export type * from './evaluator/contract.ts';
 export { EvaluatorPool } from './evaluator/evaluator-pool.ts';
 export { maxTemplateDependencies } from './evaluator/limits.ts';
@@ -14,7 +19,7 @@ export { serveRenderRequests } from './evaluator/serve.ts';
 export { GoTemplate } from './go/go-template.ts';
 export { TemplateError } from './go/template-error.ts';
 export * from './source/dependency.ts';
-export type { Reading, TemplateSource } from './source/source.ts';
+export type { SourceReading, TemplateSource } from './source/source.ts';
 export { bytesOfText, textOfBytes } from './values/bytes.ts';
-export { toValue } from './values/convert.ts';
+export { toTemplateValue } from './values/convert.ts';
 export { GoDuration, GoFloat, GoMap, GoStruct, type Value } from './values/value.ts';

@@ -44,8 +44,8 @@ function wantsJson(flags: Flags): boolean {
 }
 
 async function templateText(text: string, { value, schema }: Data): Promise<string> {
-  const { GoTemplate, toValue } = await import('#template');
-  return GoTemplate.parse('format', text).run(toValue(value, schema));
+  const { GoTemplate, toTemplateValue } = await import('#template');
+  return GoTemplate.parse('format', text).run(toTemplateValue(value, schema));
 }
 
 /** Before anything is asked: flags that don't go together, a template that can't be read. */

@@ -6,11 +6,11 @@ import { serialize } from 'node:v8';
 import { AppError, type Clock, jitteredBackoffMs, type Logger, type Random } from '#base';
 import {
   type Dependency,
+  dependencySource,
   maxTemplateDependencies,
-  type Reading,
   type SourceName,
+  type SourceReading,
   type StoredValue,
-  sourceOf,
   type TemplateSource,
 } from '#template';
 import type { TaskBudget } from './memory-budget.ts';
@@ -131,7 +131,7 @@ export class DependencyWatcher {
   }): Promise<void> {
     const { key, dependency, watched } = of;
     const { signal } = watched;
-    const name = sourceOf(dependency);
+    const name = dependencySource(dependency);
     const source = this.#parts.sources[name];
     if (!source) return this.#fail(key, watched, { error: noSource(name), exhausted: false });
     while (!signal.aborted) {
@@ -154,7 +154,7 @@ export class DependencyWatcher {
   }
 
   /** @throws AppError if the value exceeds a memory limit; the previous value then stays in use. */
-  #store(watched: Watched, { index, value }: Reading): void {
+  #store(watched: Watched, { index, value }: SourceReading): void {
     const exists = value !== null && value !== undefined;
     const bytes = exists ? serialize(value) : watched.known?.bytes;
     this.#parts.budget.hold(watched, bytes?.length ?? 0);

@@ -11,7 +11,7 @@ import {
 } from '@serai/api';
 import { AppError, Semaphore } from '#base';
 import type { RpcCaller } from '#rpc';
-import { type Dependency, keyOf, type Reading, type TemplateSource } from '#template';
+import { type Dependency, dependencyKey, type SourceReading, type TemplateSource } from '#template';
 import { VariableList } from './variable-list.ts';
 
 /** Beyond the time that a server may hold a question: then the call counts as lost. */
@@ -61,8 +61,8 @@ export class NomadSource implements TemplateSource {
     this.#deps = dependencies;
   }
 
-  async *watch(dependency: Dependency, signal: AbortSignal): AsyncIterable<Reading> {
-    const key = keyOf(dependency);
+  async *watch(dependency: Dependency, signal: AbortSignal): AsyncIterable<SourceReading> {
+    const key = dependencyKey(dependency);
     try {
       for (let [known, index] = [0, 0]; !signal.aborted; ) {
         const reading = await this.#allowed(dependency, index, signal);
@@ -78,10 +78,10 @@ export class NomadSource implements TemplateSource {
   }
 
   /** With a new token when the last one is refused: its key is gone, or the servers did not know the allocation yet. */
-  async #allowed(dependency: Dependency, index: number, signal: AbortSignal): Promise<Reading> {
-    const ask = async (anew: boolean): Promise<Reading> => {
+  async #allowed(dependency: Dependency, index: number, signal: AbortSignal): Promise<SourceReading> {
+    const ask = async (anew: boolean): Promise<SourceReading> => {
       const token = await this.#deps.token(signal, anew);
-      const work = (): Promise<Reading> => this.#ask(dependency, { index, token }, signal);
+      const work = (): Promise<SourceReading> => this.#ask(dependency, { index, token }, signal);
       // the others stay open until there is something new
       return index === 0 ? await this.#slots.run(signal, work) : await work();
     };
@@ -99,9 +99,9 @@ export class NomadSource implements TemplateSource {
   }
 
   /** True: a list has told of a change. False: the next question may stay open itself. */
-  async #isTold(of: Dependency, { value, index }: Reading, signal: AbortSignal): Promise<boolean> {
+  async #isTold(of: Dependency, { value, index }: SourceReading, signal: AbortSignal): Promise<boolean> {
     if (of.kind !== 'nomad.var' || value === null) return false;
-    const key = keyOf(of);
+    const key = dependencyKey(of);
     if (this.#own.has(key) || this.#own.size < maxOpenVariables) {
       this.#own.add(key);
       return false;
@@ -129,7 +129,7 @@ export class NomadSource implements TemplateSource {
     of: Dependency,
     { index, token }: { readonly index: number; readonly token: string },
     signal: AbortSignal,
-  ): Promise<Reading> {
+  ): Promise<SourceReading> {
     const { rpc } = this.#deps;
     const { blockQueryWaitMs, namespace } = this.#options;
     const options = { signal, timeoutMs: blockQueryWaitMs + callMarginMs };

@@ -3,10 +3,10 @@
 
 import type { VariableMetadata } from '@serai/api';
 import { Notifier } from '#base';
-import type { Reading } from '#template';
+import type { SourceReading } from '#template';
 
 /** Answers once there is something newer than the index. */
-type AskList = (index: number, signal: AbortSignal) => Promise<Reading>;
+type AskList = (index: number, signal: AbortSignal) => Promise<SourceReading>;
 
 export class VariableList {
   readonly #ask: AskList;

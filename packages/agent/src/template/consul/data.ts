@@ -7,16 +7,16 @@ import {
   type ConsulKeyPair,
   type ConsulQuery,
   type Dependency,
-  keyOf,
+  dependencyKey,
   type VaultCertificate,
   type VaultSecret,
 } from '../source/dependency.ts';
-import { many, takes, takesTexts, textOf, wholeOf } from '../values/arguments.ts';
+import { defineFunction, defineStringFunction, intArg, stringArg, variadic } from '../values/arguments.ts';
 import { textOfBytes } from '../values/bytes.ts';
 import type { FunctionTable, TemplateFunction, Value } from '../values/value.ts';
 import {
-  labelOf,
-  type Place,
+  dependencyLabel,
+  type QueryDefaults,
   serviceQuery,
   servicesQuery,
   variableQuery,
@@ -34,18 +34,18 @@ import {
 } from './views.ts';
 
 /** The fetched data of a dependency: its current `value` (null if it does not exist) and the `last` non-null one. */
-export interface Known {
+export interface FetchedValue {
   readonly value: unknown;
   readonly last: unknown;
 }
 
 /** Looks up dependency data during one rendering, and records which dependencies were used and which are missing. */
-export class Asked {
-  readonly #recall: (dependency: Dependency) => Known | undefined;
+export class DependencyTracker {
+  readonly #recall: (dependency: Dependency) => FetchedValue | undefined;
   readonly used = new Map<string, Dependency>();
   readonly missing = new Set<string>();
 
-  constructor(recall: (dependency: Dependency) => Known | undefined) {
+  constructor(recall: (dependency: Dependency) => FetchedValue | undefined) {
     this.#recall = recall;
   }
 
@@ -53,7 +53,7 @@ export class Asked {
   get(dependency: Dependency, view: (value: unknown) => Value, empty: Value): Value {
     const known = this.#ask(dependency);
     if (known) return view(known.value);
-    this.missing.add(labelOf(dependency, false));
+    this.missing.add(dependencyLabel(dependency, false));
     return empty;
   }
 
@@ -61,16 +61,16 @@ export class Asked {
   block(dependency: Dependency, view: (value: unknown) => Value, empty: Value): Value {
     const last = this.#ask(dependency)?.last ?? null;
     if (last !== null) return view(last);
-    this.missing.add(labelOf(dependency, true));
+    this.missing.add(dependencyLabel(dependency, true));
     return empty;
   }
 
   markMissing(dependency: Dependency): void {
-    this.missing.add(labelOf(dependency, false));
+    this.missing.add(dependencyLabel(dependency, false));
   }
 
-  #ask(dependency: Dependency): Known | undefined {
-    this.used.set(keyOf(dependency), dependency);
+  #ask(dependency: Dependency): FetchedValue | undefined {
+    this.used.set(dependencyKey(dependency), dependency);
     return this.#recall(dependency);
   }
 }
@@ -87,43 +87,44 @@ function seen<T>(make: (value: T) => Value): (value: unknown) => Value {
   };
 }
 
-const nomadFunctions = (asked: Asked, place: Place): FunctionTable => {
+const nomadFunctions = (tracker: DependencyTracker, defaults: QueryDefaults): FunctionTable => {
   const list = (safe: boolean): TemplateFunction =>
-    takes([0, 1], (prefix = '') => {
-      const query = variablesQuery(textOf(prefix), place);
-      const found = asked.get(query, (all) => (all as readonly VariableMetadata[]).map(metadataView), []);
-      if (safe && Array.isArray(found) && found.length === 0) asked.markMissing(query);
+    defineFunction([0, 1], (prefix = '') => {
+      const query = variablesQuery(stringArg(prefix), defaults);
+      const found = tracker.get(query, (all) => (all as readonly VariableMetadata[]).map(metadataView), []);
+      if (safe && Array.isArray(found) && found.length === 0) tracker.markMissing(query);
       return found;
     });
   return {
-    nomadVar: takesTexts(1, (path = '') =>
-      path === '' ? null : asked.block(variableQuery(path, place), seen<Variable>(variableView), null),
+    nomadVar: defineStringFunction(1, (path = '') =>
+      path === '' ? null : tracker.block(variableQuery(path, defaults), seen<Variable>(variableView), null),
     ),
-    nomadVarExists: takesTexts(
+    nomadVarExists: defineStringFunction(
       1,
-      (path = '') => path !== '' && asked.get(variableQuery(path, place), (value) => value !== null, false),
+      (path = '') =>
+        path !== '' && tracker.get(variableQuery(path, defaults), (value) => value !== null, false),
     ),
     nomadVarList: list(false),
     nomadVarListSafe: list(true),
-    nomadServices: takes([0, 1], (region = '') =>
-      asked.get(
-        servicesQuery(textOf(region), place),
+    nomadServices: defineFunction([0, 1], (region = '') =>
+      tracker.get(
+        servicesQuery(stringArg(region), defaults),
         seen<readonly ServiceRegistration[]>(serviceNamesView),
         [],
       ),
     ),
-    nomadService: takes([1, 3], (...args) => {
+    nomadService: defineFunction([1, 3], (...args) => {
       if (args.length === 2) throw new Error('expected arguments <service> or <count> <key> <service>');
       const [count, key, name] = args.length === 1 ? [undefined, undefined, args[0]] : args;
-      const choose = args.length === 1 ? '' : `${wholeOf(count)}|${textOf(key)}`;
-      const query = serviceQuery(textOf(name), choose, place);
-      return asked.get(query, (all) => servicesView(all as readonly ServiceRegistration[], query.tag), []);
+      const choose = args.length === 1 ? '' : `${intArg(count)}|${stringArg(key)}`;
+      const query = serviceQuery(stringArg(name), choose, defaults);
+      return tracker.get(query, (all) => servicesView(all as readonly ServiceRegistration[], query.tag), []);
     }),
   };
 };
 
 function writtenData(pairs: readonly Value[]): Readonly<Record<string, string>> {
-  const texts = pairs.map(textOf).filter((pair) => pair !== '');
+  const texts = pairs.map(stringArg).filter((pair) => pair !== '');
   return Object.fromEntries(
     texts.map((pair) => {
       const at = pair.indexOf('=');
@@ -133,37 +134,37 @@ function writtenData(pairs: readonly Value[]): Readonly<Record<string, string>> 
   );
 }
 
-const vaultFunctions = (asked: Asked): FunctionTable => {
+const vaultFunctions = (tracker: DependencyTracker): FunctionTable => {
   const pathOf = (path: Value): string => {
-    const text = textOf(path)
+    const text = stringArg(path)
       .trim()
       .replace(/^\/+|(?<!\/)\/+$/g, '');
     if (text === '') throw new Error('the path is empty');
     return text;
   };
   return {
-    secret: takes([0, many], (path, ...pairs) => {
+    secret: defineFunction([0, variadic], (path, ...pairs) => {
       if (path === undefined) return undefined;
       const query: Dependency =
         pairs.length === 0
           ? { kind: 'vault.read', path: pathOf(path) }
           : { kind: 'vault.write', path: pathOf(path), data: writtenData(pairs) };
       // Not cached, because a template may mutate the maps in it.
-      return asked.block(query, (value) => secretView(value as VaultSecret), undefined);
+      return tracker.block(query, (value) => secretView(value as VaultSecret), undefined);
     }),
-    secrets: takesTexts(1, (path = '') =>
+    secrets: defineStringFunction(1, (path = '') =>
       path === ''
         ? []
-        : asked.get(
+        : tracker.get(
             { kind: 'vault.list', path: pathOf(path) },
             (value) => (value ?? []) as readonly string[],
             [],
           ),
     ),
-    pkiCert: takes([0, many], (path, ...pairs) =>
+    pkiCert: defineFunction([0, variadic], (path, ...pairs) =>
       path === undefined
         ? undefined
-        : asked.block(
+        : tracker.block(
             { kind: 'vault.pki', path: pathOf(path), data: writtenData(pairs) },
             seen<VaultCertificate>(certificateView),
             undefined,
@@ -172,39 +173,39 @@ const vaultFunctions = (asked: Asked): FunctionTable => {
   };
 };
 
-const consulFunctions = (asked: Asked): FunctionTable => {
+const consulFunctions = (tracker: DependencyTracker): FunctionTable => {
   const text = (value: unknown): string => (typeof value === 'string' ? value : '');
   const pairs = (safe: boolean, isWanted: (key: string) => boolean): TemplateFunction =>
-    takesTexts(1, (prefix = '') => {
+    defineStringFunction(1, (prefix = '') => {
       if (prefix === '') return [];
       const query: Dependency = { kind: 'consul.keys', query: prefix };
       const wanted = (all: unknown): Value =>
         (all as readonly ConsulKeyPair[]).filter(({ Key }) => isWanted(Key)).map(pairView);
-      const found = asked.get(query, wanted, []);
-      if (safe && Array.isArray(found) && found.length === 0) asked.markMissing(query);
+      const found = tracker.get(query, wanted, []);
+      if (safe && Array.isArray(found) && found.length === 0) tracker.markMissing(query);
       return found;
     });
   const catalog = (query: ConsulQuery, by: string, empty: Value = []): TemplateFunction =>
-    takes([0, many], (...args) => {
-      const what = args.map(textOf).join(by);
+    defineFunction([0, variadic], (...args) => {
+      const what = args.map(stringArg).join(by);
       if (what === '' && (query === 'service' || query === 'connect' || query === 'ca-leaf')) return empty;
-      return asked.get({ kind: `consul.${query}`, query: what }, seen<unknown>(catalogView), empty);
+      return tracker.get({ kind: `consul.${query}`, query: what }, seen<unknown>(catalogView), empty);
     });
   const isTop = (key: string): boolean => key !== '' && !key.includes('/');
   const isLeaf = (key: string): boolean => key !== '' && !key.endsWith('/');
   return {
-    key: takesTexts(1, (query = '') =>
-      query === '' ? '' : asked.block({ kind: 'consul.key', query }, text, ''),
+    key: defineStringFunction(1, (query = '') =>
+      query === '' ? '' : tracker.block({ kind: 'consul.key', query }, text, ''),
     ),
-    keyExists: takesTexts(
+    keyExists: defineStringFunction(
       1,
       (query = '') =>
-        query !== '' && asked.get({ kind: 'consul.key', query }, (value) => value !== null, false),
+        query !== '' && tracker.get({ kind: 'consul.key', query }, (value) => value !== null, false),
     ),
-    keyOrDefault: takesTexts(2, (query = '', fallback = '') =>
+    keyOrDefault: defineStringFunction(2, (query = '', fallback = '') =>
       query === ''
         ? fallback
-        : asked.get({ kind: 'consul.key', query }, (value) => text(value) || fallback, fallback),
+        : tracker.get({ kind: 'consul.key', query }, (value) => text(value) || fallback, fallback),
     ),
     ls: pairs(false, isTop),
     safeLs: pairs(true, isTop),
@@ -215,8 +216,8 @@ const consulFunctions = (asked: Asked): FunctionTable => {
     services: catalog('services', ''),
     node: catalog('node', '', undefined),
     nodes: catalog('nodes', ''),
-    datacenters: takes([0, 1], (ignore) =>
-      asked.get({ kind: 'consul.datacenters', query: ignore === true ? 'reachable' : '' }, catalogView, []),
+    datacenters: defineFunction([0, 1], (ignore) =>
+      tracker.get({ kind: 'consul.datacenters', query: ignore === true ? 'reachable' : '' }, catalogView, []),
     ),
     caRoots: catalog('ca-roots', ''),
     caLeaf: catalog('ca-leaf', '', undefined),
@@ -227,11 +228,11 @@ const fileText = (value: unknown): string =>
   value instanceof Uint8Array ? textOfBytes(value) : String(value);
 
 /** Returns the template functions that read Nomad, Vault, Consul and local files. */
-export const dataFunctions = (asked: Asked, place: Place): FunctionTable => ({
-  ...nomadFunctions(asked, place),
-  ...vaultFunctions(asked),
-  ...consulFunctions(asked),
-  file: takesTexts(1, (path = '') =>
-    path === '' ? '' : asked.block({ kind: 'local.file', path: path.trim() }, fileText, ''),
+export const dataFunctions = (tracker: DependencyTracker, defaults: QueryDefaults): FunctionTable => ({
+  ...nomadFunctions(tracker, defaults),
+  ...vaultFunctions(tracker),
+  ...consulFunctions(tracker),
+  file: defineStringFunction(1, (path = '') =>
+    path === '' ? '' : tracker.block({ kind: 'local.file', path: path.trim() }, fileText, ''),
   ),
 });

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
 // consul-template's functions on maps, and on lists of keys and services.
 
-import { listOf, mapFrom, mapOf, takes, textOf } from '../values/arguments.ts';
-import { mergedMaps } from '../values/merge.ts';
+import { defineFunction, listArg, mapArg, mapFrom, stringArg } from '../values/arguments.ts';
+import { mergeMaps } from '../values/merge.ts';
 import { type FunctionTable, GoMap, GoStruct, isTrue, type Value } from '../values/value.ts';
 
 const field = (of: Value, name: string): Value => (of instanceof GoStruct ? of.fields.get(name) : undefined);
@@ -29,8 +29,8 @@ function exploded(entries: Iterable<readonly [string, Value]>): GoMap {
 
 function byKey(pairs: Value): GoMap {
   const groups = new Map<string, Map<string, Value>>();
-  for (const pair of listOf(pairs)) {
-    const [top = '', ...rest] = textOf(field(pair, 'Key')).split('/');
+  for (const pair of listArg(pairs)) {
+    const [top = '', ...rest] = stringArg(field(pair, 'Key')).split('/');
     const key = rest.join('/');
     if (key === '' || !(pair instanceof GoStruct)) continue;
     const group = groups.get(top) ?? new Map<string, Value>();
@@ -42,21 +42,21 @@ function byKey(pairs: Value): GoMap {
 
 function grouped(items: Value, keysOf: (item: Value) => readonly string[]): GoMap {
   const groups = new Map<string, Value[]>();
-  for (const item of listOf(items))
+  for (const item of listArg(items))
     for (const key of keysOf(item)) groups.set(key, [...(groups.get(key) ?? []), item]);
   return new GoMap(groups, { zero: [] });
 }
 
 const tagsOf = (item: Value): readonly string[] =>
-  listOf(field(item, 'Tags') ?? field(item, 'ServiceTags')).map(textOf);
+  listArg(field(item, 'Tags') ?? field(item, 'ServiceTags')).map(stringArg);
 
 /** `version,shard|int`: the values of these keys, joined; numbers with five digits, so that they sort */
 function metaKey(wanted: string, item: Value): string {
-  const meta = mapOf(field(item, 'ServiceMeta'));
+  const meta = mapArg(field(item, 'ServiceMeta'));
   const parts = wanted.split(',').map((each) => {
     const isNumber = each.endsWith('|int');
     const key = isNumber ? each.slice(0, -4) : each;
-    const value = isTrue(meta.get(key)) ? textOf(meta.get(key)) : isNumber ? '0' : `_no_${key}_`;
+    const value = isTrue(meta.get(key)) ? stringArg(meta.get(key)) : isNumber ? '0' : `_no_${key}_`;
     if (isNumber && !/^-?\d+$/.test(value)) throw new Error('a value with `|int` is not an integer');
     return (isNumber ? String(Number(value)).padStart(5, '0') : value).replace(/[^a-zA-Z0-9_-]/g, '_');
   });
@@ -65,13 +65,15 @@ function metaKey(wanted: string, item: Value): string {
 
 /** consul-template's functions that merge, nest and group maps, keys and services. */
 export const mapFunctions: FunctionTable = {
-  mergeMap: takes(2, (into, from) => mergedMaps(mapOf(into), mapOf(from), false)),
-  mergeMapWithOverride: takes(2, (into, from) => mergedMaps(mapOf(into), mapOf(from), true)),
-  explode: takes(1, (pairs) =>
-    exploded(listOf(pairs).map((pair) => [textOf(field(pair, 'Key')), field(pair, 'Value')] as const)),
+  mergeMap: defineFunction(2, (into, from) => mergeMaps(mapArg(into), mapArg(from), false)),
+  mergeMapWithOverride: defineFunction(2, (into, from) => mergeMaps(mapArg(into), mapArg(from), true)),
+  explode: defineFunction(1, (pairs) =>
+    exploded(listArg(pairs).map((pair) => [stringArg(field(pair, 'Key')), field(pair, 'Value')] as const)),
   ),
-  explodeMap: takes(1, (map) => exploded(mapOf(map).entries)),
-  byKey: takes(1, byKey),
-  byTag: takes(1, (services) => grouped(services, tagsOf)),
-  byMeta: takes(2, (keys, services) => grouped(services, (item) => [metaKey(textOf(keys), item)])),
+  explodeMap: defineFunction(1, (map) => exploded(mapArg(map).entries)),
+  byKey: defineFunction(1, byKey),
+  byTag: defineFunction(1, (services) => grouped(services, tagsOf)),
+  byMeta: defineFunction(2, (keys, services) =>
+    grouped(services, (item) => [metaKey(stringArg(keys), item)]),
+  ),
 };

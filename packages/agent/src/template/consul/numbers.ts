@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: MPL-2.0
 // consul-template's numeric functions. Integers are 64-bit and overflow as in Go; a float operand makes the result a float.
 
-import { listOf, takes, takesTexts } from '../values/arguments.ts';
-import { checkList } from '../values/limits.ts';
+import { defineFunction, defineStringFunction, listArg } from '../values/arguments.ts';
+import { checkListLength } from '../values/limits.ts';
 import {
   type FunctionTable,
   GoFloat,
-  integer,
+  intValue,
   isList,
   type TemplateFunction,
   typeName,
@@ -22,7 +22,7 @@ const isWhole = (value: Value): value is number | bigint =>
   typeof value === 'number' || typeof value === 'bigint';
 
 function operate(a: Value, b: Value, { whole, float }: Operation): Value {
-  if (isWhole(a) && isWhole(b)) return integer(BigInt.asIntN(64, whole(BigInt(a), BigInt(b))));
+  if (isWhole(a) && isWhole(b)) return intValue(BigInt.asIntN(64, whole(BigInt(a), BigInt(b))));
   for (const value of [a, b])
     if (!isWhole(value) && (!float || !(value instanceof GoFloat)))
       throw new Error(`expected a number; got ${typeName(value)}`);
@@ -31,7 +31,7 @@ function operate(a: Value, b: Value, { whole, float }: Operation): Value {
 }
 
 /** The piped value is the first operand: `{{ 5 | subtract 2 }}` is 3. */
-const operation = (of: Operation): TemplateFunction => takes(2, (b, a) => operate(a, b, of));
+const operation = (of: Operation): TemplateFunction => defineFunction(2, (b, a) => operate(a, b, of));
 
 export function divided(a: bigint, b: bigint): bigint {
   if (b === 0n) throw new Error('integer divide by zero');
@@ -45,7 +45,7 @@ export function remainder(a: bigint, b: bigint): bigint {
 
 /** The chosen one keeps its type. */
 const chosen = (isFirst: (a: number | bigint, b: number | bigint) => boolean): TemplateFunction =>
-  takes(2, (b, a) => {
+  defineFunction(2, (b, a) => {
     const [x, y] = [a, b].map((value) => {
       if (value instanceof GoFloat) return value.value;
       if (isWhole(value)) return value;
@@ -60,11 +60,11 @@ function parsedInteger(text: string, bits: 'int' | 'uint'): Value {
   const value = BigInt(text.replace(/^\+/, ''));
   const fits = bits === 'int' ? BigInt.asIntN(64, value) : BigInt.asUintN(64, value);
   if (fits !== value) throw new Error('the number does not fit into 64 bits');
-  return integer(value);
+  return intValue(value);
 }
 
 /** Parses a decimal float like Go's `strconv.ParseFloat`. Returns undefined if it is invalid or out of range. */
-export function parsedFloat(written: string): number | undefined {
+export function parseGoFloat(written: string): number | undefined {
   const text = written.replace(/(?<=\d)_(?=\d)/g, '');
   if (/^[+-]?(\d+(?:\.\d*)?|\.\d+)(e[+-]?\d+)?$/i.test(text)) {
     const value = Number(text);
@@ -96,10 +96,10 @@ function loopBound(value: Value): bigint {
 function loop(...bounds: readonly Value[]): readonly Value[] {
   const [from = 0n, to = 0n] = (bounds.length === 1 ? [0, ...bounds] : bounds).map(loopBound);
   if (to <= from) return [];
-  checkList(Number(to - from));
+  checkListLength(Number(to - from));
   const first = Number(from);
   return Array.from({ length: Number(to - from) }, (_, i) =>
-    Number.isSafeInteger(first + i) ? first + i : integer(from + BigInt(i)),
+    Number.isSafeInteger(first + i) ? first + i : intValue(from + BigInt(i)),
   );
 }
 
@@ -116,8 +116,8 @@ function contains(of: Value, value: Value): boolean {
 }
 
 const some = (of: { readonly atEnd: boolean; readonly stopsAt: boolean }): TemplateFunction =>
-  takes(2, (wanted, list) => {
-    const found = listOf(wanted).some((value) => contains(list, value) === of.stopsAt);
+  defineFunction(2, (wanted, list) => {
+    const found = listArg(wanted).some((value) => contains(list, value) === of.stopsAt);
     return found ? !of.atEnd : of.atEnd;
   });
 
@@ -130,17 +130,17 @@ export const numberFunctions: FunctionTable = {
   modulo: operation({ whole: remainder }),
   minimum: chosen((a, b) => a < b),
   maximum: chosen((a, b) => a > b),
-  parseBool: takesTexts(1, (text = '') => parsedBool(text)),
-  parseInt: takesTexts(1, (text = '') => parsedInteger(text, 'int')),
-  parseUint: takesTexts(1, (text = '') => parsedInteger(text, 'uint')),
-  parseFloat: takesTexts(1, (text = '') => {
-    const value = text === '' ? 0 : parsedFloat(text);
+  parseBool: defineStringFunction(1, (text = '') => parsedBool(text)),
+  parseInt: defineStringFunction(1, (text = '') => parsedInteger(text, 'int')),
+  parseUint: defineStringFunction(1, (text = '') => parsedInteger(text, 'uint')),
+  parseFloat: defineStringFunction(1, (text = '') => {
+    const value = text === '' ? 0 : parseGoFloat(text);
     if (value === undefined) throw new Error('the text is not a number');
     return new GoFloat(value);
   }),
-  loop: takes([1, 2], loop),
-  in: takes(2, contains),
-  contains: takes(2, (value, of) => contains(of, value)),
+  loop: defineFunction([1, 2], loop),
+  in: defineFunction(2, contains),
+  contains: defineFunction(2, (value, of) => contains(of, value)),
   containsAll: some({ atEnd: true, stopsAt: false }),
   containsAny: some({ atEnd: false, stopsAt: true }),
   containsNone: some({ atEnd: true, stopsAt: true }),

@@ -5,7 +5,7 @@ import { createHash } from 'node:crypto';
 import type { Dependency } from '../source/dependency.ts';
 
 /** The task's namespace and region, which apply when a template query names none. */
-export interface Place {
+export interface QueryDefaults {
   readonly namespace: string;
   readonly region: string;
 }
@@ -19,8 +19,8 @@ function parts(what: string, form: RegExp, text: string): readonly (string | und
 }
 
 /** Parses the argument of `nomadVar`: `path`, `path@namespace` or `path@namespace.region`. */
-export function variableQuery(text: string, place: Place): Of<'nomad.var'> {
-  const [path = '', namespace = place.namespace, region = place.region] = parts(
+export function variableQuery(text: string, defaults: QueryDefaults): Of<'nomad.var'> {
+  const [path = '', namespace = defaults.namespace, region = defaults.region] = parts(
     'nomad.var.get',
     /^\/*([^@/](?:[^@]*[^@/])?)\/*(?:@([\w-]+)(?:\.([\w-]+))?)?$/,
     text,
@@ -29,8 +29,8 @@ export function variableQuery(text: string, place: Place): Of<'nomad.var'> {
 }
 
 /** Parses the argument of `nomadVarList`: `prefix[@namespace[.region]]`. */
-export function variablesQuery(text: string, place: Place): Of<'nomad.vars'> {
-  const [prefix = '', namespace = place.namespace, region = place.region] = parts(
+export function variablesQuery(text: string, defaults: QueryDefaults): Of<'nomad.vars'> {
+  const [prefix = '', namespace = defaults.namespace, region = defaults.region] = parts(
     'nomad.var.list',
     /^\/?([^@]*)(?:@([\w-]+|\*)(?:\.([\w-]+))?)?$/,
     text,
@@ -39,8 +39,8 @@ export function variablesQuery(text: string, place: Place): Of<'nomad.vars'> {
 }
 
 /** Parses the argument of `nomadService`: `[tag.]name[@region]`. */
-export function serviceQuery(text: string, choose: string, place: Place): Of<'nomad.service'> {
-  const [tag = '', name = '', region = place.region] = parts(
+export function serviceQuery(text: string, choose: string, defaults: QueryDefaults): Of<'nomad.service'> {
+  const [tag = '', name = '', region = defaults.region] = parts(
     'nomad.service',
     /^(?:([\w=:.-]+)\.)?([\w-]+)(?:@([\w.-]+))?$/,
     text,
@@ -49,13 +49,13 @@ export function serviceQuery(text: string, choose: string, place: Place): Of<'no
 }
 
 /** Parses the argument of `nomadServices`: `[@region]`. */
-export function servicesQuery(text: string, place: Place): Of<'nomad.services'> {
-  const [region = place.region] = parts('nomad.services', /^(?:@([\w.-]+))?$/, text);
+export function servicesQuery(text: string, defaults: QueryDefaults): Of<'nomad.services'> {
+  const [region = defaults.region] = parts('nomad.services', /^(?:@([\w.-]+))?$/, text);
   return { kind: 'nomad.services', region };
 }
 
 /** Formats a dependency as consul-template does, such as `kv.block(app/key)`. `waits` selects the blocking form. */
-export function labelOf(of: Dependency, waits: boolean): string {
+export function dependencyLabel(of: Dependency, waits: boolean): string {
   const action = waits ? 'block' : 'get';
   switch (of.kind) {
     case 'nomad.var':

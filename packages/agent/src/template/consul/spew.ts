@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: MPL-2.0
 // consul-template's `spew` debugging functions.
 
-import { many, takes, textOf } from '../values/arguments.ts';
+import { defineFunction, stringArg, variadic } from '../values/arguments.ts';
 import { byteLength } from '../values/bytes.ts';
-import { plainText, quoted } from '../values/print.ts';
+import { formatGoValue, goQuote } from '../values/print.ts';
 import { sprintf } from '../values/printf.ts';
 import { type FunctionTable, GoMap, GoStruct, isList, isNil, typeName, type Value } from '../values/value.ts';
 
@@ -14,7 +14,7 @@ function dumped(value: Value, pad: string): string {
     lines.length === 0
       ? `${head} {\n${pad}}`
       : `${head} {\n${lines.map((line) => `${inner}${line}`).join(',\n')}\n${pad}}`;
-  if (typeof value === 'string') return `(string) (len=${byteLength(value)}) ${quoted(value)}`;
+  if (typeof value === 'string') return `(string) (len=${byteLength(value)}) ${goQuote(value)}`;
   if (isList(value))
     return block(
       `(${typeName(value)}) (len=${value.length} cap=${value.length})`,
@@ -30,13 +30,15 @@ function dumped(value: Value, pad: string): string {
       `(${value.typeName})`,
       [...value.fields].map(([name, item]) => `${name}: ${dumped(item, inner)}`),
     );
-  return `(${typeName(value)}) ${plainText(value)}`;
+  return `(${typeName(value)}) ${formatGoValue(value)}`;
 }
 
 /** Functions that format values with their types. Those that print to stdout in consul-template do nothing here. */
 export const spewFunctions: FunctionTable = {
-  spew_dump: takes([0, many], () => ''),
-  spew_printf: takes([1, many], () => ''),
-  spew_sdump: takes([0, many], (...values) => values.map((value) => `${dumped(value, '')}\n`).join('')),
-  spew_sprintf: takes([1, many], (format, ...values) => sprintf(textOf(format), values)),
+  spew_dump: defineFunction([0, variadic], () => ''),
+  spew_printf: defineFunction([1, variadic], () => ''),
+  spew_sdump: defineFunction([0, variadic], (...values) =>
+    values.map((value) => `${dumped(value, '')}\n`).join(''),
+  ),
+  spew_sprintf: defineFunction([1, variadic], (format, ...values) => sprintf(stringArg(format), values)),
 };

@@ -16,7 +16,7 @@ import {
 type Entries = readonly (readonly [string, Value])[];
 
 /** Serializes a template value as TOML, for `toTOML`. */
-export function tomlText(value: Value): string {
+export function toTomlString(value: Value): string {
   const entries = entriesOf(value);
   return (entries ? table(entries, []) : inline(value)).trim();
 }

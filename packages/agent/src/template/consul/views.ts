@@ -3,8 +3,8 @@
 
 import type { ServiceRegistration, Variable, VariableMetadata } from '@serai/api';
 import type { ConsulKeyPair, VaultCertificate, VaultSecret } from '../source/dependency.ts';
-import { takes } from '../values/arguments.ts';
-import { asWritten, fromJson } from '../values/json.ts';
+import { defineFunction } from '../values/arguments.ts';
+import { asJsonNumber, fromJson } from '../values/json.ts';
 import { timeValue } from '../values/time.ts';
 import { compareBytes, GoFloat, GoMap, GoStruct, type Value } from '../values/value.ts';
 
@@ -16,7 +16,7 @@ function moment(ns: number): GoStruct {
   const time = timeValue(BigInt(ns));
   return new GoStruct('dependency.nanoTime', new Map(), ns, {
     text: time.text ?? '',
-    methods: { Time: takes(0, () => time), String: takes(0, () => time.text) },
+    methods: { Time: defineFunction(0, () => time), String: defineFunction(0, () => time.text) },
   });
 }
 
@@ -36,8 +36,8 @@ export function metadataView(of: VariableMetadata): GoStruct {
 
 /** Converts a variable to the result of `nomadVar`: a map of items that link back to their variable. */
 export function variableView(variable: Variable): GoMap {
-  const metadata = takes(0, () => metadataView(variable));
-  const parent = takes(0, () => {
+  const metadata = defineFunction(0, () => metadataView(variable));
+  const parent = defineFunction(0, () => {
     const fields = new Map([...metadataFields(variable), ['Items', items] as const]);
     return new GoStruct('*dependency.NomadVariable', fields, null, { methods: { Metadata: metadata } });
   });
@@ -46,17 +46,19 @@ export function variableView(variable: Variable): GoMap {
       ['Key', key],
       ['Value', value],
     ]);
-    const methods = { String: takes(0, () => value), Metadata: metadata, Parent: parent };
+    const methods = { String: defineFunction(0, () => value), Metadata: metadata, Parent: parent };
     return new GoStruct('dependency.NomadVarItem', fields, value, { text: value, methods });
   };
   const entries = Object.entries(variable.Items ?? {}).sort(([a], [b]) => compareBytes(a, b));
   const items: GoMap = new GoMap(new Map(entries.map(([key, value]) => [key, item(key, value)])), {
     zero: item('', ''),
     methods: {
-      Keys: takes(0, () => entries.map(([key]) => key)),
-      Values: takes(0, () => entries.map(([, value]) => value)),
-      Tuples: takes(0, () => entries.map(([K, V]) => struct('struct { K string; V string }', { K, V }))),
-      ItemsMap: takes(0, () => new GoMap(new Map(entries))),
+      Keys: defineFunction(0, () => entries.map(([key]) => key)),
+      Values: defineFunction(0, () => entries.map(([, value]) => value)),
+      Tuples: defineFunction(0, () =>
+        entries.map(([K, V]) => struct('struct { K string; V string }', { K, V })),
+      ),
+      ItemsMap: defineFunction(0, () => new GoMap(new Map(entries))),
       Metadata: metadata,
       Parent: parent,
     },
@@ -99,8 +101,10 @@ export function serviceNamesView(services: readonly Stub[]): readonly Value[] {
 /** Converts a Vault secret to the result of `secret`. */
 export function secretView(secret: VaultSecret): GoStruct {
   const { LeaseDuration } = secret;
-  const fields = Object.entries(secret).map(([name, value]) => [name, fromJson(value, asWritten)] as const);
-  const data = fromJson(secret.Data ?? {}, asWritten);
+  const fields = Object.entries(secret).map(
+    ([name, value]) => [name, fromJson(value, asJsonNumber)] as const,
+  );
+  const data = fromJson(secret.Data ?? {}, asJsonNumber);
   return new GoStruct(
     '*dependency.Secret',
     new Map([...fields, ['LeaseDuration', LeaseDuration], ['Data', data]]),
@@ -114,7 +118,7 @@ export function certificateView({ Cert, Key, CA }: VaultCertificate): GoStruct {
   const pem = (text: string): string => (text === '' || text.endsWith('\n') ? text : `${text}\n`);
   const fields = new Map(Object.entries({ Cert: pem(Cert), Key: pem(Key), CA: pem(CA) }));
   const view: GoStruct = new GoStruct('dependency.PemEncoded', fields, null, {
-    methods: { Data: takes(0, () => view) },
+    methods: { Data: defineFunction(0, () => view) },
   });
   return view;
 }

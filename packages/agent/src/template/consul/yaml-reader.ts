@@ -3,7 +3,7 @@
 
 import { type CollectionTag, parseDocument, type ScalarTag } from 'yaml';
 import { maxTemplateDepth, maxTemplateMatched } from '../values/limits.ts';
-import { GoFloat, GoMap, integer, type Value } from '../values/value.ts';
+import { GoFloat, GoMap, intValue, type Value } from '../values/value.ts';
 
 /** Dates, and numbers such as 12:30:45, are texts. */
 const isTime = ({ tag, format }: ScalarTag | CollectionTag): boolean =>
@@ -42,7 +42,7 @@ export function parseYaml(text: string): Value {
 
 function fromYaml(value: unknown, depth: number): Value {
   if (depth > maxTemplateDepth) throw new Error(`the data is nested deeper than ${maxTemplateDepth} levels`);
-  if (typeof value === 'bigint') return integer(value);
+  if (typeof value === 'bigint') return intValue(value);
   if (typeof value === 'number') return new GoFloat(value);
   if (typeof value === 'string' || typeof value === 'boolean') return value;
   if (Array.isArray(value)) return value.map((item) => fromYaml(item, depth + 1));

@@ -3,7 +3,7 @@
 // lists, and quotes only where a string would be misread. Long lines are not folded.
 
 import { maxTemplateDepth } from '../values/limits.ts';
-import { floatText } from '../values/print.ts';
+import { formatGoFloat } from '../values/print.ts';
 import {
   GoDuration,
   GoFloat,
@@ -16,7 +16,7 @@ import {
 } from '../values/value.ts';
 
 /** Serializes a template value as YAML, for `toYAML`. */
-export function yamlText(value: Value): string {
+export function toYamlString(value: Value): string {
   return written(value, 0).trim();
 }
 
@@ -72,7 +72,7 @@ function scalar(value: Value, indent: number): string {
 }
 
 function floatYaml(value: number): string {
-  if (Number.isFinite(value)) return floatText(value);
+  if (Number.isFinite(value)) return formatGoFloat(value);
   return Number.isNaN(value) ? '.nan' : value > 0 ? '.inf' : '-.inf';
 }
 

@@ -4,9 +4,9 @@
 import { createHmac } from 'node:crypto';
 import { deserialize } from 'node:v8';
 import { AppError } from '#base';
-import type { Known } from '../consul/data.ts';
-import { type Rendered, TaskTemplate } from '../consul/task-template.ts';
-import { type Dependency, keyOf } from '../source/dependency.ts';
+import type { FetchedValue } from '../consul/data.ts';
+import { type RenderedTemplate, TaskTemplate } from '../consul/task-template.ts';
+import { type Dependency, dependencyKey } from '../source/dependency.ts';
 import { textOfBytes } from '../values/bytes.ts';
 import type { RenderRequest, RenderResult, StoredValue } from './contract.ts';
 import {
@@ -31,15 +31,15 @@ export function renderRequest(request: RenderRequest, host: RenderHost): RenderR
   const known = new Map([...data].map(([key, stored]) => [key, restore(stored)]));
   const steps = TaskTemplate.parse(text, options).render({
     ...request,
-    recall: (dependency) => known.get(keyOf(dependency)),
-    chance: seededBytes(request.seed, options.name),
+    recall: (dependency) => known.get(dependencyKey(dependency)),
+    randomBytes: seededBytes(request.seed, options.name),
     sockaddr: (template) => address(template, { text, host }),
   });
   let step = steps.next();
   for (; !step.done; step = steps.next()) host.onProgress?.();
   const { missing } = step.value;
   const bytes = missing.length > 0 ? Buffer.alloc(0) : step.value.bytes;
-  const used = new Map(step.value.used.map((dependency) => [keyOf(dependency), dependency]));
+  const used = new Map(step.value.used.map((dependency) => [dependencyKey(dependency), dependency]));
   checkResult(options.name, { bytes, used });
   const exposed = [...computedNames(step.value, text), request.isEnv ? textOfBytes(bytes) : ''].join('\n');
   const secrets = [...used].flatMap(([key, of]) => secretsOf(of, known.get(key)?.last));
@@ -49,7 +49,7 @@ export function renderRequest(request: RenderRequest, host: RenderHost): RenderR
   return { bytes, used, missing, secrets: found.slice(0, maxReportedSecrets) };
 }
 
-function restore({ bytes, exists }: StoredValue): Known {
+function restore({ bytes, exists }: StoredValue): FetchedValue {
   const last: unknown = bytes ? deserialize(bytes) : null;
   return { value: exists ? last : null, last };
 }
@@ -94,7 +94,7 @@ function checkResult(name: string, { bytes, used }: Pick<RenderResult, 'bytes' |
 }
 
 /** The paths and queries that are not written literally in the template. */
-function computedNames({ used }: Rendered, text: string): readonly string[] {
+function computedNames({ used }: RenderedTemplate, text: string): readonly string[] {
   const names = used.flatMap(({ kind: _, ...fields }) => stringsOf(fields));
   return [...new Set(names)].filter((name) => !text.includes(name));
 }

@@ -3,7 +3,7 @@
 // yields every few thousand steps, so that the caller can do other work.
 
 import { maxTemplateCalls, maxTemplateOutput, maxTemplateSteps } from '../values/limits.ts';
-import { printed } from '../values/print.ts';
+import { formatActionOutput } from '../values/print.ts';
 import {
   type FunctionTable,
   GoFloat,
@@ -17,8 +17,8 @@ import {
   type Value,
 } from '../values/value.ts';
 import { callCost, deepSize, resultCost } from './call-cost.ts';
-import type { Branch, Command, Node, Operand, Pipe, Tree } from './node.ts';
-import { operandText } from './operand-text.ts';
+import type { Branch, Command, Operand, Pipeline, TemplateNode, TemplateTree } from './node.ts';
+import { formatOperand } from './operand-text.ts';
 import { TemplateError } from './template-error.ts';
 
 /** Steps between two yields: a few milliseconds. */
@@ -63,7 +63,7 @@ interface Known {
 
 /** Executes a parsed Go template once. */
 export class Executor {
-  readonly #tree: Tree;
+  readonly #tree: TemplateTree;
   readonly #functions: FunctionTable;
   readonly #missingKey: MissingKey;
   #out: string[] = [];
@@ -74,7 +74,7 @@ export class Executor {
   #variables: Variable[] = [];
   #template: string;
 
-  constructor(tree: Tree, options: ExecutorOptions) {
+  constructor(tree: TemplateTree, options: ExecutorOptions) {
     this.#tree = tree;
     this.#functions = options.functions;
     this.#missingKey = options.missingKey;
@@ -116,10 +116,10 @@ export class Executor {
       throw this.#fail(at, (error as Error).message);
     }
     this.#step(at, cost);
-    this.#write(printed(value), at);
+    this.#write(formatActionOutput(value), at);
   }
 
-  *#list(nodes: readonly Node[], dot: Value): Run<Flow> {
+  *#list(nodes: readonly TemplateNode[], dot: Value): Run<Flow> {
     for (const node of nodes) {
       const flow = yield* this.#node(node, dot);
       if (flow !== 'on') return flow;
@@ -127,7 +127,7 @@ export class Executor {
     return 'on';
   }
 
-  *#node(node: Node, dot: Value): Run<Flow> {
+  *#node(node: TemplateNode, dot: Value): Run<Flow> {
     this.#step(node);
     if (this.#steps > this.#nextStop) {
       this.#nextStop = this.#steps + stepsPerTurn;
@@ -242,7 +242,7 @@ export class Executor {
   }
 
   /** The value of a pipe, which its variable takes. */
-  #pipe(pipe: Pipe, dot: Value): Value {
+  #pipe(pipe: Pipeline, dot: Value): Value {
     const value = this.#value(pipe, dot);
     const [name] = pipe.variables;
     if (name === undefined) return value;
@@ -251,7 +251,7 @@ export class Executor {
     return value;
   }
 
-  #value(pipe: Pipe, dot: Value): Value {
+  #value(pipe: Pipeline, dot: Value): Value {
     let value: Piped = nothing;
     for (const command of pipe.commands) value = this.#command(command, dot, value);
     return value === nothing ? undefined : value;
@@ -269,7 +269,7 @@ export class Executor {
         (first.kind === 'variable' && first.path.length > 0)
       )
         return this.#path(first, dot, this.#arguments({ args, dot, piped }));
-      throw this.#fail(first, `can't give argument to non-function ${operandText(first)}`);
+      throw this.#fail(first, `can't give argument to non-function ${formatOperand(first)}`);
     }
     if (first.kind === 'nil') throw this.#fail(first, 'nil is not a command');
     return this.#operand(first, dot);
@@ -368,7 +368,7 @@ export class Executor {
     of: Value,
     { name, args }: { readonly name: string; readonly args: readonly Value[] },
   ): Value {
-    const fail = (reason: string): TemplateError => this.#fail(at, `<${operandText(at)}>: ${reason}`);
+    const fail = (reason: string): TemplateError => this.#fail(at, `<${formatOperand(at)}>: ${reason}`);
     if (of instanceof GoStruct || of instanceof GoMap) {
       const known = Object.hasOwn(of.methods, name) ? of.methods[name] : undefined;
       if (known) {

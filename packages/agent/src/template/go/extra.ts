@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Additional functions for the CLI's `-t` templates. The value is the last argument, so that it can be piped in.
 
-import { plainText, quoted } from '../values/print.ts';
+import { formatGoValue, goQuote } from '../values/print.ts';
 import {
   compareBytes,
   type FunctionTable,
@@ -23,7 +23,7 @@ function on(count: number, call: (...args: readonly string[]) => Value): Templat
     call: (args) => {
       for (const arg of args)
         if (arg !== null && typeof arg === 'object') throw new Error(`expected string; got ${typeName(arg)}`);
-      return call(...args.map((arg) => (arg === undefined ? '' : plainText(arg))));
+      return call(...args.map((arg) => (arg === undefined ? '' : formatGoValue(arg))));
     },
   };
 }
@@ -57,7 +57,7 @@ function divided(a: number, b: number): number {
 }
 
 function contains(part: Value, of: Value): boolean {
-  if (typeof of === 'string') return of.includes(plainText(part));
+  if (typeof of === 'string') return of.includes(formatGoValue(part));
   return items(of).includes(part);
 }
 
@@ -74,7 +74,7 @@ export const extraFunctions: FunctionTable = {
   toJson: jsonFunction(0),
   toJSONPretty: jsonFunction(2),
   toPrettyJson: jsonFunction(2),
-  join: { min: 2, max: 2, call: ([by, list]) => items(list).map(plainText).join(plainText(by)) },
+  join: { min: 2, max: 2, call: ([by, list]) => items(list).map(formatGoValue).join(formatGoValue(by)) },
   split: on(2, (by = '', text = '') => text.split(by)),
   upper: on(1, (text = '') => text.toUpperCase()),
   toUpper: on(1, (text = '') => text.toUpperCase()),
@@ -90,14 +90,14 @@ export const extraFunctions: FunctionTable = {
   hasPrefix: on(2, (prefix = '', text = '') => text.startsWith(prefix)),
   hasSuffix: on(2, (suffix = '', text = '') => text.endsWith(suffix)),
   contains: { min: 2, max: 2, call: ([part, of]) => contains(part, of) },
-  quote: on(1, (text = '') => quoted(text)),
+  quote: on(1, (text = '') => goQuote(text)),
   default: { min: 2, max: 2, call: ([fallback, value]) => (isTrue(value) ? value : fallback) },
   list: { min: 0, max: many, call: (args) => args },
   first: { min: 1, max: 1, call: ([list]) => items(list)[0] },
   last: { min: 1, max: 1, call: ([list]) => items(list).at(-1) },
   keys: { min: 1, max: 1, call: ([map]) => [...entries(map).keys()] },
   values: { min: 1, max: 1, call: ([map]) => [...entries(map).values()] },
-  sort: { min: 1, max: 1, call: ([list]) => items(list).map(plainText).sort(compareBytes) },
+  sort: { min: 1, max: 1, call: ([list]) => items(list).map(formatGoValue).sort(compareBytes) },
   add: arithmetic((a, b) => a + b),
   sub: arithmetic((a, b) => a - b),
   mul: arithmetic((a, b) => a * b),

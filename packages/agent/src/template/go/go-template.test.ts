@@ -3,12 +3,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { any, int, list, map, ptr, str, struct } from '@serai/api';
-import { toValue } from '../values/convert.ts';
+import { toTemplateValue } from '../values/convert.ts';
 import { maxTemplateCalls, maxTemplateDepth, maxTemplateLength, maxTemplateSteps } from '../values/limits.ts';
 import { GoTemplate } from './go-template.ts';
 import { TemplateError } from './template-error.ts';
 
-const run = (text: string, data: unknown = {}): string => GoTemplate.parse('format', text).run(toValue(data));
+const run = (text: string, data: unknown = {}): string =>
+  GoTemplate.parse('format', text).run(toTemplateValue(data));
 const failure = (text: string, data: unknown = {}): string => {
   try {
     run(text, data);
@@ -42,7 +43,7 @@ test('an error inside a named template says which', () => {
 
 const Task = struct('Task', { Name: str, Config: map(any) });
 const Job = struct('Job', { ID: str, Count: int, Meta: map(str), Tasks: list(ptr(Task)), Parent: ptr(Task) });
-const job = toValue(
+const job = toTemplateValue(
   { ID: 'web', Count: 3, Meta: null, Tasks: [{ Name: 'a', Config: { n: 1 } }], Parent: null },
   Job,
 );

@@ -6,7 +6,7 @@ import { builtinFunctions } from './builtin.ts';
 import { Executor, type ExecutorOptions } from './executor.ts';
 import { extraFunctions } from './extra.ts';
 import type { Delimiters } from './lexer.ts';
-import type { Tree } from './node.ts';
+import type { TemplateTree } from './node.ts';
 import { parseTree } from './parser.ts';
 
 const commandLineFunctions: FunctionTable = { ...extraFunctions, ...builtinFunctions };
@@ -20,9 +20,9 @@ export interface GoTemplateOptions {
 
 /** A parsed Go text/template that can be executed any number of times. */
 export class GoTemplate {
-  readonly #tree: Tree;
+  readonly #tree: TemplateTree;
 
-  private constructor(tree: Tree) {
+  private constructor(tree: TemplateTree) {
     this.#tree = tree;
   }
 

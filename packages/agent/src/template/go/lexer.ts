@@ -32,7 +32,7 @@ export interface Delimiters {
   readonly right: string;
 }
 
-export const usualDelimiters: Delimiters = { left: '{{', right: '}}' };
+export const defaultDelimiters: Delimiters = { left: '{{', right: '}}' };
 
 const blanks = ' \t\r\n';
 
@@ -46,7 +46,7 @@ export class Lexer {
   #depth = 0;
   readonly #tokens: Token[] = [];
 
-  constructor(name: string, text: string, { left, right }: Delimiters = usualDelimiters) {
+  constructor(name: string, text: string, { left, right }: Delimiters = defaultDelimiters) {
     this.#name = name;
     this.#text = text;
     this.#open = left;

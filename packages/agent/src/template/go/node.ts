@@ -21,7 +21,7 @@ export type Operand = At &
     | { readonly kind: 'variable'; readonly name: string; readonly path: readonly string[] }
     /** `(…).a.b` */
     | { readonly kind: 'chain'; readonly of: Operand; readonly path: readonly string[] }
-    | { readonly kind: 'pipe'; readonly pipe: Pipe }
+    | { readonly kind: 'pipe'; readonly pipe: Pipeline }
   );
 
 /** One stage of a template pipeline: a function with its arguments, or a single value. */
@@ -30,7 +30,7 @@ export interface Command extends At {
 }
 
 /** A template pipeline: commands joined by `|`, optionally assigned to variables. */
-export interface Pipe extends At {
+export interface Pipeline extends At {
   /** variables that take the value; two only in `range` */
   readonly variables: readonly string[];
   /** `=` instead of `:=` */
@@ -41,24 +41,24 @@ export interface Pipe extends At {
 /** An `if`, `with` or `range` action. `otherwise` is its `else` branch. */
 export interface Branch extends At {
   readonly kind: 'if' | 'with' | 'range';
-  readonly pipe: Pipe;
-  readonly body: readonly Node[];
-  readonly otherwise: readonly Node[];
+  readonly pipe: Pipeline;
+  readonly body: readonly TemplateNode[];
+  readonly otherwise: readonly TemplateNode[];
 }
 
 /** A node of a Go template's syntax tree: literal text or an action. */
-export type Node =
+export type TemplateNode =
   | (At & { readonly kind: 'text'; readonly text: string })
-  | (At & { readonly kind: 'action'; readonly pipe: Pipe })
-  | (At & { readonly kind: 'template'; readonly name: string; readonly pipe: Pipe | undefined })
+  | (At & { readonly kind: 'action'; readonly pipe: Pipeline })
+  | (At & { readonly kind: 'template'; readonly name: string; readonly pipe: Pipeline | undefined })
   | (At & { readonly kind: 'break' | 'continue' })
   | Branch;
 
 /** A parsed Go template with its source and named subtemplates. */
-export interface Tree {
+export interface TemplateTree {
   readonly name: string;
   readonly text: string;
-  readonly body: readonly Node[];
+  readonly body: readonly TemplateNode[];
   /** The templates declared by `define` and `block`, by name. */
-  readonly defined: ReadonlyMap<string, readonly Node[]>;
+  readonly defined: ReadonlyMap<string, readonly TemplateNode[]>;
 }

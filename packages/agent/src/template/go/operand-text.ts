@@ -2,7 +2,7 @@
 import type { Operand } from './node.ts';
 
 /** Formats an operand as it is written in the template, for error messages. Contains no runtime data. */
-export function operandText(operand: Operand): string {
+export function formatOperand(operand: Operand): string {
   switch (operand.kind) {
     case 'dot':
       return '.';

@@ -4,7 +4,7 @@
 import { maxTemplateDepth, maxTemplateLength } from '../values/limits.ts';
 import { type Delimiters, Lexer, type Token } from './lexer.ts';
 import { characterCode, parseNumber, unquote } from './literal.ts';
-import type { Branch, Command, Node, Operand, Pipe, Tree } from './node.ts';
+import type { Branch, Command, Operand, Pipeline, TemplateNode, TemplateTree } from './node.ts';
 import { TemplateError } from './template-error.ts';
 
 export interface ParseOptions {
@@ -16,7 +16,7 @@ export interface ParseOptions {
 }
 
 /** Parses the source of a Go template. @throws TemplateError at the first syntax error */
-export function parseTree(text: string, options: ParseOptions): Tree {
+export function parseTree(text: string, options: ParseOptions): TemplateTree {
   if (text.length > maxTemplateLength) {
     const at = { name: options.name, text: '', offset: 0 };
     throw new TemplateError(at, `the template is longer than ${maxTemplateLength} characters`);
@@ -26,7 +26,7 @@ export function parseTree(text: string, options: ParseOptions): Tree {
 
 /** What ended a list of nodes. */
 interface Ended {
-  readonly nodes: readonly Node[];
+  readonly nodes: readonly TemplateNode[];
   readonly by: 'end' | 'else' | 'text';
 }
 
@@ -38,7 +38,7 @@ class Parser {
   #depth = 0;
   #loops = 0;
   #variables: string[] = ['$'];
-  readonly #defined = new Map<string, readonly Node[]>();
+  readonly #defined = new Map<string, readonly TemplateNode[]>();
 
   constructor(text: string, options: ParseOptions) {
     this.#text = text;
@@ -46,7 +46,7 @@ class Parser {
     this.#tokens = new Lexer(options.name, text, options.delimiters).tokens();
   }
 
-  tree(): Tree {
+  tree(): TemplateTree {
     const { nodes, by } = this.#list();
     if (by !== 'text') throw this.#error(this.#last(), `unexpected {{${by}}}`);
     return { name: this.#options.name, text: this.#text, body: nodes, defined: this.#defined };
@@ -96,7 +96,7 @@ class Parser {
 
   /** Nodes up to `{{end}}`, `{{else` or the end of the text. */
   #list(): Ended {
-    const nodes: Node[] = [];
+    const nodes: TemplateNode[] = [];
     for (;;) {
       const token = this.#take();
       if (token.kind === 'end') return { nodes, by: 'text' };
@@ -121,7 +121,7 @@ class Parser {
   }
 
   /** After the opening braces. */
-  #action(): Node | undefined {
+  #action(): TemplateNode | undefined {
     const token = this.#peek();
     const word = token.kind === 'identifier' ? token.text : '';
     switch (word) {
@@ -165,7 +165,7 @@ class Parser {
   }
 
   /** After `{{else`: the rest of it, its list and its end. `{{else if}}` and `{{else with}}` share one end. */
-  #else(kind: Branch['kind']): readonly Node[] {
+  #else(kind: Branch['kind']): readonly TemplateNode[] {
     const token = this.#skipSpace();
     if (token.kind === 'identifier' && token.text === kind && kind !== 'range') {
       this.#next += 1;
@@ -206,21 +206,21 @@ class Parser {
     this.#variables = outer.variables;
     this.#loops = outer.loops;
     const known = this.#defined.get(name);
-    const isEmpty = (of: readonly Node[]): boolean =>
+    const isEmpty = (of: readonly TemplateNode[]): boolean =>
       of.every((node) => node.kind === 'text' && node.text.trim() === '');
     if (known !== undefined && !isEmpty(known) && !isEmpty(nodes))
       throw this.#error(at, `template ${JSON.stringify(name)} is defined twice`);
     if (known === undefined || !isEmpty(nodes)) this.#defined.set(name, nodes);
   }
 
-  #block(at: Token): Node {
+  #block(at: Token): TemplateNode {
     const name = this.#name('block');
     const pipe = this.#pipe('block clause', 'close');
     this.#body(name, at);
     return { kind: 'template', name, pipe, offset: at.offset };
   }
 
-  #call(at: Token): Node {
+  #call(at: Token): TemplateNode {
     const name = this.#name('template');
     if (this.#skipSpace().kind === 'close') {
       this.#next += 1;
@@ -229,7 +229,7 @@ class Parser {
     return { kind: 'template', name, pipe: this.#pipe('template clause', 'close'), offset: at.offset };
   }
 
-  #pipe(where: string, until: 'close' | ')'): Pipe {
+  #pipe(where: string, until: 'close' | ')'): Pipeline {
     const { offset } = this.#skipSpace();
     const { variables, assigns } = this.#declaration(where);
     const commands: Command[] = [];

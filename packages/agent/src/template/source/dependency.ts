@@ -89,11 +89,11 @@ export interface ConsulKeyPair {
 }
 
 /** Returns the name of the source that provides a dependency. */
-export function sourceOf({ kind }: Dependency): SourceName {
+export function dependencySource({ kind }: Dependency): SourceName {
   return kind.slice(0, kind.indexOf('.')) as SourceName;
 }
 
 /** Returns a canonical key for a dependency. Dependencies with equal keys share one watch. */
-export function keyOf(dependency: Dependency): string {
+export function dependencyKey(dependency: Dependency): string {
   return JSON.stringify(Object.entries(dependency).sort(([a], [b]) => (a < b ? -1 : 1)));
 }

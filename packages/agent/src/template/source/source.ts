@@ -18,7 +18,7 @@
 import type { Dependency } from './dependency.ts';
 
 /** One version of a dependency's data. */
-export interface Reading {
+export interface SourceReading {
   /** grows with each change */
   readonly index: number;
   /** Plain data without class instances, in the shape documented on `Dependency`. Null if it does not exist. */
@@ -27,5 +27,5 @@ export interface Reading {
 
 /** Streams the current and future values of template dependencies from one system, such as Vault. */
 export interface TemplateSource {
-  watch(dependency: Dependency, signal: AbortSignal): AsyncIterable<Reading>;
+  watch(dependency: Dependency, signal: AbortSignal): AsyncIterable<SourceReading>;
 }

@@ -1,9 +1,17 @@
 // SPDX-License-Identifier: MPL-2.0
 // sprig's list and dict functions. The `must…` variants are identical, because invalid input is always an error.
 
-import { listOf, many, mapFrom, mapOf, takes, textOf, wholeOf } from '../values/arguments.ts';
-import { checkList, maxTemplateCompared } from '../values/limits.ts';
-import { mergedMaps } from '../values/merge.ts';
+import {
+  defineFunction,
+  intArg,
+  listArg,
+  mapArg,
+  mapFrom,
+  stringArg,
+  variadic,
+} from '../values/arguments.ts';
+import { checkListLength, maxTemplateCompared } from '../values/limits.ts';
+import { mergeMaps } from '../values/merge.ts';
 import {
   compareBytes,
   type FunctionTable,
@@ -19,7 +27,7 @@ import {
   type Value,
 } from '../values/value.ts';
 import { int64Of } from './numbers.ts';
-import { textual } from './texts.ts';
+import { sprigToString } from './strings.ts';
 
 /** Deep equality of template values, like Go's `reflect.DeepEqual`. */
 export function isEqual(a: Value, b: Value): boolean {
@@ -42,11 +50,11 @@ const includes = (list: readonly Value[], value: Value): boolean => list.some((i
 
 function items(value: Value): readonly Value[] {
   if (isList(value)) return value;
-  return listOf(isNil(value) ? 0 : value);
+  return listArg(isNil(value) ? 0 : value);
 }
 
 const onList = (call: (list: readonly Value[]) => Value): TemplateFunction =>
-  takes(1, (list) => call(items(list)));
+  defineFunction(1, (list) => call(items(list)));
 
 function unique(list: readonly Value[]): readonly Value[] {
   const texts = new Set<Value>();
@@ -69,13 +77,13 @@ function chunked(size: number, list: readonly Value[]): readonly Value[] {
   );
 }
 
-const list = takes([0, many], (...values) => values);
-const push = takes(2, (to, value) => [...items(to), value]);
+const list = defineFunction([0, variadic], (...values) => values);
+const push = defineFunction(2, (to, value) => [...items(to), value]);
 
 const plainLists: FunctionTable = {
   append: push,
   push,
-  prepend: takes(2, (to, value) => [value, ...items(to)]),
+  prepend: defineFunction(2, (to, value) => [value, ...items(to)]),
   first: onList((all) => all[0]),
   last: onList((all) => all.at(-1)),
   rest: onList((all) => all.slice(1)),
@@ -83,15 +91,17 @@ const plainLists: FunctionTable = {
   reverse: onList((all) => all.toReversed()),
   uniq: onList(unique),
   compact: onList((all) => all.filter(isTrue)),
-  without: takes([1, many], (from, ...others) => items(from).filter((item) => !includes(others, item))),
-  has: takes(2, (value, of) => !isNil(of) && includes(items(of), value)),
-  slice: takes([1, many], (of, from, to) => {
+  without: defineFunction([1, variadic], (from, ...others) =>
+    items(from).filter((item) => !includes(others, item)),
+  ),
+  has: defineFunction(2, (value, of) => !isNil(of) && includes(items(of), value)),
+  slice: defineFunction([1, variadic], (of, from, to) => {
     const all = items(of);
     const [start, end] = [Number(int64Of(from)), to === undefined ? all.length : Number(int64Of(to))];
     if (start < 0 || end > all.length || start > end) throw new Error('slice bounds out of range');
     return all.length === 0 ? undefined : all.slice(start, end);
   }),
-  chunk: takes(2, (size, of) => chunked(wholeOf(size), items(of))),
+  chunk: defineFunction(2, (size, of) => chunked(intArg(size), items(of))),
 };
 
 /** Both maps and lists are copied, as far down as they go. */
@@ -104,22 +114,22 @@ function copied(value: Value): Value {
 
 /** Into the first map itself: others that hold it see the change. */
 const merging = (overwrites: boolean): TemplateFunction =>
-  takes([1, many], (first, ...others) => {
-    const into = mapOf(first);
+  defineFunction([1, variadic], (first, ...others) => {
+    const into = mapArg(first);
     for (const other of others)
-      for (const [key, value] of mergedMaps(into, mapOf(other), overwrites).entries) into.set(key, value);
+      for (const [key, value] of mergeMaps(into, mapArg(other), overwrites).entries) into.set(key, value);
     return into;
   });
 
 function picked(of: Value, isWanted: (key: string) => boolean): GoMap {
-  return mapFrom([...mapOf(of).entries].filter(([key]) => isWanted(key)));
+  return mapFrom([...mapArg(of).entries].filter(([key]) => isWanted(key)));
 }
 
 function dug(...args: readonly Value[]): Value {
-  const path = args.slice(0, -2).map(textOf);
+  const path = args.slice(0, -2).map(stringArg);
   let value = args.at(-1);
   for (const key of path) {
-    const map = mapOf(value);
+    const map = mapArg(value);
     if (!map.has(key)) return args.at(-2);
     value = map.get(key);
   }
@@ -128,7 +138,7 @@ function dug(...args: readonly Value[]): Value {
 
 const sameWithMust: FunctionTable = {
   ...plainLists,
-  deepCopy: takes(1, copied),
+  deepCopy: defineFunction(1, copied),
   merge: merging(false),
   mergeOverwrite: merging(true),
 };
@@ -146,39 +156,39 @@ export const collectionFunctions: FunctionTable = {
   ...must,
   list,
   tuple: list,
-  concat: takes([0, many], (...lists) => {
-    checkList(lists.reduce<number>((sum, each) => sum + items(each).length, 0));
+  concat: defineFunction([0, variadic], (...lists) => {
+    checkListLength(lists.reduce<number>((sum, each) => sum + items(each).length, 0));
     return lists.flatMap((each) => [...items(each)]);
   }),
-  dict: takes([0, many], (...pairs) =>
+  dict: defineFunction([0, variadic], (...pairs) =>
     mapFrom(
       Array.from({ length: Math.ceil(pairs.length / 2) }, (_, i) => [
-        textual(pairs[2 * i]),
+        sprigToString(pairs[2 * i]),
         2 * i + 1 < pairs.length ? pairs[2 * i + 1] : '',
       ]),
     ),
   ),
-  get: takes(2, (of, key) => (mapOf(of).has(textOf(key)) ? mapOf(of).get(textOf(key)) : '')),
-  set: takes(3, (of, key, value) => {
-    const map = mapOf(of);
-    map.set(textOf(key), value);
+  get: defineFunction(2, (of, key) => (mapArg(of).has(stringArg(key)) ? mapArg(of).get(stringArg(key)) : '')),
+  set: defineFunction(3, (of, key, value) => {
+    const map = mapArg(of);
+    map.set(stringArg(key), value);
     return map;
   }),
-  unset: takes(2, (of, key) => {
-    const map = mapOf(of);
-    map.delete(textOf(key));
+  unset: defineFunction(2, (of, key) => {
+    const map = mapArg(of);
+    map.delete(stringArg(key));
     return map;
   }),
-  hasKey: takes(2, (of, key) => mapOf(of).has(textOf(key))),
+  hasKey: defineFunction(2, (of, key) => mapArg(of).has(stringArg(key))),
   // sorted: a file must not change by the order of a map
-  keys: takes([0, many], (...maps) =>
-    maps.flatMap((map) => [...mapOf(map).entries.keys()]).sort(compareBytes),
+  keys: defineFunction([0, variadic], (...maps) =>
+    maps.flatMap((map) => [...mapArg(map).entries.keys()]).sort(compareBytes),
   ),
-  values: takes(1, (map) => [...mapOf(map).entries.values()]),
-  pick: takes([1, many], (of, ...keys) => picked(of, (key) => keys.includes(key))),
-  omit: takes([1, many], (of, ...keys) => picked(of, (key) => !keys.includes(key))),
-  pluck: takes([1, many], (key, ...maps) =>
-    maps.map(mapOf).flatMap((map) => (map.has(textOf(key)) ? [map.get(textOf(key))] : [])),
+  values: defineFunction(1, (map) => [...mapArg(map).entries.values()]),
+  pick: defineFunction([1, variadic], (of, ...keys) => picked(of, (key) => keys.includes(key))),
+  omit: defineFunction([1, variadic], (of, ...keys) => picked(of, (key) => !keys.includes(key))),
+  pluck: defineFunction([1, variadic], (key, ...maps) =>
+    maps.map(mapArg).flatMap((map) => (map.has(stringArg(key)) ? [map.get(stringArg(key))] : [])),
   ),
-  dig: takes([3, many], dug),
+  dig: defineFunction([3, variadic], dug),
 };

@@ -2,8 +2,8 @@
 // sprig's date functions. The local time zone is always UTC, so that a file renders the same on every node.
 
 import { parseDuration } from '@serai/api';
-import { takes, textOf } from '../values/arguments.ts';
-import { durationText } from '../values/print.ts';
+import { defineFunction, stringArg } from '../values/arguments.ts';
+import { formatGoDuration } from '../values/print.ts';
 import { formatTime, nanosecondsOf, parseTime, timeValue } from '../values/time.ts';
 import { type FunctionTable, GoDuration, type Value } from '../values/value.ts';
 
@@ -40,15 +40,15 @@ export function dateFunctions(now: bigint): FunctionTable {
   /** A time, or Unix seconds; everything else is now. */
   const momentOf = (value: Value): bigint =>
     typeof value === 'number' ? BigInt(value) * nsPerSecond : (nanosecondsOf(value) ?? now);
-  const inZone = takes(3, (layout, value, zone) =>
-    formatTime(momentOf(value), textOf(layout), known(textOf(zone))),
+  const inZone = defineFunction(3, (layout, value, zone) =>
+    formatTime(momentOf(value), stringArg(layout), known(stringArg(zone))),
   );
-  const modify = takes(2, (change, value) => {
-    const by = parseDuration(textOf(change).replace(/^\+/, ''));
+  const modify = defineFunction(2, (change, value) => {
+    const by = parseDuration(stringArg(change).replace(/^\+/, ''));
     return by === undefined ? value : timeValue(momentOf(value) + BigInt(Math.round(by)));
   });
-  const toDate = takes(2, (layout, text) => {
-    const ns = parseTime(textOf(layout), textOf(text));
+  const toDate = defineFunction(2, (layout, text) => {
+    const ns = parseTime(stringArg(layout), stringArg(text));
     if (ns === undefined) throw new Error('the text is not a date of this layout');
     return timeValue(ns);
   });
@@ -59,21 +59,23 @@ export function dateFunctions(now: bigint): FunctionTable {
     return Number(now - momentOf(value));
   };
   return {
-    now: takes(0, () => timeValue(now)),
-    date: takes(2, (layout, value) => formatTime(momentOf(value), textOf(layout))),
+    now: defineFunction(0, () => timeValue(now)),
+    date: defineFunction(2, (layout, value) => formatTime(momentOf(value), stringArg(layout))),
     dateInZone: inZone,
     date_in_zone: inZone,
-    htmlDate: takes(1, (value) => formatTime(momentOf(value), '2006-01-02')),
-    htmlDateInZone: takes(2, (value, zone) => formatTime(momentOf(value), '2006-01-02', known(textOf(zone)))),
+    htmlDate: defineFunction(1, (value) => formatTime(momentOf(value), '2006-01-02')),
+    htmlDateInZone: defineFunction(2, (value, zone) =>
+      formatTime(momentOf(value), '2006-01-02', known(stringArg(zone))),
+    ),
     dateModify: modify,
     date_modify: modify,
     mustDateModify: modify,
     must_date_modify: modify,
     toDate,
     mustToDate: toDate,
-    unixEpoch: takes(1, (value) => String(momentOf(value) / nsPerSecond)),
-    ago: takes(1, (value) => durationText(Number((now - momentOf(value)) / nsPerSecond) * 1e9)),
-    duration: takes(1, (value) => durationText(Number(value) * 1e9 || 0)),
-    durationRound: takes(1, (value) => roundDuration(durationOf(value))),
+    unixEpoch: defineFunction(1, (value) => String(momentOf(value) / nsPerSecond)),
+    ago: defineFunction(1, (value) => formatGoDuration(Number((now - momentOf(value)) / nsPerSecond) * 1e9)),
+    duration: defineFunction(1, (value) => formatGoDuration(Number(value) * 1e9 || 0)),
+    durationRound: defineFunction(1, (value) => roundDuration(durationOf(value))),
   };
 }

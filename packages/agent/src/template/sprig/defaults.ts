@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // sprig's default, flow control and reflection functions.
 
-import { many, takes, takesTexts, textOf } from '../values/arguments.ts';
+import { defineFunction, defineStringFunction, stringArg, variadic } from '../values/arguments.ts';
 import {
   type FunctionTable,
   GoDuration,
@@ -28,23 +28,26 @@ function kindOf(value: Value): string {
 
 /** sprig's functions for default values, conditions and type reflection. */
 export const defaultFunctions: FunctionTable = {
-  default: takes([1, many], (fallback, value) => (isTrue(value) ? value : fallback)),
-  empty: takes(1, (value) => !isTrue(value)),
-  coalesce: takes([0, many], (...all) => all.find(isTrue)),
-  all: takes([0, many], (...all) => all.every(isTrue)),
-  any: takes([0, many], (...all) => all.some(isTrue)),
-  ternary: takes(3, (yes, no, which) => {
+  default: defineFunction([1, variadic], (fallback, value) => (isTrue(value) ? value : fallback)),
+  empty: defineFunction(1, (value) => !isTrue(value)),
+  coalesce: defineFunction([0, variadic], (...all) => all.find(isTrue)),
+  all: defineFunction([0, variadic], (...all) => all.every(isTrue)),
+  any: defineFunction([0, variadic], (...all) => all.some(isTrue)),
+  ternary: defineFunction(3, (yes, no, which) => {
     if (typeof which !== 'boolean') throw new Error(`expected bool; got ${typeName(which)}`);
     return which ? yes : no;
   }),
-  fail: takesTexts(1, () => {
+  fail: defineStringFunction(1, () => {
     // The argument is not reported, because it may contain secrets.
     throw new Error('the template called fail');
   }),
-  typeOf: takes(1, typeName),
-  typeIs: takes(2, (name, value) => name === typeName(value)),
-  typeIsLike: takes(2, (name, value) => typeName(value) === name || typeName(value) === `*${textOf(name)}`),
-  kindOf: takes(1, kindOf),
-  kindIs: takes(2, (kind, value) => kind === kindOf(value)),
-  deepEqual: takes(2, isEqual),
+  typeOf: defineFunction(1, typeName),
+  typeIs: defineFunction(2, (name, value) => name === typeName(value)),
+  typeIsLike: defineFunction(
+    2,
+    (name, value) => typeName(value) === name || typeName(value) === `*${stringArg(name)}`,
+  ),
+  kindOf: defineFunction(1, kindOf),
+  kindIs: defineFunction(2, (kind, value) => kind === kindOf(value)),
+  deepEqual: defineFunction(2, isEqual),
 };

@@ -2,16 +2,16 @@
 // sprig's JSON, paths, encodings and regular expressions.
 
 import { posix } from 'node:path';
-import { takes, takesTexts, textOf, wholeOf } from '../values/arguments.ts';
+import { defineFunction, defineStringFunction, intArg, stringArg } from '../values/arguments.ts';
 import { fromBase64 } from '../values/base64.ts';
 import { bytesOfText, textOfBytes } from '../values/bytes.ts';
-import { jsonText, parseJson } from '../values/json.ts';
+import { parseJson, toJsonString } from '../values/json.ts';
 import { matchesOf, patternWeight, replaceMatches } from '../values/regex.ts';
 import type { FunctionTable, Value } from '../values/value.ts';
 
-const toJson = takes(1, (value) => jsonText(value, { pretty: false, html: true }));
-const toPrettyJson = takes(1, (value) => jsonText(value, { pretty: true, html: true }));
-const toRawJson = takes(1, (value) => jsonText(value, { pretty: false, html: false }));
+const toJson = defineFunction(1, (value) => toJsonString(value, { pretty: false, html: true }));
+const toPrettyJson = defineFunction(1, (value) => toJsonString(value, { pretty: true, html: true }));
+const toRawJson = defineFunction(1, (value) => toJsonString(value, { pretty: false, html: false }));
 
 const json: FunctionTable = {
   toJson,
@@ -20,8 +20,8 @@ const json: FunctionTable = {
   mustToPrettyJson: toPrettyJson,
   toRawJson,
   mustToRawJson: toRawJson,
-  mustFromJson: takesTexts(1, (text = '') => parseJson(text)),
-  fromJson: takesTexts(1, (text = '') => {
+  mustFromJson: defineStringFunction(1, (text = '') => parseJson(text)),
+  fromJson: defineStringFunction(1, (text = '') => {
     try {
       return parseJson(text);
     } catch {
@@ -40,16 +40,16 @@ const extensionOf = (path = ''): string => /\.[^./]*$/.exec(path)?.[0] ?? '';
 const isAbsolute = (path = ''): boolean => path.startsWith('/');
 
 const paths: FunctionTable = {
-  base: takesTexts(1, baseOf),
-  osBase: takesTexts(1, baseOf),
-  dir: takesTexts(1, dirOf),
-  osDir: takesTexts(1, dirOf),
-  clean: takesTexts(1, cleaned),
-  osClean: takesTexts(1, cleaned),
-  ext: takesTexts(1, extensionOf),
-  osExt: takesTexts(1, extensionOf),
-  isAbs: takesTexts(1, isAbsolute),
-  osIsAbs: takesTexts(1, isAbsolute),
+  base: defineStringFunction(1, baseOf),
+  osBase: defineStringFunction(1, baseOf),
+  dir: defineStringFunction(1, dirOf),
+  osDir: defineStringFunction(1, dirOf),
+  clean: defineStringFunction(1, cleaned),
+  osClean: defineStringFunction(1, cleaned),
+  ext: defineStringFunction(1, extensionOf),
+  osExt: defineStringFunction(1, extensionOf),
+  isAbs: defineStringFunction(1, isAbsolute),
+  osIsAbs: defineStringFunction(1, isAbsolute),
 };
 
 const base32Digits = 'ABCDEFGHIJKLMNOPQRSTUVWXYZ234567';
@@ -70,17 +70,17 @@ function fromBase32(text: string): Uint8Array {
 }
 
 const encodings: FunctionTable = {
-  b64enc: takesTexts(1, (text = '') => bytesOfText(text).toString('base64')),
-  b64dec: takesTexts(1, (text = '') => fromBase64(text, 'base64')),
-  b32enc: takesTexts(1, (text = '') => toBase32(bytesOfText(text))),
-  b32dec: takesTexts(1, (text = '') => textOfBytes(fromBase32(text))),
+  b64enc: defineStringFunction(1, (text = '') => bytesOfText(text).toString('base64')),
+  b64dec: defineStringFunction(1, (text = '') => fromBase64(text, 'base64')),
+  b32enc: defineStringFunction(1, (text = '') => toBase32(bytesOfText(text))),
+  b32dec: defineStringFunction(1, (text = '') => textOfBytes(fromBase32(text))),
 };
 
 function found(pattern: Value, text: Value, count: number): readonly string[] {
   const all: string[] = [];
-  for (const { from, to } of matchesOf(textOf(pattern), textOf(text))) {
+  for (const { from, to } of matchesOf(stringArg(pattern), stringArg(text))) {
     if (count >= 0 && all.length >= count) break;
-    all.push(textOf(text).slice(from, to));
+    all.push(stringArg(text).slice(from, to));
   }
   return all;
 }
@@ -101,14 +101,18 @@ function splitBy(pattern: string, text: string, count: number): readonly string[
 }
 
 const searches: FunctionTable = {
-  regexMatch: takes(2, (pattern, text) => found(pattern, text, 1).length > 0),
-  regexFind: takes(2, (pattern, text) => found(pattern, text, 1)[0] ?? ''),
-  regexFindAll: takes(3, (pattern, text, count) => found(pattern, text, wholeOf(count))),
-  regexReplaceAll: takesTexts(3, (pattern = '', text = '', to = '') => replaceMatches(pattern, text, to)),
-  regexReplaceAllLiteral: takesTexts(3, (pattern = '', text = '', to = '') =>
+  regexMatch: defineFunction(2, (pattern, text) => found(pattern, text, 1).length > 0),
+  regexFind: defineFunction(2, (pattern, text) => found(pattern, text, 1)[0] ?? ''),
+  regexFindAll: defineFunction(3, (pattern, text, count) => found(pattern, text, intArg(count))),
+  regexReplaceAll: defineStringFunction(3, (pattern = '', text = '', to = '') =>
+    replaceMatches(pattern, text, to),
+  ),
+  regexReplaceAllLiteral: defineStringFunction(3, (pattern = '', text = '', to = '') =>
     replaceMatches(pattern, text, to, true),
   ),
-  regexSplit: takes(3, (pattern, text, count) => splitBy(textOf(pattern), textOf(text), wholeOf(count))),
+  regexSplit: defineFunction(3, (pattern, text, count) =>
+    splitBy(stringArg(pattern), stringArg(text), intArg(count)),
+  ),
 };
 
 const patterns: FunctionTable = Object.fromEntries(
@@ -122,5 +126,5 @@ export const formatFunctions: FunctionTable = {
   ...encodings,
   ...patterns,
   ...Object.fromEntries(Object.entries(patterns).map(([name, known]) => [`mustR${name.slice(1)}`, known])),
-  regexQuoteMeta: takesTexts(1, (text = '') => text.replace(/[\\.+*?()|[\]{}^$]/g, '\\$&')),
+  regexQuoteMeta: defineStringFunction(1, (text = '') => text.replace(/[\\.+*?()|[\]{}^$]/g, '\\$&')),
 };

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: MPL-2.0
 // sprig's numeric functions. They convert anything that looks like a number, and treat everything else as zero.
 
-import { many, takes, textOf, wholeOf } from '../values/arguments.ts';
-import { checkList } from '../values/limits.ts';
+import { defineFunction, intArg, stringArg, variadic } from '../values/arguments.ts';
+import { checkListLength } from '../values/limits.ts';
 import {
   type FunctionTable,
   GoFloat,
   GoNumber,
-  integer,
+  intValue,
   type TemplateFunction,
   type Value,
 } from '../values/value.ts';
@@ -37,13 +37,13 @@ export function float64Of(value: Value): number {
     : 0;
 }
 
-const wrap = (value: bigint): Value => integer(BigInt.asIntN(64, value));
+const wrap = (value: bigint): Value => intValue(BigInt.asIntN(64, value));
 
 const folded = (call: (a: bigint, b: bigint) => bigint): TemplateFunction =>
-  takes([1, many], (first, ...others) => wrap(others.map(int64Of).reduce(call, int64Of(first))));
+  defineFunction([1, variadic], (first, ...others) => wrap(others.map(int64Of).reduce(call, int64Of(first))));
 
 const pair = (call: (a: bigint, b: bigint) => bigint): TemplateFunction =>
-  takes(2, (a, b) => {
+  defineFunction(2, (a, b) => {
     const [x, y] = [int64Of(a), int64Of(b)];
     return wrap(call(x, y));
   });
@@ -95,14 +95,14 @@ function quotient(a: Decimal, b: Decimal): Decimal {
 }
 
 const decimals = (first: number | undefined, call: (a: Decimal, b: Decimal) => Decimal): TemplateFunction =>
-  takes([first === undefined ? 1 : 0, many], (...values) => {
+  defineFunction([first === undefined ? 1 : 0, variadic], (...values) => {
     const numbers = values.map((value) => decimalOf(float64Of(value)));
     const start = first === undefined ? (numbers.shift() ?? decimalOf(0)) : decimalOf(first);
     return new GoFloat(numberOf(numbers.reduce(call, start)));
   });
 
 const floats = (call: (...numbers: readonly number[]) => number): TemplateFunction =>
-  takes([1, many], (...values) => new GoFloat(call(...values.map(float64Of))));
+  defineFunction([1, variadic], (...values) => new GoFloat(call(...values.map(float64Of))));
 
 function rounded(value: number, places: number, from: number): number {
   const power = 10 ** places;
@@ -113,13 +113,13 @@ function rounded(value: number, places: number, from: number): number {
 function steps(from: number, to: number, step: number): readonly number[] {
   if (step === 0 || to === from || to > from !== step > 0) return [];
   const count = Math.ceil((to - from) / step);
-  checkList(count);
+  checkListLength(count);
   return Array.from({ length: count }, (_, i) => from + i * step);
 }
 
 /** `seq 5`, `seq 0 2`, `seq 0 2 10` with the step in the middle */
 function sequence(...values: readonly Value[]): string {
-  const given = values.map(wholeOf);
+  const given = values.map(intArg);
   const [from = 1, to = 0] = given.length === 1 ? [1, given[0]] : [given[0], given.at(-1)];
   if (given.length === 0 || given.length > 3) return '';
   const direction = to < from ? -1 : 1;
@@ -129,16 +129,16 @@ function sequence(...values: readonly Value[]): string {
 
 /** sprig's integer, float and sequence functions. */
 export const numberFunctions: FunctionTable = {
-  atoi: takes(1, (text) => (/^[+-]?\d+$/.test(textOf(text)) ? wrap(BigInt(textOf(text))) : 0)),
-  int: takes(1, (value) => wrap(int64Of(value))),
-  int64: takes(1, (value) => wrap(int64Of(value))),
-  float64: takes(1, (value) => new GoFloat(float64Of(value))),
-  toDecimal: takes(1, (value) => {
+  atoi: defineFunction(1, (text) => (/^[+-]?\d+$/.test(stringArg(text)) ? wrap(BigInt(stringArg(text))) : 0)),
+  int: defineFunction(1, (value) => wrap(int64Of(value))),
+  int64: defineFunction(1, (value) => wrap(int64Of(value))),
+  float64: defineFunction(1, (value) => new GoFloat(float64Of(value))),
+  toDecimal: defineFunction(1, (value) => {
     const text = typeof value === 'string' ? value : String(int64Of(value));
     return /^[+-]?[0-7]+$/.test(text) ? Number.parseInt(text, 8) : 0;
   }),
-  add: takes([0, many], (...values) => wrap(values.map(int64Of).reduce((a, b) => a + b, 0n))),
-  add1: takes(1, (value) => wrap(int64Of(value) + 1n)),
+  add: defineFunction([0, variadic], (...values) => wrap(values.map(int64Of).reduce((a, b) => a + b, 0n))),
+  add1: defineFunction(1, (value) => wrap(int64Of(value) + 1n)),
   sub: pair((a, b) => a - b),
   mul: folded((a, b) => BigInt.asIntN(64, a * b)),
   div: pair((a, b) => a / notZero(b)),
@@ -155,12 +155,12 @@ export const numberFunctions: FunctionTable = {
   minf: floats(Math.min),
   ceil: floats((value = 0) => Math.ceil(value)),
   floor: floats((value = 0) => Math.floor(value)),
-  round: takes(
+  round: defineFunction(
     [2, 3],
     (value, places, from) =>
-      new GoFloat(rounded(float64Of(value), wholeOf(places), from === undefined ? 0.5 : float64Of(from))),
+      new GoFloat(rounded(float64Of(value), intArg(places), from === undefined ? 0.5 : float64Of(from))),
   ),
-  until: takes(1, (count) => steps(0, wholeOf(count), wholeOf(count) < 0 ? -1 : 1)),
-  untilStep: takes(3, (from, to, step) => steps(wholeOf(from), wholeOf(to), wholeOf(step))),
-  seq: takes([0, many], sequence),
+  until: defineFunction(1, (count) => steps(0, intArg(count), intArg(count) < 0 ? -1 : 1)),
+  untilStep: defineFunction(3, (from, to, step) => steps(intArg(from), intArg(to), intArg(step))),
+  seq: defineFunction([0, variadic], sequence),
 };

@@ -4,7 +4,7 @@
 
 import { createCipheriv, createDecipheriv } from 'node:crypto';
 import { encodeBase64, hashSync } from 'bcryptjs';
-import { takes, takesTexts, textOf, wholeOf } from '../values/arguments.ts';
+import { defineFunction, defineStringFunction, intArg, stringArg } from '../values/arguments.ts';
 import { fromBase64 } from '../values/base64.ts';
 import { bytesOfText, textOfBytes } from '../values/bytes.ts';
 import type { FunctionTable, TemplateFunction } from '../values/value.ts';
@@ -31,8 +31,8 @@ function whole(random: RandomBytes, bound: number): number {
 function characters(random: RandomBytes, from: string): TemplateFunction {
   const draw = (): string | undefined => from[whole(random, from.length)];
   return {
-    ...takes(1, (count) => Array.from({ length: Math.max(0, wholeOf(count)) }, draw).join('')),
-    cost: ([count]) => Math.max(0, wholeOf(count)) * stepsPerDraw,
+    ...defineFunction(1, (count) => Array.from({ length: Math.max(0, intArg(count)) }, draw).join('')),
+    cost: ([count]) => Math.max(0, intArg(count)) * stepsPerDraw,
   };
 }
 
@@ -84,24 +84,24 @@ export function secretFunctions(random: RandomBytes): FunctionTable {
     randNumeric: characters(random, digits),
     randAscii: characters(random, ascii),
     randBytes: {
-      ...takes(1, (count) => Buffer.from(random(Math.max(0, wholeOf(count)))).toString('base64')),
-      cost: ([count]) => (Math.max(0, wholeOf(count)) / 32) * stepsPerDraw,
+      ...defineFunction(1, (count) => Buffer.from(random(Math.max(0, intArg(count)))).toString('base64')),
+      cost: ([count]) => (Math.max(0, intArg(count)) / 32) * stepsPerDraw,
     },
-    randInt: takes(2, (from, to) => wholeOf(from) + whole(random, wholeOf(to) - wholeOf(from))),
-    uuidv4: takes(0, () => uuid(random)),
+    randInt: defineFunction(2, (from, to) => intArg(from) + whole(random, intArg(to) - intArg(from))),
+    uuidv4: defineFunction(0, () => uuid(random)),
     shuffle: {
-      ...takesTexts(1, (text = '') => shuffled(random, text)),
-      cost: ([text]) => textOf(text).length * stepsPerDraw,
+      ...defineStringFunction(1, (text = '') => shuffled(random, text)),
+      cost: ([text]) => stringArg(text).length * stepsPerDraw,
     },
-    bcrypt: { ...takesTexts(1, bcrypt), cost: () => bcryptSteps },
+    bcrypt: { ...defineStringFunction(1, bcrypt), cost: () => bcryptSteps },
     htpasswd: {
-      ...takes(2, (user, password) => {
-        if (textOf(user).includes(':')) throw new Error('the user name must not contain a colon');
-        return `${textOf(user)}:${bcrypt(textOf(password))}`;
+      ...defineFunction(2, (user, password) => {
+        if (stringArg(user).includes(':')) throw new Error('the user name must not contain a colon');
+        return `${stringArg(user)}:${bcrypt(stringArg(password))}`;
       }),
       cost: () => bcryptSteps,
     },
-    encryptAES: takesTexts(2, (password = '', text = '') => encrypted(random, password, text)),
-    decryptAES: takesTexts(2, (password = '', text = '') => decrypted(password, text)),
+    encryptAES: defineStringFunction(2, (password = '', text = '') => encrypted(random, password, text)),
+    decryptAES: defineStringFunction(2, (password = '', text = '') => decrypted(password, text)),
   };
 }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // The sprig library, whose functions templates call with the prefix `sprig_`.
 
-import { many, prefixed, takes } from '../values/arguments.ts';
+import { defineFunction, prefixed, variadic } from '../values/arguments.ts';
 import type { FunctionTable } from '../values/value.ts';
 import { collectionFunctions } from './collections.ts';
 import { dateFunctions } from './dates.ts';
@@ -9,7 +9,7 @@ import { defaultFunctions } from './defaults.ts';
 import { formatFunctions } from './formats.ts';
 import { numberFunctions } from './numbers.ts';
 import { type RandomBytes, secretFunctions } from './secrets.ts';
-import { textFunctions } from './texts.ts';
+import { textFunctions } from './strings.ts';
 import { urlFunctions } from './urls.ts';
 import { versionFunctions } from './versions.ts';
 
@@ -45,7 +45,7 @@ const fixedFunctions = prefixed('sprig_', {
   ...Object.fromEntries(
     Object.entries(refused).map(([name, reason]) => [
       name,
-      takes([0, many], () => {
+      defineFunction([0, variadic], () => {
         throw new Error(reason);
       }),
     ]),
@@ -55,8 +55,8 @@ const fixedFunctions = prefixed('sprig_', {
 /** Returns all `sprig_…` template functions for one rendering. */
 export const sprigFunctions = (of: {
   readonly now: bigint;
-  readonly chance: RandomBytes;
+  readonly randomBytes: RandomBytes;
 }): FunctionTable => ({
   ...fixedFunctions,
-  ...prefixed('sprig_', { ...dateFunctions(of.now), ...secretFunctions(of.chance) }),
+  ...prefixed('sprig_', { ...dateFunctions(of.now), ...secretFunctions(of.randomBytes) }),
 });

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-import { mapFrom, mapOf, takes, takesTexts, textOf } from '../values/arguments.ts';
+import { defineFunction, defineStringFunction, mapArg, mapFrom, stringArg } from '../values/arguments.ts';
 import type { FunctionTable, GoMap } from '../values/value.ts';
 
 /** scheme, opaque part or authority and path, query, fragment: RFC 3986, appendix B */
@@ -33,7 +33,7 @@ function decoded(text: string): string {
 }
 
 function joined(parts: GoMap): string {
-  const part = (name: string): string => (parts.has(name) ? textOf(parts.get(name)) : '');
+  const part = (name: string): string => (parts.has(name) ? stringArg(parts.get(name)) : '');
   const [scheme, host, path, userinfo] = ['scheme', 'host', 'path', 'userinfo'].map(part) as [
     string,
     string,
@@ -51,6 +51,6 @@ function joined(parts: GoMap): string {
 
 /** sprig's `urlParse` and `urlJoin`. */
 export const urlFunctions: FunctionTable = {
-  urlParse: takesTexts(1, (text = '') => parsed(text)),
-  urlJoin: takes(1, (parts) => joined(mapOf(parts))),
+  urlParse: defineStringFunction(1, (text = '') => parsed(text)),
+  urlJoin: defineFunction(1, (parts) => joined(mapArg(parts))),
 };

@@ -2,7 +2,7 @@
 // sprig's semver functions: ranges such as `^1.2`, `~1.2.3`, `1.x || >=3`.
 
 import { compareVersions, parseVersion, type Version } from '#model';
-import { takes, takesTexts } from '../values/arguments.ts';
+import { defineFunction, defineStringFunction } from '../values/arguments.ts';
 import { type FunctionTable, GoStruct } from '../values/value.ts';
 
 interface Bound {
@@ -75,19 +75,21 @@ function versionValue(text: string): GoStruct {
   const full = `${segments.join('.')}${prerelease === '' ? '' : `-${prerelease}`}${metadata === '' ? '' : `+${metadata}`}`;
   const [major, minor, patch] = segments;
   const methods: FunctionTable = {
-    Major: takes(0, () => major),
-    Minor: takes(0, () => minor),
-    Patch: takes(0, () => patch),
-    Prerelease: takes(0, () => prerelease),
-    Metadata: takes(0, () => metadata),
-    Original: takes(0, () => text),
-    String: takes(0, () => full),
+    Major: defineFunction(0, () => major),
+    Minor: defineFunction(0, () => minor),
+    Patch: defineFunction(0, () => patch),
+    Prerelease: defineFunction(0, () => prerelease),
+    Metadata: defineFunction(0, () => metadata),
+    Original: defineFunction(0, () => text),
+    String: defineFunction(0, () => full),
   };
   return new GoStruct('*semver.Version', new Map(), full, { text: full, methods });
 }
 
 /** sprig's `semver` and `semverCompare`. */
 export const versionFunctions: FunctionTable = {
-  semver: takesTexts(1, (text = '') => versionValue(text)),
-  semverCompare: takesTexts(2, (constraint = '', version = '') => matches(constraint, versionOf(version))),
+  semver: defineStringFunction(1, (text = '') => versionValue(text)),
+  semverCompare: defineStringFunction(2, (constraint = '', version = '') =>
+    matches(constraint, versionOf(version)),
+  ),
 };

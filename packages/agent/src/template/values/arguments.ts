@@ -15,10 +15,10 @@ import {
 } from './value.ts';
 
 /** The maximum argument count of a variadic template function. */
-export const many = Number.POSITIVE_INFINITY;
+export const variadic = Number.POSITIVE_INFINITY;
 
 /** Defines a template function that takes exactly `count` arguments, or between [min, max]. */
-export function takes(
+export function defineFunction(
   count: number | readonly [number, number],
   call: (...args: readonly Value[]) => Value,
 ): TemplateFunction {
@@ -27,8 +27,11 @@ export function takes(
 }
 
 /** Defines a template function that takes `count` string arguments. */
-export function takesTexts(count: number, call: (...args: readonly string[]) => Value): TemplateFunction {
-  return { min: count, max: count, call: (args) => call(...args.map(textOf)) };
+export function defineStringFunction(
+  count: number,
+  call: (...args: readonly string[]) => Value,
+): TemplateFunction {
+  return { min: count, max: count, call: (args) => call(...args.map(stringArg)) };
 }
 
 /** Returns the functions with a prefix added to each name. */
@@ -37,7 +40,7 @@ export function prefixed(prefix: string, table: FunctionTable): FunctionTable {
 }
 
 /** Returns a template function's argument as a string. @throws Error for any other type */
-export function textOf(value: Value): string {
+export function stringArg(value: Value): string {
   if (typeof value === 'string') return value;
   if (value instanceof GoNumber) return value.text;
   // an item of a variable
@@ -46,21 +49,21 @@ export function textOf(value: Value): string {
 }
 
 /** Returns a template function's argument as a list; nil is an empty one. @throws Error for any other type */
-export function listOf(value: Value): readonly Value[] {
+export function listArg(value: Value): readonly Value[] {
   if (isList(value)) return value;
   if (isNil(value)) return [];
   throw new Error(`expected a list; got ${typeName(value)}`);
 }
 
 /** Returns a template function's argument as a map; nil is an empty one. @throws Error for any other type */
-export function mapOf(value: Value): GoMap {
+export function mapArg(value: Value): GoMap {
   if (value instanceof GoMap) return value;
   if (isNil(value)) return new GoMap(new Map());
   throw new Error(`expected a map; got ${typeName(value)}`);
 }
 
 /** Returns a template function's argument as an integer. @throws Error for any other type */
-export function wholeOf(value: Value): number {
+export function intArg(value: Value): number {
   if (typeof value === 'number') return value;
   throw new Error(`expected an integer; got ${typeName(value)}`);
 }

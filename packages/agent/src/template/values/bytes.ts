@@ -48,7 +48,7 @@ export function bytesOfText(text: string): Buffer {
 }
 
 /** Returns the raw byte that a lone surrogate represents, or undefined for an ordinary character. */
-export function loneByte(character: string): number | undefined {
+export function escapedByte(character: string): number | undefined {
   const code = character.length === 1 ? character.charCodeAt(0) : 0;
   return code >= escapeBase + 0x80 && code <= escapeBase + 0xff ? code - escapeBase : undefined;
 }

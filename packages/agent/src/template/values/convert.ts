@@ -5,7 +5,7 @@ import type { Schema } from '@serai/api';
 import { GoDuration, GoFloat, GoMap, GoStruct, type Value } from './value.ts';
 
 /** Converts JSON data to a template value. With an API schema, objects become structs and durations keep their type. */
-export function toValue(value: unknown, schema?: Schema): Value {
+export function toTemplateValue(value: unknown, schema?: Schema): Value {
   if (value === undefined || value === null) return empty(schema);
   if (schema !== undefined && schema.kind !== 'any') return typed(value, schema);
   return untyped(value);
@@ -22,15 +22,15 @@ function typed(value: unknown, schema: Schema): Value {
   const element = schema.of?.();
   switch (schema.kind) {
     case 'pointer':
-      return toValue(value, element);
+      return toTemplateValue(value, element);
     case 'list':
-      return Array.isArray(value) ? value.map((item) => toValue(item, element)) : untyped(value);
+      return Array.isArray(value) ? value.map((item) => toTemplateValue(item, element)) : untyped(value);
     case 'map':
       return mapOf(value as Readonly<Record<string, unknown>>, element, zeroOf(element));
     case 'struct': {
       const source = value as Readonly<Record<string, unknown>>;
       const fields = Object.entries(schema.fields ?? {}).map(
-        ([name, field]) => [name, toValue(source[name], field)] as const,
+        ([name, field]) => [name, toTemplateValue(source[name], field)] as const,
       );
       return new GoStruct(`*api.${schema.name ?? 'Object'}`, new Map(fields), value);
     }
@@ -46,14 +46,14 @@ function typed(value: unknown, schema: Schema): Value {
 function untyped(value: unknown, integers = false): Value {
   if (typeof value === 'number') return integers || Number.isSafeInteger(value) ? value : new GoFloat(value);
   if (typeof value === 'string' || typeof value === 'boolean') return value;
-  if (Array.isArray(value)) return value.map((item) => toValue(item));
+  if (Array.isArray(value)) return value.map((item) => toTemplateValue(item));
   return typeof value === 'object' && value !== null
     ? mapOf(value as Readonly<Record<string, unknown>>, undefined, undefined)
     : null;
 }
 
 function mapOf(value: Readonly<Record<string, unknown>>, element: Schema | undefined, zero: Value): GoMap {
-  const entries = Object.entries(value).map(([key, item]) => [key, toValue(item, element)] as const);
+  const entries = Object.entries(value).map(([key, item]) => [key, toTemplateValue(item, element)] as const);
   return new GoMap(new Map(entries), { zero, source: value });
 }
 

@@ -21,7 +21,7 @@ type NumberOf = (value: number) => Value;
 
 export const asFloat: NumberOf = (value) => new GoFloat(value);
 /** Converts a JSON number to Go's `json.Number`, as in Vault secrets: it prints unchanged and acts as a string. */
-export const asWritten: NumberOf = (value) => new GoNumber(String(value));
+export const asJsonNumber: NumberOf = (value) => new GoNumber(String(value));
 
 /** Converts parsed JSON to a template value, using `numberOf` for numbers. */
 export function fromJson(value: unknown, numberOf: NumberOf = asFloat, depth = 0): Value {
@@ -44,7 +44,7 @@ export interface JsonStyle {
 }
 
 /** Serializes a template value as Go's `encoding/json` does. */
-export function jsonText(value: Value, style: JsonStyle): string {
+export function toJsonString(value: Value, style: JsonStyle): string {
   const text = written(value, style.pretty ? '\n' : '', style.pretty);
   return style.html ? text : text.replace(/\\u003c|\\u003e|\\u0026|\\\\/g, (c) => plain[c] ?? c);
 }

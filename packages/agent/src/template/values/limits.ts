@@ -34,12 +34,12 @@ export const maxTemplateCompared = 1_000;
 export const maxPrintWidth = 10_000;
 
 /** Throws if a string of this length would exceed `maxTemplateText`. Call it before building the string. */
-export function checkText(length: number): void {
+export function checkStringLength(length: number): void {
   if (length > maxTemplateText)
     throw new Error(`the text would be longer than ${maxTemplateText} characters`);
 }
 
 /** Throws if a list of this length would exceed `maxTemplateList`. Call it before building the list. */
-export function checkList(length: number): void {
+export function checkListLength(length: number): void {
   if (length > maxTemplateList) throw new Error(`the list would be longer than ${maxTemplateList} items`);
 }

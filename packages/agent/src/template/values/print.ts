@@ -1,29 +1,29 @@
 // SPDX-License-Identifier: MPL-2.0
 // Values as Go's fmt prints them by default (%v).
 
-import { loneByte } from './bytes.ts';
+import { escapedByte } from './bytes.ts';
 import { GoDuration, GoFloat, GoMap, GoNumber, GoStruct, isList, type Value } from './value.ts';
 
 /** Formats a value as a template action prints it: like `%v`, but a missing value is `<no value>`. */
-export function printed(value: Value): string {
+export function formatActionOutput(value: Value): string {
   if (value === undefined) return '<no value>';
-  return plainText(value);
+  return formatGoValue(value);
 }
 
 /** Formats a value like Go's `%v`. */
-export function plainText(value: Value): string {
+export function formatGoValue(value: Value): string {
   if (value === undefined || value === null) return '<nil>';
   if (typeof value === 'string') return value;
-  if (value instanceof GoFloat) return floatText(value.value);
+  if (value instanceof GoFloat) return formatGoFloat(value.value);
   if (value instanceof GoNumber) return value.text;
-  if (value instanceof GoDuration) return durationText(value.nanoseconds);
-  if (isList(value)) return `[${value.map(plainText).join(' ')}]`;
+  if (value instanceof GoDuration) return formatGoDuration(value.nanoseconds);
+  if (isList(value)) return `[${value.map(formatGoValue).join(' ')}]`;
   if (value instanceof GoMap) {
-    const pairs = [...value.entries].map(([key, item]) => `${key}:${plainText(item)}`);
+    const pairs = [...value.entries].map(([key, item]) => `${key}:${formatGoValue(item)}`);
     return `map[${pairs.join(' ')}]`;
   }
   if (value instanceof GoStruct && value.text !== undefined) return value.text;
-  if (value instanceof GoStruct) return `{${[...value.fields.values()].map(plainText).join(' ')}}`;
+  if (value instanceof GoStruct) return `{${[...value.fields.values()].map(formatGoValue).join(' ')}}`;
   return String(value);
 }
 
@@ -31,14 +31,14 @@ export function plainText(value: Value): string {
 const plainPower = 6;
 
 /** Formats a float like Go's `%v`: the shortest exact digits, with an exponent if it is very large or small. */
-export function floatText(value: number): string {
+export function formatGoFloat(value: number): string {
   if (Number.isNaN(value)) return 'NaN';
   if (!Number.isFinite(value)) return value > 0 ? '+Inf' : '-Inf';
   if (value === 0) return Object.is(value, -0) ? '-0' : '0';
   const [mantissa = '', exponent = '0'] = value.toExponential().split('e');
   const power = Number(exponent);
   if (power >= -4 && power < plainPower) return fixedText(value);
-  return `${mantissa}e${exponentText(power)}`;
+  return `${mantissa}e${formatExponent(power)}`;
 }
 
 /** Without an exponent, whatever the size. */
@@ -54,7 +54,7 @@ function fixedText(value: number): string {
 }
 
 /** Formats an exponent with a sign and at least two digits, such as `+06`. */
-export function exponentText(power: number): string {
+export function formatExponent(power: number): string {
   return `${power < 0 ? '-' : '+'}${String(Math.abs(power)).padStart(2, '0')}`;
 }
 
@@ -65,7 +65,7 @@ const smallUnits: readonly (readonly [string, number])[] = [
 ];
 
 /** Formats nanoseconds like Go's `Duration.String`, such as `1h2m3.5s`. */
-export function durationText(nanoseconds: number): string {
+export function formatGoDuration(nanoseconds: number): string {
   if (nanoseconds === 0) return '0s';
   const sign = nanoseconds < 0 ? '-' : '';
   const total = Math.abs(nanoseconds);
@@ -85,7 +85,7 @@ export function durationText(nanoseconds: number): string {
 }
 
 /** Quotes and escapes a string like Go's `%q`. */
-export function quoted(text: string, onlyAscii = false): string {
+export function goQuote(text: string, onlyAscii = false): string {
   const names: Readonly<Record<string, string>> = {
     '\u0007': '\\a',
     '\b': '\\b',
@@ -100,8 +100,8 @@ export function quoted(text: string, onlyAscii = false): string {
   const body = [...text].map((c) => {
     const named = names[c];
     if (named !== undefined) return named;
-    const code = loneByte(c) ?? c.codePointAt(0) ?? 0;
-    if (loneByte(c) !== undefined || code < 0x20 || code === 0x7f)
+    const code = escapedByte(c) ?? c.codePointAt(0) ?? 0;
+    if (escapedByte(c) !== undefined || code < 0x20 || code === 0x7f)
       return `\\x${code.toString(16).padStart(2, '0')}`;
     if (isPrintable(c) && !(onlyAscii && code > 0x7f)) return c;
     return code > 0xffff
@@ -121,12 +121,12 @@ export function sprint(values: readonly Value[]): string {
   let text = '';
   for (const [i, value] of values.entries()) {
     const apart = i > 0 && typeof value !== 'string' && typeof values[i - 1] !== 'string';
-    text += (apart ? ' ' : '') + plainText(value);
+    text += (apart ? ' ' : '') + formatGoValue(value);
   }
   return text;
 }
 
 /** Go's `fmt.Sprintln`: joins the operands with spaces and appends a newline. */
 export function sprintln(values: readonly Value[]): string {
-  return `${values.map(plainText).join(' ')}\n`;
+  return `${values.map(formatGoValue).join(' ')}\n`;
 }

@@ -3,7 +3,7 @@
 
 import { bytesOfText } from './bytes.ts';
 import { maxPrintWidth } from './limits.ts';
-import { exponentText, floatText, isPrintable, plainText, quoted } from './print.ts';
+import { formatExponent, formatGoFloat, formatGoValue, goQuote, isPrintable } from './print.ts';
 import { GoDuration, GoFloat, GoMap, GoNumber, GoStruct, isList, typeName, type Value } from './value.ts';
 
 interface Spec {
@@ -61,7 +61,7 @@ export function sprintf(format: string, values: readonly Value[]): string {
     at = match ? directive.lastIndex : format.length;
   }
   const extra = args.left.map((value) =>
-    value === undefined || value === null ? '<nil>' : `${typeName(value)}=${plainText(value)}`,
+    value === undefined || value === null ? '<nil>' : `${typeName(value)}=${formatGoValue(value)}`,
   );
   return extra.length === 0 ? out : `${out}%!(EXTRA ${extra.join(', ')})`;
 }
@@ -108,7 +108,9 @@ function formatted(value: Value, verb: string, spec: Spec): string {
     value instanceof GoNumber ||
     (value instanceof GoStruct && value.text !== undefined && 'vsqxX'.includes(verb))
   )
-    return stringText(plainText(value), verb, spec) ?? `%!${verb}(${typeName(value)}=${plainText(value)})`;
+    return (
+      stringText(formatGoValue(value), verb, spec) ?? `%!${verb}(${typeName(value)}=${formatGoValue(value)})`
+    );
   if (isList(value)) {
     if (verb === 'v' || verb === 's' || verb === 'd' || verb === 'q')
       return `[${value.map((item) => formatted(item, verb, spec)).join(' ')}]`;
@@ -126,7 +128,7 @@ function formatted(value: Value, verb: string, spec: Spec): string {
   }
   // %+v and %#v are about fields and types
   const text = scalar(value, verb, verb === 'v' ? { ...spec, plus: false } : spec);
-  return text ?? `%!${verb}(${typeName(value)}=${plainText(value)})`;
+  return text ?? `%!${verb}(${typeName(value)}=${formatGoValue(value)})`;
 }
 
 function scalar(value: Value, verb: string, spec: Spec): string | undefined {
@@ -135,7 +137,7 @@ function scalar(value: Value, verb: string, spec: Spec): string | undefined {
   if (typeof value === 'number' || typeof value === 'bigint') return integerText(value, verb, spec);
   if (value instanceof GoFloat) return floatingText(value.value, verb, spec);
   if (value instanceof GoDuration) {
-    if (verb === 'v' || verb === 's') return pad(plainText(value), spec);
+    if (verb === 'v' || verb === 's') return pad(formatGoValue(value), spec);
     return integerText(value.nanoseconds, verb, spec);
   }
   return undefined;
@@ -152,11 +154,11 @@ function stringText(value: string, verb: string, spec: Spec): string | undefined
   };
   switch (verb) {
     case 'v':
-      return spec.sharp ? pad(quoted(cut), spec) : pad(cut, spec);
+      return spec.sharp ? pad(goQuote(cut), spec) : pad(cut, spec);
     case 's':
       return pad(cut, spec);
     case 'q':
-      return pad(spec.sharp && !cut.includes('`') ? `\`${cut}\`` : quoted(cut, spec.plus), spec);
+      return pad(spec.sharp && !cut.includes('`') ? `\`${cut}\`` : goQuote(cut, spec.plus), spec);
     case 'x':
       return pad(spec.sharp && !spec.space ? `0x${hex()}` : hex(), spec);
     case 'X':
@@ -203,12 +205,12 @@ function characterText(value: number, verb: string, spec: Spec): string {
       zero: false,
     });
   }
-  const body = quoted(character).slice(1, -1);
+  const body = goQuote(character).slice(1, -1);
   return pad(`'${character === '"' ? '"' : character === "'" ? "\\'" : body}'`, spec);
 }
 
 function floatingText(value: number, verb: string, spec: Spec): string | undefined {
-  const text = Number.isFinite(value) ? finiteText(value, verb, spec) : floatText(value).replace('+', '');
+  const text = Number.isFinite(value) ? finiteText(value, verb, spec) : formatGoFloat(value).replace('+', '');
   if (text === undefined) return undefined;
   const negative = text.startsWith('-');
   const sign = negative ? '-' : spec.plus ? '+' : spec.space ? ' ' : '';
@@ -225,11 +227,11 @@ function finiteText(value: number, verb: string, spec: Spec): string | undefined
   const digits = Math.min(maxDigits, spec.precision ?? 6);
   switch (verb) {
     case 'v':
-      return spec.precision === undefined ? floatText(value) : generalText(value, digits, 'e');
+      return spec.precision === undefined ? formatGoFloat(value) : generalText(value, digits, 'e');
     case 'g':
     case 'G':
       return spec.precision === undefined
-        ? floatText(value).replace('e', verb === 'G' ? 'E' : 'e')
+        ? formatGoFloat(value).replace('e', verb === 'G' ? 'E' : 'e')
         : generalText(value, digits, verb === 'G' ? 'E' : 'e');
     case 'f':
     case 'F':
@@ -250,7 +252,7 @@ function fixed(value: number, digits: number): string {
 
 function exponential(value: number, digits: number, letter: string): string {
   const [mantissa = '', power = '0'] = value.toExponential(digits).split('e');
-  return `${mantissa}${letter}${exponentText(Number(power))}`;
+  return `${mantissa}${letter}${formatExponent(Number(power))}`;
 }
 
 /** %g with a precision: significant digits, without trailing zeros. */
@@ -260,7 +262,7 @@ function generalText(value: number, precision: number, letter: string): string {
   const trim = (text: string): string => (text.includes('.') ? text.replace(/\.?(?<!0)0+$/, '') : text);
   if (power >= -4 && power < significant) return trim(fixed(value, Math.max(0, significant - 1 - power)));
   const [mantissa = ''] = value.toExponential(significant - 1).split('e');
-  return `${trim(mantissa)}${letter}${exponentText(power)}`;
+  return `${trim(mantissa)}${letter}${formatExponent(power)}`;
 }
 
 function pad(text: string, spec: Spec): string {

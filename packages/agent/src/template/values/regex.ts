@@ -2,7 +2,7 @@
 // Regular expressions for templates, using RE2, which matches in linear time.
 
 import { RE2JS } from 're2js';
-import { checkText, maxTemplateMatched } from './limits.ts';
+import { checkStringLength, maxTemplateMatched } from './limits.ts';
 import { expandedSize } from './pattern-size.ts';
 
 /** The `weight` of template functions that match a regular expression: their cost relative to copying the input. */
@@ -37,14 +37,14 @@ export function compilePattern(pattern: string, text: string): Matcher {
 }
 
 /** One match of a regular expression: its range, and its capture groups by number or name. */
-export interface Match {
+export interface RegexMatch {
   readonly from: number;
   readonly to: number;
   readonly group: (name: string) => string;
 }
 
 /** Yields all matches of a pattern. As in Go, an empty match directly after another match is skipped. */
-export function* matchesOf(pattern: string, text: string): Generator<Match> {
+export function* matchesOf(pattern: string, text: string): Generator<RegexMatch> {
   const matcher = compilePattern(pattern, text);
   let last = -1;
   while (matcher.find()) {
@@ -77,7 +77,7 @@ export function replaceMatches(pattern: string, text: string, to: string, litera
         );
     parts.push(text.slice(at, match.from), made);
     length += made.length;
-    checkText(length);
+    checkStringLength(length);
     at = match.to;
   }
   return parts.join('') + text.slice(at);

@@ -179,7 +179,7 @@ export function typeName(value: Value): string {
 }
 
 /** Converts an integer to its template representation: a number if that is exact, otherwise a bigint. */
-export function integer(value: bigint): number | bigint {
+export function intValue(value: bigint): number | bigint {
   const small = Number(value);
   return Number.isSafeInteger(small) ? small : value;
 }

@@ -3,7 +3,7 @@
 
 import { X509Certificate } from 'node:crypto';
 import { AppError, type Clock, type Logger, type Random, type Secret, shellQuote } from '#base';
-import type { Dependency, Reading, TemplateSource, VaultCertificate, VaultSecret } from '#template';
+import type { Dependency, SourceReading, TemplateSource, VaultCertificate, VaultSecret } from '#template';
 import type { VaultCaller } from '../vault-client.ts';
 import { stringOrEmpty, stringsOrEmpty, type VaultRequest, type VaultResponse } from '../vault-client.ts';
 import { isVaultRejection } from '../vault-tokens.ts';
@@ -45,7 +45,7 @@ export class VaultSource implements TemplateSource {
     this.#deps = deps;
   }
 
-  async *watch(dependency: Dependency, signal: AbortSignal): AsyncIterable<Reading> {
+  async *watch(dependency: Dependency, signal: AbortSignal): AsyncIterable<SourceReading> {
     const of = dependency as VaultDependency;
     try {
       switch (of.kind) {
@@ -74,7 +74,7 @@ export class VaultSource implements TemplateSource {
     return `${policy}; for all tasks: serai vault setup -read ${shellQuote(secretApiPath(mountKey(path), mount, 'data'))}`;
   }
 
-  async *#lists(path: string, signal: AbortSignal): AsyncIterable<Reading> {
+  async *#lists(path: string, signal: AbortSignal): AsyncIterable<SourceReading> {
     const { clock } = this.#deps;
     const mount = await this.#mount(path, signal);
     for (;;) {
@@ -88,7 +88,7 @@ export class VaultSource implements TemplateSource {
   async *#secrets(
     of: Extract<VaultDependency, { readonly kind: 'vault.read' | 'vault.write' }>,
     signal: AbortSignal,
-  ): AsyncIterable<Reading> {
+  ): AsyncIterable<SourceReading> {
     const { clock, leases } = this.#deps;
     const key = JSON.stringify(of);
     let last = '';
@@ -152,7 +152,7 @@ export class VaultSource implements TemplateSource {
   async *#certificates(
     of: Extract<VaultDependency, { readonly kind: 'vault.pki' }>,
     signal: AbortSignal,
-  ): AsyncIterable<Reading> {
+  ): AsyncIterable<SourceReading> {
     const { clock, leases } = this.#deps;
     const key = JSON.stringify(of);
     for (;;) {
@@ -229,7 +229,7 @@ export class VaultSource implements TemplateSource {
     return { nowMs: clock.nowMs(), random: random.float(), defaultLeaseMs, isKeyValue };
   }
 
-  #reading(value: unknown): Reading {
+  #reading(value: unknown): SourceReading {
     return { index: ++this.#index, value };
   }
 }

@@ -4,7 +4,7 @@
 import assert from 'node:assert/strict';
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { must, nullLogger, seededRandom, systemClock } from '#base';
-import { type Dependency, type Rendered, TaskTemplate, type VaultCertificate } from '#template';
+import { type Dependency, type RenderedTemplate, TaskTemplate, type VaultCertificate } from '#template';
 import { VirtualClock } from '#testing';
 import type { TaskVault } from '../../../src/client/vault/task-vault.ts';
 import type { VaultLeaseRecord } from '../../../src/vault/tasks/lease-store.ts';
@@ -72,7 +72,7 @@ function sourceOf(
 }
 
 /** Without a value: what it asks for. */
-function rendered(text: string, value?: VaultCertificate): Rendered {
+function rendered(text: string, value?: VaultCertificate): RenderedTemplate {
   const options = { name: 'tls.pem', left: '', right: '', strict: false, denied: [] };
   const steps = TaskTemplate.parse(text, options).render({
     namespace: 'default',
@@ -80,7 +80,7 @@ function rendered(text: string, value?: VaultCertificate): Rendered {
     recall: (_: Dependency) => value && { value, last: value },
     env: {},
     nowMs: 0,
-    chance: (count) => new Uint8Array(count),
+    randomBytes: (count) => new Uint8Array(count),
     sockaddr: () => '',
   });
   for (;;) {

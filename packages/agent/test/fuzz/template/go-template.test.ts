@@ -4,7 +4,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { GoTemplate, TemplateError, toValue, type Value } from '../../../src/template/index.ts';
+import { GoTemplate, TemplateError, toTemplateValue, type Value } from '../../../src/template/index.ts';
 
 const words = [
   '{{',
@@ -64,7 +64,7 @@ const words = [
   '😀',
 ];
 
-const data: Value = toValue({ A: [1, 2, 'x', null], B: { C: 'y' }, 'C d': true });
+const data: Value = toTemplateValue({ A: [1, 2, 'x', null], B: { C: 'y' }, 'C d': true });
 
 function outcome(text: string): string {
   try {
@@ -124,7 +124,7 @@ test('printf with any format and any values', () => {
       (format, values) => {
         const args = values.map((_, i) => `(index . ${i})`).join(' ');
         const text = `{{printf ${JSON.stringify(format.join(' '))} ${args}}}`;
-        assert.equal(typeof GoTemplate.parse('f', text).run(toValue(values)), 'string');
+        assert.equal(typeof GoTemplate.parse('f', text).run(toTemplateValue(values)), 'string');
       },
     ),
     { numRuns: 2000 },

@@ -4,7 +4,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { functionNames, TaskTemplate, TemplateError } from '../../../src/template/index.ts';
+import { TaskTemplate, TemplateError, taskTemplateFunctionNames } from '../../../src/template/index.ts';
 
 const canary = 'canary-5ecre7';
 
@@ -16,7 +16,7 @@ const render = (text: string): string => {
     region: 'global',
     env: { SECRET: canary },
     nowMs: 0,
-    chance: (count) => new Uint8Array(count),
+    randomBytes: (count) => new Uint8Array(count),
     sockaddr: () => '10.0.0.1',
   });
   for (;;) {
@@ -40,7 +40,7 @@ const secret = '(env "SECRET")';
 const values = [secret, '-3', '2.5', 'nil', `(sprig_list ${secret} 1)`, `(sprig_dict ${secret} ${secret})`];
 /** Slow on purpose. */
 const slow = new Set(['sprig_bcrypt', 'sprig_htpasswd']);
-const names = [...functionNames].filter((name) => !slow.has(name));
+const names = [...taskTemplateFunctionNames].filter((name) => !slow.has(name));
 
 test('no function shows a value in its error, whatever it gets', () => {
   const calls = values.flatMap((a) => ['', secret, '2'].map((b) => `${a} ${b}`));

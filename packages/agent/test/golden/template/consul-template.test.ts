@@ -4,7 +4,12 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
-import { type Dependency, type Known, TaskTemplate, TemplateError } from '../../../src/template/index.ts';
+import {
+  type Dependency,
+  type FetchedValue,
+  TaskTemplate,
+  TemplateError,
+} from '../../../src/template/index.ts';
 
 interface Row {
   readonly template: string;
@@ -66,7 +71,7 @@ function answerOf(of: Dependency): unknown {
   }
 }
 
-function recall(of: Dependency): Known | undefined {
+function recall(of: Dependency): FetchedValue | undefined {
   const value = answerOf(of);
   return value === undefined ? undefined : { value, last: value };
 }
@@ -79,7 +84,7 @@ function render(row: Row): { readonly output: string; readonly missing: number }
     region: 'global',
     env: Object.fromEntries(sources.env.map((pair) => pair.split('=', 2) as [string, string])),
     nowMs: 0,
-    chance: (count) => new Uint8Array(count),
+    randomBytes: (count) => new Uint8Array(count),
     sockaddr: () => '127.0.0.1',
   });
   for (;;) {

@@ -5,7 +5,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { any, bool, duration, float, int, list, map, ptr, str, struct } from '@serai/api';
-import { GoTemplate, TemplateError, toValue, type Value } from '../../../src/template/index.ts';
+import { GoTemplate, TemplateError, toTemplateValue, type Value } from '../../../src/template/index.ts';
 
 const Task = struct('Task', { Name: str, Config: map(any) });
 const Group = struct('Group', { Name: str, Count: int, Tasks: list(ptr(Task)), Meta: map(str) });
@@ -25,7 +25,7 @@ const Job = struct('Job', {
   Parent: ptr(Group),
 });
 
-const job: Value = toValue(
+const job: Value = toTemplateValue(
   {
     ID: 'web',
     Name: 'web app',

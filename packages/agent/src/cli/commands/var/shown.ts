@@ -50,8 +50,8 @@ export async function filled(
   value: unknown,
   schema: ReturnType<typeof schemaOf>,
 ): Promise<string> {
-  const { GoTemplate, toValue } = await import('#template');
-  return GoTemplate.parse('format', template).run(toValue(value, schema));
+  const { GoTemplate, toTemplateValue } = await import('#template');
+  return GoTemplate.parse('format', template).run(toTemplateValue(value, schema));
 }
 
 function tableOf(ui: Ui, variable: VariableAnswer): string {

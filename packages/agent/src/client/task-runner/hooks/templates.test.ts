@@ -11,7 +11,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { make, type Template, Template as TemplateSchema } from '@serai/api';
 import { AppError, Notifier, nullLogger, seededRandom } from '#base';
 import { bareSetup, type ExecSession, type TaskSetup } from '#drivers';
-import type { Dependency, Reading, TemplateEvaluator, TemplateSource } from '#template';
+import type { Dependency, SourceReading, TemplateEvaluator, TemplateSource } from '#template';
 import {
   advanceUntil,
   FakeDriver,
@@ -56,7 +56,7 @@ class FakeVault implements TemplateSource {
     this.#index += 1;
     this.#changed.notify();
   }
-  async *watch(of: Dependency, signal: AbortSignal): AsyncIterable<Reading> {
+  async *watch(of: Dependency, signal: AbortSignal): AsyncIterable<SourceReading> {
     for (;;) {
       const next = this.#changed.next(signal);
       next.catch(() => {});

@@ -15,7 +15,7 @@ import {
   make,
 } from '@serai/api';
 import { AppError } from '#base';
-import type { Dependency, Reading } from '#template';
+import type { Dependency, SourceReading } from '#template';
 import { FakeRpc, VirtualClock } from '#testing';
 import { CatalogSource } from './catalog-source.ts';
 import { readServiceQuery } from './catalog-views.ts';
@@ -26,7 +26,7 @@ function scene() {
     { region: 'global', datacenter: 'dc1', node: () => 'here', blockQueryWaitMs: 1_000 },
     { clock: new VirtualClock(), rpc, token: () => 'agent' },
   );
-  const first = async (kind: Dependency['kind'], query: string): Promise<Reading> => {
+  const first = async (kind: Dependency['kind'], query: string): Promise<SourceReading> => {
     for await (const reading of source.watch({ kind, query } as Dependency, new AbortController().signal))
       return reading;
     return assert.fail('no reading');

@@ -14,7 +14,7 @@ import {
 } from '@serai/api';
 import { AppError, type Clock } from '#base';
 import type { RpcCaller } from '#rpc';
-import type { Dependency, Reading, TemplateSource } from '#template';
+import type { Dependency, SourceReading, TemplateSource } from '#template';
 import type { ClientDependencies, ClientOptions } from '../../options.ts';
 import type { TaskSources } from '../task-sources.ts';
 import {
@@ -77,7 +77,7 @@ export class CatalogSource implements TemplateSource {
     this.#deps = dependencies;
   }
 
-  async *watch(dependency: Dependency, signal: AbortSignal): AsyncIterable<Reading> {
+  async *watch(dependency: Dependency, signal: AbortSignal): AsyncIterable<SourceReading> {
     for (let known = 0; !signal.aborted; ) {
       const { value, ...answer } = await this.#ask(dependency, known, signal);
       const index = Math.max(1, answer.index);
@@ -89,7 +89,7 @@ export class CatalogSource implements TemplateSource {
     }
   }
 
-  async #ask(of: Dependency, index: number, signal: AbortSignal): Promise<Reading> {
+  async #ask(of: Dependency, index: number, signal: AbortSignal): Promise<SourceReading> {
     if (!('query' in of)) throw new AppError('invalid', `the catalog is not asked for "${of.kind}"`);
     try {
       return await this.#answer(of.kind, of.query, { index, signal });
@@ -105,7 +105,7 @@ export class CatalogSource implements TemplateSource {
     kind: string,
     query: string,
     { index, signal }: { readonly index: number; readonly signal: AbortSignal },
-  ): Promise<Reading> {
+  ): Promise<SourceReading> {
     const { rpc } = this.#deps;
     const options = { signal, timeoutMs: this.#options.blockQueryWaitMs + callMarginMs };
     const about = (datacenter: string): Question => this.#question(datacenter, index);

@@ -5,7 +5,7 @@
 import { realpath, stat } from 'node:fs/promises';
 import { posix } from 'node:path';
 import { AppError, type Clock, SafeDir, type SafeOwner, Semaphore } from '#base';
-import type { Dependency, Reading, TemplateSource } from '#template';
+import type { Dependency, SourceReading, TemplateSource } from '#template';
 import { insidePath } from '../../task/inside-path.ts';
 import { visiblePaths } from '../../task/visible-paths.ts';
 import type { TaskContext } from '../../task-runner/task-hook.ts';
@@ -93,7 +93,7 @@ export class TaskFiles implements TemplateSource {
     return { ...place, dir: new SafeDir(allocDir.path, { links: 'inside', only: [task.Name, 'alloc'] }) };
   }
 
-  async *watch(dependency: Dependency, signal: AbortSignal): AsyncIterable<Reading> {
+  async *watch(dependency: Dependency, signal: AbortSignal): AsyncIterable<SourceReading> {
     const path = dependency.kind === 'local.file' ? dependency.path : '';
     let known = '';
     for (let index = 1; ; ) {

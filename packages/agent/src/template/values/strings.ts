@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: MPL-2.0
 // String operations that behave like Go's `strings` package.
 
-import { checkList, checkText, maxTemplateList } from './limits.ts';
+import { checkListLength, checkStringLength, maxTemplateList } from './limits.ts';
 
 /** Removes all leading and trailing characters that are in `cutset`, like Go's `strings.Trim`. */
-export function trimmed(text: string, cutset: string): string {
+export function trimCutset(text: string, cutset: string): string {
   const cut = new Set(cutset);
   const characters = [...text];
   let [from, to] = [0, characters.length];
@@ -16,17 +16,17 @@ export function trimmed(text: string, cutset: string): string {
 /** Splits a string, and fails before it has built more parts than a list may have. */
 export function splitText(text: string, by: string): string[] {
   const parts = text.split(by, maxTemplateList + 1);
-  checkList(parts.length);
+  checkListLength(parts.length);
   return parts;
 }
 
-export function withoutEnd(text: string, end: string): string {
+export function trimSuffix(text: string, end: string): string {
   return end !== '' && text.endsWith(end) ? text.slice(0, -end.length) : text;
 }
 
 /** Replaces every occurrence, like Go's `strings.ReplaceAll`, within the string size limit. */
-export function replacedAll(text: string, from: string, to: string): string {
-  if (to.length > from.length) checkText(text.length + (text.split(from).length + 1) * to.length);
+export function replaceAll(text: string, from: string, to: string): string {
+  if (to.length > from.length) checkStringLength(text.length + (text.split(from).length + 1) * to.length);
   if (from !== '') return text.replaceAll(from, () => to);
   return `${to}${[...text].map((c) => c + to).join('')}`;
 }

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { JobLogLine } from '@serai/api';
 import { systemClock } from '#base';
-import { JobLog } from './job-log.ts';
+import { JobLog, maxBufferedLogChars } from './job-log.ts';
 import { LineSplitter, maxLineLength, timeIn } from './lines.ts';
 
 const source = (Task: string, ...pieces: readonly (string | Error)[]) => ({
@@ -61,4 +61,22 @@ test('times that lines begin with, or name', () => {
     assert.equal(timeIn(line), ms, line);
   for (const line of ['', 'hello', '2026 was a year', '{"time":"soon"}'])
     assert.equal(timeIn(line), undefined, line);
+});
+
+test('a large log is read only as fast as it is delivered, in small batches, and completely', async () => {
+  const line = Buffer.from(`${'x'.repeat(9_999)}\n`);
+  const total = (3 * maxBufferedLogChars) / line.length;
+  let [read, delivered] = [0, 0];
+  const open = async () =>
+    (async function* () {
+      for (; read < total; read += 1) yield line;
+    })();
+  const log = new JobLog(systemClock);
+  void log.add({ ...source('a'), open });
+  for await (const batch of log.lines(new AbortController().signal, () => false)) {
+    delivered += batch.length;
+    assert.ok(batch.length * line.length < 500_000, `a batch of ${batch.length} lines`);
+    assert.ok((read - delivered) * line.length <= maxBufferedLogChars, `${read - delivered} lines buffered`);
+  }
+  assert.equal(delivered, total);
 });

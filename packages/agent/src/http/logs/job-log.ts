@@ -16,10 +16,16 @@ const quietMs = 250;
 /** Maximum time in milliseconds spent collecting existing lines. */
 const longestMs = 3_000;
 /**
- * Maximum number of lines buffered for the reader of a job's merged logs. Beyond it, reading from the tasks' logs
- * pauses.
+ * Maximum number of characters buffered for the reader of a job's merged logs. Beyond it, reading from the tasks' logs
+ * pauses, and existing lines that follow are not sorted.
  */
-const maxWaiting = 5_000;
+export const maxBufferedLogChars = 8_000_000;
+/** Number of characters in one batch of lines, which is encoded without a pause. */
+const batchChars = 256_000;
+/** Number of characters that a line counts for besides its text. */
+const lineOverheadChars = 100;
+
+const sizeOf = (line: JobLogLine): number => line.Text.length + lineOverheadChars;
 /** Interval in milliseconds between heartbeats. */
 const aliveMs = 10_000;
 
@@ -29,6 +35,7 @@ export class JobLog {
   readonly #waiting: JobLogLine[] = [];
   /** lines from before, until they are sorted */
   #before: JobLogLine[] | undefined = [];
+  #bufferedChars = 0;
   #open = 0;
   #wake = (): void => {};
   #room = (): void => {};
@@ -65,11 +72,16 @@ export class JobLog {
     }
   }
 
+  get #isFull(): boolean {
+    return this.#bufferedChars > maxBufferedLogChars;
+  }
+
   async #put(line: JobLogLine): Promise<void> {
     this.#lastMs = this.#clock.monotonicMs();
     (this.#before ?? this.#waiting).push(line);
+    this.#bufferedChars += sizeOf(line);
     this.#wake();
-    while (!this.#before && this.#waiting.length > maxWaiting)
+    while (this.#isFull)
       await new Promise<void>((resolve) => {
         const before = this.#room;
         this.#room = () => {
@@ -81,22 +93,38 @@ export class JobLog {
 
   /** Yields batches of lines, and an empty batch as a heartbeat. Ends when all sources have, unless more may come. */
   async *lines(signal: AbortSignal, moreMayCome: () => boolean): AsyncGenerator<readonly JobLogLine[]> {
-    yield await this.#sorted(signal);
+    yield* this.#batches(await this.#sorted(signal));
     while (!signal.aborted) {
       const lines = this.#waiting.splice(0);
-      const room = this.#room;
-      this.#room = () => {};
-      room();
-      if (lines.length > 0) yield lines;
+      if (lines.length > 0) yield* this.#batches(lines);
       else if (this.#open === 0 && !moreMayCome()) return;
       else if (!(await this.#change(signal, aliveMs))) yield [];
     }
   }
 
+  /** Yields the lines in at least one batch, and resumes paused sources before the last. */
+  *#batches(lines: readonly JobLogLine[]): Generator<readonly JobLogLine[]> {
+    let batch: JobLogLine[] = [];
+    let chars = 0;
+    for (const line of lines) {
+      if (chars >= batchChars) {
+        yield batch;
+        [batch, chars] = [[], 0];
+      }
+      batch.push(line);
+      chars += sizeOf(line);
+      this.#bufferedChars -= sizeOf(line);
+    }
+    const resume = this.#room;
+    this.#room = () => {};
+    resume();
+    yield batch;
+  }
+
   /** Collects the existing lines and sorts them by timestamp. */
   async #sorted(signal: AbortSignal): Promise<readonly JobLogLine[]> {
     const startMs = this.#clock.monotonicMs();
-    while (this.#open > 0 && !signal.aborted) {
+    while (this.#open > 0 && !signal.aborted && !this.#isFull) {
       const nowMs = this.#clock.monotonicMs();
       if (nowMs - Math.max(this.#lastMs, startMs) >= quietMs || nowMs - startMs >= longestMs) break;
       await this.#change(signal, quietMs);

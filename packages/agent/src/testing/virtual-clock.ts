@@ -104,8 +104,8 @@ async function flush(): Promise<void> {
   await new Promise<void>((resolve) => queueMicrotask(() => process.nextTick(setImmediate, resolve)));
   if (!filesAreBusy()) return;
   const endMs = systemClock.monotonicMs() + slowestFileMs;
-  while (filesAreBusy() && systemClock.monotonicMs() < endMs)
-    await new Promise<void>((resolve) => setImmediate(resolve));
+  // Sleeps rather than spins: the threads that do the file operations need the CPU.
+  while (filesAreBusy() && systemClock.monotonicMs() < endMs) await systemClock.sleep(1);
 }
 
 function filesAreBusy(): boolean {

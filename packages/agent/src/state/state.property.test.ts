@@ -6,7 +6,7 @@ import { test } from 'node:test';
 import { type Allocation, Deployment, type Job, make, type TaskGroupSummary, zeroTime } from '@serai/api';
 import fc from 'fast-check';
 import { deriveJobStatus, noUse, summaryCounter, withUse } from '#model';
-import { mockAlloc, mockEvalOf, mockJob, mockNode, mockTaskGroup, TestState } from '#testing';
+import { mockAlloc, mockEvalOf, mockJob, mockNode, mockTaskGroup, repetitions, TestState } from '#testing';
 import { deleteAllocs, stopAllocs, updateAllocsFromClient } from './operations/alloc/alloc.ts';
 import { deleteEvals, upsertEvals } from './operations/evaluation.ts';
 import { deleteJob, stopJob, upsertJob } from './operations/job/job.ts';
@@ -359,7 +359,7 @@ test('after any operations indexes, summaries, statuses and versions are right, 
       assertIndexes(again.snapshot);
       assertJobs(again.snapshot);
     }),
-    { numRuns: 80 },
+    { numRuns: repetitions({ quick: 20, full: 80 }) },
   );
 });
 

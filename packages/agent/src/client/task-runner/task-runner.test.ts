@@ -19,6 +19,7 @@ import {
   FakeVault,
   fakeAlloc,
   fakeTask,
+  repetitions,
   restartPolicy,
   VirtualClock,
 } from '#testing';
@@ -368,7 +369,7 @@ test('whatever comes in whatever order: one process at a time, and a kill always
       assert.equal(runner.state.State, 'dead');
       assert.equal(runner.record.driverTask, null);
     }),
-    { numRuns: 60 },
+    { numRuns: repetitions({ quick: 15, full: 60 }) },
   );
 });
 

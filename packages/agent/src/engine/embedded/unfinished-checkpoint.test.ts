@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { nullLogger, seededRandom } from '#base';
-import { FaultyDisk, SimDisk, SimTime } from '#testing';
+import { FaultyDisk, repetitions, SimDisk, SimTime } from '#testing';
 import type { Disk } from './disk.ts';
 import { EmbeddedEngine } from './embedded-engine.ts';
 
@@ -55,7 +55,9 @@ for (const goesOn of [false, true]) {
 }
 
 test('the power may fail at every single write of many checkpoints', async () => {
-  for (let at = 1; at <= 250; at++) {
+  // The first 125 rounds crash at each write once; further ones repeat that with other seeds.
+  const rounds = repetitions({ quick: 125, full: 250 });
+  for (let at = 1; at <= rounds; at++) {
     const bench = new Bench(at);
     bench.disk.crashAt = 1 + (at % 125);
     let acknowledged = 0;

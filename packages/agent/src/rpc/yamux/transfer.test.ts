@@ -5,7 +5,7 @@ import { type Duplex, duplexPair, Transform } from 'node:stream';
 import test from 'node:test';
 import fc from 'fast-check';
 import { nullLogger } from '#base';
-import { VirtualClock } from '#testing';
+import { repetitions, VirtualClock } from '#testing';
 import type { YamuxLimits } from './limits.ts';
 import { YamuxSession } from './session.ts';
 import type { YamuxStream } from './stream.ts';
@@ -92,7 +92,7 @@ test('property: every byte of every stream arrives in order, however writes and 
       );
       for (const session of pair) session.close();
     }),
-    { numRuns: 40 },
+    { numRuns: repetitions({ quick: 10, full: 40 }) },
   );
 });
 

@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: MPL-2.0
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
+import { repetitions } from '#testing';
 import { JsonBytes } from './json-bytes.ts';
 
 test('writes what is read as that of JSON.stringify, whatever came before', () => {
@@ -58,6 +60,6 @@ test('times in nanoseconds come back exactly', () => {
       out.number(high * 1e9 + low);
       assert.deepEqual(JSON.parse(String(out.finish())), [high * 1e9 + low]);
     }),
-    { numRuns: 5_000 },
+    { numRuns: repetitions({ quick: 1_250, full: 5_000 }) },
   );
 });

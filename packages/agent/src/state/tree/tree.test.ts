@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: MPL-2.0
+
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import fc from 'fast-check';
 import { seededRandom } from '#base';
+import { repetitions } from '#testing';
 import { newEdit, Tree } from './tree.ts';
 
 const sorted = (model: ReadonlyMap<string, number>): [string, number][] =>
@@ -73,6 +75,7 @@ describe('tree', () => {
         assertEqual(tree, model);
         for (const each of kept) assertEqual(each.tree, each.model);
       }),
+      { numRuns: repetitions({ quick: 15, full: 100 }) },
     );
   });
 

@@ -14,6 +14,7 @@ import {
   type Shape,
 } from '#config';
 import { formatDiagnostics } from '#hcl';
+import { repetitions } from '#testing';
 
 const network: NetworkInfo = {
   hostName: 'h',
@@ -96,7 +97,7 @@ const body: fc.Arbitrary<string> = fc.letrec<{ body: string }>((tie) => ({
 test('any keys with any values are a configuration or messages', () => {
   fc.assert(
     fc.property(body, body, (a, b) => exercise(a, b)),
-    { numRuns: 400 },
+    { numRuns: repetitions({ quick: 100, full: 400 }) },
   );
 });
 
@@ -104,14 +105,14 @@ test('any JSON is a configuration or messages', () => {
   const member = fc.tuple(keys, fc.json()).map(([key, json]) => `${JSON.stringify(key)}: ${json}`);
   fc.assert(
     fc.property(fc.array(member, { maxLength: 6 }), (members) => exercise(`{${members.join(',')}}`)),
-    { numRuns: 400 },
+    { numRuns: repetitions({ quick: 100, full: 400 }) },
   );
 });
 
 test('any text is a configuration or messages', () => {
   fc.assert(
     fc.property(fc.string({ unit: 'binary' }), (text) => exercise(text)),
-    { numRuns: 200 },
+    { numRuns: repetitions({ quick: 50, full: 200 }) },
   );
 });
 

@@ -9,12 +9,12 @@ import test from 'node:test';
 import fc from 'fast-check';
 import { nullLogger, seededRandom } from '#base';
 import { GossipKey, Keyring, localAreaTiming } from '#gossip';
-import { heapInUse } from '#testing';
+import { heapInUse, repetitions } from '#testing';
 import { PacketError, type PacketFault } from '../../../src/gossip/codec/packet-error.ts';
 import { Serf } from '../../../src/gossip/serf/serf.ts';
 import { Envelope } from '../../../src/gossip/transport/envelope.ts';
 
-const numRuns = Number(process.env['FUZZ_RUNS'] ?? 300);
+const numRuns = Number(process.env['FUZZ_RUNS'] ?? repetitions({ quick: 100, full: 300 }));
 const from = { host: '127.0.0.1', port: 22_946 };
 
 const recording = JSON.parse(

@@ -24,10 +24,11 @@ import {
   standardFunctions,
   type Value,
 } from '#hcl';
+import { repetitions } from '#testing';
 
 const limits: HclLimits = { ...inlineLimits, steps: 20_000, stringLength: 20_000, collectionLength: 2000 };
 const functions = standardFunctions({ random: seededRandom(1) });
-const runs = { numRuns: 400 };
+const runs = { numRuns: repetitions({ quick: 100, full: 400 }) };
 
 /** Reads and evaluates everything there is, and prints what is wrong. */
 function exercise(text: string, dialect: 'hcl1' | 'hcl2' = 'hcl2'): void {
@@ -147,14 +148,14 @@ test('any text ends in diagnostics', () => {
 test('any row of tokens ends in diagnostics', () => {
   fc.assert(
     fc.property(tokenSoup, (text) => exercise(text)),
-    { numRuns: 600 },
+    { numRuns: repetitions({ quick: 150, full: 600 }) },
   );
 });
 
 test('any row of tokens is an expression or a message', () => {
   fc.assert(
     fc.property(tokenSoup, (text) => exercise(`x = ${text}`)),
-    { numRuns: 600 },
+    { numRuns: repetitions({ quick: 150, full: 600 }) },
   );
 });
 

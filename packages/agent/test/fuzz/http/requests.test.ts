@@ -7,7 +7,7 @@ import { test } from 'node:test';
 import { allRoutes } from '@serai/api';
 import fc from 'fast-check';
 import type { LogFields, Logger } from '#base';
-import { testHttp } from '#testing';
+import { repetitions, testHttp } from '#testing';
 
 const paths = allRoutes.map((route) => route.path.replace(/:\w+/, 'x1'));
 const names = [
@@ -167,7 +167,7 @@ test('whatever is asked, the answer is one of the listed ones and shows nothing 
       if (answer.status >= 400) assert.doesNotMatch(answer.text, stackTrace);
       assert.deepEqual(bugs, []);
     }),
-    { numRuns: 3_000 },
+    { numRuns: repetitions({ quick: 750, full: 3_000 }) },
   );
   assert.equal((await ask('GET /v1/jobs')).text, '[]');
 });
@@ -187,7 +187,7 @@ test('whatever bytes come, the connection ends and the server lives on', async (
       assert.match(answer, /^$|^HTTP\/1\.1 (200|307|400|404|405|408|413|417|431|500|501) /);
       assert.doesNotMatch(answer, stackTrace);
     }),
-    { numRuns: 500 },
+    { numRuns: repetitions({ quick: 120, full: 500 }) },
   );
   assert.equal((await ask('GET /v1/jobs')).status, 200);
 });

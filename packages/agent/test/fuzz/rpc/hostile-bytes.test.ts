@@ -21,11 +21,11 @@ import {
   TaskSet,
 } from '#base';
 import { defaultMessageLimits, Router } from '#rpc';
-import { heapInUse } from '#testing';
+import { heapInUse, repetitions } from '#testing';
 import { RpcConnection } from '../../../src/rpc/server/rpc-connection.ts';
 import { CallNumbers } from '../../../src/rpc/wire/mux-connection.ts';
 
-const numRuns = Number(process.env['FUZZ_RUNS'] ?? 150);
+const numRuns = Number(process.env['FUZZ_RUNS'] ?? repetitions({ quick: 50, full: 150 }));
 /** Decoded values of a message of some kilobytes stay below this. */
 const maxHeapGrowth = 50 * 1024 * 1024;
 

@@ -5,7 +5,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import { breather, newFleet, type Outcome, type Schedule, schedule } from '#scheduler';
-import { mockEvalOf, SchedulerHarness } from '#testing';
+import { mockEvalOf, repetitions, SchedulerHarness } from '#testing';
 import { assertDistinct, assertFits } from './invariants.ts';
 import { jobOf, jobSpec, nodeOf, nodeSpec } from './worlds.ts';
 
@@ -74,7 +74,7 @@ test('also when they evict: what stays and what is placed fits, and nobody is ev
         }
       },
     ),
-    { numRuns: 200 },
+    { numRuns: repetitions({ quick: 50, full: 200 }) },
   );
 });
 

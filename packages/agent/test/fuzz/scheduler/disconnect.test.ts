@@ -7,7 +7,15 @@ import { test } from 'node:test';
 import { type Allocation, type Job, make, Resources } from '@serai/api';
 import fc from 'fast-check';
 import { computeNodeClass } from '#model';
-import { mockBatchJob, mockJob, mockNode, mockTask, mockTaskGroup, SchedulerHarness } from '#testing';
+import {
+  mockBatchJob,
+  mockJob,
+  mockNode,
+  mockTask,
+  mockTaskGroup,
+  repetitions,
+  SchedulerHarness,
+} from '#testing';
 import { assertPlan } from './invariants.ts';
 
 interface Rules {
@@ -196,7 +204,7 @@ test('whatever leaves and comes back: in the end the count is there, each name o
         assert.equal(new Set(live.map((alloc) => alloc.Name)).size, live.length);
       },
     ),
-    { numRuns: 400 },
+    { numRuns: repetitions({ quick: 100, full: 400 }) },
   );
 });
 
@@ -217,7 +225,7 @@ test('while clients are away at most one replacement of each runs, none when the
         else assert.equal(live.length, world.count());
       }
     }),
-    { numRuns: 200 },
+    { numRuns: repetitions({ quick: 50, full: 200 }) },
   );
 });
 
@@ -235,6 +243,6 @@ test('after their time they are lost and only the count is left', () => {
       assert.equal(live.length, world.count());
       assert.ok(live.every((alloc) => world.present.has(alloc.NodeID)));
     }),
-    { numRuns: 200 },
+    { numRuns: repetitions({ quick: 50, full: 200 }) },
   );
 });

@@ -7,7 +7,7 @@ import type { Allocation, Job, Node } from '@serai/api';
 import fc from 'fast-check';
 import type { Plan } from '#model';
 import { evaluateNodePlan, type Outcome } from '#scheduler';
-import { mockSysbatchJob, mockSystemJob, SchedulerHarness } from '#testing';
+import { mockSysbatchJob, mockSystemJob, repetitions, SchedulerHarness } from '#testing';
 import { assertFits } from './invariants.ts';
 import { jobOf, jobSpec, nodeOf, nodeSpec } from './worlds.ts';
 
@@ -144,7 +144,7 @@ test('evictions are lawful, needed, and make room', () => {
         }
       },
     ),
-    { numRuns: 400 },
+    { numRuns: repetitions({ quick: 100, full: 400 }) },
   );
 });
 

@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import fc from 'fast-check';
 import { computeNodeClass } from '#model';
 import type { Outcome } from '#scheduler';
-import { SchedulerHarness } from '#testing';
+import { repetitions, SchedulerHarness } from '#testing';
 import { assertDistinct, assertFits, assertNames, assertPlan } from './invariants.ts';
 import { type Happening, happening, type JobSpec, jobOf, jobSpec, nodeOf, nodeSpec } from './worlds.ts';
 
@@ -40,7 +40,7 @@ test('a first placement never oversubscribes a node and keeps to the constraints
         for (const node of harness.nodes()) assertFits(node, harness.allocsByNode(node.ID));
       },
     ),
-    { numRuns: 200 },
+    { numRuns: repetitions({ quick: 50, full: 200 }) },
   );
 });
 
@@ -60,7 +60,7 @@ test('what is not placed is counted and explained', () => {
       assert.equal(outcome?.created[0]?.Status, 'blocked');
       assert.equal(outcome?.evaluation.BlockedEval, outcome?.created[0]?.ID);
     }),
-    { numRuns: 200 },
+    { numRuns: repetitions({ quick: 50, full: 200 }) },
   );
 });
 
@@ -179,7 +179,7 @@ test('whatever happens: plans hold, no node is oversubscribed, the jobs settle',
         assertCount(harness, id);
       }
     }),
-    { numRuns: 400 },
+    { numRuns: repetitions({ quick: 100, full: 400 }) },
   );
 });
 

@@ -6,7 +6,15 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type Allocation, type Job, make, Resources } from '@serai/api';
 import fc from 'fast-check';
-import { mockJob, mockNode, mockTask, mockTaskGroup, mockUpdate, SchedulerHarness } from '#testing';
+import {
+  mockJob,
+  mockNode,
+  mockTask,
+  mockTaskGroup,
+  mockUpdate,
+  repetitions,
+  SchedulerHarness,
+} from '#testing';
 
 interface Version {
   readonly count: number;
@@ -211,7 +219,7 @@ test('whatever follows what: max_parallel holds, and in the end all is of the ne
         for (const alloc of live) assert.equal(alloc.Job?.Version, world.job.Version);
       },
     ),
-    { numRuns: 400 },
+    { numRuns: repetitions({ quick: 100, full: 400 }) },
   );
 });
 

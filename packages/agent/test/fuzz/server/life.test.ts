@@ -23,6 +23,7 @@ import {
   mockTask,
   mockTaskGroup,
   mockUpdate,
+  repetitions,
   TestCluster,
 } from '#testing';
 import { checkAtRest, checkComplete } from './invariants.ts';
@@ -32,7 +33,7 @@ const minute = 60 * second;
 const ns = 1e6;
 
 /** Lives and steps of each; more find more and take longer. */
-const lives = Number(process.env['SERAI_LIVES'] ?? 12);
+const lives = Number(process.env['SERAI_LIVES'] ?? repetitions({ quick: 4, full: 12 }));
 const steps = 40;
 
 class Life {

@@ -7,11 +7,11 @@ import { decode, Job_Register, type RpcMethod } from '@serai/api';
 import fc from 'fast-check';
 import { AppError } from '#base';
 import { serverEndpoints } from '#server';
-import { memoryServer, mockJob, mockTaskGroup, mockUpdate, TestCluster } from '#testing';
+import { memoryServer, mockJob, mockTaskGroup, mockUpdate, repetitions, TestCluster } from '#testing';
 import { arbitraryInput } from '../arbitrary-object.ts';
 
 /** Requests to each method. */
-const requests = 600;
+const requests = repetitions({ quick: 60, full: 600 });
 
 /** Answers that wait for time or for a client are left out: nothing would come. */
 const leftOut = /^(ClientAllocations|ClientStats|FileSystem|NodeMeta)\./;

@@ -45,6 +45,9 @@ const peers: Readonly<Record<string, string>> = {
   nomad: 'nomad=1.6.3',
 };
 
+/** Timeout of one apt-get command, in milliseconds. Generous: an interrupted dpkg blocks every later installation. */
+const aptTimeoutMs = 1_800_000;
+
 /** Debian starts the daemon of a package unless this file forbids it. */
 const daemonRule = '/usr/sbin/policy-rc.d';
 
@@ -84,8 +87,10 @@ function installPackages(): void {
   console.log(`\n# installing ${missing.join(' ')}`);
   using _rule = withoutDaemons();
   const apt = (...args: readonly string[]): boolean =>
-    spawnSync('apt-get', ['-q', '-o', 'Acquire::Retries=5', ...args], { stdio: 'ignore', timeout: 300_000 })
-      .status === 0;
+    spawnSync('apt-get', ['-q', '-o', 'Acquire::Retries=5', ...args], {
+      stdio: 'ignore',
+      timeout: aptTimeoutMs,
+    }).status === 0;
   if (apt('install', '-y', ...missing)) return;
   apt('update');
   if (apt('install', '-y', ...missing)) return;

@@ -8,6 +8,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { eventually, patienceMs } from '../../e2e/stage/program.ts';
 import { Stage, type TestAgent } from '../../e2e/stage/stage.ts';
+import { noContainers } from '../drivers/shell-tasks.ts';
 
 export interface PluginUnderTest {
   readonly name: string;
@@ -94,7 +95,9 @@ export const smallPlugin: PluginUnderTest = {
 const waits = 'trap "exit 0" INT; while :; do sleep 0.1; done';
 
 export function csiSuite(plugin: PluginUnderTest): void {
-  test(`volumes of ${plugin.name}: made, used, kept over a crash${plugin.reachesAll ? ', taken along from a lost node' : ', waited for when its node is lost'}`, async (t) => {
+  test(`volumes of ${plugin.name}: made, used, kept over a crash${plugin.reachesAll ? ', taken along from a lost node' : ', waited for when its node is lost'}`, {
+    skip: noContainers,
+  }, async (t) => {
     const stage = new Stage(t);
     const folder = join(stage.directory, 'storage');
     mkdirSync(folder);

@@ -126,9 +126,7 @@ class Reader {
     const [alloc, evaluation, node, job] = await eventually('an allocation runs', patienceMs, () => {
       const format =
         '{{range .}}{{if and (eq .ClientStatus "running") (eq .JobID "web" "clock" "shop")}}{{.ID}} {{.EvalID}} {{.NodeID}} {{.JobID}}{{"\\n"}}{{end}}{{end}}';
-      const found = this.#guide.shell(
-        `./serai operator api '/v1/allocations' > allocs.json; ./serai alloc status -t '${format}'`,
-      );
+      const found = this.#guide.shell(`./serai alloc status -t '${format}'`);
       return found.stdout.trim() === '' ? undefined : found.stdout.split('\n')[0]?.split(' ');
     });
     return command

@@ -27,6 +27,7 @@ export function isClientTerminal(alloc: Pick<Allocation, 'ClientStatus'>): boole
   );
 }
 
+/** Whether an allocation is finished or has been told to stop, by either its desired or its client status. */
 export function isTerminal(alloc: Pick<Allocation, 'DesiredStatus' | 'ClientStatus'>): boolean {
   return isServerTerminal(alloc) || isClientTerminal(alloc);
 }
@@ -44,7 +45,7 @@ export function allocIndex(name: string): number {
   return Number.isInteger(index) ? index : -1;
 }
 
-/** Groups of a job that are looked through one by one; more of them are found by their names. */
+/** Up to this many groups are searched linearly. Larger jobs get an index by name. */
 const fewGroups = 16;
 const groupsByName = new WeakMap<readonly TaskGroup[], ReadonlyMap<string, TaskGroup>>();
 

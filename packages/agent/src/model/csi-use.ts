@@ -16,13 +16,14 @@ export interface CsiClaimRow extends CsiUse {
   readonly VolumeID: string;
   readonly AllocID: string;
   readonly NodeID: string;
-  /** as the storage calls the node that it attached the volume to; '' : nothing was attached */
+  /** The storage provider's ID of the node that the volume is attached to, or '' if it is not attached. */
   readonly ExternalNodeID: string;
   readonly State: CsiClaimState;
   readonly CreateIndex: number;
   readonly ModifyIndex: number;
 }
 
+/** The modes in which an allocation uses, or asks to use, a CSI volume. */
 export interface CsiUse {
   readonly ReadOnly: boolean;
   readonly AccessMode: string;
@@ -33,11 +34,11 @@ export interface CsiUse {
 export interface CsiVolumeRow {
   readonly Namespace: string;
   readonly ID: string;
-  /** without secrets, and without what is worked out when it is shown */
+  /** The volume without its secrets and without the fields that are computed on read. */
   readonly Volume: CSIVolume;
-  /** '' : it has none */
+  /** The encrypted secrets, or '' if there are none. */
   readonly SealedSecrets: string;
-  /** It became larger, and its file system has to follow where it is mounted: to as many bytes. Left out: nothing is to be done */
+  /** After an expansion, the size in bytes that nodes must grow the file system to. Absent if none is pending. */
   readonly NodeBytes?: number;
   readonly CreateIndex: number;
   readonly ModifyIndex: number;
@@ -46,11 +47,12 @@ export interface CsiVolumeRow {
 /** A group's request for a CSI volume, resolved to a volume ID: `data[3]` for allocation index 3 with `per_alloc`. */
 export interface CsiRequest {
   readonly volumeId: string;
-  /** of the group's block */
+  /** The label of the group's `volume` block. */
   readonly name: string;
   readonly request: VolumeRequest;
 }
 
+/** Returns a group's CSI volume requests, resolved for the allocation with this name. */
 export function csiRequests(group: TaskGroup | undefined, allocName: string): readonly CsiRequest[] {
   return Object.entries(group?.Volumes ?? {})
     .filter(([, { Type }]) => Type === 'csi')
@@ -61,10 +63,12 @@ export function csiRequests(group: TaskGroup | undefined, allocName: string): re
     }));
 }
 
+/** Returns the CSI volume requests of an allocation. */
 export function csiRequestsOf(alloc: Allocation): readonly CsiRequest[] {
   return csiRequests(findTaskGroup(alloc.Job, alloc.TaskGroup), alloc.Name);
 }
 
+/** Extracts the access and attachment modes from a volume request. */
 export const csiUseOf = ({ ReadOnly, AccessMode, AttachmentMode }: VolumeRequest): CsiUse => ({
   ReadOnly,
   AccessMode,
@@ -94,7 +98,7 @@ export function refuseCsiUse(
     case 'multi-node-single-writer':
       return wish.ReadOnly || others.every(({ ReadOnly }) => ReadOnly) ? undefined : exhausted(ID, 'writer');
     default:
-      // once at a time: of a single node
+      // Single-node modes allow one claim at a time.
       return others.length === 0 ? undefined : exhausted(ID, wish.ReadOnly ? 'reader' : 'writer');
   }
 }
@@ -124,10 +128,12 @@ export function hasCsiController(node: Node, pluginId: string): boolean {
   return node.Status === 'ready' && Object.hasOwn(plugins, pluginId) && plugins[pluginId]?.Healthy === true;
 }
 
+/** Whether a node runs any CSI node or controller plugin. */
 export function runsCsiPlugins({ CSINodePlugins, CSIControllerPlugins }: Node): boolean {
   return Object.keys(CSINodePlugins ?? {}).length > 0 || Object.keys(CSIControllerPlugins ?? {}).length > 0;
 }
 
+/** Whether a job has a task that is a CSI plugin. */
 export function hasCsiPlugin({ TaskGroups }: Job): boolean {
   return (TaskGroups ?? []).some(({ Tasks }) => (Tasks ?? []).some((task) => task.CSIPluginConfig !== null));
 }

@@ -4,7 +4,7 @@
 import type { Job, TaskGroup } from '@serai/api';
 import { equalObjects } from './equality.ts';
 
-/** Fields that the servers write: they say nothing about what the user wants. */
+/** Fields that the servers set, which are not part of the desired state. */
 const bookkeeping: ReadonlySet<string> = new Set([
   'Status',
   'StatusDescription',
@@ -22,7 +22,7 @@ const bookkeeping: ReadonlySet<string> = new Set([
 
 const withoutGroups: ReadonlySet<string> = new Set([...bookkeeping, 'TaskGroups']);
 
-/** True when the desired state differs, so that the job needs a new version. Both canonicalized. */
+/** Whether two canonicalized jobs differ in their desired state, so that a new version is needed. */
 export function jobSpecChanged(a: Job, b: Job): boolean {
   if (!equalObjects(a, b, withoutGroups)) return true;
   return (

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Jobs in the JSON of the API: {"Job": {…}} as `job inspect` and `job run -output` print it, or the job alone.
+// Decodes jobs in the API's JSON format: {"Job": {…}} as `job inspect` and `job run -output` print it, or the job alone.
 
 import {
   CheckRestart,

@@ -100,10 +100,11 @@ export function summaryCounter(
   }
 }
 
+/** The data from which a job summary is computed. */
 export interface SummaryInput {
   readonly job: Pick<Job, 'ID' | 'Namespace' | 'TaskGroups' | 'Periodic' | 'ParameterizedJob' | 'Dispatched'>;
   readonly allocs: Iterable<Pick<Allocation, 'TaskGroup' | 'DesiredStatus' | 'ClientStatus'>>;
-  /** what the newest evaluation could not place, by task group */
+  /** The number of allocations that the latest evaluation could not place, by task group. */
   readonly queued?: Readonly<Record<string, number>> | null;
   /** statuses of the children of a periodic or parameterized job */
   readonly childStatuses?: Iterable<string>;

@@ -8,11 +8,11 @@ test('misspelt keys are named with line and place', () => {
   const text =
     '{\n "Job": {\n  "ID": "web",\n  "TaskGroups": [\n   {"Name": "a"},\n   {"Cuont": 2, "Tasks": [{"Drivr": "x"}]}\n  ]\n }\n}';
   assert.deepEqual(jobKeyProblems(text), [
-    'line 6: Job.TaskGroups[1].Cuont is no field of a job and is left out. Did you mean "Count"?',
-    'line 6: Job.TaskGroups[1].Tasks[0].Drivr is no field of a job and is left out. Did you mean "Driver"?',
+    'line 6: Job.TaskGroups[1].Cuont is not a field of a job and is ignored. Did you mean "Count"?',
+    'line 6: Job.TaskGroups[1].Tasks[0].Drivr is not a field of a job and is ignored. Did you mean "Driver"?',
   ]);
   assert.deepEqual(jobKeyProblems('{"ID": "web", "Typ": "batch"}'), [
-    'line 1: Job.Typ is no field of a job and is left out. Did you mean "Type"?',
+    'line 1: Job.Typ is not a field of a job and is ignored. Did you mean "Type"?',
   ]);
 });
 

@@ -10,7 +10,7 @@ const maxProblems = 20;
 /** Strings, brackets and commas; everything else is a number, a word or a blank. */
 const token = /"(?:[^"\\]|\\.)*"?|[{}[\],]/g;
 
-/** A value that says nothing is no loss. */
+/** Matches an empty value. Ignoring an unknown key with one loses nothing. */
 const emptyValue = /\s*:\s*(?:null|false|0|""|\[\s*\]|\{\s*\})\s*[,}]/y;
 
 /** Fields that API clients send and stored objects have elsewhere, or not. */
@@ -46,7 +46,7 @@ export function jobKeyProblemsInSlices(text: string): SlicedWork<string[]> {
   return new KeyReader(text).read(wrapped ? body : JobSpec, wrapped ? '' : 'Job');
 }
 
-/** Looked at between two pauses: some milliseconds of work. */
+/** Tokens per slice: a few milliseconds of work. */
 const tokensPerSlice = 20_000;
 
 class KeyReader {
@@ -107,11 +107,11 @@ class KeyReader {
     frame.seen.add(name ?? key);
     if (name !== undefined || this.#isKnown(schema, key, at + quoted.length)) return;
     const hint = didYouMean(key, Object.keys(schema?.fields ?? {}));
-    this.#add(at, `${frame.nextPath} is no field of a job and is left out.${hint}`);
+    this.#add(at, `${frame.nextPath} is not a field of a job and is ignored.${hint}`);
   }
 
   #isKnown(schema: Schema | undefined, key: string, end: number): boolean {
-    // What stands beside the job is the request's own.
+    // Keys beside the job belong to the request.
     if (schema?.name === undefined || known[schema.name]?.includes(key.toLowerCase())) return true;
     emptyValue.lastIndex = end;
     return emptyValue.test(this.#text);

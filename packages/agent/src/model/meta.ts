@@ -3,7 +3,7 @@
 
 import type { Job } from '@serai/api';
 
-/** Job, group and task metadata merged; the inner one wins. Names that don't exist add nothing. */
+/** Merges job, group and task metadata; the innermost wins. An unknown group or task contributes nothing. */
 export function combinedMeta(
   job: Pick<Job, 'Meta' | 'TaskGroups'>,
   groupName: string,

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Computed class: nodes of one class look the same to every check that does not ask for something unique to a node.
+// Computed node classes: nodes of one class pass the same feasibility checks, except those on unique attributes.
 // The scheduler checks one node per class, and a blocked evaluation waits for classes it could use.
 
 import { createHash } from 'node:crypto';
@@ -9,7 +9,7 @@ import type { Node } from '@serai/api';
 export const isNomadNode = ({ Attributes }: Pick<Node, 'Attributes'>): boolean =>
   Attributes?.['serai.version'] === undefined;
 
-/** Attributes and meta with this prefix differ from node to node and are left out of the class. */
+/** Prefix of node attributes and meta keys that are unique to a node, and so are left out of its computed class. */
 export const uniquePrefix = 'unique.';
 
 /** Whether a constraint target is unique to a node, so that it can't be evaluated once per computed class. */

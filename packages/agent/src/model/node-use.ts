@@ -10,10 +10,11 @@ export interface NodeUse {
   readonly cpuShares: number;
   readonly memoryMb: number;
   readonly diskMb: number;
-  /** those that take something: their client has not said that they ended */
+  /** Allocations that are not client-terminal. */
   readonly allocs: number;
 }
 
+/** The usage of a node without allocations. */
 export const noUse: NodeUse = { cpuShares: 0, memoryMb: 0, diskMb: 0, allocs: 0 };
 
 /**

@@ -18,7 +18,7 @@ import type {
 export interface Plan {
   readonly evalId: string;
   readonly priority: number;
-  /** all of it or nothing */
+  /** Whether the plan must be applied completely or not at all. */
   readonly allAtOnce: boolean;
   /** job version the placements belong to; null when the job is gone */
   readonly job: Job | null;
@@ -49,7 +49,7 @@ export interface PlanResult {
   readonly nodePreemptions: ReadonlyMap<string, readonly Allocation[]>;
   readonly deployment: Deployment | null;
   readonly deploymentUpdates: readonly DeploymentStatusUpdate[];
-  /** not 0: some nodes were refused; look again at a snapshot of at least this index */
+  /** If not 0, some nodes were rejected, and the scheduler must retry on a snapshot with at least this index. */
   readonly refreshIndex: number;
   readonly rejectedNodes: readonly string[];
   /** index at which the accepted part was committed */

@@ -17,6 +17,7 @@ export interface QuotaUse {
 
 export const noQuotaUse: QuotaUse = { cpu: 0, cores: 0, memoryMb: 0, memoryMaxMb: 0, count: 0 };
 
+/** Adds `b` to the quota usage `a`, or subtracts it with sign -1. */
 export function addQuotaUse(a: QuotaUse, b: QuotaUse, sign: 1 | -1 = 1): QuotaUse {
   return {
     cpu: a.cpu + sign * b.cpu,
@@ -27,6 +28,7 @@ export function addQuotaUse(a: QuotaUse, b: QuotaUse, sign: 1 | -1 = 1): QuotaUs
   };
 }
 
+/** Returns the quota usage of one allocation with these resources. */
 export function quotaUseOf(total: ComparableResources): QuotaUse {
   return {
     cpu: total.cpuShares,
@@ -45,6 +47,7 @@ export function allocQuotaUse(alloc: Allocation): QuotaUse {
   return isTerminal(alloc) ? noQuotaUse : quotaUseOf(allocResourcesTotal(alloc));
 }
 
+/** Returns a quota's limit for a region, if it has one. */
 export function quotaLimitOf(spec: QuotaSpec, region: string): QuotaLimit | undefined {
   return spec.Limits?.find((limit) => limit.Region === region);
 }
@@ -52,7 +55,7 @@ export function quotaLimitOf(spec: QuotaSpec, region: string): QuotaLimit | unde
 interface Dimension {
   readonly name: string;
   readonly used: keyof QuotaUse;
-  /** 0: no limit; below: nothing */
+  /** 0 means unlimited, and a negative limit allows nothing. */
   readonly limit: (limit: QuotaLimit) => number;
 }
 

@@ -90,7 +90,7 @@ export function allocatedResourcesTotal(
   return { ...addResources(peak, phases.sidecar), diskMb: resources.Shared.DiskMB };
 }
 
-/** The allocations of a group come one after another, and share their resources. */
+/** Caches the last result, because consecutive allocations of a group share one resources object. */
 let lastTotal: { readonly of: AllocatedResources | null; readonly total: ComparableResources } = {
   of: null,
   total: noResources,
@@ -103,10 +103,10 @@ export function allocResourcesTotal(alloc: Pick<Allocation, 'AllocatedResources'
   return lastTotal.total;
 }
 
-/** Of rows, which never change: each plan asks for every node that it places something on. */
+/** Cached per immutable node row, because every plan needs it for each node that it places on. */
 const available = new WeakMap<object, ComparableResources>();
 
-/** What allocations may use on a node: everything minus what its configuration reserves. Never below zero. */
+/** Returns the resources that allocations may use on a node: its total minus what is reserved, at least zero. */
 export function nodeAvailableResources(
   node: Pick<Node, 'NodeResources' | 'ReservedResources'>,
 ): ComparableResources {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Decides whether a running allocation can take over a new job version in place or has to be replaced.
+// Decides whether a running allocation can be updated in place to a new job version or must be replaced.
 
 import type { Affinity, Job, NetworkResource, Resources, Service, Spread, Task, TaskGroup } from '@serai/api';
 import { equalObjects, equalSets } from './equality.ts';

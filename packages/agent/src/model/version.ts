@@ -1,12 +1,15 @@
 // SPDX-License-Identifier: MPL-2.0
-// Version constraints of jobs: lists such as ">= 1.2, < 2.0". Two flavours: `version` takes what machines report
-// ("6.1.0-18-amd64", "v1.2") and never lets a prerelease satisfy a plain range; `semver` orders as Semantic Versioning 2.0
-// does, and takes shorter numbers as well ("1.2" is 1.2.0), as people write them in constraints.
+// Version constraints such as ">= 1.2, < 2.0".
 
 import { AppError } from '#base';
 
+/**
+ * The dialect of a version constraint. `version` accepts what hosts report ("6.1.0-18-amd64", "v1.2") and never lets a
+ * prerelease satisfy a plain range. `semver` follows Semantic Versioning 2.0, but also reads "1.2" as 1.2.0.
+ */
 export type VersionFlavor = 'version' | 'semver';
 
+/** A parsed version number, without its build metadata. */
 export interface Version {
   readonly segments: readonly number[];
   /** segments that were written; the rest is filled with zeros */
@@ -14,6 +17,7 @@ export interface Version {
   readonly prerelease: string;
 }
 
+/** A parsed list of version constraints, all of which a version must satisfy. */
 export interface VersionConstraint {
   matches(version: string): boolean;
 }

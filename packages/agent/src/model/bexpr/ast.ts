@@ -6,6 +6,7 @@ export type MatchOperator = 'equal' | 'in' | 'matches' | 'empty';
 /** A field path in a filter expression. `Meta["a"].b` is ['Meta', 'a', 'b']. */
 export type Selector = readonly string[];
 
+/** A node of a filter expression's syntax tree. */
 export type Expression =
   | { readonly kind: 'and' | 'or'; readonly left: Expression; readonly right: Expression }
   | { readonly kind: 'not'; readonly operand: Expression }

@@ -11,6 +11,7 @@ export const maxFilterSteps = 5_000_000;
 /** Average number of steps that a filter may take per object. Excess steps count against `maxFilterSteps`. */
 const maxStepsPerObject = 400;
 
+/** Counts the steps that a filter expression takes during one request. */
 export class FilterBudget {
   #left = maxFilterSteps;
 

@@ -13,6 +13,7 @@ export const maxPatternLength = 1024;
 /** A compiled comparison that tests one value. It is built once per filter. */
 export type ValueTest = (value: unknown, budget: FilterBudget) => boolean;
 
+/** Compiles a filter operator and its literal into a test on the selected value. */
 export function compileTest(operator: MatchOperator, text: string, selector: Selector): ValueTest {
   const name = selector.join('.');
   switch (operator) {

@@ -141,7 +141,7 @@ test('without a schema a missing key is absent, with one it is an error', () => 
     /error finding value in datum: \/Nope at part 0: couldn't find struct field with name "Nope"/,
   );
   assert.match(failure('Update.Nope == x'), /\/Update\/Nope at part 1/);
-  assert.match(failure('Datacenters.first == x'), /"first" is no index of a list/);
+  assert.match(failure('Datacenters.first == x'), /"first" is not a list index/);
   assert.match(failure('ID.x == y'), /a string has no field "x"/);
 });
 

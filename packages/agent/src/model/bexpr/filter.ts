@@ -13,6 +13,7 @@ import { listAt, resolveSelector, type Scope, type TypeScope } from './selector.
 export { maxPatternLength } from './compare.ts';
 export { maxFilterDepth, maxFilterLength, maxFilterNodes } from './parser.ts';
 
+/** A compiled filter expression: returns whether an object matches. */
 export type Filter = (object: object) => boolean;
 
 /** Maximum number of compiled filters cached per schema. The oldest are evicted first. */
@@ -123,7 +124,7 @@ const element = '#';
 
 function compileMatch(match: Extract<Expression, { kind: 'match' }>, types: TypeScope): Test {
   const at = listAt(match.selector, types);
-  // One that fits is enough; what must not be is in none of them.
+  // On a list, a positive match needs any element to match, and a negated one needs all to.
   if (at > 0)
     return compileCollection(
       {
@@ -176,7 +177,7 @@ function compileCollection(collection: Extract<Expression, { kind: 'any' | 'all'
   };
 }
 
-/** `_` is a name that nobody wants. */
+/** Binds a name, unless it is the placeholder `_`. */
 function bind<T>(names: Map<string, T>, name: string, value: T): void {
   if (name !== '_') names.set(name, value);
 }

@@ -5,6 +5,7 @@ import { AppError } from '#base';
 
 export type TokenKind = 'word' | 'string' | 'number' | 'symbol' | 'end';
 
+/** A lexical token of a filter expression. */
 export interface Token {
   readonly kind: TokenKind;
   /** content: a string without its quotes and escapes */
@@ -15,6 +16,7 @@ export interface Token {
   readonly spaced: boolean;
 }
 
+/** Creates the error for a syntax error at a column of a filter expression. */
 export function syntaxError(column: number, message: string): AppError {
   return new AppError('invalid', `1:${column}: ${message}`);
 }

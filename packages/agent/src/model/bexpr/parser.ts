@@ -19,6 +19,7 @@ export const maxFilterDepth = 64;
  */
 export const maxFilterNodes = 1024;
 
+/** Parses a filter expression into its syntax tree. @throws AppError `invalid` */
 export function parseFilter(text: string): Expression {
   if (text.length > maxFilterLength)
     throw new AppError('invalid', `expression has ${text.length} characters, more than ${maxFilterLength}`);

@@ -14,18 +14,20 @@ export interface Scope {
 /** The result of resolving a selector. `absent` means a missing map key or a field behind a nil pointer. */
 export type Found = { readonly value: unknown } | 'absent';
 
+/** A compiled filter selector: a function that looks up its value, and that value's schema. */
 export interface Resolved {
   readonly find: (scope: Scope) => Found;
   /** undefined: not known before the object is seen */
   readonly schema: Schema | undefined;
 }
 
-/** Schemas of the names in scope. */
+/** The schemas of a filter's root object and of the names bound by `any` and `all`. */
 export interface TypeScope {
   readonly root: Schema | undefined;
   readonly names: ReadonlyMap<string, Schema | undefined>;
 }
 
+/** Compiles a filter selector, checking it against the schemas. @throws AppError `invalid` for an unknown field */
 export function resolveSelector(selector: Selector, types: TypeScope): Resolved {
   const first = selector[0] ?? '';
   const bound = types.names.has(first);
@@ -88,7 +90,7 @@ function schemaAt(
     if (at.kind === 'struct' && !Object.hasOwn(at.fields ?? {}, part))
       throw wrong(`couldn't find struct field with name ${JSON.stringify(part)}`);
     if (at.kind === 'list' && !/^\d+$/.test(part))
-      throw wrong(`${JSON.stringify(part)} is no index of a list`);
+      throw wrong(`${JSON.stringify(part)} is not a list index`);
     if (at.kind !== 'struct' && at.kind !== 'list' && at.kind !== 'map')
       throw wrong(`a ${at.kind} has no field ${JSON.stringify(part)}`);
     at = childOf(at, part);

@@ -8,10 +8,11 @@ type Sidecar = NonNullable<Input<ConsulConnect>['SidecarTask']>;
 type Gateway = NonNullable<Input<ConsulConnect>['Gateway']>;
 type SidecarService = NonNullable<Input<ConsulConnect>['SidecarService']>;
 
-/** What a proxy needs; in MHz and MiB. */
+/** Default resources of a sidecar proxy, in MHz and MiB. */
 const sidecarResources = { CPU: 250, MemoryMB: 128 } as const;
 const defaultLog: LogConfig = { MaxFiles: 10, MaxFileSizeMB: 10, Disabled: false };
 
+/** Fills in the defaults of a service's `connect` block. */
 export function canonicalizeConnect(connect: Input<ConsulConnect>): Input<ConsulConnect> {
   return {
     ...connect,

@@ -27,9 +27,10 @@ function isZero(value: unknown): boolean {
   return value === null || value === undefined || value === '' || value === 0 || value === false;
 }
 
-/** Of an affinity or a spread whose writer leaves it out. */
+/** Default weight of an affinity or spread. */
 const defaultWeight = 50;
 
+/** Returns an affinity or spread with the default weight if it has none. */
 export function withWeight<T extends { readonly Weight?: number | null | undefined }>(
   item: T,
 ): T & { readonly Weight: number } {

@@ -3,7 +3,7 @@
 
 import type { SlicedWork } from '#base';
 
-/** Tasks between two pauses: some milliseconds of work. */
+/** Tasks per slice: a few milliseconds of work. */
 const tasksPerSlice = 40;
 
 interface Sized {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Defaults of task groups, with what the job's own blocks add to them.
+// Defaults of task groups, including the blocks that they inherit from the job.
 
 import type {
   DisconnectStrategy,
@@ -33,6 +33,7 @@ export interface GroupPlace {
 /** Size in MiB. */
 const defaultDisk: EphemeralDisk = { Sticky: false, SizeMB: 300, Migrate: false };
 
+/** Fills in the defaults of a task group and its tasks. */
 export function canonicalizeGroup(group: Input<TaskGroup>, place: GroupPlace): Input<TaskGroup> {
   const name = group.Name ?? '';
   const count = runsNothing(group) ? 0 : (group.Count ?? group.Scaling?.Min ?? 1);
@@ -60,11 +61,12 @@ export function canonicalizeGroup(group: Input<TaskGroup>, place: GroupPlace): I
   };
 }
 
-/** A gateway of Consul's whose task would be made by servers that know Consul. */
+/** Whether the group has only a Consul gateway, whose task Nomad would inject and Serai does not. */
 function runsNothing(group: Input<TaskGroup>): boolean {
   return (group.Tasks?.length ?? 0) === 0 && isGateway(group);
 }
 
+/** Whether a group has a service that is a Consul Connect gateway. */
 export function isGateway(group: Input<TaskGroup>): boolean {
   return present(group.Services).some((service) => Boolean(service.Connect?.Gateway));
 }
@@ -90,7 +92,7 @@ function canonicalizeDisconnect(disconnect: Input<DisconnectStrategy>): Input<Di
   };
 }
 
-/** A volume knows its own name. */
+/** Sets each volume's name from its key. */
 function canonicalizeVolumes(volumes: Input<TaskGroup>['Volumes']): Input<TaskGroup>['Volumes'] {
   if (!volumes) return null;
   const named = Object.entries(volumes as Record<string, Input<VolumeRequest> | null | undefined>);

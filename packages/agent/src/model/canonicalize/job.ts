@@ -22,8 +22,9 @@ import { overGroups } from './group-slices.ts';
 import { normalize } from './normalize.ts';
 import { defaultUpdate, saysUpdate } from './policies.ts';
 
+/** Defaults for a job's fields that depend on where it is submitted. */
 export interface CanonicalizeOptions {
-  /** region of the agent that takes the job */
+  /** The region of the agent that receives the job. */
   readonly region?: string;
   /** namespace of the request */
   readonly namespace?: string;
@@ -31,9 +32,10 @@ export interface CanonicalizeOptions {
   readonly nodePool?: string;
 }
 
+/** The priority of a job that sets none. */
 export const defaultPriority = 50;
 
-/** Jobs that have their defaults already: whoever takes them next in this process need not work through them again. */
+/** Jobs that are already canonical, so that later steps in this process can skip the work. */
 const completeJobs = new WeakSet<object>();
 
 /** Fills in all of a job's defaults. Rejecting invalid values is left to validation. */
@@ -52,7 +54,7 @@ export function* canonicalizeInSlices(
   return job;
 }
 
-/** Only the pool may have been left to the next. */
+/** Sets the node pool, the only default that an earlier step may have left open. */
 function inPool(job: Job, pool = 'default'): Job {
   return job.NodePool === '' && pool !== '' ? { ...job, NodePool: pool } : job;
 }

@@ -4,6 +4,7 @@
 import type { Input, NetworkResource, Port } from '@serai/api';
 import { mapPresent, textOr } from './given.ts';
 
+/** Fills in the defaults of a `network` block and its ports. */
 export function canonicalizeNetwork(network: Input<NetworkResource>): Input<NetworkResource> {
   return {
     ...network,

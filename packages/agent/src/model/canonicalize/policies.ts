@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Defaults of the blocks that say how a group is restarted, replaced, updated and migrated.
+// Defaults of the restart, reschedule, update and migrate blocks.
 
 import {
   hour,
@@ -14,6 +14,7 @@ import {
 import { isSystemLike } from '../job-status.ts';
 import { isZeroBlock, overlay } from './given.ts';
 
+/** The default update strategy of a service job. */
 export const defaultUpdate: UpdateStrategy = {
   Stagger: 30 * second,
   MaxParallel: 1,
@@ -69,11 +70,12 @@ const noReschedule: ReschedulePolicy = {
   DelayFunction: '',
 };
 
-/** The policy of a group without restart block. */
+/** Returns the restart policy of a group that has no `restart` block. */
 export function defaultRestartPolicy(jobType: string): RestartPolicy {
   return jobType === 'batch' || jobType === 'sysbatch' ? batchRestart : serviceRestart;
 }
 
+/** Returns the reschedule policy of a group that has no `reschedule` block. */
 export function defaultReschedulePolicy(jobType: string): ReschedulePolicy {
   if (isSystemLike(jobType)) return noReschedule;
   return jobType === 'batch' ? batchReschedule : serviceReschedule;
@@ -102,6 +104,7 @@ export function groupUpdate(
   return overlay<UpdateStrategy>(overlay<UpdateStrategy>(defaultUpdate, inherited), ofGroup);
 }
 
+/** Merges a group's reschedule policy over the job's and the default. Null for a system job that sets none. */
 export function groupReschedule(
   jobType: string,
   ofJob: Input<ReschedulePolicy> | null | undefined,
@@ -114,6 +117,7 @@ export function groupReschedule(
   );
 }
 
+/** Merges a group's migrate strategy over the job's and the default. Null for a non-service job that sets none. */
 export function groupMigrate(
   jobType: string,
   ofJob: Input<MigrateStrategy> | null | undefined,
@@ -123,7 +127,7 @@ export function groupMigrate(
   return overlay<MigrateStrategy>(overlay<MigrateStrategy>(defaultMigrate, ofJob), ofGroup);
 }
 
-/** Restart policy of a group: its own fields over the default of the job's type. */
+/** Merges a group's restart policy over the default for the job's type. */
 export function groupRestart(
   jobType: string,
   ofGroup: Input<RestartPolicy> | null | undefined,

@@ -14,6 +14,7 @@ export interface ServicePlace {
   readonly taskName: string | undefined;
 }
 
+/** Fills in the defaults of a service and its checks, and expands `${JOB}`, `${TASK}` and the like in its name. */
 export function canonicalizeService(service: Input<Service>, place: ServicePlace): Input<Service> {
   const { jobName, groupName, taskName } = place;
   const base = `${jobName}-${groupName}-${taskName ?? 'group'}`;

@@ -35,8 +35,10 @@ const defaultKillTimeout = 5 * second;
 
 /** Audience of the default workload identity, with which a task authenticates to the servers. */
 export const defaultIdentityAudience = 'nomadproject.io';
+/** Name of the workload identity that every task has. */
 export const defaultIdentityName = 'default';
 
+/** Fills in the defaults of a task and its blocks. */
 export function canonicalizeTask(task: Input<Task>, place: TaskPlace): Input<Task> {
   const name = task.Name ?? '';
   const identities = splitIdentities(task);
@@ -93,7 +95,7 @@ function canonicalizeTemplate(template: Input<Template>): Input<Template> {
     Perms: textOr(template.Perms, '0644'),
     LeftDelim: textOr(template.LeftDelim, '{{'),
     RightDelim: textOr(template.RightDelim, '}}'),
-    // 0 is an answer: at once
+    // An explicit 0 means no wait, which differs from unset.
     Wait: (template.Wait?.Min ?? template.Wait?.Max ?? null) === null ? null : template.Wait,
   };
 }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// When a periodic job is due.
+// Validates cron expressions and computes the next launch time of periodic jobs.
 
 import { AppError } from '#base';
 import { type CronFields, parseCron } from './fields.ts';
@@ -61,7 +61,7 @@ function offsetIn(timeZone: string): OffsetAt {
   };
 }
 
-/** First moment after `afterMs` (Unix milliseconds) at which one of the expressions is due; undefined for never. */
+/** Returns the first time after `afterMs` that any cron expression matches, in Unix milliseconds, or undefined. */
 export function nextCronTime(
   specs: readonly string[],
   options: { readonly timeZone: string; readonly afterMs: number },

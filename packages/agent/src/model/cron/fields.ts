@@ -4,6 +4,7 @@
 
 import { AppError } from '#base';
 
+/** The day-of-month field of a cron expression, including `L`, `LW` and `15W`. */
 export interface CronDays {
   readonly days: ReadonlySet<number>;
   /** days from which the nearest working day is meant */
@@ -12,6 +13,7 @@ export interface CronDays {
   readonly lastWorkday: boolean;
 }
 
+/** The day-of-week field of a cron expression, including `5L` and `5#3`. */
 export interface CronWeekdays {
   readonly days: ReadonlySet<number>;
   /** last Friday: 5 */

@@ -3,6 +3,7 @@
 
 import type { DesiredUpdates, FieldDiff, JobDiff, TaskDiff, TaskGroupDiff } from '@serai/api';
 
+/** The annotations that `job plan` shows beside a change. */
 export const annotation = {
   forcesCreate: 'forces create',
   forcesDestroy: 'forces destroy',
@@ -60,7 +61,7 @@ function annotateTask(task: TaskDiff, group: TaskGroupDiff): TaskDiff {
   return { ...task, Annotations: [destructive ? annotation.forcesDestructive : annotation.forcesInPlace] };
 }
 
-/** Fields and objects of a task that a running task takes over; see `tasksUpdated`. */
+/** Fields and objects of a task that can be updated in place; see `tasksUpdated`. */
 const inPlaceFields: ReadonlySet<string> = new Set(['KillTimeout', 'KillSignal', 'Leader', 'ShutdownDelay']);
 const inPlaceObjects: ReadonlySet<string> = new Set([
   'LogConfig',

@@ -7,6 +7,7 @@ export type DiffType = 'None' | 'Added' | 'Deleted' | 'Edited';
 /** Flattened field names, such as `Meta[key]`, with their values as strings. */
 export type FlatFields = ReadonlyMap<string, string>;
 
+/** Creates the diff of one field from its old and new value. */
 export function fieldDiff(name: string, values: { readonly old: string; readonly new: string }): FieldDiff {
   return { Type: typeOf(values), Name: name, Old: values.old, New: values.new, Annotations: null };
 }
@@ -30,6 +31,7 @@ export function fieldDiffs(old: FlatFields, next: FlatFields, context: boolean):
   return sortFields(context && changed.length > 0 ? all : changed);
 }
 
+/** Sorts field diffs by name, then by old and new value. */
 export function sortFields(fields: readonly FieldDiff[]): FieldDiff[] {
   return [...fields].sort(
     (a, b) => compare(a.Name, b.Name) || compare(a.Old, b.Old) || compare(a.New, b.New),

@@ -18,10 +18,12 @@ export function pointee(schema: Schema): Schema {
   return schema.kind === 'pointer' && schema.of ? pointee(schema.of()) : schema;
 }
 
+/** Whether a schema describes a scalar, possibly behind a pointer. */
 export function isPrimitive(schema: Schema): boolean {
   return primitives.has(pointee(schema).kind);
 }
 
+/** Formats a scalar for a job diff. A missing value is ''. */
 export function primitiveText(value: unknown): string {
   if (value === null || value === undefined) return '';
   if (typeof value === 'string') return value;
@@ -50,6 +52,7 @@ export function flattenStruct(
   return out;
 }
 
+/** Whether a schema describes a map of scalars. */
 export function isPrimitiveMap(schema: Schema): boolean {
   const of = schema.kind === 'map' ? schema.of?.() : undefined;
   return of !== undefined && isPrimitive(of);

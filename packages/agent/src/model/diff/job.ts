@@ -8,8 +8,8 @@ import { compare, type DiffType } from './field-diff.ts';
 import { type Pair, pairType, structDiff } from './object-diff.ts';
 
 /**
- * What changed from `old` to `next`; either may be missing, for a new or a deleted job. `contextual`: list also the
- * unchanged fields of what changed.
+ * Diffs two versions of a job. Either may be missing, for a new or deleted job. With `contextual`, the unchanged fields
+ * of changed objects are included.
  */
 export function diffJobs(
   old: Job | null | undefined,

@@ -44,15 +44,17 @@ const matchedByName: ReadonlySet<string> = new Set([
   'Regions',
 ]);
 
+/** Returns the title under which a job diff shows a field's objects, such as `Constraint` for `Constraints`. */
 export function objectName(field: string): string {
   return names[field] ?? field;
 }
 
+/** Returns how a job diff matches the elements of this list field. */
 export function matchingOf(field: string): Matching {
   return matchedByName.has(field) ? 'name' : 'set';
 }
 
-/** Written by servers, or shown elsewhere: no part of what the user wants. Keys are struct names. */
+/** Fields that servers set or that the diff shows elsewhere, by struct name. */
 const ignored: Readonly<Record<string, ReadonlySet<string>>> = {
   Job: new Set([
     'ID',
@@ -76,6 +78,7 @@ const ignored: Readonly<Record<string, ReadonlySet<string>>> = {
   ScalingPolicy: new Set(['ID', 'CreateIndex', 'ModifyIndex', 'Target']),
 };
 
+/** Returns the fields of a struct that job diffs leave out. */
 export function ignoredFields(struct: string | undefined): ReadonlySet<string> {
   return ignored[struct ?? ''] ?? new Set();
 }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Differences of objects, driven by their schema: fields flat, objects within as objects.
+// Schema-driven diffs of nested objects.
 
 import type { FieldDiff, ObjectDiff, Schema } from '@serai/api';
 import { equalObjects } from '../equality.ts';
@@ -7,7 +7,7 @@ import { compare, type DiffType, fieldDiffs, setFieldDiffs } from './field-diff.
 import { flattenAny, flattenStruct, isPrimitive, isPrimitiveMap, pointee } from './flatten.ts';
 import { ignoredFields, matchingOf, objectName } from './naming.ts';
 
-/** The old and the new value of one thing; null when it does not exist on that side. */
+/** The old and new version of a value in a diff. Null means that it does not exist on that side. */
 export interface Pair<T> {
   readonly old: T | null;
   readonly new: T | null;
@@ -20,7 +20,7 @@ export interface StructDiff {
   readonly objects: readonly ObjectDiff[];
 }
 
-/** Fields and inner objects that differ. With context, unchanged fields of changed objects are listed too. */
+/** Diffs a struct's fields and nested objects. With `context`, unchanged fields of changed objects are included. */
 export function structDiff(schema: Schema, pair: Pair<object>, context: boolean): StructDiff {
   const ignore = ignoredFields(schema.name);
   const fields = fieldDiffs(
@@ -79,6 +79,7 @@ export function objectDiff(
   return named(title, { type: pairType(pair), fields, objects });
 }
 
+/** Classifies a pair of differing values as added, deleted or edited. */
 export function pairType(pair: Pair<unknown>): DiffType {
   if (pair.old === null) return 'Added';
   return pair.new === null ? 'Deleted' : 'Edited';

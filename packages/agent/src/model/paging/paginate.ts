@@ -12,6 +12,7 @@ export interface Tokenizer<T> {
   compare(a: string, b: string): number;
 }
 
+/** The paging, filtering and ordering parameters of a list request. */
 export interface PageOptions<T> {
   /** 0 or less: no limit */
   readonly perPage?: number;
@@ -20,13 +21,14 @@ export interface PageOptions<T> {
   readonly tokenizer: Tokenizer<T>;
   /** bexpr text; '' : all */
   readonly filter?: string;
-  /** object that the filter looks at: makes an unknown field an error */
+  /** Schema of the items. With it, an unknown field in the filter is an error. */
   readonly schema?: Schema;
-  /** what the caller may see and the endpoint's own parameters */
+  /** An additional filter, for permissions and the endpoint's own parameters. */
   readonly include?: (item: T) => boolean;
   readonly reverse?: boolean;
 }
 
+/** One page of a list, with the token of the next. */
 export interface Page<T> {
   readonly items: T[];
   /** '' on the last page */
@@ -56,6 +58,7 @@ export function paginate<T extends object>(items: Iterable<T>, options: PageOpti
   return { items: page, nextToken: '' };
 }
 
+/** Compiles a list request's filter, with Nomad's error message. Returns undefined for an empty filter. */
 export function pageFilter(text: string, schema: Schema | undefined): Filter | undefined {
   if (text === '') return undefined;
   try {
@@ -69,6 +72,7 @@ export function pageFilter(text: string, schema: Schema | undefined): Filter | u
   }
 }
 
+/** Applies a compiled filter to an item, wrapping a failure in Nomad's error message. */
 export function passes(matches: Filter, item: object): boolean {
   try {
     return matches(item);

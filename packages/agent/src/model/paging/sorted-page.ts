@@ -8,12 +8,13 @@ import { type Page, type PageOptions, pageFilter, passes } from './paginate.ts';
 /** The sort keys that a list offers, by name. Strings are compared case-insensitively. */
 export type Orders<T> = Readonly<Record<string, (item: T) => string | number>>;
 
+/** The parameters of a list request that chooses its sort order. */
 export interface SortedPageOptions<T>
   extends Pick<PageOptions<T>, 'perPage' | 'nextToken' | 'filter' | 'schema' | 'include' | 'reverse'> {
   /** name of an order */
   readonly sort: string;
   readonly orders: Orders<T>;
-  /** no two rows have the same */
+  /** Returns a row's unique key, which breaks ties. */
   readonly keyOf: (item: T) => string;
 }
 
@@ -29,6 +30,7 @@ interface Entry<T> {
 }
 type Position = Pick<Entry<unknown>, 'value' | 'key'>;
 
+/** Returns one filtered page of a list in the requested sort order, with the total count. `items` may be unsorted. */
 export function sortedPage<T extends object>(
   items: Iterable<T>,
   options: SortedPageOptions<T>,
@@ -74,7 +76,7 @@ function readToken(token: string): Position {
   } catch {
     // told below
   }
-  throw new AppError('invalid', 'next_token is none of a sorted list: start again without it');
+  throw new AppError('invalid', 'next_token does not belong to a sorted list: start again without it');
 }
 
 /** The first rows of many, without sorting them all. */

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Collects all validation errors and formats them as Nomad does.
 
-/** Collects messages; a nested list becomes one message with a heading. */
+/** Collects validation error messages. A nested list becomes one message under a heading. */
 export class ErrorList {
   readonly messages: string[] = [];
 
@@ -20,7 +20,7 @@ export class ErrorList {
     if (inner.messages.length > 0) this.add(`${heading}: ${formatErrors(inner.messages)}`);
   }
 
-  /** The same for a single message without list around it. */
+  /** Adds one message, if there is one, prefixed with a heading. */
   nestOne(heading: string, message: string | undefined): void {
     if (message !== undefined) this.add(`${heading}: ${message}`);
   }

@@ -22,6 +22,7 @@ import { validateVolumes } from './volumes/volume.ts';
 /** MiB */
 const minDiskMb = 10;
 
+/** Adds the validation errors of a task group and its tasks to `errors`. */
 export function validateGroup(errors: ErrorList, group: TaskGroup, job: Job): void {
   if (group.Name === '') errors.add('Missing task group name');
   errors.addIf(hasNull(group.Name), 'Task group name contains a null character');

@@ -18,8 +18,9 @@ export interface ValidateOptions extends WarningOptions {
   readonly maxPriority?: number;
 }
 
+/** The errors and warnings from validating a job. */
 export interface Validation {
-  /** one message per mistake; those of a group or task stand under its heading */
+  /** One message per error. Those of a group or task are nested under its heading. */
   readonly errors: readonly string[];
   readonly warnings: readonly string[];
 }

@@ -10,6 +10,7 @@ const maxPort = 65_535;
 const dnsName =
   /^(?=.{1,253}$)[a-zA-Z0-9]([a-zA-Z0-9-]{0,61}[a-zA-Z0-9])?(\.[a-zA-Z0-9]([a-zA-Z0-9-]{0,61}[a-zA-Z0-9])?)*$/;
 
+/** Whether a string is a valid DNS host name. */
 export function isHostName(text: string): boolean {
   return dnsName.test(text);
 }

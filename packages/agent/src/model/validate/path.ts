@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Paths that a job names: they must stay below the allocation's directory.
+// Checks on the paths and strings in a job.
 
 /**
  * True when the path leaves the allocation directory. Relative paths start in the task's directory, which is one level

@@ -9,6 +9,7 @@ function isBatchLike(job: Job): boolean {
   return job.Type === 'batch' || job.Type === 'sysbatch';
 }
 
+/** Validates a job's `periodic` and `parameterized` blocks. */
 export function validateLaunch(errors: ErrorList, job: Job): void {
   const { Periodic: periodic, ParameterizedJob: parameterized } = job;
   if (periodic) {

@@ -42,7 +42,7 @@ export function validateVariable(
   const errors = new ErrorList();
   const wrongPath = wrongVariablePath(variable.Path);
   errors.addIf(wrongPath !== undefined, wrongPath ?? '');
-  errors.addIf(variable.Namespace === '*', 'a variable is in one namespace: "*" is none');
+  errors.addIf(variable.Namespace === '*', 'a variable must be in one namespace, not "*"');
   const items = Object.entries(variable.Items ?? {});
   errors.addIf(items.length === 0 && !options.mayBeEmpty, 'empty variables are invalid');
   errors.addIf(

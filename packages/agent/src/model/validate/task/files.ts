@@ -99,6 +99,7 @@ function validateTemplateChange(errors: ErrorList, template: Template): void {
   }
 }
 
+/** Validates a task's artifacts, templates and dispatch payload. */
 export function validateTaskFiles(errors: ErrorList, task: Task): void {
   for (const [i, artifact] of (task.Artifacts ?? []).entries())
     errors.nest(`Artifact ${i + 1} validation failed`, (inner) => validateArtifact(inner, artifact));

@@ -33,7 +33,7 @@ export function validateTaskResources(errors: ErrorList, resources: Resources): 
     `MemoryMaxMB value (${resources.MemoryMaxMB}) should be larger than MemoryMB value (${resources.MemoryMB})`,
   );
   for (const field of ['CPU', 'Cores', 'MemoryMB', 'MemoryMaxMB'] as const)
-    errors.addIf(resources[field] > maxAmount, `${field} value ${resources[field]} is beyond any machine`);
+    errors.addIf(resources[field] > maxAmount, `${field} value ${resources[field]} is too large`);
   const secretsMb = resources.SecretsMB ?? 0;
   errors.addIf(secretsMb < 0, `secrets value must not be negative; got ${secretsMb}`);
   const affinity = resources.NUMA?.Affinity ?? 'none';

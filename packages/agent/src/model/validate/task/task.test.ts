@@ -51,7 +51,7 @@ test('resources', () => {
     'MemoryMaxMB value (50) should be larger than MemoryMB value (100)',
   );
   assert.deepEqual(errorsOf({ Resources: { DiskMB: 5 } }), []);
-  check({ Resources: { CPU: 2 ** 50 } }, 'is beyond any machine');
+  check({ Resources: { CPU: 2 ** 50 } }, 'is too large');
   check({ Resources: { Cores: -1 } }, 'cores must not be negative; got -1');
   check(
     { Resources: { NUMA: { Affinity: 'maybe' } } },

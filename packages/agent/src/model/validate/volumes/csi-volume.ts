@@ -27,10 +27,10 @@ export function validateCsiVolume(
   errors.addIf(ID === '', 'missing volume ID: jobs name it as the source of their volume');
   errors.addIf(ID.length > maxCsiIdLength, `volume ID is longer than ${maxCsiIdLength} characters`);
   errors.addIf(/[\0\n]/.test(ID), 'volume ID must be a single line');
-  errors.addIf(PluginID === '', 'missing plugin ID: "plugin status" lists those that there are');
+  errors.addIf(PluginID === '', 'missing plugin ID: "plugin status" lists the available plugins');
   errors.addIf(
     !made && ExternalID === '',
-    'missing external ID: the id that the storage has given the volume',
+    'missing external ID: the ID that the storage provider assigned to the volume',
   );
   errors.addIf(
     made && ExternalID !== '',

@@ -16,6 +16,7 @@ const accessModes = [
   'single-node-multi-writer',
 ];
 
+/** Whether a string is a valid name for a host volume plugin. */
 export function isVolumePlugin(name: string): boolean {
   return pluginName.test(name);
 }
@@ -36,7 +37,7 @@ export function validateHostVolume(volume: HostVolume, { made }: { readonly made
     Name !== '' && !volumeName.test(Name),
     `name ${quote(Name)} must have at most 128 characters, and no "/"`,
   );
-  addIf(ID !== '' && !uuid.test(ID), `id ${quote(ID)} is none: leave it out, and a new volume gets one`);
+  addIf(ID !== '' && !uuid.test(ID), `id ${quote(ID)} is not a UUID: omit it to have one generated`);
   addIf(min < 0 || max < 0, 'capacity must not be negative');
   addIf(max > 0 && min > max, `capacity_max (${max}) must be larger than capacity_min (${min})`);
   if (made) {
@@ -47,7 +48,7 @@ export function validateHostVolume(volume: HostVolume, { made }: { readonly made
     addIf(HostPath !== '', 'host_path is for volumes that are registered; a plugin chooses its own');
   } else {
     addIf(!HostPath.startsWith('/'), `host_path ${quote(HostPath)} must be an absolute path on the node`);
-    addIf(HostPath.includes('\0') || HostPath.split('/').includes('..'), 'host_path must not lead upwards');
+    addIf(HostPath.includes('\0') || HostPath.split('/').includes('..'), 'host_path must not contain ".." or a NUL byte');
     addIf(NodeID === '', 'missing node_id: the node where the volume is');
   }
   for (const { AccessMode, AttachmentMode } of volume.RequestedCapabilities ?? []) {

@@ -12,7 +12,7 @@ export const csiAccessModes = [
   'multi-node-single-writer',
   'multi-node-multi-writer',
 ];
-/** Of volumes of a node besides. */
+/** Access modes that only host volumes support. */
 const hostAccessModes = ['single-node-single-writer', 'single-node-multi-writer'];
 export const csiAttachmentModes = ['file-system', 'block-device'];
 

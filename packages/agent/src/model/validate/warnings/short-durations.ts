@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: MPL-2.0
-// Durations that were written without a unit: `kill_timeout = 30` is 30 nanoseconds, as in Nomad, and hardly meant.
+// Detects durations that were written without a unit: as in Nomad, `kill_timeout = 30` is 30 nanoseconds.
 
 import type { Schema } from '@serai/api';
 
-/** Nanoseconds below which nobody asks for a duration. */
+/** Durations below this many nanoseconds are assumed to be mistakes. */
 const shortestMeant = 1_000_000;
 
-/** One warning per duration of a job that is shorter than a millisecond. */
+/** Returns a warning for each duration in a job that is shorter than a millisecond. */
 export function shortDurations(schema: Schema, value: unknown, path = ''): string[] {
   if (value === null || value === undefined) return [];
   const of = schema.of?.();
@@ -15,7 +15,7 @@ export function shortDurations(schema: Schema, value: unknown, path = ''): strin
       const amount = value as number;
       if (amount <= 0 || amount >= shortestMeant) return [];
       return [
-        `${path} is ${amount}ns: a number without a unit counts nanoseconds. Write "${amount}s" for seconds`,
+        `${path} is ${amount}ns: a number without a unit means nanoseconds. Write "${amount}s" for seconds`,
       ];
     }
     case 'pointer':

@@ -8,6 +8,7 @@ import { overGroups } from '../../canonicalize/group-slices.ts';
 import { quote } from '../error-list.ts';
 import { shortDurations } from './short-durations.ts';
 
+/** The cluster settings that job warnings depend on. */
 export interface WarningOptions {
   /** the cluster's scheduler configuration allows memory_max; unknown when missing */
   readonly memoryOversubscription?: boolean;
@@ -15,6 +16,7 @@ export interface WarningOptions {
   readonly catalog?: boolean;
 }
 
+/** Returns warnings about a job's deprecated, ignored or suspicious settings, in slices. */
 export function* jobWarnings(job: Job, options: WarningOptions): SlicedWork<string[]> {
   const warnings = shortDurations(Job, { ...job, TaskGroups: null });
   yield* overGroups(job.TaskGroups ?? [], (group) => {
@@ -40,7 +42,7 @@ function consulWarnings(group: TaskGroup): string[] {
     .filter(({ Provider }) => Provider === 'consul' || Provider === '')
     .map(
       ({ Name }) =>
-        `Service ${quote(Name)} is registered nowhere: its provider is Consul, and this region has no catalog. Write provider = "nomad", or catalog { enabled = true } into the configuration of the agents`,
+        `Service ${quote(Name)} is not registered: its provider is Consul, and this region has no catalog. Write provider = "nomad", or catalog { enabled = true } into the configuration of the agents`,
     );
 }
 
@@ -63,7 +65,7 @@ function groupWarnings(group: TaskGroup, job: Job, { catalog = false }: WarningO
   }
   if ((group.Tasks?.length ?? 0) === 0 && isGateway(group))
     warnings.push(
-      'nothing runs for it: its task would be made for a gateway of Consul, which is not supported',
+      'no task runs for it: Consul gateways are not supported',
     );
   for (const task of group.Tasks ?? []) {
     warnings.push(...unusedParts(task));
@@ -93,7 +95,7 @@ function unusedParts(task: Task): string[] {
   const windowsLines = (task.Templates ?? []).some((template) => template.EmbeddedTmpl.includes('\r\n'));
   if (windowsLines)
     warnings.push(
-      `Task ${quote(task.Name)}: a template has Windows line ends, which shells and many programs do not read. Save the job file with Unix line ends (LF)`,
+      `Task ${quote(task.Name)}: a template has Windows line endings, which shells and many programs do not accept. Save the job file with Unix line endings (LF)`,
     );
   return warnings;
 }

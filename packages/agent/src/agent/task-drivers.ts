@@ -13,7 +13,7 @@ import { Supervisor } from '#supervisor';
 import type { AgentOptions } from './options.ts';
 
 /** The data directory and services that task drivers are created with. */
-export interface TaskPlace {
+export interface TaskParent {
   /** The agent's data directory. */
   readonly dataDir: string;
   /** Returns the node's ID. */
@@ -25,7 +25,7 @@ export interface TaskPlace {
 /** Creates a client's supervisor, task drivers, artifact downloader and device detector. */
 export function taskParts(
   { drivers, artifacts, client }: Pick<AgentOptions, 'drivers' | 'artifacts' | 'client'>,
-  { random, ...place }: TaskPlace & { readonly random: Random },
+  { random, ...place }: TaskParent & { readonly random: Random },
 ): Required<Pick<ClientDependencies, 'supervisor' | 'artifacts' | 'devices'>> & {
   readonly drivers: DriverRegistry;
 } {
@@ -62,7 +62,7 @@ export function machineCoreMhz(toldMhz: number = cpus()[0]?.speed ?? 0): number 
 function registryOf(
   options: AgentOptions['drivers'],
   supervisor: Supervisor,
-  { dataDir, clock, log, nodeId }: TaskPlace,
+  { dataDir, clock, log, nodeId }: TaskParent,
 ): DriverRegistry {
   return new DriverRegistry(options, {
     supervisor,
@@ -75,7 +75,7 @@ function registryOf(
 }
 
 /** Stops the tasks that a stopped agent left in its data directory, and returns their number. */
-export async function endLeftTasks({ dataDir, clock, log }: TaskPlace): Promise<number> {
+export async function endLeftTasks({ dataDir, clock, log }: TaskParent): Promise<number> {
   const root = join(dataDir, 'client', 'tasks');
   if (!existsSync(root)) return 0;
   const nodeId = (): Promise<string> => nodeIdOf(dirname(root), systemRandom);
@@ -97,7 +97,7 @@ async function takeDownNetworks(stateDir: string, drivers: DriverRegistry, log: 
   await networks.sweep(() => false);
 }
 
-function supervisorOf({ dataDir, clock, log }: TaskPlace, cgroupParent = ''): Supervisor {
+function supervisorOf({ dataDir, clock, log }: TaskParent, cgroupParent = ''): Supervisor {
   const options = { cacheDir: join(dataDir, 'helper'), ...(cgroupParent === '' ? {} : { cgroupParent }) };
   return new Supervisor(options, { clock, log: log.child('supervisor') });
 }

@@ -5,12 +5,12 @@
 
 export * from './alloc.ts';
 export * from './bexpr/filter.ts';
-export { overGroups } from './canonicalize/group-slices.ts';
+export { mapGroupsInSlices } from './canonicalize/group-slices.ts';
 export { withImpliedConstraints } from './canonicalize/implied-constraints.ts';
 export * from './canonicalize/job.ts';
 export { defaultReschedulePolicy, defaultRestartPolicy, defaultUpdate } from './canonicalize/policies.ts';
 export * from './cron/cron.ts';
-export * from './csi-use.ts';
+export * from './csi-claims.ts';
 export { annotateDiff } from './diff/annotate.ts';
 export { diffInSlices, diffJobs } from './diff/job.ts';
 export * from './drivers/advice.ts';
@@ -27,7 +27,7 @@ export * from './job-status.ts';
 export * from './json-keys.ts';
 export * from './meta.ts';
 export * from './node-class.ts';
-export * from './node-use.ts';
+export * from './node-usage.ts';
 export {
   accessorToken,
   createIndexToken,
@@ -46,11 +46,11 @@ export * from './quota.ts';
 export * from './resources.ts';
 export * from './tasks-updated.ts';
 export * from './validate/acl.ts';
-export * from './validate/divisions.ts';
 export { addWarnings, formatErrors, formatWarnings } from './validate/error-list.ts';
 export * from './validate/job.ts';
 export * from './validate/job-update.ts';
 export { groupCountError } from './validate/list-lengths.ts';
+export * from './validate/namespaces-and-pools.ts';
 export { isHostName } from './validate/network.ts';
 export { escapesAllocDir } from './validate/path.ts';
 export * from './validate/variable.ts';

@@ -11,7 +11,7 @@ import { lifecyclePhase } from './resources.ts';
  * Minimum memory that a task group must reserve, as a multiple of the size of its job and its tasks' environments. Jobs
  * that reserve less are rejected.
  */
-export const minMemoryPerHeldByte = 32;
+export const minMemoryPerJobByte = 32;
 /**
  * Maximum estimated size in bytes of one task's environment: `env`, `meta` and port variables. This is also the usual
  * limit of Linux. Jobs with more are rejected.
@@ -84,7 +84,7 @@ function groupError(job: Job, group: TaskGroup, jobMeta: Measured): string | und
   if (env > maxGroupEnvBytes)
     return `the environments of the tasks in group ${name} have about ${kibibytes(env)} together, and the limit is ${kibibytes(maxGroupEnvBytes)}; each task gets variables for all ports and inherited meta, so split the group`;
   const held = jobBytes(job) + env + services;
-  const neededMb = Math.ceil((held * minMemoryPerHeldByte) / mebibyte);
+  const neededMb = Math.ceil((held * minMemoryPerJobByte) / mebibyte);
   const reservedMb = reservedMemoryMb(tasks);
   if (reservedMb >= neededMb) return undefined;
   return `group ${name} reserves ${reservedMb} MiB of memory and must reserve at least ${neededMb} MiB, because a client holds about ${kibibytes(held)} of job and environment for each allocation; raise the memory of its tasks, split the job, or move large values into artifacts`;

@@ -12,7 +12,7 @@ import {
   TaskGroup,
 } from '@serai/api';
 import { AppError, type SlicedWork } from '#base';
-import { overGroups } from './canonicalize/group-slices.ts';
+import { mapGroupsInSlices } from './canonicalize/group-slices.ts';
 import { groupCountError } from './validate/list-lengths.ts';
 
 type Data = Record<string, unknown>;
@@ -68,7 +68,7 @@ export function* decodeJobBody(schema: Schema, body: unknown): SlicedWork<unknow
   const tooLong = groupCountError({ TaskGroups: groups });
   if (tooLong !== undefined) throw new AppError('invalid', tooLong);
   const decoded = decodeInput(schema, { ...body, Job: rest }) as Data;
-  const TaskGroups = yield* overGroups(groups, (group: unknown, i) =>
+  const TaskGroups = yield* mapGroupsInSlices(groups, (group: unknown, i) =>
     decodeInput(TaskGroup, isData(group) ? spreadInGroup(group) : group, `Job.TaskGroups[${i}]`),
   );
   return { ...decoded, Job: { ...(decoded['Job'] as Data), TaskGroups } };

@@ -4,7 +4,7 @@
 
 import type { Affinity, Constraint, Input, Job, JobSpec, TaskGroup } from '@serai/api';
 import { AppError, regexSize, type SlicedWork } from '#base';
-import { present } from './canonicalize/given.ts';
+import { nonNullItems } from './canonicalize/defaults.ts';
 import { type CanonicalizeOptions, canonicalizeInSlices } from './canonicalize/job.ts';
 import { groupCountError } from './validate/list-lengths.ts';
 
@@ -59,7 +59,7 @@ export function* checkJobSize(job: Input<JobSpec>): SlicedWork<void> {
   const inherited = placementCost(job);
   const jobMeta = Object.keys(job.Meta ?? {}).length;
   let placement = 0;
-  for (const [i, group] of present(job.TaskGroups).entries()) {
+  for (const [i, group] of nonNullItems(job.TaskGroups).entries()) {
     const before = size.blocks;
     measure([group], size);
     if (size.blocks - before > maxGroupBlocks)
@@ -72,7 +72,10 @@ export function* checkJobSize(job: Input<JobSpec>): SlicedWork<void> {
       );
     size.length += serviceNamesLength(group, (job.Name || job.ID || '').length);
     checkTotals(size);
-    placement += [group, ...present(group.Tasks)].reduce((sum, each) => sum + placementCost(each), inherited);
+    placement += [group, ...nonNullItems(group.Tasks)].reduce(
+      (sum, each) => sum + placementCost(each),
+      inherited,
+    );
     if (placement > maxPlacementCost) throw tooCostly();
     if (size.values < valuesPerSlice) continue;
     size.values = 0;
@@ -141,10 +144,10 @@ function measure(value: unknown, size: Size): void {
 }
 
 function checkLabels(group: Group, index: number): void {
-  const networks = [group.Networks, ...present(group.Tasks).map((task) => task.Resources?.Networks)];
+  const networks = [group.Networks, ...nonNullItems(group.Tasks).map((task) => task.Resources?.Networks)];
   const ports = networks
-    .flatMap((list) => present(list))
-    .flatMap((network) => [...present(network.ReservedPorts), ...present(network.DynamicPorts)]);
+    .flatMap((list) => nonNullItems(list))
+    .flatMap((network) => [...nonNullItems(network.ReservedPorts), ...nonNullItems(network.DynamicPorts)]);
   if ([group.Name, ...ports.map((port) => port.Label)].some((name) => (name ?? '').length > maxLabelLength))
     throw tooLarge(
       `the name or a port label of Job.TaskGroups[${index}] has more than ${maxLabelLength} characters`,
@@ -155,9 +158,9 @@ function checkLabels(group: Group, index: number): void {
 /** Upper bound for the names of a group's services and checks, once their variables are replaced. */
 function serviceNamesLength(group: Group, jobNameLength: number): number {
   let length = 0;
-  for (const owner of [group, ...present(group.Tasks)]) {
+  for (const owner of [group, ...nonNullItems(group.Tasks)]) {
     const base = jobNameLength + (group.Name ?? '').length + (owner.Name ?? '').length;
-    for (const { Name: name, Checks: checks } of present(owner.Services)) {
+    for (const { Name: name, Checks: checks } of nonNullItems(owner.Services)) {
       const variables = name ? name.split('${').length - 1 : 1;
       length += ((name ?? '').length + variables * base) * (1 + (checks?.length ?? 0));
     }
@@ -167,11 +170,11 @@ function serviceNamesLength(group: Group, jobNameLength: number): number {
 
 function placementCost(owner: Pick<Group, 'Constraints' | 'Affinities' | 'Spreads'>): number {
   let cost = 0;
-  for (const rule of [...present(owner.Constraints), ...present(owner.Affinities)]) {
+  for (const rule of [...nonNullItems(owner.Constraints), ...nonNullItems(owner.Affinities)]) {
     cost += ruleCost(rule);
     if (cost > maxPlacementCost) throw tooCostly();
   }
-  for (const { Attribute, SpreadTarget } of present(owner.Spreads))
+  for (const { Attribute, SpreadTarget } of nonNullItems(owner.Spreads))
     cost += 10 * (1 + (SpreadTarget?.length ?? 0)) + (Attribute ?? '').length;
   return cost;
 }

@@ -4,10 +4,10 @@
 import type { Allocation, QuotaLimit, QuotaSpec } from '@serai/api';
 import { isTerminal } from './alloc.ts';
 import { allocResourcesTotal, type ComparableResources } from './resources.ts';
-import { maxDescriptionLength } from './validate/divisions.ts';
+import { maxDescriptionLength } from './validate/namespaces-and-pools.ts';
 
 /** Resource usage counted against a quota: CPU in MHz, memory in MiB, and `count` in allocations. */
-export interface QuotaUse {
+export interface QuotaUsage {
   readonly cpu: number;
   readonly cores: number;
   readonly memoryMb: number;
@@ -15,10 +15,10 @@ export interface QuotaUse {
   readonly count: number;
 }
 
-export const noQuotaUse: QuotaUse = { cpu: 0, cores: 0, memoryMb: 0, memoryMaxMb: 0, count: 0 };
+export const noQuotaUsage: QuotaUsage = { cpu: 0, cores: 0, memoryMb: 0, memoryMaxMb: 0, count: 0 };
 
 /** Adds `b` to the quota usage `a`, or subtracts it with sign -1. */
-export function addQuotaUse(a: QuotaUse, b: QuotaUse, sign: 1 | -1 = 1): QuotaUse {
+export function addQuotaUsage(a: QuotaUsage, b: QuotaUsage, sign: 1 | -1 = 1): QuotaUsage {
   return {
     cpu: a.cpu + sign * b.cpu,
     cores: a.cores + sign * b.cores,
@@ -29,7 +29,7 @@ export function addQuotaUse(a: QuotaUse, b: QuotaUse, sign: 1 | -1 = 1): QuotaUs
 }
 
 /** Returns the quota usage of one allocation with these resources. */
-export function quotaUseOf(total: ComparableResources): QuotaUse {
+export function quotaUsageOf(total: ComparableResources): QuotaUsage {
   return {
     cpu: total.cpuShares,
     cores: total.cores.length,
@@ -43,8 +43,8 @@ export function quotaUseOf(total: ComparableResources): QuotaUse {
  * Returns an allocation's quota usage. A terminal or stopping one uses nothing, which frees capacity for its
  * replacement.
  */
-export function allocQuotaUse(alloc: Allocation): QuotaUse {
-  return isTerminal(alloc) ? noQuotaUse : quotaUseOf(allocResourcesTotal(alloc));
+export function allocQuotaUsage(alloc: Allocation): QuotaUsage {
+  return isTerminal(alloc) ? noQuotaUsage : quotaUsageOf(allocResourcesTotal(alloc));
 }
 
 /** Returns a quota's limit for a region, if it has one. */
@@ -54,7 +54,7 @@ export function quotaLimitOf(spec: QuotaSpec, region: string): QuotaLimit | unde
 
 interface Dimension {
   readonly name: string;
-  readonly used: keyof QuotaUse;
+  readonly used: keyof QuotaUsage;
   /** 0 means unlimited, and a negative limit allows nothing. */
   readonly limit: (limit: QuotaLimit) => number;
 }
@@ -71,7 +71,7 @@ const dimensions: readonly Dimension[] = [
  * Returns a message such as `memory exhausted (768 needed > 512 limit)` for each quota dimension in which `more` does
  * not fit.
  */
-export function quotaExhausted(limit: QuotaLimit, used: QuotaUse, more: QuotaUse): string[] {
+export function quotaExhausted(limit: QuotaLimit, used: QuotaUsage, more: QuotaUsage): string[] {
   return dimensions.flatMap(({ name, used: key, limit: limitOf }) => {
     const allowed = Math.max(0, limitOf(limit));
     const needed = used[key] + more[key];
@@ -81,7 +81,7 @@ export function quotaExhausted(limit: QuotaLimit, used: QuotaUse, more: QuotaUse
 }
 
 /** Whether quota usage dropped in any dimension, so that something may now fit. */
-export function hasMoreRoom(before: QuotaUse, after: QuotaUse): boolean {
+export function hasQuotaUsageDropped(before: QuotaUsage, after: QuotaUsage): boolean {
   return dimensions.some(({ used }) => after[used] < before[used]);
 }
 

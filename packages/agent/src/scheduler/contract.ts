@@ -15,7 +15,7 @@ import type {
   TaskGroupHostVolumeClaim,
 } from '@serai/api';
 import type { Random } from '#base';
-import type { CsiClaimRow, CsiVolumeRow, NodeUse, Plan, PlanResult, QuotaUse } from '#model';
+import type { CsiClaimRow, CsiVolumeRow, NodeUsage, Plan, PlanResult, QuotaUsage } from '#model';
 import type { Fleet } from './fleet/fleet.ts';
 
 /** Read-only view of the state at one index. Rows are immutable: an unchanged row is the same object. */
@@ -30,7 +30,7 @@ export interface StateView {
    * What they take together, without a walk through them. `version` is the same object as long as none of them changes.
    * Optional: without it they are walked through.
    */
-  nodeAllocs?(nodeId: string): { readonly use: NodeUse; readonly version: object };
+  nodeAllocs?(nodeId: string): { readonly use: NodeUsage; readonly version: object };
   allocsByJob(namespace: string, jobId: string): readonly Allocation[];
   job(namespace: string, id: string): Job | undefined;
   jobVersion(namespace: string, id: string, version: number): Job | undefined;
@@ -57,7 +57,7 @@ export interface StateView {
 
 export interface QuotaState {
   readonly spec: QuotaSpec;
-  readonly use: QuotaUse;
+  readonly use: QuotaUsage;
 }
 
 export interface SchedulerDeps {

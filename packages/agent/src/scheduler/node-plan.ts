@@ -3,14 +3,14 @@
 
 import type { Allocation, Node } from '@serai/api';
 import {
+  addNodeUsage,
   allocResourcesTotal,
   heldDevices,
   isClientTerminal,
   isTerminal,
   nodeAvailableResources,
   type Plan,
-  takesAmountsOnly,
-  withUse,
+  usesOnlyQuantities,
 } from '#model';
 import type { StateView } from './contract.ts';
 import { isReadyNode } from './fleet/fleet.ts';
@@ -59,7 +59,7 @@ function addsAmountsOnly(state: NodeState, plan: NodeChanges, nodeId: string): b
   if (!state.nodeAllocs || !state.alloc || plan.nodeUpdate.has(nodeId) || plan.nodePreemptions.has(nodeId))
     return false;
   for (const alloc of plan.nodeAllocation.get(nodeId) ?? [])
-    if (state.alloc(alloc.ID) || !takesAmountsOnly(alloc)) return false;
+    if (state.alloc(alloc.ID) || !usesOnlyQuantities(alloc)) return false;
   return true;
 }
 
@@ -69,7 +69,7 @@ function sumFits(state: NodeState, added: readonly Allocation[], nodeId: string)
   if (!isReadyNode(node)) return refused('node is not ready for placements');
   let use = state.nodeAllocs?.(nodeId).use;
   if (!use) return refused('what the node runs is not known');
-  for (const alloc of added) use = withUse(use, alloc, 1);
+  for (const alloc of added) use = addNodeUsage(use, alloc, 1);
   const available = nodeAvailableResources(node);
   if (use.cpuShares > available.cpuShares) return refused('cpu');
   if (use.memoryMb > available.memoryMb) return refused('memory');

@@ -20,7 +20,7 @@ import type {
   ServiceRegistration,
   TaskGroupHostVolumeClaim,
 } from '@serai/api';
-import { type CsiClaimRow, type CsiVolumeRow, hasCsiController, noQuotaUse, type QuotaUse } from '#model';
+import { type CsiClaimRow, type CsiVolumeRow, hasCsiController, noQuotaUsage, type QuotaUsage } from '#model';
 import type { OnNode } from './allocs/alloc-table.ts';
 import { defaultAutopilotConfig, defaultSchedulerConfig } from './defaults.ts';
 import type { IndexName } from './tables/definitions.ts';
@@ -321,10 +321,10 @@ export abstract class StateReader {
     return this.list('nodePools', { prefix });
   }
   /** Returns a namespace's quota and the combined usage of all its namespaces. */
-  quotaOf(namespace: string): { readonly spec: QuotaSpec; readonly use: QuotaUse } | undefined {
+  quotaOf(namespace: string): { readonly spec: QuotaSpec; readonly use: QuotaUsage } | undefined {
     const name = this.namespace(namespace)?.Quota ?? '';
     const spec = name === '' ? undefined : this.get('quotaSpecs', name);
-    return spec && { spec, use: this.get('quotaUsages', name)?.Use ?? noQuotaUse };
+    return spec && { spec, use: this.get('quotaUsages', name)?.Use ?? noQuotaUsage };
   }
   namespace(name: string): Namespace | undefined {
     return this.get('namespaces', name);

@@ -5,7 +5,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type Allocation, Deployment, type Job, make, type TaskGroupSummary, zeroTime } from '@serai/api';
 import fc from 'fast-check';
-import { deriveJobStatus, noUse, summaryCounter, withUse } from '#model';
+import { addNodeUsage, deriveJobStatus, noNodeUsage, summaryCounter } from '#model';
 import { mockAlloc, mockEvalOf, mockJob, mockNode, mockTaskGroup, repetitions, TestState } from '#testing';
 import { deleteAllocs, stopAllocs, updateAllocsFromClient } from './operations/alloc/alloc.ts';
 import { deleteEvals, upsertEvals } from './operations/evaluation.ts';
@@ -271,8 +271,8 @@ function assertIndexes(snapshot: StateSnapshot): void {
 /** What is kept of each node is what its allocations take. */
 function assertUse(snapshot: StateSnapshot): void {
   for (const node of snapshot.nodes()) {
-    let expected = noUse;
-    for (const alloc of snapshot.allocsByNode(node.ID)) expected = withUse(expected, alloc, 1);
+    let expected = noNodeUsage;
+    for (const alloc of snapshot.allocsByNode(node.ID)) expected = addNodeUsage(expected, alloc, 1);
     assert.deepEqual(snapshot.nodeAllocs(node.ID).use, expected);
   }
 }

@@ -4,7 +4,7 @@
 import { posix } from 'node:path';
 import { AppError, shellQuote } from '#base';
 import { attribute, block, type Hcl } from './hcl.ts';
-import type { ServicePlace } from './service-context.ts';
+import type { ServiceParent } from './service-context.ts';
 import { isSection, type MountUse, memoryMounts, mounts, type Section, scalar, section } from './values.ts';
 
 /** The HCL that mounts a Compose service's files. */
@@ -15,7 +15,7 @@ export interface MountedFiles {
   readonly task: readonly Hcl[];
 }
 
-type Place = Pick<ServicePlace, 'job' | 'file' | 'textFile' | 'absolute' | 'remark' | 'before'>;
+type Place = Pick<ServiceParent, 'job' | 'file' | 'textFile' | 'absolute' | 'remark' | 'before'>;
 
 /** Converts a Compose service's volumes, configs and secrets into mounts and templates. */
 export function mountedFiles(service: Section, place: Place): MountedFiles {

@@ -4,7 +4,7 @@
 import { AppError } from '#base';
 import { mountedFiles } from './files.ts';
 import { attribute, block, type Hcl, type HclValue } from './hcl.ts';
-import type { ServicePlace } from './service-context.ts';
+import type { ServiceParent } from './service-context.ts';
 import { bytes, isSection, pairs, type Section, scalar, section, texts, words } from './values.ts';
 
 /** Default memory of a container in MB. Compose itself sets no limit. */
@@ -23,7 +23,7 @@ external_links attach develop annotations pids_limit userns_mode runtime`.split(
 );
 
 /** Converts a Compose service to the HCL of a Docker task. */
-export function taskOf(name: string, service: Section, place: ServicePlace): Hcl {
+export function taskOf(name: string, service: Section, place: ServiceParent): Hcl {
   for (const key of Object.keys(service))
     if (!known.has(key) && !key.startsWith('x-')) place.remark(`"${key}" is left out`);
   const files = mountedFiles(service, place);
@@ -47,13 +47,13 @@ export function taskOf(name: string, service: Section, place: ServicePlace): Hcl
   );
 }
 
-function lifecycleOf(kind: ServicePlace['lifecycle']): Hcl[] {
+function lifecycleOf(kind: ServiceParent['lifecycle']): Hcl[] {
   if (kind === undefined) return [];
   const body = [...attribute('hook', 'prestart'), ...attribute('sidecar', kind === 'beside')];
   return [block('lifecycle', [], body)];
 }
 
-function containerOf(service: Section, place: ServicePlace): Hcl[] {
+function containerOf(service: Section, place: ServiceParent): Hcl[] {
   const [command, ...args] = words(service['command']);
   const list = (from: string, to = from): readonly Hcl[] => attribute(to, texts(service[from]));
   const flag = (from: string, to = from): readonly Hcl[] =>
@@ -144,7 +144,7 @@ function devicesOf(value: unknown): Hcl[] {
 
 const secretName = /PASS(WORD|WD)?$|SECRET|TOKEN|PRIVATE|(^|_)KEY$/i;
 
-function environmentOf(service: Section, place: ServicePlace): Record<string, string> {
+function environmentOf(service: Section, place: ServiceParent): Record<string, string> {
   const values: Record<string, string> = {};
   const files = service['env_file'];
   for (const entry of Array.isArray(files)
@@ -178,7 +178,7 @@ const patientRestart = [
   ...attribute('mode', 'fail'),
 ];
 
-function restartOf(service: Section, lifecycle: ServicePlace['lifecycle']): Hcl[] {
+function restartOf(service: Section, lifecycle: ServiceParent['lifecycle']): Hcl[] {
   if (lifecycle === 'first' && service['depends_on']) return [block('restart', [], patientRestart)];
   const policy = section(section(service['deploy'])['restart_policy']);
   const how = scalar(service['restart']) ?? scalar(policy['condition']) ?? '';
@@ -220,7 +220,7 @@ function resourcesOf(service: Section): Hcl[] {
 }
 
 /** Registers the service for discovery, with its health check. */
-function checkOf(name: string, service: Section, place: ServicePlace): Hcl[] {
+function checkOf(name: string, service: Section, place: ServiceParent): Hcl[] {
   const health = section(service['healthcheck']);
   const test = typeof health['test'] === 'string' ? ['CMD-SHELL', health['test']] : texts(health['test']);
   const [kind, ...rest] = test;

@@ -6,11 +6,11 @@ import { AppError, shellQuote } from '#base';
 import type { ComposeFile } from './document.ts';
 import { attribute, block, comment, type Hcl, quoted, writeHcl } from './hcl.ts';
 import { taskOf } from './service.ts';
-import type { ServicePlace } from './service-context.ts';
+import type { ServiceParent } from './service-context.ts';
 import { isSection, mounts, type PortUse, ports, type Section, scalar, section, texts } from './values.ts';
 
 /** Access to the local files that a Compose file refers to. */
-export type StackFiles = Pick<ServicePlace, 'envFile' | 'textFile' | 'absolute'>;
+export type StackFiles = Pick<ServiceParent, 'envFile' | 'textFile' | 'absolute'>;
 
 /** The job file converted from a Compose file, with notes for the user. */
 export interface ConvertedStack {
@@ -245,8 +245,8 @@ const needsOf = ({ depends_on: needs }: Section): readonly (readonly [name: stri
 function lifecyclesOf(
   group: readonly Service[],
   remarks: string[],
-): ReadonlyMap<string, ServicePlace['lifecycle']> {
-  const found = new Map<string, ServicePlace['lifecycle']>();
+): ReadonlyMap<string, ServiceParent['lifecycle']> {
+  const found = new Map<string, ServiceParent['lifecycle']>();
   const here = new Set(group.map(({ name }) => name));
   const needs = group.flatMap(({ name, section: service }) =>
     needsOf(service).flatMap(([other, condition]) => (here.has(other) ? [{ name, other, condition }] : [])),

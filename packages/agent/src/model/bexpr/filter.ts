@@ -8,7 +8,7 @@ import type { Expression } from './ast.ts';
 import { FilterBudget } from './budget.ts';
 import { checkTypes, compileTest } from './compare.ts';
 import { parseFilter } from './parser.ts';
-import { listAt, resolveSelector, type Scope, type TypeScope } from './selector.ts';
+import { listPrefixLength, resolveSelector, type Scope, type TypeScope } from './selector.ts';
 
 export { maxPatternLength } from './compare.ts';
 export { maxFilterDepth, maxFilterLength, maxFilterNodes } from './parser.ts';
@@ -123,7 +123,7 @@ function compile(expression: Expression, types: TypeScope): Test {
 const element = '#';
 
 function compileMatch(match: Extract<Expression, { kind: 'match' }>, types: TypeScope): Test {
-  const at = listAt(match.selector, types);
+  const at = listPrefixLength(match.selector, types);
   // On a list, a positive match needs any element to match, and a negated one needs all to.
   if (at > 0)
     return compileCollection(

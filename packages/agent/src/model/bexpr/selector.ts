@@ -12,11 +12,11 @@ export interface Scope {
 }
 
 /** The result of resolving a selector. `absent` means a missing map key or a field behind a nil pointer. */
-export type Found = { readonly value: unknown } | 'absent';
+export type SelectorResult = { readonly value: unknown } | 'absent';
 
 /** A compiled filter selector: a function that looks up its value, and that value's schema. */
-export interface Resolved {
-  readonly find: (scope: Scope) => Found;
+export interface CompiledSelector {
+  readonly find: (scope: Scope) => SelectorResult;
   /** undefined: not known before the object is seen */
   readonly schema: Schema | undefined;
 }
@@ -28,13 +28,13 @@ export interface TypeScope {
 }
 
 /** Compiles a filter selector, checking it against the schemas. @throws AppError `invalid` for an unknown field */
-export function resolveSelector(selector: Selector, types: TypeScope): Resolved {
+export function resolveSelector(selector: Selector, types: TypeScope): CompiledSelector {
   const first = selector[0] ?? '';
   const bound = types.names.has(first);
   const path = bound ? selector.slice(1) : selector;
   const start = bound ? types.names.get(first) : types.root;
   const schema = schemaAt(start, path, selector);
-  const find = (scope: Scope): Found => {
+  const find = (scope: Scope): SelectorResult => {
     let value = bound ? scope.names.get(first) : scope.root;
     let at: Schema | undefined = start;
     for (const part of path) {
@@ -49,7 +49,7 @@ export function resolveSelector(selector: Selector, types: TypeScope): Resolved 
   return { find, schema: schema && dereference(schema) };
 }
 
-function step(value: unknown, part: string, schema: Schema | undefined): Found {
+function step(value: unknown, part: string, schema: Schema | undefined): SelectorResult {
   if (value === null || value === undefined) return 'absent';
   if (Array.isArray(value)) {
     const index = Number(part);
@@ -89,8 +89,7 @@ function schemaAt(
       new AppError('invalid', `error finding value in datum: /${selector.join('/')} at part ${i}: ${why}`);
     if (at.kind === 'struct' && !Object.hasOwn(at.fields ?? {}, part))
       throw wrong(`couldn't find struct field with name ${JSON.stringify(part)}`);
-    if (at.kind === 'list' && !/^\d+$/.test(part))
-      throw wrong(`${JSON.stringify(part)} is not a list index`);
+    if (at.kind === 'list' && !/^\d+$/.test(part)) throw wrong(`${JSON.stringify(part)} is not a list index`);
     if (at.kind !== 'struct' && at.kind !== 'list' && at.kind !== 'map')
       throw wrong(`a ${at.kind} has no field ${JSON.stringify(part)}`);
     at = childOf(at, part);
@@ -102,7 +101,7 @@ function schemaAt(
  * Returns the length of the selector prefix that names a list whose elements the rest applies to, or 0 if there is
  * none.
  */
-export function listAt(selector: Selector, types: TypeScope): number {
+export function listPrefixLength(selector: Selector, types: TypeScope): number {
   const [first = ''] = selector;
   const bound = types.names.has(first);
   let at = bound ? types.names.get(first) : types.root;

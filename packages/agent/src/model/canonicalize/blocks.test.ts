@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type ConsulConnect, type Input, type JobSpec, second, type TaskGroup } from '@serai/api';
 import { AppError } from '#base';
-import { overlay, textOr } from './given.ts';
+import { overlay, stringOr } from './defaults.ts';
 import { canonicalizeJob } from './job.ts';
 
 function group(over: Input<TaskGroup>, job: Input<JobSpec> = {}) {
@@ -107,6 +107,6 @@ test('a value of the wrong type is an error of the user', () => {
 test('what says nothing does not overrule', () => {
   assert.deepEqual(overlay<{ a: string; b: number }>({ a: 'x', b: 1 }, { a: '', b: null }), { a: 'x', b: 1 });
   assert.deepEqual(overlay<{ a: string; b: number }>({ a: 'x', b: 1 }, { b: 0 }), { a: 'x', b: 0 });
-  assert.equal(textOr('', 'x'), 'x');
-  assert.equal(textOr('y', 'x'), 'y');
+  assert.equal(stringOr('', 'x'), 'x');
+  assert.equal(stringOr('y', 'x'), 'y');
 });

@@ -2,7 +2,7 @@
 // Defaults of connect blocks: sidecar service, sidecar task and gateways.
 
 import { type ConsulConnect, type Input, type LogConfig, type Resources, second } from '@serai/api';
-import { mapPresent, overlay, textOr } from './given.ts';
+import { mapNonNull, overlay, stringOr } from './defaults.ts';
 
 type Sidecar = NonNullable<Input<ConsulConnect>['SidecarTask']>;
 type Gateway = NonNullable<Input<ConsulConnect>['Gateway']>;
@@ -25,9 +25,9 @@ export function canonicalizeConnect(connect: Input<ConsulConnect>): Input<Consul
 function canonicalizeSidecarService(service: SidecarService): SidecarService {
   const proxy = service.Proxy;
   if (!proxy) return service;
-  const upstreams = mapPresent(proxy.Upstreams, (upstream) => ({
+  const upstreams = mapNonNull(proxy.Upstreams, (upstream) => ({
     ...upstream,
-    DestinationType: textOr(upstream.DestinationType, 'service'),
+    DestinationType: stringOr(upstream.DestinationType, 'service'),
   }));
   return { ...service, Proxy: { ...proxy, Upstreams: upstreams } };
 }
@@ -45,9 +45,9 @@ function canonicalizeSidecarTask(task: Sidecar): Sidecar {
 
 function canonicalizeGateway(gateway: Gateway): Gateway {
   const proxy = gateway.Proxy;
-  const listeners = mapPresent(gateway.Ingress?.Listeners, (listener) => ({
+  const listeners = mapNonNull(gateway.Ingress?.Listeners, (listener) => ({
     ...listener,
-    Protocol: textOr(listener.Protocol, 'tcp'),
+    Protocol: stringOr(listener.Protocol, 'tcp'),
   }));
   return {
     ...gateway,

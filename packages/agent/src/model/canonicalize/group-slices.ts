@@ -11,7 +11,7 @@ interface Sized {
 }
 
 /** Maps `work` over task groups, yielding between slices. Small jobs are processed in one slice. */
-export function* overGroups<G, R>(
+export function* mapGroupsInSlices<G, R>(
   groups: readonly G[],
   work: (group: G, index: number) => R,
   sizeOf: (group: G) => number = (group) => (group as Sized | null)?.Tasks?.length ?? 0,

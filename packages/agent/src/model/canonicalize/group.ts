@@ -12,14 +12,14 @@ import type {
   UpdateStrategy,
   VolumeRequest,
 } from '@serai/api';
-import { mapPresent, overlay, present, textOr, withWeight } from './given.ts';
+import { mapNonNull, nonNullItems, overlay, stringOr, withDefaultWeight } from './defaults.ts';
 import { canonicalizeNetwork } from './network.ts';
 import { groupMigrate, groupReschedule, groupRestart, groupUpdate } from './policies.ts';
 import { canonicalizeService } from './service.ts';
 import { canonicalizeTask } from './task.ts';
 
 /** The job-level values that a task group inherits during canonicalization. */
-export interface GroupPlace {
+export interface GroupParent {
   readonly jobId: string;
   readonly jobName: string;
   readonly jobType: string;
@@ -34,53 +34,53 @@ export interface GroupPlace {
 const defaultDisk: EphemeralDisk = { Sticky: false, SizeMB: 300, Migrate: false };
 
 /** Fills in the defaults of a task group and its tasks. */
-export function canonicalizeGroup(group: Input<TaskGroup>, place: GroupPlace): Input<TaskGroup> {
+export function canonicalizeGroup(group: Input<TaskGroup>, parent: GroupParent): Input<TaskGroup> {
   const name = group.Name ?? '';
   const count = runsNothing(group) ? 0 : (group.Count ?? group.Scaling?.Min ?? 1);
-  const restart = groupRestart(place.jobType, group.RestartPolicy);
-  const inner = { ...place, groupName: name };
+  const restart = groupRestart(parent.jobType, group.RestartPolicy);
+  const inner = { ...parent, groupName: name };
   return {
     ...group,
     Count: count,
-    Affinities: mapPresent(group.Affinities, withWeight),
-    Spreads: mapPresent(group.Spreads, withWeight),
-    Update: groupUpdate(place.jobType, place.update, group.Update),
-    ReschedulePolicy: groupReschedule(place.jobType, place.reschedule, group.ReschedulePolicy),
-    Migrate: groupMigrate(place.jobType, place.migrate, group.Migrate),
+    Affinities: mapNonNull(group.Affinities, withDefaultWeight),
+    Spreads: mapNonNull(group.Spreads, withDefaultWeight),
+    Update: groupUpdate(parent.jobType, parent.update, group.Update),
+    ReschedulePolicy: groupReschedule(parent.jobType, parent.reschedule, group.ReschedulePolicy),
+    Migrate: groupMigrate(parent.jobType, parent.migrate, group.Migrate),
     RestartPolicy: restart,
     EphemeralDisk: overlay<EphemeralDisk>(defaultDisk, group.EphemeralDisk),
-    Scaling: group.Scaling ? canonicalizeScaling(group.Scaling, { place, group: name, count }) : null,
-    Consul: { ...group.Consul, Namespace: textOr(group.Consul?.Namespace, place.consulNamespace) },
-    Networks: mapPresent(group.Networks, canonicalizeNetwork),
-    Services: mapPresent(group.Services, (service) =>
+    Scaling: group.Scaling ? canonicalizeScaling(group.Scaling, { parent, group: name, count }) : null,
+    Consul: { ...group.Consul, Namespace: stringOr(group.Consul?.Namespace, parent.consulNamespace) },
+    Networks: mapNonNull(group.Networks, canonicalizeNetwork),
+    Services: mapNonNull(group.Services, (service) =>
       canonicalizeService(service, { ...inner, taskName: undefined }),
     ),
     Volumes: canonicalizeVolumes(group.Volumes),
     Disconnect: group.Disconnect ? canonicalizeDisconnect(group.Disconnect) : null,
-    Tasks: mapPresent(group.Tasks, (task) => canonicalizeTask(task, { ...inner, restart })),
+    Tasks: mapNonNull(group.Tasks, (task) => canonicalizeTask(task, { ...inner, restart })),
   };
 }
 
 /** Whether the group has only a Consul gateway, whose task Nomad would inject and Serai does not. */
 function runsNothing(group: Input<TaskGroup>): boolean {
-  return (group.Tasks?.length ?? 0) === 0 && isGateway(group);
+  return (group.Tasks?.length ?? 0) === 0 && isGatewayGroup(group);
 }
 
 /** Whether a group has a service that is a Consul Connect gateway. */
-export function isGateway(group: Input<TaskGroup>): boolean {
-  return present(group.Services).some((service) => Boolean(service.Connect?.Gateway));
+export function isGatewayGroup(group: Input<TaskGroup>): boolean {
+  return nonNullItems(group.Services).some((service) => Boolean(service.Connect?.Gateway));
 }
 
 function canonicalizeScaling(
   policy: Input<ScalingPolicy>,
-  where: { readonly place: GroupPlace; readonly group: string; readonly count: number },
+  where: { readonly parent: GroupParent; readonly group: string; readonly count: number },
 ): Input<ScalingPolicy> {
   return {
     ...policy,
     Min: policy.Min ?? where.count,
     Enabled: policy.Enabled ?? true,
-    Type: textOr(policy.Type, 'horizontal'),
-    Target: { Namespace: where.place.namespace, Job: where.place.jobId, Group: where.group },
+    Type: stringOr(policy.Type, 'horizontal'),
+    Target: { Namespace: where.parent.namespace, Job: where.parent.jobId, Group: where.group },
   };
 }
 
@@ -88,7 +88,7 @@ function canonicalizeDisconnect(disconnect: Input<DisconnectStrategy>): Input<Di
   return {
     ...disconnect,
     Replace: disconnect.Replace ?? true,
-    Reconcile: textOr(disconnect.Reconcile, 'best_score'),
+    Reconcile: stringOr(disconnect.Reconcile, 'best_score'),
   };
 }
 
@@ -97,6 +97,6 @@ function canonicalizeVolumes(volumes: Input<TaskGroup>['Volumes']): Input<TaskGr
   if (!volumes) return null;
   const named = Object.entries(volumes as Record<string, Input<VolumeRequest> | null | undefined>);
   return Object.fromEntries(
-    named.map(([name, volume]) => [name, { ...volume, Name: textOr(volume?.Name, name) }]),
+    named.map(([name, volume]) => [name, { ...volume, Name: stringOr(volume?.Name, name) }]),
   );
 }

@@ -16,11 +16,11 @@ import {
   type UpdateStrategy,
 } from '@serai/api';
 import { AppError, runToCompletion, type SlicedWork } from '#base';
-import { mapPresent, overlay, present, textOr, withWeight } from './given.ts';
+import { mapNonNull, nonNullItems, overlay, stringOr, withDefaultWeight } from './defaults.ts';
 import { canonicalizeGroup } from './group.ts';
-import { overGroups } from './group-slices.ts';
+import { mapGroupsInSlices } from './group-slices.ts';
 import { normalize } from './normalize.ts';
-import { defaultUpdate, saysUpdate } from './policies.ts';
+import { defaultUpdate, hasUpdateBlock } from './policies.ts';
 
 /** Defaults for a job's fields that depend on where it is submitted. */
 export interface CanonicalizeOptions {
@@ -61,10 +61,10 @@ function inPool(job: Job, pool = 'default'): Job {
 
 function* withDefaults(input: Input<JobSpec>, options: CanonicalizeOptions): SlicedWork<Job> {
   const id = input.ID ?? '';
-  const name = textOr(input.Name, id);
-  const type = textOr(input.Type, 'service');
-  const namespace = textOr(input.Namespace, options.namespace ?? 'default');
-  const place = {
+  const name = stringOr(input.Name, id);
+  const type = stringOr(input.Type, 'service');
+  const namespace = stringOr(input.Namespace, options.namespace ?? 'default');
+  const parent = {
     jobId: id,
     jobName: name,
     jobType: type,
@@ -81,20 +81,20 @@ function* withDefaults(input: Input<JobSpec>, options: CanonicalizeOptions): Sli
     Name: name,
     Type: type,
     Namespace: namespace,
-    Region: textOr(input.Region, options.region ?? 'global'),
-    NodePool: textOr(input.NodePool, options.nodePool ?? 'default'),
+    Region: stringOr(input.Region, options.region ?? 'global'),
+    NodePool: stringOr(input.NodePool, options.nodePool ?? 'default'),
     Priority: input.Priority || defaultPriority,
     Datacenters: (input.Datacenters?.length ?? 0) > 0 ? input.Datacenters : ['*'],
-    Affinities: mapPresent(input.Affinities, withWeight),
-    Spreads: mapPresent(input.Spreads, withWeight),
+    Affinities: mapNonNull(input.Affinities, withDefaultWeight),
+    Spreads: mapNonNull(input.Spreads, withDefaultWeight),
     Update: canonicalizeJobUpdate(type, input.Update),
     Periodic: input.Periodic ? canonicalizePeriodic(input.Periodic) : null,
     ParameterizedJob: input.ParameterizedJob ? canonicalizeParameterized(input.ParameterizedJob) : null,
     Multiregion: input.Multiregion ? canonicalizeMultiregion(input.Multiregion) : null,
     TaskGroups: null,
   };
-  const groups = yield* overGroups(present(input.TaskGroups), (group, i) =>
-    complete(TaskGroup, canonicalizeGroup(group, place), `Job.TaskGroups[${i}]`),
+  const groups = yield* mapGroupsInSlices(nonNullItems(input.TaskGroups), (group, i) =>
+    complete(TaskGroup, canonicalizeGroup(group, parent), `Job.TaskGroups[${i}]`),
   );
   return { ...complete(Job, job, 'Job'), TaskGroups: groups.length > 0 ? groups : null };
 }
@@ -113,7 +113,7 @@ function canonicalizeJobUpdate(
   jobType: string,
   update: Input<UpdateStrategy> | null | undefined,
 ): Input<UpdateStrategy> {
-  if (!saysUpdate(update) && jobType !== 'service') return {};
+  if (!hasUpdateBlock(update) && jobType !== 'service') return {};
   return {
     Stagger: update?.Stagger || defaultUpdate.Stagger,
     MaxParallel: update?.MaxParallel ?? defaultUpdate.MaxParallel,
@@ -124,13 +124,13 @@ function canonicalizePeriodic(periodic: Input<PeriodicConfig>): Input<PeriodicCo
   return {
     ...periodic,
     Enabled: periodic.Enabled ?? true,
-    SpecType: textOr(periodic.SpecType, 'cron'),
-    TimeZone: textOr(periodic.TimeZone, 'UTC'),
+    SpecType: stringOr(periodic.SpecType, 'cron'),
+    TimeZone: stringOr(periodic.TimeZone, 'UTC'),
   };
 }
 
 function canonicalizeParameterized(config: Input<ParameterizedJobConfig>): Input<ParameterizedJobConfig> {
-  return { ...config, Payload: textOr(config.Payload, 'optional') };
+  return { ...config, Payload: stringOr(config.Payload, 'optional') };
 }
 
 type RegionInput = Input<Static<typeof MultiregionRegion>>;
@@ -140,7 +140,7 @@ function canonicalizeMultiregion(
 ): NonNullable<Input<Job>['Multiregion']> {
   return {
     Strategy: overlay({ MaxParallel: 0, OnFailure: '' }, multiregion.Strategy),
-    Regions: mapPresent(multiregion.Regions, (region: RegionInput) => ({
+    Regions: mapNonNull(multiregion.Regions, (region: RegionInput) => ({
       ...region,
       Count: region.Count ?? 1,
     })),

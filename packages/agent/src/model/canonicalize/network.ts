@@ -2,18 +2,18 @@
 // Defaults of network blocks and their ports.
 
 import type { Input, NetworkResource, Port } from '@serai/api';
-import { mapPresent, textOr } from './given.ts';
+import { mapNonNull, stringOr } from './defaults.ts';
 
 /** Fills in the defaults of a `network` block and its ports. */
 export function canonicalizeNetwork(network: Input<NetworkResource>): Input<NetworkResource> {
   return {
     ...network,
-    Mode: textOr(network.Mode, 'host'),
-    ReservedPorts: mapPresent(network.ReservedPorts, canonicalizePort),
-    DynamicPorts: mapPresent(network.DynamicPorts, canonicalizePort),
+    Mode: stringOr(network.Mode, 'host'),
+    ReservedPorts: mapNonNull(network.ReservedPorts, canonicalizePort),
+    DynamicPorts: mapNonNull(network.DynamicPorts, canonicalizePort),
   };
 }
 
 function canonicalizePort(port: Input<Port>): Input<Port> {
-  return { ...port, HostNetwork: textOr(port.HostNetwork, 'default') };
+  return { ...port, HostNetwork: stringOr(port.HostNetwork, 'default') };
 }

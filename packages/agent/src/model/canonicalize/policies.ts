@@ -12,7 +12,7 @@ import {
   type UpdateStrategy,
 } from '@serai/api';
 import { isSystemLike } from '../job-status.ts';
-import { isZeroBlock, overlay } from './given.ts';
+import { isZeroBlock, overlay } from './defaults.ts';
 
 /** The default update strategy of a service job. */
 export const defaultUpdate: UpdateStrategy = {
@@ -85,7 +85,7 @@ export function defaultReschedulePolicy(jobType: string): ReschedulePolicy {
  * Whether a job has an explicit `update` block. A zero value counts (`max_parallel = 0` disables deployments), except
  * in a stored job, where all fields are zero if there was no block.
  */
-export function saysUpdate(update: Input<UpdateStrategy> | null | undefined): boolean {
+export function hasUpdateBlock(update: Input<UpdateStrategy> | null | undefined): boolean {
   if (!isZeroBlock(update)) return true;
   return update?.Stagger !== 0 && Object.values(update ?? {}).some((value) => value === 0);
 }
@@ -99,7 +99,7 @@ export function groupUpdate(
   ofJob: Input<UpdateStrategy> | null | undefined,
   ofGroup: Input<UpdateStrategy> | null | undefined,
 ): Input<UpdateStrategy> | null {
-  const inherited = saysUpdate(ofJob) ? ofJob : null;
+  const inherited = hasUpdateBlock(ofJob) ? ofJob : null;
   if (!inherited && !ofGroup && jobType !== 'service') return null;
   return overlay<UpdateStrategy>(overlay<UpdateStrategy>(defaultUpdate, inherited), ofGroup);
 }

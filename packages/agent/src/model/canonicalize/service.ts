@@ -4,10 +4,10 @@
 
 import { type CheckRestart, type Input, type Service, type ServiceCheck, second } from '@serai/api';
 import { canonicalizeConnect } from './connect.ts';
-import { mapPresent, overlay, textOr } from './given.ts';
+import { mapNonNull, overlay, stringOr } from './defaults.ts';
 
 /** The job, group and task that contain a service, used for its defaults. A group service has no task. */
-export interface ServicePlace {
+export interface ServiceParent {
   readonly jobName: string;
   readonly namespace: string;
   readonly groupName: string;
@@ -15,27 +15,27 @@ export interface ServicePlace {
 }
 
 /** Fills in the defaults of a service and its checks, and expands `${JOB}`, `${TASK}` and the like in its name. */
-export function canonicalizeService(service: Input<Service>, place: ServicePlace): Input<Service> {
-  const { jobName, groupName, taskName } = place;
+export function canonicalizeService(service: Input<Service>, parent: ServiceParent): Input<Service> {
+  const { jobName, groupName, taskName } = parent;
   const base = `${jobName}-${groupName}-${taskName ?? 'group'}`;
   const fallback = taskName === undefined ? `${jobName}-${groupName}` : base;
-  const name = fillName(textOr(service.Name, fallback), {
+  const name = fillName(stringOr(service.Name, fallback), {
     JOB: jobName,
     TASKGROUP: groupName,
     TASK: taskName ?? 'group',
     BASE: base,
   });
-  const provider = textOr(service.Provider, 'consul');
-  const onUpdate = textOr(service.OnUpdate, 'require_healthy');
+  const provider = stringOr(service.Provider, 'consul');
+  const onUpdate = stringOr(service.OnUpdate, 'require_healthy');
   return {
     ...service,
     Name: name,
     Provider: provider,
     OnUpdate: onUpdate,
-    AddressMode: textOr(service.AddressMode, 'auto'),
+    AddressMode: stringOr(service.AddressMode, 'auto'),
     // Consul's own namespaces are chosen by the group's consul block; only our services live in the job's namespace.
-    Namespace: provider === 'nomad' ? place.namespace : textOr(service.Namespace, 'default'),
-    Checks: mapPresent(service.Checks, (check) => canonicalizeCheck(check, { name, onUpdate })),
+    Namespace: provider === 'nomad' ? parent.namespace : stringOr(service.Namespace, 'default'),
+    Checks: mapNonNull(service.Checks, (check) => canonicalizeCheck(check, { name, onUpdate })),
     Connect: service.Connect ? canonicalizeConnect(service.Connect) : null,
   };
 }
@@ -52,9 +52,9 @@ function canonicalizeCheck(
 ): Input<ServiceCheck> {
   return {
     ...check,
-    Name: textOr(check.Name, `service: ${JSON.stringify(service.name)} check`),
+    Name: stringOr(check.Name, `service: ${JSON.stringify(service.name)} check`),
     Type: (check.Type ?? '').toLowerCase(),
-    OnUpdate: textOr(check.OnUpdate, service.onUpdate),
+    OnUpdate: stringOr(check.OnUpdate, service.onUpdate),
     CheckRestart: check.CheckRestart ? overlay<CheckRestart>(defaultCheckRestart, check.CheckRestart) : null,
   };
 }

@@ -17,12 +17,12 @@ import {
   type VolumeMount,
   type WorkloadIdentity,
 } from '@serai/api';
-import { isZeroBlock, mapPresent, overlay, present, textOr, withWeight } from './given.ts';
+import { isZeroBlock, mapNonNull, nonNullItems, overlay, stringOr, withDefaultWeight } from './defaults.ts';
 import { canonicalizeNetwork } from './network.ts';
 import { canonicalizeService } from './service.ts';
 
 /** The job-level and group-level values that a task inherits during canonicalization. */
-export interface TaskPlace {
+export interface TaskParent {
   readonly jobId: string;
   readonly jobName: string;
   readonly namespace: string;
@@ -39,25 +39,25 @@ export const defaultIdentityAudience = 'nomadproject.io';
 export const defaultIdentityName = 'default';
 
 /** Fills in the defaults of a task and its blocks. */
-export function canonicalizeTask(task: Input<Task>, place: TaskPlace): Input<Task> {
+export function canonicalizeTask(task: Input<Task>, parent: TaskParent): Input<Task> {
   const name = task.Name ?? '';
   const identities = splitIdentities(task);
   return {
     ...task,
     KillTimeout: task.KillTimeout || defaultKillTimeout,
     LogConfig: overlay<LogConfig>(defaultLog, task.LogConfig),
-    Affinities: mapPresent(task.Affinities, withWeight),
+    Affinities: mapNonNull(task.Affinities, withDefaultWeight),
     Resources: canonicalizeResources(task.Resources),
-    RestartPolicy: overlay<RestartPolicy>(place.restart, task.RestartPolicy),
+    RestartPolicy: overlay<RestartPolicy>(parent.restart, task.RestartPolicy),
     Lifecycle: task.Lifecycle && !isZeroBlock(task.Lifecycle) ? task.Lifecycle : null,
-    Services: mapPresent(task.Services, (service) =>
-      canonicalizeService(service, { ...place, taskName: name }),
+    Services: mapNonNull(task.Services, (service) =>
+      canonicalizeService(service, { ...parent, taskName: name }),
     ),
-    Templates: mapPresent(task.Templates, canonicalizeTemplate),
-    Artifacts: mapPresent(task.Artifacts, canonicalizeArtifact),
+    Templates: mapNonNull(task.Templates, canonicalizeTemplate),
+    Artifacts: mapNonNull(task.Artifacts, canonicalizeArtifact),
     Vault: task.Vault ? canonicalizeVault(task.Vault) : null,
-    VolumeMounts: mapPresent(task.VolumeMounts, canonicalizeMount),
-    ScalingPolicies: mapPresent(task.ScalingPolicies, (policy) => canonicalizeVertical(policy, place, name)),
+    VolumeMounts: mapNonNull(task.VolumeMounts, canonicalizeMount),
+    ScalingPolicies: mapNonNull(task.ScalingPolicies, (policy) => canonicalizeVertical(policy, parent, name)),
     CSIPluginConfig: canonicalizeCsiPlugin(task.CSIPluginConfig),
     Identity: identities.main,
     Identities: identities.others,
@@ -72,11 +72,11 @@ function canonicalizeResources(given: Input<Resources> | null | undefined): Inpu
     CPU: given?.CPU ?? (cores > 0 ? 0 : 100),
     Cores: cores,
     MemoryMB: given?.MemoryMB ?? 300,
-    Networks: mapPresent(given?.Networks, canonicalizeNetwork),
-    Devices: mapPresent(given?.Devices, (device) => ({
+    Networks: mapNonNull(given?.Networks, canonicalizeNetwork),
+    Devices: mapNonNull(given?.Devices, (device) => ({
       ...device,
       Count: device.Count ?? 1,
-      Affinities: mapPresent(device.Affinities, withWeight),
+      Affinities: mapNonNull(device.Affinities, withDefaultWeight),
     })),
   };
 }
@@ -84,29 +84,29 @@ function canonicalizeResources(given: Input<Resources> | null | undefined): Inpu
 const defaultChangeScript: Input<Static<typeof ChangeScript>> = { Timeout: 5 * second };
 
 function canonicalizeTemplate(template: Input<Template>): Input<Template> {
-  const mode = textOr(template.ChangeMode, 'restart');
-  const signal = textOr(template.ChangeSignal, mode === 'signal' ? 'SIGHUP' : '');
+  const mode = stringOr(template.ChangeMode, 'restart');
+  const signal = stringOr(template.ChangeSignal, mode === 'signal' ? 'SIGHUP' : '');
   return {
     ...template,
     ChangeMode: mode,
     ChangeSignal: signal.toUpperCase(),
     ChangeScript: template.ChangeScript ? overlay(defaultChangeScript, template.ChangeScript) : null,
     Splay: template.Splay ?? 5 * second,
-    Perms: textOr(template.Perms, '0644'),
-    LeftDelim: textOr(template.LeftDelim, '{{'),
-    RightDelim: textOr(template.RightDelim, '}}'),
+    Perms: stringOr(template.Perms, '0644'),
+    LeftDelim: stringOr(template.LeftDelim, '{{'),
+    RightDelim: stringOr(template.RightDelim, '}}'),
     // An explicit 0 means no wait, which differs from unset.
     Wait: (template.Wait?.Min ?? template.Wait?.Max ?? null) === null ? null : template.Wait,
   };
 }
 
 function canonicalizeArtifact(artifact: Input<TaskArtifact>): Input<TaskArtifact> {
-  const mode = textOr(artifact.GetterMode, 'any');
+  const mode = stringOr(artifact.GetterMode, 'any');
   const base = (artifact.GetterSource ?? '').split(/[?#]/)[0]?.split('/').pop() ?? '';
   return {
     ...artifact,
     GetterMode: mode,
-    RelativeDest: textOr(artifact.RelativeDest, mode === 'file' ? `local/${base}` : 'local/'),
+    RelativeDest: stringOr(artifact.RelativeDest, mode === 'file' ? `local/${base}` : 'local/'),
   };
 }
 
@@ -114,21 +114,21 @@ function canonicalizeVault(vault: Input<Vault>): Input<Vault> {
   return {
     ...vault,
     Env: vault.Env ?? true,
-    ChangeMode: textOr(vault.ChangeMode, 'restart'),
-    ChangeSignal: textOr(vault.ChangeSignal, 'SIGHUP').toUpperCase(),
+    ChangeMode: stringOr(vault.ChangeMode, 'restart'),
+    ChangeSignal: stringOr(vault.ChangeSignal, 'SIGHUP').toUpperCase(),
   };
 }
 
 function canonicalizeMount(mount: Input<VolumeMount>): Input<VolumeMount> {
-  return { ...mount, PropagationMode: textOr(mount.PropagationMode, 'private') };
+  return { ...mount, PropagationMode: stringOr(mount.PropagationMode, 'private') };
 }
 
 function canonicalizeVertical(
   policy: Input<ScalingPolicy>,
-  place: TaskPlace,
+  parent: TaskParent,
   task: string,
 ): Input<ScalingPolicy> {
-  const target = { Namespace: place.namespace, Job: place.jobId, Group: place.groupName, Task: task };
+  const target = { Namespace: parent.namespace, Job: parent.jobId, Group: parent.groupName, Task: task };
   return { ...policy, Enabled: policy.Enabled ?? true, Target: target };
 }
 
@@ -136,8 +136,8 @@ function canonicalizeCsiPlugin(plugin: Input<Task>['CSIPluginConfig']): Input<Ta
   if (!plugin || isZeroBlock(plugin)) return null;
   return {
     ...plugin,
-    MountDir: textOr(plugin.MountDir, '/csi'),
-    StagePublishBaseDir: textOr(plugin.StagePublishBaseDir, '/local/csi'),
+    MountDir: stringOr(plugin.MountDir, '/csi'),
+    StagePublishBaseDir: stringOr(plugin.StagePublishBaseDir, '/local/csi'),
     HealthTimeout: plugin.HealthTimeout || 30 * second,
   };
 }
@@ -148,8 +148,8 @@ function splitIdentities(task: Input<Task>): {
   others: Input<WorkloadIdentity>[] | null;
 } {
   const isDefault = (identity: Input<WorkloadIdentity>): boolean =>
-    textOr(identity.Name, defaultIdentityName) === defaultIdentityName;
-  const all = [...present([task.Identity]), ...present(task.Identities)];
+    stringOr(identity.Name, defaultIdentityName) === defaultIdentityName;
+  const all = [...nonNullItems([task.Identity]), ...nonNullItems(task.Identities)];
   const others = all.filter((identity) => !isDefault(identity));
   const given = all.find(isDefault) ?? {};
   const main: Input<WorkloadIdentity> = {

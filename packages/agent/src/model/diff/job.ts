@@ -3,7 +3,7 @@
 
 import { Job, type JobDiff, Task, type TaskDiff, TaskGroup, type TaskGroupDiff } from '@serai/api';
 import { AppError, runToCompletion, type SlicedWork } from '#base';
-import { overGroups } from '../canonicalize/group-slices.ts';
+import { mapGroupsInSlices } from '../canonicalize/group-slices.ts';
 import { compare, type DiffType } from './field-diff.ts';
 import { type Pair, pairType, structDiff } from './object-diff.ts';
 
@@ -78,7 +78,11 @@ function groupDiffs(job: Pair<Job>, contextual: boolean): SlicedWork<TaskGroupDi
       Updates: null,
     };
   };
-  return overGroups(pairs, diff, (pair) => (pair.old?.Tasks?.length ?? 0) + (pair.new?.Tasks?.length ?? 0));
+  return mapGroupsInSlices(
+    pairs,
+    diff,
+    (pair) => (pair.old?.Tasks?.length ?? 0) + (pair.new?.Tasks?.length ?? 0),
+  );
 }
 
 function taskDiffs(group: Pair<TaskGroup>, contextual: boolean): TaskDiff[] {

@@ -5,7 +5,7 @@
  * How list elements are matched in a diff. `set`: elements are added or deleted whole. `name`: elements with the same
  * name are compared.
  */
-export type Matching = 'set' | 'name';
+export type ListMatching = 'set' | 'name';
 
 /** Keys are `Struct.Field`. Without an entry an object is called like its field. */
 const names: Readonly<Record<string, string>> = {
@@ -50,7 +50,7 @@ export function objectName(field: string): string {
 }
 
 /** Returns how a job diff matches the elements of this list field. */
-export function matchingOf(field: string): Matching {
+export function matchingOf(field: string): ListMatching {
   return matchedByName.has(field) ? 'name' : 'set';
 }
 

@@ -51,7 +51,7 @@ export function paginate<T extends object>(items: Iterable<T>, options: PageOpti
   for (const item of options.reverse ? reversed(items) : items) {
     if (nextToken !== '' && direction * tokenizer.compare(tokenizer.of(item), nextToken) < 0) continue;
     if (include && !include(item)) continue;
-    if (matches && !passes(matches, item)) continue;
+    if (matches && !applyFilter(matches, item)) continue;
     if (perPage > 0 && page.length === perPage) return { items: page, nextToken: tokenizer.of(item) };
     page.push(item);
   }
@@ -73,7 +73,7 @@ export function pageFilter(text: string, schema: Schema | undefined): Filter | u
 }
 
 /** Applies a compiled filter to an item, wrapping a failure in Nomad's error message. */
-export function passes(matches: Filter, item: object): boolean {
+export function applyFilter(matches: Filter, item: object): boolean {
   try {
     return matches(item);
   } catch (error) {

@@ -3,17 +3,17 @@
 // sort values are neither skipped nor repeated.
 
 import { AppError } from '#base';
-import { type Page, type PageOptions, pageFilter, passes } from './paginate.ts';
+import { applyFilter, type Page, type PageOptions, pageFilter } from './paginate.ts';
 
 /** The sort keys that a list offers, by name. Strings are compared case-insensitively. */
-export type Orders<T> = Readonly<Record<string, (item: T) => string | number>>;
+export type SortOrders<T> = Readonly<Record<string, (item: T) => string | number>>;
 
 /** The parameters of a list request that chooses its sort order. */
 export interface SortedPageOptions<T>
   extends Pick<PageOptions<T>, 'perPage' | 'nextToken' | 'filter' | 'schema' | 'include' | 'reverse'> {
   /** name of an order */
   readonly sort: string;
-  readonly orders: Orders<T>;
+  readonly orders: SortOrders<T>;
   /** Returns a row's unique key, which breaks ties. */
   readonly keyOf: (item: T) => string;
 }
@@ -45,7 +45,7 @@ export function sortedPage<T extends object>(
   const page = new Lowest<T>(perPage > 0 ? perPage + 1 : Infinity, (a, b) => direction * compare(a, b));
   let total = 0;
   for (const item of items) {
-    if ((include && !include(item)) || (matches && !passes(matches, item))) continue;
+    if ((include && !include(item)) || (matches && !applyFilter(matches, item))) continue;
     total += 1;
     const value = order(item);
     const entry = { value: typeof value === 'string' ? value.toLowerCase() : value, key: keyOf(item), item };

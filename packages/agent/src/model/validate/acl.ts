@@ -12,8 +12,8 @@ import {
 } from '@serai/api';
 import { AppError } from '#base';
 import { compileFilter } from '../bexpr/filter.ts';
-import { maxDescriptionLength } from './divisions.ts';
 import { ErrorList, quote } from './error-list.ts';
+import { maxDescriptionLength } from './namespaces-and-pools.ts';
 
 /** Maximum length in characters of an ACL token's name. Longer names are rejected. */
 export const maxTokenNameLength = 256;

@@ -2,11 +2,11 @@
 // Validates a task group.
 
 import type { Job, ScalingPolicy, TaskGroup } from '@serai/api';
-import { isGateway } from '../canonicalize/group.ts';
+import { isGatewayGroup } from '../canonicalize/group.ts';
 import { isSystemLike } from '../job-status.ts';
 import { type ErrorList, quote } from './error-list.ts';
 import { validateGroupNetworks } from './network.ts';
-import { hasNull } from './path.ts';
+import { hasNulCharacter } from './path.ts';
 import { validateAffinities, validateConstraints, validateSpreads } from './placement.ts';
 import {
   validateDisconnect,
@@ -25,9 +25,9 @@ const minDiskMb = 10;
 /** Adds the validation errors of a task group and its tasks to `errors`. */
 export function validateGroup(errors: ErrorList, group: TaskGroup, job: Job): void {
   if (group.Name === '') errors.add('Missing task group name');
-  errors.addIf(hasNull(group.Name), 'Task group name contains a null character');
+  errors.addIf(hasNulCharacter(group.Name), 'Task group name contains a null character');
   errors.addIf(group.Count < 0, "Task group count can't be negative");
-  errors.addIf((group.Tasks?.length ?? 0) === 0 && !isGateway(group), 'Missing tasks for task group');
+  errors.addIf((group.Tasks?.length ?? 0) === 0 && !isGatewayGroup(group), 'Missing tasks for task group');
   errors.addIf((group.ShutdownDelay ?? 0) < 0, 'ShutdownDelay must be a positive value');
   errors.addIf((group.MaxRunDuration ?? 0) < 0, 'max_run_duration must be a positive value');
   validateDisconnect(errors, group);

@@ -3,12 +3,12 @@
 
 import { Job, TaskGroup } from '@serai/api';
 import { runToCompletion, type SlicedWork } from '#base';
-import { overGroups } from '../canonicalize/group-slices.ts';
+import { mapGroupsInSlices } from '../canonicalize/group-slices.ts';
 import { isSystemLike, jobTypes } from '../job-status.ts';
 import { ErrorList, quote } from './error-list.ts';
 import { validateGroup } from './group.ts';
 import { groupCountError, validateListLengths } from './list-lengths.ts';
-import { hasNull } from './path.ts';
+import { hasNulCharacter } from './path.ts';
 import { validateLaunch } from './periodic.ts';
 import { validateAffinities, validateConstraints, validateSpreads } from './placement.ts';
 import { jobWarnings, type WarningOptions } from './warnings/warnings.ts';
@@ -19,7 +19,7 @@ export interface ValidateOptions extends WarningOptions {
 }
 
 /** The errors and warnings from validating a job. */
-export interface Validation {
+export interface JobValidation {
   /** One message per error. Those of a group or task are nested under its heading. */
   readonly errors: readonly string[];
   readonly warnings: readonly string[];
@@ -31,17 +31,17 @@ export const defaultMaxPriority = 100;
 export const maxJobIdBytes = 1_024;
 
 /** Validates everything about a job that can be checked without a cluster. Driver names are checked elsewhere. */
-export function validateJob(job: Job, options: ValidateOptions = {}): Validation {
+export function validateJob(job: Job, options: ValidateOptions = {}): JobValidation {
   return runToCompletion(validateInSlices(job, options));
 }
 
 /** Validates a job in slices, so that a large submitted job does not block the event loop. */
-export function* validateInSlices(job: Job, options: ValidateOptions = {}): SlicedWork<Validation> {
+export function* validateInSlices(job: Job, options: ValidateOptions = {}): SlicedWork<JobValidation> {
   const errors = new ErrorList();
   const tooLong = groupCountError(job);
   if (tooLong !== undefined) return { errors: [tooLong], warnings: [] };
   validateListLengths(errors, Job, { value: { ...job, TaskGroups: null }, path: 'Job' });
-  yield* overGroups(job.TaskGroups ?? [], (value, i) =>
+  yield* mapGroupsInSlices(job.TaskGroups ?? [], (value, i) =>
     validateListLengths(errors, TaskGroup, { value, path: `Job.TaskGroups[${i}]` }),
   );
   if (errors.messages.length > 0) return { errors: errors.messages, warnings: [] };
@@ -71,10 +71,10 @@ function validateNames(errors: ErrorList, job: Job): void {
   errors.addIf(job.Region === '', 'Missing job region');
   if (job.ID === '') errors.add('Missing job ID');
   errors.addIf(job.ID.includes(' '), 'Job ID contains a space');
-  errors.addIf(hasNull(job.ID), 'Job ID contains a null character');
+  errors.addIf(hasNulCharacter(job.ID), 'Job ID contains a null character');
   errors.addIf(Buffer.byteLength(job.ID) > maxJobIdBytes, `Job ID is longer than ${maxJobIdBytes} bytes`);
   if (job.Name === '') errors.add('Missing job name');
-  errors.addIf(hasNull(job.Name), 'Job Name contains a null character');
+  errors.addIf(hasNulCharacter(job.Name), 'Job Name contains a null character');
   errors.addIf(job.Namespace === '', 'Job must be in a namespace');
 }
 
@@ -106,7 +106,7 @@ function* validateGroups(errors: ErrorList, job: Job): SlicedWork<void> {
   const groups = job.TaskGroups ?? [];
   errors.addIf(groups.length === 0, 'Missing job task groups');
   const first = new Map<string, number>();
-  yield* overGroups(groups, (group, i) => {
+  yield* mapGroupsInSlices(groups, (group, i) => {
     const before = first.get(group.Name);
     if (group.Name === '') errors.add(`Job task group ${i + 1} missing name`);
     else if (before === undefined) first.set(group.Name, i + 1);

@@ -17,7 +17,7 @@ export function escapesAllocDir(path: string, startDepth = 1): boolean {
   return false;
 }
 
-export function hasNull(text: string): boolean {
+export function hasNulCharacter(text: string): boolean {
   return text.includes('\0');
 }
 

@@ -19,7 +19,7 @@ const pathPattern = /^[a-zA-Z0-9-_~/]{1,128}$/;
  * Returns why a variable path is invalid, or undefined if it is valid. Below `nomad/`, only the paths of jobs and job
  * templates are allowed.
  */
-export function wrongVariablePath(path: string): string | undefined {
+export function variablePathError(path: string): string | undefined {
   if (path === '') return 'variable requires path';
   if (!pathPattern.test(path)) {
     return `invalid path ${quote(path)}: use 1 to 128 letters, digits, "-", "_", "~" and "/"`;
@@ -40,7 +40,7 @@ export function validateVariable(
   options: { readonly mayBeEmpty?: boolean } = {},
 ): readonly string[] {
   const errors = new ErrorList();
-  const wrongPath = wrongVariablePath(variable.Path);
+  const wrongPath = variablePathError(variable.Path);
   errors.addIf(wrongPath !== undefined, wrongPath ?? '');
   errors.addIf(variable.Namespace === '*', 'a variable must be in one namespace, not "*"');
   const items = Object.entries(variable.Items ?? {});

@@ -3,17 +3,17 @@
 
 import type { Allocation, Node } from '@serai/api';
 import {
+  type CsiClaimMode,
   type CsiRequest,
-  type CsiUse,
   type CsiVolumeRow,
+  csiClaimError,
+  csiClaimModeOf,
+  csiNodeError,
   csiRequests,
   csiRequestsOf,
-  csiUseOf,
   findTaskGroup,
   isTerminal,
   maxCsiVolumes,
-  refuseCsiNode,
-  refuseCsiUse,
 } from '#model';
 import type { StateView } from '../contract.ts';
 import type { VolumeUser } from './volume-use.ts';
@@ -43,7 +43,7 @@ export function csiRule(
     const row = state.csiVolume?.(namespace, wish.volumeId);
     // the same on every node, so it is worked out once
     const refusal = row
-      ? (refuseCsiUse(row.Volume, csiUseOf(wish.request), usesOf(state, { user, wish, plan })) ??
+      ? (csiClaimError(row.Volume, csiClaimModeOf(wish.request), usesOf(state, { user, wish, plan })) ??
         missingController(state, row))
       : `missing CSI Volume ${wish.volumeId}`;
     return { row, refusal };
@@ -51,7 +51,7 @@ export function csiRule(
   return (node, others) => {
     for (const { row, refusal } of wishes) {
       const reason =
-        refusal ?? (row && (refuseCsiNode(row.Volume, node) ?? refuseFull(state, { node, others, row })));
+        refusal ?? (row && (csiNodeError(row.Volume, node) ?? refuseFull(state, { node, others, row })));
       if (reason !== undefined) return reason;
     }
     return undefined;
@@ -62,7 +62,7 @@ export function csiRule(
 function usesOf(
   state: CsiState,
   { user, wish, plan }: { readonly user: VolumeUser; readonly wish: CsiRequest; readonly plan: CsiPlan },
-): readonly CsiUse[] {
+): readonly CsiClaimMode[] {
   const claims = (state.csiClaims?.(user.job.Namespace, wish.volumeId) ?? []).filter(({ AllocID }) => {
     const holder = state.alloc?.(AllocID);
     return holder && !isTerminal(holder) && !plan.isGone(holder);
@@ -72,7 +72,7 @@ function usesOf(
     .filter(({ ID, JobID }) => JobID === user.job.ID && !known.has(ID))
     .flatMap((alloc) => csiRequests(findTaskGroup(alloc.Job ?? user.job, alloc.TaskGroup), alloc.Name))
     .filter(({ volumeId }) => volumeId === wish.volumeId)
-    .map(({ request }) => csiUseOf(request));
+    .map(({ request }) => csiClaimModeOf(request));
   return [...claims, ...planned];
 }
 

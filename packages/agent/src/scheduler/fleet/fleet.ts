@@ -5,12 +5,12 @@
 import type { Allocation, Node } from '@serai/api';
 import { hash32, must } from '#base';
 import {
+  addNodeUsage,
   allocResourcesTotal,
   isClientTerminal,
-  type NodeUse,
+  type NodeUsage,
   nodeAvailableResources,
-  noUse,
-  withUse,
+  noNodeUsage,
 } from '#model';
 import type { StateView } from '../contract.ts';
 import { type HostAddresses, hostAddresses, type PortUse, portUseOf } from './port-use.ts';
@@ -64,7 +64,7 @@ export class FleetRow {
 /** Of all allocations of a node. Where a state keeps no sums, the version is their list. */
 interface OnNode {
   readonly version: object;
-  readonly use: NodeUse;
+  readonly use: NodeUsage;
 }
 
 /** Assigns a number to each distinct string, so that numeric columns can refer to strings. */
@@ -214,7 +214,7 @@ export class Fleet {
     this.diskTotal[index] = available.diskMb;
   }
 
-  #writeUsage(index: number, use: NodeUse): void {
+  #writeUsage(index: number, use: NodeUsage): void {
     this.cpuUsed[index] = use.cpuShares;
     this.memoryUsed[index] = use.memoryMb;
     this.diskUsed[index] = use.diskMb;
@@ -274,8 +274,8 @@ function activeOf(allocs: readonly Allocation[]): readonly Allocation[] {
 function allocsOn(state: StateView, nodeId: string): OnNode {
   if (state.nodeAllocs) return state.nodeAllocs(nodeId);
   const allocs = state.allocsByNode(nodeId);
-  let use = noUse;
-  for (const alloc of allocs) use = withUse(use, alloc, 1);
+  let use = noNodeUsage;
+  for (const alloc of allocs) use = addNodeUsage(use, alloc, 1);
   return { version: allocs, use };
 }
 

@@ -3,13 +3,13 @@
 
 import type { Allocation, Job } from '@serai/api';
 import {
-  addQuotaUse,
-  allocQuotaUse,
+  addQuotaUsage,
+  allocQuotaUsage,
   type ComparableResources,
-  type QuotaUse,
+  type QuotaUsage,
   quotaExhausted,
   quotaLimitOf,
-  quotaUseOf,
+  quotaUsageOf,
 } from '#model';
 import type { QuotaState, StateView } from '../contract.ts';
 import type { Proposal } from './proposal.ts';
@@ -17,7 +17,7 @@ import type { Proposal } from './proposal.ts';
 export class QuotaBudget {
   readonly #state: StateView;
   readonly #quota: QuotaState;
-  #use: QuotaUse;
+  #use: QuotaUsage;
   #reached = false;
 
   private constructor(state: StateView, quota: QuotaState) {
@@ -44,7 +44,7 @@ export class QuotaBudget {
   lacks(job: Job, total: ComparableResources): readonly string[] | undefined {
     const limit = quotaLimitOf(this.#quota.spec, job.Region);
     if (!limit) return undefined;
-    const exhausted = quotaExhausted(limit, this.#use, quotaUseOf(total));
+    const exhausted = quotaExhausted(limit, this.#use, quotaUsageOf(total));
     if (exhausted.length === 0) return undefined;
     this.#reached = true;
     return exhausted;
@@ -52,6 +52,6 @@ export class QuotaBudget {
 
   #count(alloc: Allocation, change: 1 | -1): void {
     if (this.#state.quotaOf?.(alloc.Namespace)?.spec !== this.#quota.spec) return;
-    this.#use = addQuotaUse(this.#use, allocQuotaUse(alloc), change);
+    this.#use = addQuotaUsage(this.#use, allocQuotaUsage(alloc), change);
   }
 }

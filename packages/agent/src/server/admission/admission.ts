@@ -8,7 +8,7 @@ import {
   checkJobSize,
   formatErrors,
   groupCountError,
-  type Validation,
+  type JobValidation,
   withImpliedConstraints,
 } from '#model';
 import type { StateReader } from '#state';
@@ -58,7 +58,7 @@ export async function checkJob(
   context: AdmissionContext,
   submitted: Job,
   submitter: Submitter = somebody,
-): Promise<Validation> {
+): Promise<JobValidation> {
   const tooLong = groupCountError(submitted);
   if (tooLong !== undefined) return { errors: [tooLong], warnings: [] };
   await runCooperatively(checkJobSize(submitted));
@@ -110,7 +110,7 @@ export function withLogins({ vaults }: Pick<AdmissionContext, 'vaults'>, job: Jo
   return withVaultIdentities(job, (name) => vaults.find(name));
 }
 
-interface Verdict extends Validation {
+interface Verdict extends JobValidation {
   /** Whether the errors are returned as a plain 400 response, as Nomad does. */
   readonly alone?: boolean;
 }

@@ -3,7 +3,7 @@
 
 import type { Allocation, Evaluation, Node } from '@serai/api';
 import { TaskSet, type Timer } from '#base';
-import { hasMoreRoom, isClientTerminal } from '#model';
+import { hasQuotaUsageDropped, isClientTerminal } from '#model';
 import {
   type CommitListener,
   endSession,
@@ -310,7 +310,7 @@ export class Leader {
       return;
     }
     const [was, is] = [before, after].map((row) => (row as QuotaUsageRow | undefined)?.Use);
-    if (!was || !is || hasMoreRoom(was, is)) blocked.unblockQuota(key, index);
+    if (!was || !is || hasQuotaUsageDropped(was, is)) blocked.unblockQuota(key, index);
   }
 
   #onEvaluation(before: Evaluation | undefined, after: Evaluation | undefined): void {

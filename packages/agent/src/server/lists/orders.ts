@@ -2,7 +2,7 @@
 // The sort orders of list endpoints.
 
 import type { Allocation, Evaluation, Job, Node } from '@serai/api';
-import { nodeAvailableResources, type Orders } from '#model';
+import { nodeAvailableResources, type SortOrders } from '#model';
 import { jobKey, type StateReader } from '#state';
 
 /** Returns a job's unique key, which breaks ties in sorted lists. */
@@ -11,7 +11,7 @@ export const jobKeyOf = ({ Namespace, ID }: Pick<Job, 'Namespace' | 'ID'>): stri
 export const idOf = ({ ID }: { readonly ID: string }): string => ID;
 
 /** The sort keys of the job list, by `sort` parameter. */
-export const jobOrders: Orders<Job> = {
+export const jobOrders: SortOrders<Job> = {
   name: ({ ID }) => ID,
   namespace: ({ Namespace }) => Namespace,
   type: ({ Type }) => Type,
@@ -23,7 +23,7 @@ export const jobOrders: Orders<Job> = {
 };
 
 /** Returns the sort keys of the node list, by `sort` parameter. */
-export const nodeOrders = (state: StateReader): Orders<Node> => ({
+export const nodeOrders = (state: StateReader): SortOrders<Node> => ({
   name: ({ Name }) => Name,
   datacenter: ({ Datacenter }) => Datacenter,
   pool: ({ NodePool }) => NodePool,
@@ -41,7 +41,7 @@ export const nodeOrders = (state: StateReader): Orders<Node> => ({
 const part = (used: number, all: number): number => (all > 0 ? used / all : 0);
 
 /** The sort keys of the allocation list, by `sort` parameter. */
-export const allocOrders: Orders<Allocation> = {
+export const allocOrders: SortOrders<Allocation> = {
   name: ({ Name }) => Name,
   job: ({ JobID }) => JobID,
   group: ({ TaskGroup }) => TaskGroup,
@@ -54,7 +54,7 @@ export const allocOrders: Orders<Allocation> = {
 };
 
 /** The sort keys of the evaluation list, by `sort` parameter. */
-export const evalOrders: Orders<Evaluation> = {
+export const evalOrders: SortOrders<Evaluation> = {
   job: ({ JobID }) => JobID,
   priority: ({ Priority }) => Priority,
   cause: ({ TriggeredBy }) => TriggeredBy,

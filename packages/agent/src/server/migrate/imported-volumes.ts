@@ -2,7 +2,7 @@
 // Imports CSI volumes with their claims, so that a second writer cannot get a volume that is in use.
 
 import type { CSIVolume } from '@serai/api';
-import { csiRequestsOf, csiUseOf, isClientTerminal } from '#model';
+import { csiClaimModeOf, csiRequestsOf, isClientTerminal } from '#model';
 import { putCsiClaim, putCsiVolume, type Tx } from '#state';
 import { attachesVolumes } from '../volumes/csi/claims.ts';
 import type { ImportedObjects } from './read-bundle.ts';
@@ -22,7 +22,7 @@ export function putVolumes(tx: Tx, { csiVolume, alloc: allocs }: ImportedObjects
       if (!volume) continue;
       const plugin = tx.node(alloc.NodeID)?.CSINodePlugins?.[volume.PluginID];
       putCsiClaim(tx, {
-        ...csiUseOf(request),
+        ...csiClaimModeOf(request),
         Namespace: alloc.Namespace,
         VolumeID: volumeId,
         AllocID: ID,

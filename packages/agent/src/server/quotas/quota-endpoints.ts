@@ -15,7 +15,7 @@ import {
   Resources,
 } from '@serai/api';
 import { AppError } from '#base';
-import { formatErrors, noQuotaUse, quotaLimitOf, validateQuota } from '#model';
+import { formatErrors, noQuotaUsage, quotaLimitOf, validateQuota } from '#model';
 import { deleteQuotas, type StateReader, upsertQuotas } from '#state';
 import type { Guard } from '../authz/guard.ts';
 import { contentHash } from '../core/content-hash.ts';
@@ -86,7 +86,7 @@ function one(state: StateReader, guard: Guard, name: string): QuotaSpec | null {
 
 function usageOf(state: StateReader, spec: QuotaSpec, region: string): QuotaUsage {
   const row = state.get('quotaUsages', spec.Name);
-  const { cpu, cores, memoryMb, memoryMaxMb, count } = row?.Use ?? noQuotaUse;
+  const { cpu, cores, memoryMb, memoryMaxMb, count } = row?.Use ?? noQuotaUsage;
   const limit = quotaLimitOf(spec, region);
   const used: QuotaLimit | undefined = limit && {
     ...limit,

@@ -3,7 +3,7 @@
 
 import { make, Variable, type Variables_Apply } from '@serai/api';
 import { AppError } from '#base';
-import { formatErrors, lockTimes, validateLock, validateVariable, wrongVariablePath } from '#model';
+import { formatErrors, lockTimes, validateLock, validateVariable, variablePathError } from '#model';
 import {
   deleteVariable,
   lockVariable,
@@ -67,7 +67,7 @@ function operationOf(context: VariableContext, op: string, variable: Variable): 
     }
     case 'delete':
     case 'delete-cas': {
-      const wrong = wrongVariablePath(variable.Path);
+      const wrong = variablePathError(variable.Path);
       refuseWrong(wrong === undefined ? [] : [wrong]);
       const checkIndex = op === 'delete-cas' ? variable.ModifyIndex : undefined;
       return (tx) => deleteVariable(tx, place, { checkIndex, lockId });

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import type { Allocation } from '@serai/api';
 import fc from 'fast-check';
 import { seededRandom } from '#base';
-import { noUse, withUse } from '#model';
+import { addNodeUsage, noNodeUsage } from '#model';
 import { mockAlloc } from '#testing';
 import { indexesOf } from '../tables/definitions.ts';
 import { noRows, type Table } from '../tree/table.ts';
@@ -64,7 +64,7 @@ function assertSame(table: AllocTable, expected: Table<Allocation>, from: string
     }
   }
   for (const node of nodes) {
-    const use = expected.inIndex('node', node).reduce((sum, row) => withUse(sum, row, 1), noUse);
+    const use = expected.inIndex('node', node).reduce((sum, row) => addNodeUsage(sum, row, 1), noNodeUsage);
     assert.deepEqual(table.onNode(node).use, use);
   }
 }

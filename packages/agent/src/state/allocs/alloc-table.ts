@@ -4,7 +4,7 @@
 
 import type { Allocation } from '@serai/api';
 import { must } from '#base';
-import { type NodeUse, noUse, usesSame, withUse } from '#model';
+import { addNodeUsage, type NodeUsage, noNodeUsage, usesSameResources } from '#model';
 import {
   type IndexDefinition,
   type IndexRange,
@@ -29,12 +29,12 @@ interface Family {
 /** Summary of a node's allocations, available without iterating over them. */
 export interface OnNode {
   /** Their total resource use. */
-  readonly use: NodeUse;
+  readonly use: NodeUsage;
   /** Identical as long as none of them changes. It holds no rows. */
   readonly version: object;
 }
 
-const emptyNode: OnNode = { use: noUse, version: {} };
+const emptyNode: OnNode = { use: noNodeUsage, version: {} };
 
 /** The persistent allocations table. Rows live in numbered slots, and the indexes hold slot numbers. */
 export class AllocTable implements Table<Allocation>, RowsByKey<Allocation> {
@@ -157,16 +157,16 @@ export class AllocTable implements Table<Allocation>, RowsByKey<Allocation> {
     { from, to, move }: { from: string | undefined; to: string | undefined; move: RowMove<Allocation> },
   ): void {
     const { before, row, edit } = move;
-    const isSame = before && row && usesSame(before, row);
+    const isSame = before && row && usesSameResources(before, row);
     if (before && from !== undefined && !isSame) {
       const bucket = this.#own(place, from, edit);
-      bucket.use = withUse(bucket.use, before, -1);
+      bucket.use = addNodeUsage(bucket.use, before, -1);
       if (from !== to) this.#leave(place, from, edit);
     }
     if (!row || to === undefined) return;
     const bucket = this.#own(place, to, edit);
     if (from !== to) bucket.join(slot);
-    if (!isSame) bucket.use = withUse(bucket.use, row, 1);
+    if (!isSame) bucket.use = addNodeUsage(bucket.use, row, 1);
   }
 
   #leave(place: number, value: string, edit: Edit | undefined): void {

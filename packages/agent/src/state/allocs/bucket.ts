@@ -2,7 +2,7 @@
 // An index bucket: the slots of the allocations that share one index value. An insert pushes to a list that table
 // versions share. Removals and sorting by ID are applied lazily on read.
 
-import { type NodeUse, noUse } from '#model';
+import { type NodeUsage, noNodeUsage } from '#model';
 import type { Edit } from '../tree/tree.ts';
 import { byId } from './id-index.ts';
 
@@ -16,7 +16,7 @@ const spareEntries = 8;
 export class Bucket {
   size = 0;
   /** For the node index: the allocations' total resource use. */
-  use: NodeUse = noUse;
+  use: NodeUsage = noNodeUsage;
   /** May be longer than `#length`: the rest belongs to later versions. Nothing in it is ever replaced. */
   #slots: number[];
   #length = 0;

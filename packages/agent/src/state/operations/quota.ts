@@ -4,7 +4,7 @@
 
 import type { Allocation, QuotaSpec } from '@serai/api';
 import { AppError } from '#base';
-import { addQuotaUse, allocQuotaUse, noQuotaUse, type QuotaUse } from '#model';
+import { addQuotaUsage, allocQuotaUsage, noQuotaUsage, type QuotaUsage } from '#model';
 import type { Tx } from '../tx.ts';
 
 /** Creates or updates quota specifications. */
@@ -38,10 +38,10 @@ export function deleteQuotas(tx: Tx, names: readonly string[]): void {
 export function recountQuota(tx: Tx, name: string): void {
   if (name === '' || !tx.get('quotaSpecs', name)) return;
   const namespaces = namespacesOf(tx, name);
-  let use = noQuotaUse;
+  let use = noQuotaUsage;
   if (namespaces.size > 0) {
     for (const alloc of tx.allocs())
-      if (namespaces.has(alloc.Namespace)) use = addQuotaUse(use, allocQuotaUse(alloc));
+      if (namespaces.has(alloc.Namespace)) use = addQuotaUsage(use, allocQuotaUsage(alloc));
   }
   putUse(tx, name, use);
 }
@@ -50,7 +50,7 @@ function namespacesOf(tx: Tx, quota: string): Set<string> {
   return new Set([...tx.namespaces()].filter(({ Quota }) => Quota === quota).map(({ Name }) => Name));
 }
 
-function putUse(tx: Tx, name: string, use: QuotaUse): void {
+function putUse(tx: Tx, name: string, use: QuotaUsage): void {
   const existing = tx.get('quotaUsages', name);
   const CreateIndex = existing?.CreateIndex ?? tx.index;
   tx.put('quotaUsages', { Name: name, Use: use, CreateIndex, ModifyIndex: tx.index });
@@ -59,7 +59,7 @@ function putUse(tx: Tx, name: string, use: QuotaUse): void {
 /** Collects one operation's changes to quota usage, so that they are written once at the end. */
 export class QuotaChanges {
   readonly #tx: Tx;
-  readonly #changes = new Map<string, QuotaUse>();
+  readonly #changes = new Map<string, QuotaUsage>();
   /** of the last allocation: those of an operation are nearly always of one namespace */
   #last: { readonly namespace: string; readonly quota: string } | undefined;
 
@@ -70,15 +70,15 @@ export class QuotaChanges {
   add(before: Allocation | undefined, after: Allocation): void {
     const quota = this.#quotaOf(after.Namespace);
     if (quota === '') return;
-    const was = before ? allocQuotaUse(before) : noQuotaUse;
-    const change = addQuotaUse(allocQuotaUse(after), was, -1);
-    this.#changes.set(quota, addQuotaUse(this.#changes.get(quota) ?? noQuotaUse, change));
+    const was = before ? allocQuotaUsage(before) : noQuotaUsage;
+    const change = addQuotaUsage(allocQuotaUsage(after), was, -1);
+    this.#changes.set(quota, addQuotaUsage(this.#changes.get(quota) ?? noQuotaUsage, change));
   }
 
   apply(): void {
     for (const [quota, change] of this.#changes) {
       if (Object.values(change).every((amount) => amount === 0)) continue;
-      putUse(this.#tx, quota, addQuotaUse(this.#tx.get('quotaUsages', quota)?.Use ?? noQuotaUse, change));
+      putUse(this.#tx, quota, addQuotaUsage(this.#tx.get('quotaUsages', quota)?.Use ?? noQuotaUsage, change));
     }
   }
 

@@ -31,7 +31,7 @@ import type {
   ServiceRegistration,
   TaskGroupHostVolumeClaim,
 } from '@serai/api';
-import type { CsiClaimRow, CsiVolumeRow, QuotaUse } from '#model';
+import type { CsiClaimRow, CsiVolumeRow, QuotaUsage } from '#model';
 import type { AclBootstrap, AclTokenRow, OneTimeTokenRow, SessionRow } from './acl-rows.ts';
 import type { CatalogGrantRow, CatalogTokenRow } from './consul-acl-rows.ts';
 import type {
@@ -121,7 +121,7 @@ export interface SilentNodesRow {
 /** The combined resource usage of the allocations in a quota's namespaces. */
 export interface QuotaUsageRow {
   readonly Name: string;
-  readonly Use: QuotaUse;
+  readonly Use: QuotaUsage;
   readonly CreateIndex: number;
   readonly ModifyIndex: number;
 }

@@ -7,7 +7,7 @@ import { access, chmod, chown, mkdir, readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { NodeVolumeOrder, Static } from '@serai/api';
 import { AppError, type Clock } from '#base';
-import { isVolumePlugin } from '#model';
+import { isVolumePluginName } from '#model';
 import type { Supervisor } from '#supervisor';
 
 /** The servers' request to create or register a dynamic host volume on a node. */
@@ -128,7 +128,7 @@ export class HostVolumePlugins {
     if (!this.#deps.supervisor) return [];
     const names = await readdir(this.#options.pluginDir).catch(() => []);
     const found: string[] = [];
-    for (const name of names.filter((each) => isVolumePlugin(each) && each !== builtIn)) {
+    for (const name of names.filter((each) => isVolumePluginName(each) && each !== builtIn)) {
       const path = join(this.#options.pluginDir, name);
       if (
         await access(path, constants.X_OK).then(
@@ -169,7 +169,7 @@ export class HostVolumePlugins {
   ): Promise<string> {
     const { supervisor, clock } = this.#deps;
     // The servers check this too, but a name must never escape the plugin directory.
-    if (!isVolumePlugin(name) || !(await this.#executables()).includes(name) || !supervisor)
+    if (!isVolumePluginName(name) || !(await this.#executables()).includes(name) || !supervisor)
       throw new AppError('not-found', `there is no volume plugin ${JSON.stringify(name)} on this node`);
     const path = join(this.#options.pluginDir, name);
     const { operation, env } = call;

@@ -3,7 +3,7 @@
 
 import { formatDuration, type Task, type TaskGroup } from '@serai/api';
 import { type ErrorList, quote } from '../error-list.ts';
-import { hasNull } from '../path.ts';
+import { hasNulCharacter } from '../path.ts';
 import { validateAffinities, validateConstraints } from '../placement.ts';
 import { validateRestart } from '../policies.ts';
 import { validateTaskServices } from '../service/service.ts';
@@ -43,7 +43,7 @@ function validateTaskName(errors: ErrorList, name: string): void {
     return;
   }
   errors.addIf(/[/\\]/.test(name), 'Task name cannot include slashes');
-  errors.addIf(hasNull(name), 'Task name contains a null character');
+  errors.addIf(hasNulCharacter(name), 'Task name contains a null character');
   errors.addIf(reservedNames.has(name) || name.startsWith('.'), `Task name ${quote(name)} is reserved`);
   errors.addIf(
     Buffer.byteLength(name) > maxTaskNameBytes,

@@ -17,7 +17,7 @@ const accessModes = [
 ];
 
 /** Whether a string is a valid name for a host volume plugin. */
-export function isVolumePlugin(name: string): boolean {
+export function isVolumePluginName(name: string): boolean {
   return pluginName.test(name);
 }
 
@@ -42,13 +42,16 @@ export function validateHostVolume(volume: HostVolume, { made }: { readonly made
   addIf(max > 0 && min > max, `capacity_max (${max}) must be larger than capacity_min (${min})`);
   if (made) {
     addIf(
-      !isVolumePlugin(PluginID),
+      !isVolumePluginName(PluginID),
       `plugin_id ${quote(PluginID)} can't be the name of a plugin; "mkdir" is built in`,
     );
     addIf(HostPath !== '', 'host_path is for volumes that are registered; a plugin chooses its own');
   } else {
     addIf(!HostPath.startsWith('/'), `host_path ${quote(HostPath)} must be an absolute path on the node`);
-    addIf(HostPath.includes('\0') || HostPath.split('/').includes('..'), 'host_path must not contain ".." or a NUL byte');
+    addIf(
+      HostPath.includes('\0') || HostPath.split('/').includes('..'),
+      'host_path must not contain ".." or a NUL byte',
+    );
     addIf(NodeID === '', 'missing node_id: the node where the volume is');
   }
   for (const { AccessMode, AttachmentMode } of volume.RequestedCapabilities ?? []) {

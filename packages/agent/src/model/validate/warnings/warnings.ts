@@ -3,8 +3,8 @@
 
 import { Job, type Task, TaskGroup } from '@serai/api';
 import type { SlicedWork } from '#base';
-import { isGateway } from '../../canonicalize/group.ts';
-import { overGroups } from '../../canonicalize/group-slices.ts';
+import { isGatewayGroup } from '../../canonicalize/group.ts';
+import { mapGroupsInSlices } from '../../canonicalize/group-slices.ts';
 import { quote } from '../error-list.ts';
 import { shortDurations } from './short-durations.ts';
 
@@ -19,7 +19,7 @@ export interface WarningOptions {
 /** Returns warnings about a job's deprecated, ignored or suspicious settings, in slices. */
 export function* jobWarnings(job: Job, options: WarningOptions): SlicedWork<string[]> {
   const warnings = shortDurations(Job, { ...job, TaskGroups: null });
-  yield* overGroups(job.TaskGroups ?? [], (group) => {
+  yield* mapGroupsInSlices(job.TaskGroups ?? [], (group) => {
     warnings.push(...shortDurations(TaskGroup, group, `TaskGroups[${group.Name}]`));
     for (const warning of groupWarnings(group, job, options))
       warnings.push(`Group ${quote(group.Name)} has warnings: ${warning}`);
@@ -63,10 +63,8 @@ function groupWarnings(group: TaskGroup, job: Job, { catalog = false }: WarningO
         'mbits has been deprecated as of Nomad 0.12.0. Please remove mbits from the network block',
       );
   }
-  if ((group.Tasks?.length ?? 0) === 0 && isGateway(group))
-    warnings.push(
-      'no task runs for it: Consul gateways are not supported',
-    );
+  if ((group.Tasks?.length ?? 0) === 0 && isGatewayGroup(group))
+    warnings.push('no task runs for it: Consul gateways are not supported');
   for (const task of group.Tasks ?? []) {
     warnings.push(...unusedParts(task));
     if ((task.Resources?.IOPS ?? 0) > 0)

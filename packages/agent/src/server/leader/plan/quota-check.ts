@@ -2,7 +2,14 @@
 // The plan applier's quota check.
 
 import type { Allocation } from '@serai/api';
-import { addQuotaUse, allocQuotaUse, noQuotaUse, type Plan, quotaExhausted, quotaLimitOf } from '#model';
+import {
+  addQuotaUsage,
+  allocQuotaUsage,
+  noQuotaUsage,
+  type Plan,
+  quotaExhausted,
+  quotaLimitOf,
+} from '#model';
 import type { StateReader } from '#state';
 
 /** Whether a plan's new allocations fit in its namespace's quota. */
@@ -11,14 +18,14 @@ export function fitsQuota(state: StateReader, plan: Plan): boolean {
   const quota = namespace === undefined ? undefined : state.quotaOf(namespace);
   const limit = quota && quotaLimitOf(quota.spec, plan.job?.Region ?? '');
   if (!quota || !limit) return true;
-  let change = noQuotaUse;
+  let change = noQuotaUsage;
   for (const alloc of each(plan.nodeAllocation))
-    if (!state.alloc(alloc.ID)) change = addQuotaUse(change, allocQuotaUse(alloc));
+    if (!state.alloc(alloc.ID)) change = addQuotaUsage(change, allocQuotaUsage(alloc));
   // Ignoring evictions in other namespaces only makes this check stricter.
   for (const { ID } of [...each(plan.nodeUpdate), ...each(plan.nodePreemptions)]) {
     const existing = state.alloc(ID);
     if (existing && existing.Namespace === namespace)
-      change = addQuotaUse(change, allocQuotaUse(existing), -1);
+      change = addQuotaUsage(change, allocQuotaUsage(existing), -1);
   }
   return quotaExhausted(limit, quota.use, change).length === 0;
 }

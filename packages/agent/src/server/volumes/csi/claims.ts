@@ -14,8 +14,8 @@ import { AppError } from '#base';
 import {
   type CsiClaimRow,
   type CsiVolumeRow,
+  csiClaimModeOf,
   csiRequestsOf,
-  csiUseOf,
   isClientTerminal,
   isTerminal,
 } from '#model';
@@ -46,7 +46,7 @@ export async function claimVolume(
   const attaches = attachesVolumes(state, row.Volume.PluginID);
   const nodeName = info?.NodeInfo?.ID ?? args.ExternalNodeID;
   const claim = {
-    ...csiUseOf(requested.request),
+    ...csiClaimModeOf(requested.request),
     Namespace: alloc.Namespace,
     VolumeID: row.ID,
     AllocID: alloc.ID,

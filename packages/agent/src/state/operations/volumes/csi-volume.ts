@@ -7,10 +7,10 @@ import { AppError } from '#base';
 import {
   type CsiClaimRow,
   type CsiVolumeRow,
+  csiClaimError,
+  csiClaimModeOf,
   csiRequestsOf,
-  csiUseOf,
   isTerminal,
-  refuseCsiUse,
 } from '#model';
 import { csiClaimKey, csiVolumeKey } from '../../tables/keys.ts';
 import type { Tx } from '../../tx.ts';
@@ -59,7 +59,7 @@ export function reserveCsiVolumes(tx: Tx, alloc: Allocation): void {
   for (const { volumeId, request } of csiRequestsOf(alloc)) {
     if (!tx.csiVolume(alloc.Namespace, volumeId)) continue;
     tx.put('csiClaims', {
-      ...csiUseOf(request),
+      ...csiClaimModeOf(request),
       Namespace: alloc.Namespace,
       VolumeID: volumeId,
       AllocID: alloc.ID,
@@ -82,7 +82,7 @@ export function publishCsiClaim(tx: Tx, claim: NewRow<CsiClaimRow>): void {
   const others = tx
     .csiClaims(claim.Namespace, claim.VolumeID)
     .filter(({ AllocID, State }) => AllocID !== claim.AllocID && State !== 'reserved');
-  const refusal = refuseCsiUse(volume.Volume, claim, others);
+  const refusal = csiClaimError(volume.Volume, claim, others);
   if (refusal !== undefined)
     throw new AppError(
       others.length === 0 ? 'invalid' : 'unavailable',

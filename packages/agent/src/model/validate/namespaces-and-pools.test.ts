@@ -19,10 +19,10 @@ import { mockJob, mockTask, mockTaskGroup } from '#testing';
 import {
   checkJobInNamespace,
   maxDescriptionLength,
-  maxDivisionEntries,
+  maxNamespaceOrPoolEntries,
   validateNamespace,
   validateNodePool,
-} from './divisions.ts';
+} from './namespaces-and-pools.ts';
 
 const namespace = (fields: Partial<Namespace> = {}): Namespace => make(Namespace, { Name: 'dev', ...fields });
 const pools = (fields: Partial<NonNullable<Namespace['NodePoolConfiguration']>>): Namespace =>
@@ -51,7 +51,9 @@ describe('a namespace', () => {
     assert.deepEqual(validateNamespace(fits), []);
     const long = namespace({ Description: 'x'.repeat(maxDescriptionLength + 1) });
     assert.deepEqual(validateNamespace(long), ['description longer than 256']);
-    const many = Object.fromEntries(Array.from({ length: maxDivisionEntries + 1 }, (_, i) => [`k${i}`, '']));
+    const many = Object.fromEntries(
+      Array.from({ length: maxNamespaceOrPoolEntries + 1 }, (_, i) => [`k${i}`, '']),
+    );
     assert.match(validateNamespace(namespace({ Meta: many })).join(), /more than 256 entries/);
     assert.match(validateNamespace(namespace({ Meta: { k: 'x'.repeat(2_000) } })).join(), /longer than 1024/);
   });
@@ -67,7 +69,7 @@ describe('a namespace', () => {
   });
 
   test('has lists of a bounded size', () => {
-    const names = Array.from({ length: maxDivisionEntries + 1 }, (_, i) => `d${i}`);
+    const names = Array.from({ length: maxNamespaceOrPoolEntries + 1 }, (_, i) => `d${i}`);
     assert.match(validateNamespace(capable({ EnabledTaskDrivers: names })).join(), /more than 256 names/);
     assert.match(validateNamespace(pools({ Denied: ['x'.repeat(2_000)] })).join(), /longer than 1024/);
   });

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { CSIInfo, type CSINodeInfo, CSINodeInfo as CSINodeInfoSchema, make, Node } from '@serai/api';
-import { type CsiUse, refuseCsiNode, refuseCsiUse } from './csi-use.ts';
+import { type CsiClaimMode, csiClaimError, csiNodeError } from './csi-claims.ts';
 
 const modes = [
   'single-node-reader-only',
@@ -17,7 +17,7 @@ const volume = {
   Topologies: null,
   RequestedCapabilities: modes.map((AccessMode) => ({ AccessMode, AttachmentMode: 'file-system' })),
 };
-const use = (AccessMode: string, ReadOnly = false): CsiUse => ({
+const use = (AccessMode: string, ReadOnly = false): CsiClaimMode => ({
   AccessMode,
   AttachmentMode: 'file-system',
   ReadOnly,
@@ -25,7 +25,7 @@ const use = (AccessMode: string, ReadOnly = false): CsiUse => ({
 
 test('who may have a volume beside whom', () => {
   const allowed = (mode: string, wish: boolean, ...others: readonly boolean[]): boolean =>
-    refuseCsiUse(
+    csiClaimError(
       volume,
       use(mode, wish),
       others.map((reads) => use(mode, reads)),
@@ -43,10 +43,10 @@ test('who may have a volume beside whom', () => {
 
 test('a mode that the volume does not have, or that others do not share, is refused', () => {
   const one = { ...volume, RequestedCapabilities: volume.RequestedCapabilities.slice(1, 2) };
-  assert.match(refuseCsiUse(one, use('multi-node-multi-writer'), []) ?? '', /has no capability/);
+  assert.match(csiClaimError(one, use('multi-node-multi-writer'), []) ?? '', /has no capability/);
   const other = [use('multi-node-reader-only', true)];
   assert.match(
-    refuseCsiUse(volume, use('multi-node-multi-writer'), other) ?? '',
+    csiClaimError(volume, use('multi-node-multi-writer'), other) ?? '',
     /in use as multi-node-reader/,
   );
 });
@@ -58,16 +58,16 @@ test('a node needs the plugin, well, and within reach of the volume', () => {
         p: make(CSIInfo, { Healthy, RequiresTopologies: true, NodeInfo: make(CSINodeInfoSchema, NodeInfo) }),
       },
     });
-  assert.equal(refuseCsiNode(volume, make(Node, {})), 'CSI plugin p is missing');
-  assert.equal(refuseCsiNode(volume, nodeWith(false)), 'CSI plugin p is unhealthy');
-  assert.equal(refuseCsiNode(volume, nodeWith(true)), undefined);
+  assert.equal(csiNodeError(volume, make(Node, {})), 'CSI plugin p is missing');
+  assert.equal(csiNodeError(volume, nodeWith(false)), 'CSI plugin p is unhealthy');
+  assert.equal(csiNodeError(volume, nodeWith(true)), undefined);
   const inRack = { ...volume, Topologies: [{ Segments: { rack: 'R1' } }, { Segments: { rack: 'R2' } }] };
   const at = (rack: string): Node =>
     nodeWith(true, { AccessibleTopology: { Segments: { rack, zone: 'z' } } });
-  assert.equal(refuseCsiNode(inRack, at('R2')), undefined);
-  assert.match(refuseCsiNode(inRack, at('R3')) ?? '', /topology/);
+  assert.equal(csiNodeError(inRack, at('R2')), undefined);
+  assert.match(csiNodeError(inRack, at('R3')) ?? '', /topology/);
   assert.equal(
-    refuseCsiNode({ ...volume, PluginID: 'constructor' }, at('R1')),
+    csiNodeError({ ...volume, PluginID: 'constructor' }, at('R1')),
     'CSI plugin constructor is missing',
   );
 });

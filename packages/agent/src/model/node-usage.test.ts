@@ -2,26 +2,26 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { mockAlloc } from '#testing';
-import { noUse, takesAmountsOnly, usesSame, withUse } from './node-use.ts';
+import { addNodeUsage, noNodeUsage, usesOnlyQuantities, usesSameResources } from './node-usage.ts';
 
 test('what is added and taken away again leaves nothing', () => {
   const alloc = mockAlloc();
-  const use = withUse(noUse, alloc, 1);
+  const use = addNodeUsage(noNodeUsage, alloc, 1);
   assert.deepEqual(use, { cpuShares: 500, memoryMb: 256, diskMb: 150, allocs: 1 });
-  assert.deepEqual(withUse(use, alloc, -1), noUse);
+  assert.deepEqual(addNodeUsage(use, alloc, -1), noNodeUsage);
 });
 
 test('an allocation that ended on its client takes nothing, one that is to stop still does', () => {
-  assert.equal(withUse(noUse, mockAlloc({ ClientStatus: 'complete' }), 1), noUse);
-  assert.equal(withUse(noUse, mockAlloc({ DesiredStatus: 'stop' }), 1).cpuShares, 500);
+  assert.equal(addNodeUsage(noNodeUsage, mockAlloc({ ClientStatus: 'complete' }), 1), noNodeUsage);
+  assert.equal(addNodeUsage(noNodeUsage, mockAlloc({ DesiredStatus: 'stop' }), 1).cpuShares, 500);
 });
 
 test('rows take the same while node, resources and being over stay', () => {
   const alloc = mockAlloc();
-  assert.ok(usesSame(alloc, { ...alloc, ClientStatus: 'running' }));
-  assert.ok(!usesSame(alloc, { ...alloc, ClientStatus: 'failed' }));
-  assert.ok(!usesSame(alloc, { ...alloc, NodeID: 'other' }));
-  assert.ok(!usesSame(alloc, { ...alloc, AllocatedResources: null }));
+  assert.ok(usesSameResources(alloc, { ...alloc, ClientStatus: 'running' }));
+  assert.ok(!usesSameResources(alloc, { ...alloc, ClientStatus: 'failed' }));
+  assert.ok(!usesSameResources(alloc, { ...alloc, NodeID: 'other' }));
+  assert.ok(!usesSameResources(alloc, { ...alloc, AllocatedResources: null }));
 });
 
 test('ports, cores and devices are more than amounts', () => {
@@ -33,10 +33,12 @@ test('ports, cores and devices are more than amounts', () => {
   assert.ok(web);
   const task = { ...web, Networks: null, Devices: null, Cpu: { CpuShares: 1, ReservedCores: null } };
   const amounts = { ...resources, Shared: shared, Tasks: { web: task } };
-  assert.ok(takesAmountsOnly({ AllocatedResources: null }));
-  assert.ok(takesAmountsOnly({ AllocatedResources: amounts }));
+  assert.ok(usesOnlyQuantities({ AllocatedResources: null }));
+  assert.ok(usesOnlyQuantities({ AllocatedResources: amounts }));
   const port = { Label: 'http', Value: 80, To: 0, HostIP: '', IgnoreCollision: false };
-  assert.ok(!takesAmountsOnly({ AllocatedResources: { ...amounts, Shared: { ...shared, Ports: [port] } } }));
+  assert.ok(
+    !usesOnlyQuantities({ AllocatedResources: { ...amounts, Shared: { ...shared, Ports: [port] } } }),
+  );
   const pinned = { ...task, Cpu: { CpuShares: 1, ReservedCores: [1] } };
-  assert.ok(!takesAmountsOnly({ AllocatedResources: { ...amounts, Tasks: { web: pinned } } }));
+  assert.ok(!usesOnlyQuantities({ AllocatedResources: { ...amounts, Tasks: { web: pinned } } }));
 });

@@ -11,7 +11,7 @@ import { allocIndex, findTaskGroup } from './alloc.ts';
 export type CsiClaimState = 'reserved' | 'published' | 'unmounted';
 
 /** An allocation's claim on a CSI volume, from placement until the volume is released. */
-export interface CsiClaimRow extends CsiUse {
+export interface CsiClaimRow extends CsiClaimMode {
   readonly Namespace: string;
   readonly VolumeID: string;
   readonly AllocID: string;
@@ -24,7 +24,7 @@ export interface CsiClaimRow extends CsiUse {
 }
 
 /** The modes in which an allocation uses, or asks to use, a CSI volume. */
-export interface CsiUse {
+export interface CsiClaimMode {
   readonly ReadOnly: boolean;
   readonly AccessMode: string;
   readonly AttachmentMode: string;
@@ -69,37 +69,40 @@ export function csiRequestsOf(alloc: Allocation): readonly CsiRequest[] {
 }
 
 /** Extracts the access and attachment modes from a volume request. */
-export const csiUseOf = ({ ReadOnly, AccessMode, AttachmentMode }: VolumeRequest): CsiUse => ({
+export const csiClaimModeOf = ({ ReadOnly, AccessMode, AttachmentMode }: VolumeRequest): CsiClaimMode => ({
   ReadOnly,
   AccessMode,
   AttachmentMode,
 });
 
 /** Returns why a CSI volume can't be used as requested, or undefined if it can. `others` are its current users. */
-export function refuseCsiUse(
+export function csiClaimError(
   { ID, RequestedCapabilities }: Pick<CSIVolume, 'ID' | 'RequestedCapabilities'>,
-  wish: CsiUse,
-  others: readonly CsiUse[],
+  requested: CsiClaimMode,
+  others: readonly CsiClaimMode[],
 ): string | undefined {
   const offered = (RequestedCapabilities ?? []).some(
     ({ AccessMode, AttachmentMode }) =>
-      AccessMode === wish.AccessMode && AttachmentMode === wish.AttachmentMode,
+      AccessMode === requested.AccessMode && AttachmentMode === requested.AttachmentMode,
   );
-  if (!offered) return `CSI volume ${ID} has no capability ${wish.AccessMode} with ${wish.AttachmentMode}`;
+  if (!offered)
+    return `CSI volume ${ID} has no capability ${requested.AccessMode} with ${requested.AttachmentMode}`;
   const other = others.find(
     ({ AccessMode, AttachmentMode }) =>
-      AccessMode !== wish.AccessMode || AttachmentMode !== wish.AttachmentMode,
+      AccessMode !== requested.AccessMode || AttachmentMode !== requested.AttachmentMode,
   );
   if (other) return `CSI volume ${ID} is in use as ${other.AccessMode} with ${other.AttachmentMode}`;
-  switch (wish.AccessMode) {
+  switch (requested.AccessMode) {
     case 'multi-node-multi-writer':
     case 'multi-node-reader-only':
       return undefined;
     case 'multi-node-single-writer':
-      return wish.ReadOnly || others.every(({ ReadOnly }) => ReadOnly) ? undefined : exhausted(ID, 'writer');
+      return requested.ReadOnly || others.every(({ ReadOnly }) => ReadOnly)
+        ? undefined
+        : exhausted(ID, 'writer');
     default:
       // Single-node modes allow one claim at a time.
-      return others.length === 0 ? undefined : exhausted(ID, wish.ReadOnly ? 'reader' : 'writer');
+      return others.length === 0 ? undefined : exhausted(ID, requested.ReadOnly ? 'reader' : 'writer');
   }
 }
 
@@ -107,7 +110,7 @@ const exhausted = (id: string, claims: string): string =>
   `CSI volume ${id} has exhausted its available ${claims} claims`;
 
 /** Returns why a node can't mount a CSI volume regardless of other users, or undefined if it can. */
-export function refuseCsiNode(
+export function csiNodeError(
   { ID, PluginID, Topologies }: Pick<CSIVolume, 'ID' | 'PluginID' | 'Topologies'>,
   node: Node,
 ): string | undefined {

@@ -6,7 +6,7 @@ import { isClientTerminal } from './alloc.ts';
 import { allocResourcesTotal } from './resources.ts';
 
 /** The total resources used on a node: CPU in MHz, memory and disk in MiB, and the number of allocations. */
-export interface NodeUse {
+export interface NodeUsage {
   readonly cpuShares: number;
   readonly memoryMb: number;
   readonly diskMb: number;
@@ -15,13 +15,13 @@ export interface NodeUse {
 }
 
 /** The usage of a node without allocations. */
-export const noUse: NodeUse = { cpuShares: 0, memoryMb: 0, diskMb: 0, allocs: 0 };
+export const noNodeUsage: NodeUsage = { cpuShares: 0, memoryMb: 0, diskMb: 0, allocs: 0 };
 
 /**
  * Returns a node's usage with an allocation added (sign 1) or removed (sign -1). A client-terminal allocation uses
  * nothing.
  */
-export function withUse(use: NodeUse, alloc: Allocation, sign: 1 | -1): NodeUse {
+export function addNodeUsage(use: NodeUsage, alloc: Allocation, sign: 1 | -1): NodeUsage {
   if (isClientTerminal(alloc)) return use;
   const total = allocResourcesTotal(alloc);
   return {
@@ -33,7 +33,7 @@ export function withUse(use: NodeUse, alloc: Allocation, sign: 1 | -1): NodeUse 
 }
 
 /** Whether two versions of an allocation use the same resources on the same node. */
-export function usesSame(a: Allocation, b: Allocation): boolean {
+export function usesSameResources(a: Allocation, b: Allocation): boolean {
   return (
     a.NodeID === b.NodeID &&
     a.AllocatedResources === b.AllocatedResources &&
@@ -42,7 +42,7 @@ export function usesSame(a: Allocation, b: Allocation): boolean {
 }
 
 /** Whether an allocation uses only quantities, and no specific port, core or device that another could hold. */
-export function takesAmountsOnly(alloc: Pick<Allocation, 'AllocatedResources'>): boolean {
+export function usesOnlyQuantities(alloc: Pick<Allocation, 'AllocatedResources'>): boolean {
   const resources = alloc.AllocatedResources;
   if (!resources) return true;
   const { Ports, Networks } = resources.Shared;

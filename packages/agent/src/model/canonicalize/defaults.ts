@@ -4,7 +4,7 @@
 import type { Input } from '@serai/api';
 
 /** Returns `value`, or `fallback` if it is null, undefined or empty. */
-export function textOr(value: string | null | undefined, fallback: string): string {
+export function stringOr(value: string | null | undefined, fallback: string): string {
   return value === null || value === undefined || value === '' ? fallback : value;
 }
 
@@ -31,21 +31,21 @@ function isZero(value: unknown): boolean {
 const defaultWeight = 50;
 
 /** Returns an affinity or spread with the default weight if it has none. */
-export function withWeight<T extends { readonly Weight?: number | null | undefined }>(
+export function withDefaultWeight<T extends { readonly Weight?: number | null | undefined }>(
   item: T,
 ): T & { readonly Weight: number } {
   return { ...item, Weight: item.Weight ?? defaultWeight };
 }
 
 /** Returns a list without its null and undefined elements. A missing list gives an empty one. */
-export function present<T>(list: readonly (T | null | undefined)[] | null | undefined): T[] {
+export function nonNullItems<T>(list: readonly (T | null | undefined)[] | null | undefined): T[] {
   return (list ?? []).filter((item): item is T => item !== null && item !== undefined);
 }
 
 /** Maps the non-null elements of a list. A missing list stays null. */
-export function mapPresent<T, R>(
+export function mapNonNull<T, R>(
   list: readonly (T | null | undefined)[] | null | undefined,
   change: (item: T) => R,
 ): R[] | null {
-  return list ? present(list).map(change) : null;
+  return list ? nonNullItems(list).map(change) : null;
 }

@@ -13,12 +13,12 @@ import { isInterpolated } from './path.ts';
  */
 export const maxDescriptionLength = 256;
 /** Maximum number of entries in the `meta` or in one list of names of a namespace or node pool. More are rejected. */
-export const maxDivisionEntries = 256;
+export const maxNamespaceOrPoolEntries = 256;
 /**
  * Maximum length in characters of one `meta` entry (key plus value) or listed name of a namespace or node pool. Longer
  * ones are rejected.
  */
-export const maxDivisionEntryLength = 1_024;
+export const maxNamespaceOrPoolEntryLength = 1_024;
 
 const namespaceName = /^[a-zA-Z0-9-]{1,128}$/;
 const poolName = /^[a-zA-Z0-9_-]{1,128}$/;
@@ -157,16 +157,19 @@ function checkDescription(errors: ErrorList, description: string): void {
 
 function checkMeta(errors: ErrorList, meta: Readonly<Record<string, string>> | null): void {
   const entries = Object.entries(meta ?? {});
-  const long = entries.some(([key, value]) => key.length + value.length > maxDivisionEntryLength);
-  errors.addIf(entries.length > maxDivisionEntries, `meta has more than ${maxDivisionEntries} entries`);
-  errors.addIf(long, `an entry of meta is longer than ${maxDivisionEntryLength} characters`);
+  const long = entries.some(([key, value]) => key.length + value.length > maxNamespaceOrPoolEntryLength);
+  errors.addIf(
+    entries.length > maxNamespaceOrPoolEntries,
+    `meta has more than ${maxNamespaceOrPoolEntries} entries`,
+  );
+  errors.addIf(long, `an entry of meta is longer than ${maxNamespaceOrPoolEntryLength} characters`);
 }
 
 function checkNames(errors: ErrorList, what: string, names: readonly string[] | null): void {
-  const long = names?.some((name) => name.length > maxDivisionEntryLength) ?? false;
+  const long = names?.some((name) => name.length > maxNamespaceOrPoolEntryLength) ?? false;
   errors.addIf(
-    (names?.length ?? 0) > maxDivisionEntries,
-    `a list of ${what} has more than ${maxDivisionEntries} names`,
+    (names?.length ?? 0) > maxNamespaceOrPoolEntries,
+    `a list of ${what} has more than ${maxNamespaceOrPoolEntries} names`,
   );
-  errors.addIf(long, `a name in ${what} is longer than ${maxDivisionEntryLength} characters`);
+  errors.addIf(long, `a name in ${what} is longer than ${maxNamespaceOrPoolEntryLength} characters`);
 }

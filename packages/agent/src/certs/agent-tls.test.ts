@@ -115,7 +115,7 @@ test('a reload takes over all of it, and none of it when anything is wrong', asy
     [() => writeFile(options.keyFile, 'garbage'), /key\.pem: holds no PEM block/],
     [async () => await write(ca, { role: 'client' }), /needs a certificate for "server/],
     [async () => await write(ca, { notAfterMs: -60_000, notBeforeMs: -dayMs }), /cert\.pem: .* expired at/],
-    [async () => await rm(options.caFile), /ca\.pem: tls\.ca_file can not be read: does not exist/],
+    [async () => await rm(options.caFile), /ca\.pem: tls\.ca_file cannot be read: does not exist/],
   ];
   for (const [breaks, reason] of broken) {
     await write(ca);

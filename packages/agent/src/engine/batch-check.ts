@@ -11,6 +11,7 @@ export function batchBytes(batch: Batch): number {
   return bytes;
 }
 
+/** Checks a batch's index and size before it is committed. @throws AppError `internal` or `limit` */
 export function checkBatch(batch: Batch, limits: BatchLimits): void {
   if (batch.index !== batch.expect + 1) {
     throw new AppError('internal', `a batch after index ${batch.expect} can't have index ${batch.index}`);

@@ -12,6 +12,7 @@ const maxBatches = 4096;
 /** Default maximum size in bytes of the recent batches kept for lagging followers. The oldest are dropped first. */
 const defaultMaxBytes = 4 * 1024 * 1024;
 
+/** A bounded buffer of recently committed batches, which followers read in order. */
 export class BatchFeed {
   readonly #recent: { readonly batch: CommittedBatch; readonly bytes: number }[] = [];
   readonly #waiting = new Set<() => void>();
@@ -26,7 +27,7 @@ export class BatchFeed {
     this.#last = index;
   }
 
-  /** Newest index it knows. */
+  /** The index of the latest batch. */
   get index(): number {
     return this.#last;
   }
@@ -61,11 +62,11 @@ export class BatchFeed {
     }
   }
 
-  /** The first batch with a larger index; undefined: not committed yet. */
+  /** Returns the first batch after an index, or undefined if it is not committed yet. */
   #after(index: number): CommittedBatch | undefined {
     if (index >= this.#last) return undefined;
     const first = this.#recent[0]?.batch;
-    // Everything before a reset is void, so a follower may jump to it from anywhere.
+    // A reset replaces everything before it, so a follower may jump to it from any index.
     if (first?.reset && index < first.index) return first;
     if (!first || index + 1 < first.index) {
       throw new AppError(
@@ -98,12 +99,12 @@ export class BatchFeed {
   }
 }
 
-/** Of a change beside key and value: objects and their properties, in bytes. */
+/** Estimated memory overhead of a change besides its key and value, in bytes. */
 const changeOverheadBytes = 150;
 
 /**
- * Values are views: on a message that holds thousands of others, or on a block that Node shares out to all small buffers. Kept
- * as they are, a few bytes would keep all of that. A batch that fills most of its blocks stays as it is.
+ * Copies a batch's values if they are views on much larger buffers, such as a message or Node's buffer pool, which they
+ * would otherwise keep alive. Also returns the batch's memory use.
  */
 function ownCopy(batch: CommittedBatch): { readonly batch: CommittedBatch; readonly bytes: number } {
   let size = 0;

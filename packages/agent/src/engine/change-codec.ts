@@ -11,6 +11,7 @@ const deletion = 0xffff_ffff;
 const entryBytes = 8;
 const indexBytes = 8;
 
+/** Returns the encoded size in bytes of a batch with these changes. */
 export function batchPayloadBytes(changes: readonly Change[]): number {
   return indexBytes + changesBytes(changes);
 }
@@ -21,6 +22,7 @@ export function writeBatch(payload: Buffer, { index, changes }: CommittedBatch):
   writeChanges(payload, changes, indexBytes);
 }
 
+/** Encodes a block of rows as a frame payload. */
 export function encodeRows(rows: readonly Row[]): Buffer {
   return writeChanges(Buffer.allocUnsafe(changesBytes(rows)), rows, 0);
 }
@@ -46,14 +48,17 @@ function writeChanges(bytes: Buffer, changes: readonly Change[], start: number):
   return bytes;
 }
 
+/** Returns the index of an encoded batch, or -1 if the payload is too short. */
 export function batchIndexOf(payload: Buffer): number {
   return payload.length < 8 ? -1 : Number(payload.readBigUInt64LE(0));
 }
 
+/** Decodes a batch from a frame payload. @throws AppError `invalid` */
 export function decodeBatch(payload: Buffer): { index: number; changes: Change[] } {
   return { index: batchIndexOf(payload), changes: decodeChanges(payload, 8) };
 }
 
+/** Decodes a block of rows from a frame payload. @throws AppError `invalid` */
 export function decodeRows(payload: Buffer): Row[] {
   return decodeChanges(payload, 0).map(({ key, value }) => {
     if (value === null) throw malformed();

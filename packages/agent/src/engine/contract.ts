@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: MPL-2.0
-// What a state engine is: an ordered, durable, fenced store of rows. It knows keys and bytes, not what they mean.
+// The storage engine interface: an ordered, durable, fenced store of rows with string keys and opaque values.
 
 import type { Readable } from 'node:stream';
 
-/** One stored value. Keys are text (`jobs/default…`), values opaque bytes. */
+/** One row of a storage engine: a string key (`jobs/default…`) and opaque bytes. */
 export interface Row {
   readonly key: string;
   readonly value: Uint8Array;
@@ -15,22 +15,25 @@ export interface Change {
   readonly value: Uint8Array | null;
 }
 
+/** The changes that a storage engine commits atomically at one index. */
 export interface Batch {
   /** Index the writer believes is committed. The guard that fences a deposed leader. */
   readonly expect: number;
   /** Index of this batch: `expect + 1`. */
   readonly index: number;
   readonly changes: readonly Change[];
-  /** About how much larger all rows together are with it; may be negative. Tells an engine when tidying up is worth it. */
+  /** The approximate change in the total size of all rows; may be negative. It helps to decide when to checkpoint. */
   readonly grownBytes?: number;
 }
 
+/** Whether a storage engine committed a batch or fenced its writer. */
 export type CommitOutcome =
-  /** durable: survives kill -9 and power loss */
+  /** Durable: it survives kill -9 and power loss. */
   | 'committed'
-  /** someone else moved the index: nothing was written */
+  /** Another writer advanced the index, and nothing was written. */
   | 'fenced';
 
+/** A batch that a storage engine has committed, as followers receive it. */
 export interface CommittedBatch {
   readonly index: number;
   readonly changes: readonly Change[];
@@ -38,6 +41,7 @@ export interface CommittedBatch {
   readonly reset?: true;
 }
 
+/** A server's role in the region's leader election. */
 export type Leadership = 'leader' | 'follower';
 
 /**
@@ -49,14 +53,14 @@ export interface RowsAt {
   readonly rows: AsyncIterable<Row>;
 }
 
-/** What a batch may hold. The write loop closes a batch before it gets larger. */
+/** The maximum size of a batch for a storage engine. The write loop closes a batch before it exceeds this. */
 export interface BatchLimits {
   readonly maxChanges: number;
   readonly maxBytes: number;
 }
 
 /**
- * Every engine passes `test/conformance/engine-suite.ts`.
+ * A storage engine: an ordered, durable, fenced row store. Every engine passes `test/conformance/engine-suite.ts`.
  *
  * - A commit is acknowledged only once it is durable; a commit that throws wrote nothing a later reader sees
  *   (unless the process dies at that moment: then it may survive, whole).
@@ -64,15 +68,15 @@ export interface BatchLimits {
  * - `restore` sets the index to the larger of both plus one, so that the index never goes back.
  */
 export interface Engine {
-  /** Other servers write to it, too: what the tables hold may be old until the committed index was asked for. */
+  /** Other servers also write to it, so the tables may be stale until they reach `committedIndex`. */
   readonly shared?: boolean;
   readonly limits: BatchLimits;
-  /** Everything at one index. Must be called first; may be called again (after a reset). */
+  /** Reads all rows at one index. Call it first, and again after a reset. */
   open(): Promise<RowsAt>;
   commit(batch: Batch): Promise<CommitOutcome>;
-  /** Batches after `from`, in order, own commits included, until the signal or close ends it. Throws `conflict` when they are gone. */
+  /** Yields the batches after `from` in order, including its own. Throws `conflict` if they are no longer buffered. */
   follow(from: number, signal?: AbortSignal): AsyncIterable<CommittedBatch>;
-  /** Linearizable. */
+  /** Returns the latest committed index. Linearizable. */
   committedIndex(): Promise<number>;
   /** Current role first, then each change, until the signal or close ends it. */
   leadership(candidate: string, signal?: AbortSignal): AsyncIterable<Leadership>;
@@ -88,7 +92,7 @@ export interface Engine {
 /** An engine that several servers share. */
 export interface SharedEngine extends Engine {
   readonly shared: true;
-  /** Who leads, as soon as it is known and whenever it changes; '' while nobody does. */
+  /** Yields the leader's name whenever it changes, or '' while there is none. */
   leaders(signal?: AbortSignal): AsyncIterable<string>;
   /**
    * Gives leadership to this candidate, or to the one that has waited longest. False: there is no such candidate.
@@ -96,12 +100,13 @@ export interface SharedEngine extends Engine {
    */
   transferLeadership(to?: string): Promise<boolean>;
   /**
-   * Takes the place of a leader that is silent, before its lease ends. Harmless when it is not dead: commits are fenced
-   * by the index. False: it does not lead, or this server is no candidate. Throws soon when there is no majority.
+   * Replaces an unresponsive leader before its lease expires. This is safe even if it is alive, because commits are fenced.
+   * Returns false if it is not the leader or this server is not a candidate. Fails fast without a quorum.
    */
   replaceLeader(candidate: string): Promise<boolean>;
 }
 
+/** Whether a storage engine is shared by several servers. */
 export function isShared(engine: Engine): engine is SharedEngine {
   return engine.shared === true;
 }

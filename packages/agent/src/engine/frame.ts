@@ -1,25 +1,28 @@
 // SPDX-License-Identifier: MPL-2.0
-// Frames: how bytes are framed in log files, checkpoints and snapshot streams. Each carries two CRC-32: one of its
-// header, so that a length is believed only when it is right, and one of its payload.
+// The framing of log files, checkpoints and snapshot streams. Each frame has two CRC-32 checksums: one of its header, so
+// that its length can be trusted, and one of its payload.
 //
 //   magic u32 | kind u32 | payload length u32 | payload crc u32 | header crc u32 | payload      (little endian)
 
 import { crc32 } from 'node:zlib';
 
+/** The kinds of frames in the storage engine's files and snapshots. */
 export const frameKind = {
-  /** JSON: what the file or stream is */
+  /** JSON that identifies the file or stream. */
   header: 1,
   /** one committed batch */
   batch: 2,
   /** rows of a checkpoint or snapshot */
   rows: 3,
-  /** JSON: how many rows there were; a stream without it is cut off */
+  /** JSON with the row count. A stream without it is truncated. */
   trailer: 4,
-  /** the log was closed in order: damage before it is damage, not a write that was cut short */
+  /** Marks a clean shutdown, so that damage before it is corruption and not a torn write. */
   closed: 5,
 } as const;
+/** The numeric kind of a storage frame. */
 export type FrameKind = (typeof frameKind)[keyof typeof frameKind];
 
+/** The size in bytes of a storage frame's header. */
 export const frameHeaderBytes = 20;
 /**
  * Maximum size in bytes of a frame's payload in a storage file. A header that claims more is treated as invalid. A
@@ -28,16 +31,19 @@ export const frameHeaderBytes = 20;
 export const maxFrameBytes = 64 * 1024 * 1024;
 
 const magic = 0x31465253; // "SRF1"
+/** The bytes with which every storage frame starts. */
 export const magicBytes: Buffer = Buffer.from('SRF1', 'latin1');
 
+/** A verified frame from a storage file or snapshot. */
 export interface Frame {
   readonly kind: number;
   readonly payload: Buffer;
-  /** where it starts and where the next one would */
+  /** The byte offset of its start. `end` is that of the next frame. */
   readonly offset: number;
   readonly end: number;
 }
 
+/** Wraps a payload in a storage frame with checksums. */
 export function encodeFrame(kind: FrameKind, payload: Uint8Array): Buffer {
   const frame = Buffer.allocUnsafe(frameHeaderBytes + payload.length);
   frame.set(payload, frameHeaderBytes);
@@ -54,6 +60,7 @@ export function sealFrame(kind: FrameKind, frame: Buffer): Buffer {
   return frame;
 }
 
+/** The kind, payload length and payload checksum of a storage frame. */
 export interface FrameHeader {
   readonly kind: number;
   readonly length: number;
@@ -72,9 +79,9 @@ export function parseFrameHeader(bytes: Buffer): FrameHeader | undefined {
 
 /** Why no further frame could be read. */
 export type FrameEnd =
-  /** nothing more, or only zero bytes (space written ahead) */
+  /** The end of the data, or only preallocated zeros. */
   | 'end'
-  /** the last bytes are part of a frame */
+  /** A truncated frame. */
   | 'cut'
   /** a header or payload does not match its checksum */
   | 'damaged';
@@ -111,7 +118,7 @@ export class FrameReader {
     return { kind: header.kind, payload, offset, end: this.#offset };
   }
 
-  /** Gives the source back, so that it can close what it reads from. */
+  /** Closes the source. */
   async close(): Promise<void> {
     await this.#source.return?.();
   }
@@ -129,7 +136,7 @@ export class FrameReader {
   #peek(size: number): Buffer {
     const first = this.#chunks[0];
     if (first && first.length >= size) return first.subarray(0, size);
-    // No more than is needed is copied: the last chunk goes beyond it.
+    // Copy only what is needed, and keep the rest of the last chunk.
     const last = this.#chunks.at(-1) ?? Buffer.alloc(0);
     const whole = Buffer.concat(this.#chunks, size);
     const rest = last.subarray(last.length - (this.#have - size));
@@ -151,6 +158,7 @@ export class FrameReader {
   }
 }
 
+/** Whether a buffer contains only zero bytes. */
 export function isZero(bytes: Buffer): boolean {
   for (const byte of bytes) if (byte !== 0) return false;
   return true;

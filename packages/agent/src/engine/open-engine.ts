@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The state engine that the configuration asks for.
+// Creates the configured storage engine.
 
 import { join } from 'node:path';
 import { createSecureContext, type SecureContextOptions } from 'node:tls';
@@ -11,41 +11,43 @@ import type { CarryPeers } from './etcd/managed/carried-peers.ts';
 import { type FirstStart, ManagedEtcd, type PeerCertificate } from './etcd/managed/managed-etcd.ts';
 import { managedRequestLimits, type RequestLimits } from './etcd/request-limits.ts';
 
+/** The choice and settings of a storage engine: embedded, an etcd that the agent manages, or an external etcd. */
 export type EngineOptions =
   | { readonly kind: 'embedded' }
   | {
       readonly kind: 'managed';
-      /** name or path of the program */
+      /** The name or path of the etcd binary. */
       readonly binary: string;
       readonly quotaBytes: number;
-      /** `https://host:port` by which peers reach it; `unix://host:port`: through the agents */
+      /** The `https://host:port` at which peers reach it, or `unix://host:port` if tunneled. */
       readonly peerUrl: string;
-      /** `https://ip:port` on which it listens for them */
+      /** The `https://ip:port` on which it listens for peers. */
       readonly listenUrl: string;
       readonly first: FirstStart;
-      /** false: etcd ends with this agent, however that ends */
+      /** If false, etcd exits whenever the agent does. */
       readonly outlivesAgent: boolean;
     }
   | {
       readonly kind: 'external';
       /** `https://host:port` */
       readonly endpoints: readonly string[];
-      /** of keys; ends with a slash */
+      /** The key prefix, ending with a slash. */
       readonly prefix: string;
-      /** what that etcd was started with */
+      /** The limits that the etcd was started with. */
       readonly limits: RequestLimits;
-      /** PEM texts; undefined: what the system trusts, and no certificate of our own */
+      /** Returns PEM contents. If undefined, the system's CAs and no client certificate are used. */
       readonly tls?: () => Pick<SecureContextOptions, 'ca' | 'cert' | 'key'>;
-      /** instead of the endpoint's host; '' : that */
+      /** The name to verify; empty for the endpoint's host. */
       readonly serverName: string;
     };
 
+/** The services and callbacks that a storage engine uses. */
 export interface EngineDependencies {
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Logger;
   readonly metrics: Metrics;
-  /** this server's, for its peers */
+  /** Returns this server's certificate for its etcd peers. */
   readonly certificate: () => PeerCertificate | undefined;
   /** A managed etcd is not a member any more: this server has to join again. */
   readonly onRemoved?: () => void;
@@ -53,23 +55,28 @@ export interface EngineDependencies {
   readonly carryPeers?: CarryPeers;
 }
 
+/** The server that a storage engine belongs to, and its directory. */
 export interface EnginePlace {
   readonly region: string;
   readonly serverId: string;
-  /** of the server; each engine has a directory of its own in it */
+  /** The server's directory, in which each engine has its own. */
   readonly directory: string;
 }
 
+/** A storage engine, with its managed etcd if it has one. */
 export interface OpenedEngine {
-  /** Not opened yet: the server does that. Closing it ends a managed etcd as well. */
+  /** The server opens it. Closing it also stops a managed etcd. */
   readonly engine: Engine;
-  /** the etcd that this agent looks after: for its members and its certificate */
+  /** For membership changes and certificate updates. */
   readonly managed?: ManagedEtcd;
 }
 
+/** Name of the embedded engine's directory within a server's directory. */
 export const embeddedDirectory = 'state';
+/** Name of a managed etcd's directory within a server's directory. */
 export const managedDirectory = 'etcd';
 
+/** Creates the configured storage engine, starting its managed etcd if it has one. */
 export async function openEngine(
   options: EngineOptions,
   place: EnginePlace,

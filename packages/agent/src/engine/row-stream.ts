@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// All rows at one index as a stream of frames: header, blocks of rows, trailer. Checkpoint files and snapshots look so.
+// The format of checkpoints and snapshots: all rows at one index, as a header, blocks of rows and a trailer.
 
 import { crc32 } from 'node:zlib';
 import { AppError } from '#base';
@@ -7,7 +7,7 @@ import { decodeRows, encodeRows } from './change-codec.ts';
 import type { Row, RowsAt } from './contract.ts';
 import { encodeFrame, type Frame, FrameReader, frameKind } from './frame.ts';
 
-/** Rows are gathered into blocks of about this size. Larger: fewer checksums and reads, more memory. */
+/** Target size of a block of rows, in bytes. A higher value means fewer checksums and reads, but more memory. */
 const blockBytes = 256 * 1024;
 
 const format = 'serai-rows';
@@ -15,7 +15,7 @@ const formatVersion = 1;
 
 interface Trailer {
   readonly rows: number;
-  /** CRC-32 over the checksums of all blocks: finds blocks that are missing or in another order */
+  /** A CRC-32 of all blocks' checksums, which detects missing or reordered blocks. */
   readonly crc: number;
 }
 
@@ -56,6 +56,7 @@ function json(value: unknown): Buffer {
 /** Creates the error for a damaged row stream, given the reason. */
 export type Damaged = (why: string) => AppError;
 
+/** Creates the error for a damaged snapshot. */
 export const damagedSnapshot: Damaged = (why) =>
   new AppError('invalid', `the snapshot is damaged: ${why}. Nothing was changed; use another copy of it`);
 

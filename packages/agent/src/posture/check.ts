@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What a check is: a function of facts, and the words around it.
+// The types of security checks, which are functions of a cluster's facts, and helpers to write them.
 
 import type {
   ACLAuthMethod,
@@ -17,12 +17,12 @@ import type {
 } from '@serai/api';
 import type { PolicyRule } from '#acl';
 
-/** What is known of a region at one moment. Times are Unix milliseconds. */
+/** The input of the security checks: a region's state and agent settings at one moment. Times are Unix milliseconds. */
 export interface ClusterFacts {
   readonly region: string;
   readonly nowMs: number;
   readonly agents: readonly AgentFacts[];
-  /** those that did not answer, and why */
+  /** The agents that did not respond, and why. */
   readonly silent: readonly { readonly name: string; readonly error: string }[];
   readonly tokens: readonly Omit<ACLToken, 'SecretID'>[];
   readonly policies: readonly (ACLPolicy & { readonly parsed: readonly PolicyRule[] })[];
@@ -33,7 +33,7 @@ export interface ClusterFacts {
   readonly nodes: readonly Node[];
   readonly jobs: readonly Job[];
   readonly sentinelPolicies: readonly SentinelPolicy[];
-  /** certificate authorities that certificates come from */
+  /** The region's built-in CAs. */
   readonly authorities: readonly {
     readonly name: string;
     readonly notAfterMs: number;
@@ -44,7 +44,7 @@ export interface ClusterFacts {
     readonly expiresMs: number;
     readonly usesLeft: number;
   }[];
-  /** since when the newest gossip key, and the active root key, are in use */
+  /** When the newest gossip key came into use. `rootKeyMs` is the same for the active root key. */
   readonly gossipKeyMs: number;
   readonly rootKeyMs: number;
   /** undefined: the catalog is disabled, or the region has no ACLs. */
@@ -73,33 +73,36 @@ export interface RawExecExposure {
   readonly nodes: readonly string[];
 }
 
+/** The severity of a security finding. */
 export type Severity = 'high' | 'medium' | 'low';
 
-/** One weak place. */
+/** One finding of a security check: where it is, what is wrong, and how to fix it. */
 export interface Weakness {
   readonly where: string;
   readonly what: string;
-  /** a command, or a setting of the agent named in `where` */
+  /** A command, or a setting of the agent named in `where`. */
   readonly fix: string;
-  /** in place of the check's */
+  /** Overrides the check's severity. */
   readonly severity?: Severity;
-  /** `fix` is a command that changes nothing that runs */
+  /** `fix` is a command that does not affect running workloads. */
   readonly safe?: boolean;
 }
 
+/** A security check: its description, and the function that finds violations in a cluster's facts. */
 export interface Check {
   readonly id: string;
   readonly severity: Severity;
-  /** what is true when nothing is found */
+  /** The property that holds if nothing is found. */
   readonly title: string;
-  /** what can happen */
+  /** The risk if it does not hold. */
   readonly why: string;
   readonly find: (facts: ClusterFacts) => readonly Weakness[];
 }
 
+/** One day in milliseconds. */
 export const dayMs = 86_400_000;
 
-/** For each agent that is so. */
+/** Builds a security check that reports each agent for which `isWeak` is true. */
 export function ofAgents(
   isWeak: (agent: AgentFacts, facts: ClusterFacts) => boolean | undefined,
   what: (agent: AgentFacts) => Omit<Weakness, 'where'>,
@@ -110,13 +113,14 @@ export function ofAgents(
       .map((agent) => ({ where: `agent ${agent.Name}`, ...what(agent) }));
 }
 
+/** A task together with its job and group. */
 export interface PlacedTask {
   readonly job: Job;
   readonly group: TaskGroup;
   readonly task: Task;
 }
 
-/** For each task of a job that is not stopped; one finding for each job. */
+/** Builds a security check that reports, once per running job, the tasks for which `isWeak` is true. */
 export function ofTasks(
   isWeak: (placed: PlacedTask) => boolean,
   what: (placed: PlacedTask) => Omit<Weakness, 'where'>,
@@ -136,7 +140,7 @@ export function ofTasks(
       });
 }
 
-/** An option of the task's driver, as text: drivers take `"true"` as well. */
+/** Returns a task's driver option as a string, since drivers also accept `"true"`. */
 export function option({ task }: Pick<PlacedTask, 'task'>, name: string): string {
   const value = task.Config?.[name];
   return value === undefined || value === null

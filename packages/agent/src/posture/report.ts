@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// All checks, what they find, and one number for it.
+// Runs all security checks and computes the score.
 
 import type { PostureFinding, PostureReport } from '@serai/api';
 import type { Check, ClusterFacts, Severity } from './check.ts';
@@ -10,6 +10,7 @@ import { sandboxChecks } from './checks/sandbox.ts';
 import { tenantChecks } from './checks/tenants.ts';
 import { transportChecks } from './checks/transport.ts';
 
+/** All security checks. */
 export const postureChecks: readonly Check[] = [
   ...transportChecks,
   ...accessChecks,
@@ -19,13 +20,15 @@ export const postureChecks: readonly Check[] = [
   ...jobChecks,
 ];
 
+/** The severities of security findings, from highest to lowest. */
 export const severities: readonly Severity[] = ['high', 'medium', 'low'];
-/** Points of 100 that a check costs, however often it finds something. */
+/** The points out of 100 that a failed check costs, regardless of its number of findings. */
 const costs: Readonly<Record<Severity, number>> = { high: 20, medium: 7, low: 1 };
 
 /** Maximum number of findings reported for one security check. Further ones are only counted. */
 const maxFindings = 100;
 
+/** Runs all security checks, and returns the findings by severity with an overall score. */
 export function postureReport(facts: ClusterFacts): PostureReport {
   const Findings = postureChecks.flatMap((check) => findingsOf(check, facts));
   Findings.sort(
@@ -58,7 +61,7 @@ function findingsOf(check: Check, facts: ClusterFacts): PostureFinding[] {
   return [...found.slice(0, maxFindings), rest];
 }
 
-/** 100: nothing was found. */
+/** Computes the security score from 0 to 100, where 100 means no findings. */
 export function scoreOf(findings: readonly PostureFinding[]): number {
   const worst = new Map<string, number>();
   for (const { Check: id, Severity } of findings)

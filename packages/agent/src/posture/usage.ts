@@ -1,21 +1,23 @@
 // SPDX-License-Identifier: MPL-2.0
-// What tokens were used for, held against what they may: from the audit log, which no server reads.
+// Compares what tokens did, according to the audit log, with what they are allowed to do.
 
 import type { PostureFinding } from '@serai/api';
 import { compileAcl, type ParsedPolicy, type PolicyRule, type UsedPermission } from '#acl';
 import { dayMs } from './check.ts';
 
-/** Days of log that must be there before nothing says something. */
+/** The days of audit log needed before a permission counts as unused. */
 export const usageDays = 30;
 
+/** The permissions that each token used, according to the audit log. */
 export interface TokenUsage {
-  /** when the log begins, in Unix milliseconds */
+  /** The start of the log, in Unix milliseconds. */
   readonly sinceMs: number;
-  /** by accessor id: what each needed in that time */
+  /** The permissions used, by accessor ID. */
   readonly rights: ReadonlyMap<string, readonly UsedPermission[]>;
   readonly nowMs: number;
 }
 
+/** The ACL tokens of a cluster and the policies that grant their permissions. */
 export interface HeldRights {
   readonly tokens: readonly {
     readonly AccessorID: string;
@@ -25,7 +27,7 @@ export interface HeldRights {
   readonly policies: readonly ParsedPolicy[];
 }
 
-/** Rules that nobody needed, and management tokens that did what others may do. */
+/** Finds policy rules that no token used, and management tokens that only did what a client token could. */
 export function unusedRights(usage: TokenUsage, { tokens, policies }: HeldRights): readonly PostureFinding[] {
   if (usage.nowMs - usage.sinceMs < usageDays * dayMs) return [];
   const wide = policies.flatMap(({ name, rules }) => {
@@ -37,10 +39,10 @@ export function unusedRights(usage: TokenUsage, { tokens, policies }: HeldRights
     return [
       finding({
         Check: 'policy-wider-than-used',
-        Title: 'Policies allow what is done with them',
+        Title: 'Policies grant only what is used',
         Where: `policy ${name}`,
-        What: `nobody needed ${[...new Set(idle.map(({ block }) => block))].join(', ')} in ${usageDays} days`,
-        Why: 'a stolen token may do more than its owner ever did',
+        What: `no token used ${[...new Set(idle.map(({ block }) => block))].join(', ')} in ${usageDays} days`,
+        Why: 'a stolen token can do more than its owner ever did',
         Fix: `serai acl policy generate -token=${holder.AccessorID}`,
       }),
     ];
@@ -51,10 +53,10 @@ export function unusedRights(usage: TokenUsage, { tokens, policies }: HeldRights
     return [
       finding({
         Check: 'management-token-in-use',
-        Title: 'Who needs little has no management token',
+        Title: 'Routine work does not use management tokens',
         Where: `token ${AccessorID.slice(0, 8)}`,
         What: `what it did in ${usageDays} days needs no management token`,
-        Why: 'it lies where daily work is done',
+        Why: 'a token in daily use is more likely to leak',
         Fix: `serai acl policy generate -token=${AccessorID}`,
       }),
     ];

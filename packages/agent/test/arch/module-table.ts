@@ -23,7 +23,7 @@ export const layers: Readonly<Record<string, Imports>> = {
   },
   infrastructure: {
     state: ['base', 'model', '@serai/api'],
-    engine: ['base', 'grpc'],
+    engine: ['base', 'grpc', '@serai/api'],
     pki: ['base', '@serai/api'],
     gossip: ['base'],
     rpc: ['base', 'pki', '@serai/api'],

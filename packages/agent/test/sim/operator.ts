@@ -339,7 +339,7 @@ export class Operator {
     } catch (error) {
       const { code, message } = AppError.from(error);
       trace.add(`user: ${text}: ${code} ${message.replaceAll(/\s+/g, ' ')}`);
-      if (message.includes('no more writes are taken')) this.sawBrokenLog = true;
+      if (message.includes('writes are disabled')) this.sawBrokenLog = true;
       // Of what the plan of the simulation may say, nothing is wrong in itself.
       if (code === 'internal' && /cannot read|undefined|not a function/i.test(message))
         violation('bug', message);

@@ -116,7 +116,7 @@ test('a token file that is missing, too large or no token is named, and never sh
   assert.equal((await readTokenFile(path)).id, token.id);
   await writeFile(path, text.slice(0, -5));
   await assert.rejects(readTokenFile(path), (error: Error) => {
-    assert.match(error.message, /no join token/);
+    assert.match(error.message, /not a join token/);
     return !error.message.includes(text.slice(-26, -5));
   });
   await writeFile(path, 'x'.repeat(5_000));

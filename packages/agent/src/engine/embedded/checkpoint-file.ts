@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Writes a checkpoint: the newest rows of an older checkpoint and the logs after it. Files to file, so a large one is
-// made in a thread of its own.
+// Writes a checkpoint from an older checkpoint and the logs after it. It only reads and writes files, so a large one can
+// run in a worker thread.
 
 import { Worker } from 'node:worker_threads';
 import { AppError, installPaths } from '#base';
@@ -10,9 +10,9 @@ import { openView, type ViewFiles, writeStream } from './state-view.ts';
 
 /** The input and output files of a checkpoint. It must be cloneable, since it is passed to a worker thread. */
 export interface CheckpointJob {
-  /** what to read; nobody deletes these files before the checkpoint is there, except a restore */
+  /** The input files. Only a restore deletes them before the checkpoint is complete. */
   readonly files: ViewFiles;
-  /** a new file: replaced when it exists */
+  /** The output file, which is replaced if it exists. */
   readonly path: string;
 }
 
@@ -21,7 +21,7 @@ export type CheckpointReply =
   | { readonly kind: 'done' }
   | { readonly kind: 'error'; readonly message: string };
 
-/** A log may be so many times as large as what it has added to the rows. */
+/** The log may grow to this multiple of the row data that it added. */
 const logPerGrowth = 3;
 /**
  * Maximum log size in bytes up to which a checkpoint is postponed because the log mostly adds new rows. A higher value
@@ -40,6 +40,7 @@ export function wantsCheckpoint(
   return log.end >= Math.max(leastBytes, Math.min(maxGrowingLogBytes, logPerGrowth * log.grownBytes));
 }
 
+/** Writes a checkpoint file in the current thread. */
 export async function writeCheckpoint(disk: Disk, job: CheckpointJob, signal?: AbortSignal): Promise<void> {
   const view = await openView(disk, job.files);
   try {
@@ -64,7 +65,7 @@ export function writeCheckpointInThread(job: CheckpointJob, signal: AbortSignal)
       if (finished) return;
       finished = true;
       signal.removeEventListener('abort', onAbort);
-      // Not before it is gone: it must not write while somebody else removes the file.
+      // Wait for the thread to exit, so that it cannot write while the file is being removed.
       worker.terminate().then(() => (error ? reject(error) : resolve()), reject);
     };
     const onAbort = (): void => finish(AppError.from(signal.reason));
@@ -74,7 +75,7 @@ export function writeCheckpointInThread(job: CheckpointJob, signal: AbortSignal)
     );
     worker.once('error', (error) => finish(error));
     worker.once('exit', () =>
-      finish(new AppError('internal', 'the checkpoint thread ended without an answer')),
+      finish(new AppError('internal', 'the checkpoint thread exited without a result')),
     );
     if (signal.aborted) onAbort();
   });

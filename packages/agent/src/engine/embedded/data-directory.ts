@@ -9,17 +9,21 @@
 import { AppError } from '#base';
 import type { Disk } from './disk.ts';
 
+/** Name of the file that marks a directory as the embedded engine's and records its format version. */
 export const formatFile = 'format.json';
 const formatVersion = 1;
+/** The contents of the embedded engine's format file. */
 export const formatText = `${JSON.stringify({ format: 'serai-state', version: formatVersion })}\n`;
 
 const indexWidth = 16;
 const namePattern = /^(checkpoint|log)-(\d{16})\.(?:rows|log)$/;
 
+/** Returns the file name of the checkpoint at an index. */
 export function checkpointName(index: number): string {
   return `checkpoint-${String(index).padStart(indexWidth, '0')}.rows`;
 }
 
+/** Returns the file name of the log that holds the batches after an index. */
 export function logName(from: number): string {
   return `log-${String(from).padStart(indexWidth, '0')}.log`;
 }
@@ -38,12 +42,13 @@ export async function checkFormat(disk: Disk, directory: string): Promise<void> 
   );
 }
 
+/** The files that make up the embedded engine's state. */
 export interface DataFiles {
-  /** index of the newest checkpoint; undefined: none was written yet */
+  /** The index of the latest checkpoint, if there is one. */
   readonly checkpoint: number | undefined;
-  /** start indexes of the logs that follow it, rising */
+  /** The start indexes of the logs after it, in ascending order. */
   readonly logs: readonly number[];
-  /** names of files that are not needed any more */
+  /** The names of obsolete files. */
   readonly leftovers: readonly string[];
   readonly isNew: boolean;
 }

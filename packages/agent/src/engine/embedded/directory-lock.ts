@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// One process per data directory. Node has no file locks of its own; SQLite, which comes with it, takes a real one
-// (fcntl) on an empty file. The kernel gives it back when the process dies, however it dies.
+// Limits a data directory to one process. Node has no file locks, but its bundled SQLite takes an fcntl lock on an empty
+// file, which the kernel releases when the process exits.
 
 import { open } from 'node:fs/promises';
 import type { DatabaseSync } from 'node:sqlite';
@@ -10,6 +10,7 @@ import { type Disk, replaceFile } from './disk.ts';
 const lockFile = 'lock';
 const ownerFile = 'owner.json';
 
+/** An exclusive lock on a data directory, released automatically when the process exits. */
 export class DirectoryLock {
   readonly #database: DatabaseSync;
 
@@ -17,7 +18,7 @@ export class DirectoryLock {
     this.#database = database;
   }
 
-  /** Throws `conflict` that names the process that has it. */
+  /** Locks a directory. @throws AppError `conflict` that names the process that holds the lock */
   static async acquire(disk: Disk, directory: string): Promise<DirectoryLock> {
     const path = `${directory}/${lockFile}`;
     // SQLite would create it readable for all.
@@ -42,7 +43,7 @@ export class DirectoryLock {
 
 const sqliteBusy = 5;
 
-/** Only for the error text of a second process: a full disk must not keep an agent from starting. */
+/** Records the PID for another process's error message. Failures are ignored, so that a full disk does not block startup. */
 async function writeOwner(disk: Disk, directory: string): Promise<void> {
   try {
     await replaceFile(disk, directory, ownerFile, `${JSON.stringify({ pid: process.pid })}\n`);

@@ -5,34 +5,36 @@ import { constants } from 'node:fs';
 import { chmod, type FileHandle, open, readdir, readFile, rename, rm } from 'node:fs/promises';
 import { type AtomicFileSystem, makeDurableDirectory, syncDirectory, writeFileAtomicOn } from '#base';
 
+/** An open file of the embedded engine. */
 export interface DiskFile {
   /** Reads into the buffer; returns the bytes read, fewer only at the end of the file. */
   read(into: Buffer, position: number): Promise<number>;
-  /** Writes all of it. */
+  /** Writes all of the bytes. */
   write(bytes: Uint8Array, position: number): Promise<void>;
-  /** fdatasync: what was written is on the disk. */
+  /** Flushes the data to disk (fdatasync). */
   sync(): Promise<void>;
   truncate(length: number): Promise<void>;
   size(): Promise<number>;
   close(): Promise<void>;
 }
 
+/** The file system operations of the embedded engine, which tests replace to inject faults. */
 export interface Disk {
   /**
-   * `create` fails when the file exists. New files are 0600. `through`: each write is flushed by itself, so the `sync` after it has
-   * nothing to do. That saves a turn of the event loop, which on a busy server takes longer than the disk.
+   * Opens a file. `create` fails if it exists, and uses mode 0600. With `through`, writes are synchronous (O_DSYNC) and the
+   * following `sync` is a no-op. That saves an event loop turn, which takes longer than the disk on a busy server.
    */
   open(path: string, mode: 'read' | 'write' | 'create', how?: 'through'): Promise<DiskFile>;
   /** Names in the directory. */
   list(directory: string): Promise<string[]>;
-  /** Creates it with its parents; 0700 whatever it was before. */
+  /** Creates a directory with its parents, and sets its mode to 0700. */
   makeDirectory(path: string): Promise<void>;
   /** fsync of a directory: its entries are on the disk. */
   syncDirectory(path: string): Promise<void>;
   rename(from: string, to: string): Promise<void>;
-  /** No error when it is gone already. */
+  /** Removes a file if it exists. */
   remove(path: string): Promise<void>;
-  /** undefined when there is none */
+  /** Returns undefined if the file does not exist. */
   readText(path: string): Promise<string | undefined>;
 }
 
@@ -42,7 +44,7 @@ const directoryMode = 0o700;
 class NodeFile implements DiskFile {
   readonly #handle: FileHandle;
   readonly #writesThrough: boolean;
-  /** its creation, or a new length */
+  /** The file's creation or new length has not been flushed. */
   #isUnflushed = true;
 
   constructor(handle: FileHandle, writesThrough: boolean) {
@@ -87,6 +89,7 @@ class NodeFile implements DiskFile {
 const { O_CREAT, O_DSYNC, O_EXCL, O_RDONLY, O_RDWR } = constants;
 const flags = { read: O_RDONLY, write: O_RDWR, create: O_RDWR | O_CREAT | O_EXCL } as const;
 
+/** The real file system, as the embedded engine uses it. */
 export const nodeDisk: Disk = {
   open: async (path, mode, how) =>
     new NodeFile(await open(path, flags[mode] | (how ? O_DSYNC : 0), fileMode), how !== undefined),

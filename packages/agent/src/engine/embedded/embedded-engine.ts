@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The engine of a region with one server: a log of batches and now and then a checkpoint of all rows, in files.
+// The storage engine of a single-server region: a log of batches and periodic checkpoints of all rows, in files.
 // See docs/adr/0002-embedded-store.md for why it is not a database.
 
 import { Readable } from 'node:stream';
@@ -30,27 +30,29 @@ import { LogFile } from './log-file.ts';
 import { type LogScan, scanLog } from './log-scan.ts';
 import { openView, type ViewFiles, writeStream } from './state-view.ts';
 
+/** The directory and checkpoint threshold of the embedded engine. */
 export interface EmbeddedEngineOptions {
   /** Created with mode 0700. Used by nothing else. */
   readonly directory: string;
   /**
-   * Log bytes after which all rows are written to a new checkpoint; the size of the last checkpoint if that is larger.
-   * Later while the rows grow: see `wantsCheckpoint`. Larger: less writing, longer starts.
+   * The log size in bytes that triggers a checkpoint, or the last checkpoint's size if that is larger. See also
+   * `wantsCheckpoint`. A higher value means fewer writes and slower startup.
    */
   readonly checkpointBytes?: number;
 }
 
+/** The log of the embedded engine, and replacements for its disk and lock in tests. */
 export interface EmbeddedEngineDependencies {
   readonly log: Logger;
   readonly disk?: Disk;
-  /** Keeps other processes out of the directory; default: a lock of the kernel's on a real disk. */
+  /** Locks the directory against other processes. Defaults to `DirectoryLock`. */
   readonly lock?: (disk: Disk, directory: string) => Promise<{ release(): void }>;
 }
 
 const defaultCheckpointBytes = 64 * 1024 * 1024;
-/** Bytes to read from which on a checkpoint is written in a thread. Smaller: more threads, shorter pauses. */
+/** Input size in bytes from which a checkpoint is written in a worker thread. */
 const threadBytes = 8 * 1024 * 1024;
-/** Bytes kept of the newest batches. No other server follows, and what is kept for long is garbage until the next full collection. */
+/** Bytes of recent batches to buffer. It is small because no other server follows, and old batches burden the collector. */
 const feedBytes = 512 * 1024;
 
 interface ClosedLog {
@@ -65,11 +67,12 @@ interface Opened {
   readonly feed: BatchFeed;
   /** index and size of the newest checkpoint */
   checkpoint: { readonly index: number; readonly bytes: number } | undefined;
-  /** logs after the checkpoint that are complete */
+  /** The closed logs after the checkpoint. */
   closedLogs: ClosedLog[];
   log: LogFile;
 }
 
+/** The storage engine of a single server: a write-ahead log and checkpoints in local files. */
 export class EmbeddedEngine implements Engine {
   readonly limits = { maxChanges: 10_000, maxBytes: 16 * 1024 * 1024 };
   readonly #directory: string;
@@ -80,10 +83,10 @@ export class EmbeddedEngine implements Engine {
   readonly #tasks: TaskSet;
   readonly #ended = new AbortController();
   #opened: Opened | undefined;
-  /** commits, rotations and restores, one after another */
+  /** Serializes commits, log rotations and restores. */
   #queue: Promise<void> = Promise.resolve();
   #checkpointing = false;
-  /** after a failed checkpoint: no new attempt before the log has grown to this */
+  /** After a failed checkpoint, the log size at which to retry. */
   #checkpointNotBefore = 0;
 
   constructor(options: EmbeddedEngineOptions, dependencies: EmbeddedEngineDependencies) {
@@ -244,7 +247,7 @@ export class EmbeddedEngine implements Engine {
     }
   }
 
-  /** Every log must go on where the one before it ended. */
+  /** Opens the logs, checking that each starts where the previous one ends. */
   async #openLogs(starts: readonly number[]): Promise<{ closedLogs: ClosedLog[]; log: LogFile }> {
     const closedLogs: ClosedLog[] = [];
     for (const [at, from] of starts.entries()) {
@@ -256,7 +259,7 @@ export class EmbeddedEngine implements Engine {
         if (next === undefined || (await this.#wasNeverUsed(next, scan.index))) {
           return { closedLogs, log: await this.#goOn(file, { path, from }, scan) };
         }
-        // What may be cut short is its end mark: all that the next log builds on is there.
+        // Only its close marker may be torn: every batch that the next log builds on must be present.
         if (scan.index !== next) {
           throw corrupt(path, `it ends at index ${scan.index}, not ${next}`);
         }
@@ -283,7 +286,7 @@ export class EmbeddedEngine implements Engine {
     return new LogFile(file, { ...log, index, end, size: end });
   }
 
-  /** A log before the last that holds not even its end mark: the disk failed while it was begun, and it was given up. */
+  /** Removes empty logs before the last one, which a disk failure during their creation left. */
   async #withoutEmpty(starts: readonly number[]): Promise<number[]> {
     const used: number[] = [];
     for (const [at, from] of starts.entries()) {
@@ -294,7 +297,7 @@ export class EmbeddedEngine implements Engine {
     return used;
   }
 
-  /** A restore or a checkpoint that did not come to its end left an empty log behind; writes went on in the one before. */
+  /** Removes an empty log that an interrupted restore or checkpoint left while writes continued in the previous one. */
   async #wasNeverUsed(next: number, index: number): Promise<boolean> {
     if (next === index || (await this.#logSize(next)) > 0) return false;
     await this.#disk.remove(this.#path(logName(next)));
@@ -349,7 +352,7 @@ export class EmbeddedEngine implements Engine {
     });
   }
 
-  /** Commits go to a new log at once; the checkpoint is written beside them. */
+  /** Switches commits to a new log, and writes the checkpoint concurrently. */
   async #checkpoint(signal: AbortSignal): Promise<void> {
     const files = await this.#oneByOne(async () => {
       const opened = this.#mustBeOpen();
@@ -364,12 +367,12 @@ export class EmbeddedEngine implements Engine {
     try {
       await this.#writeCheckpoint({ files, path: `${path}.tmp` }, signal);
     } catch (error) {
-      // A restore took away what was to be read.
+      // Ignore the failure if a restore removed the input.
       if (this.#opened?.log.from === files.index) throw error;
     }
     await this.#oneByOne(async () => {
       const opened = this.#mustBeOpen();
-      // A restore meanwhile made it worthless.
+      // A restore has made it obsolete.
       if (opened.log.from !== files.index) {
         await this.#disk.remove(`${path}.tmp`);
         return;
@@ -383,7 +386,7 @@ export class EmbeddedEngine implements Engine {
   async #writeCheckpoint(job: CheckpointJob, signal: AbortSignal): Promise<void> {
     const logBytes = job.files.logs.reduce((sum, log) => sum + log.end, 0);
     const bytes = logBytes + (this.#opened?.checkpoint?.bytes ?? 0);
-    // Another disk than the real one can't be handed to a thread.
+    // Only the real disk can be used from a worker thread.
     if (this.#disk !== nodeDisk || bytes < threadBytes) {
       await writeCheckpoint(this.#disk, job, signal);
       return;

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// A log of batches, appended to. Space is written ahead with zeros, so that a flush does not have to change the file's
-// size: that makes an fdatasync about twice as fast on ext4.
+// An append-only log of batches. Space is preallocated with zeros, so that a flush need not change the file's size,
+// which makes fdatasync about twice as fast on ext4.
 
 import { AppError } from '#base';
 import { batchPayloadBytes, writeBatch } from '../change-codec.ts';
@@ -8,17 +8,18 @@ import type { Batch } from '../contract.ts';
 import { encodeFrame, frameHeaderBytes, frameKind, sealFrame } from '../frame.ts';
 import type { DiskFile } from './disk.ts';
 
-/** Zeros written ahead at once. Larger: fewer pauses, more disk for an idle agent. */
+/** Bytes preallocated at a time. A higher value means fewer pauses, and more disk space for an idle agent. */
 const aheadBytes = 4 * 1024 * 1024;
-/** Written again when less than this is left. */
+/** More space is preallocated when fewer bytes than this remain. */
 const lowBytes = 1024 * 1024;
 
-/** After a batch of more bytes no zeros are written: it takes longer to write twice than to change the size. */
+/** Batches above this size in bytes suspend preallocation: writing twice would cost more than growing the file. */
 const largeBytes = 64 * 1024;
-/** Small batches after which the large ones are taken to be over. */
+/** The number of small batches after which preallocation resumes. */
 const largeForBatches = 16;
 const zerosBytes = 1024 * 1024;
 
+/** The path, index range and size of an open log of the embedded engine. */
 export interface LogFileOptions {
   readonly path: string;
   readonly from: number;
@@ -27,21 +28,22 @@ export interface LogFileOptions {
   readonly size: number;
 }
 
+/** The embedded engine's append-only log of committed batches. */
 export class LogFile {
   readonly path: string;
-  /** the log holds the batches after this index */
+  /** The log holds the batches after this index. */
   readonly from: number;
   readonly #file: DiskFile;
   #index: number;
   #end: number;
   #allocated: number;
   #extending: Promise<void> | undefined;
-  /** after a failure: no new attempt before the log has grown to this */
+  /** After a failed preallocation, the log size at which to retry. */
   #extendNotBefore = 0;
   #broken: Error | undefined;
   #grownBytes = 0;
   #sinceLarge = largeForBatches;
-  /** Of the last large batch, for the next one: fresh memory costs a fault of the kernel's for each page. */
+  /** The buffer of the last large batch, reused because fresh memory costs a page fault per page. */
   #room: Buffer | undefined;
 
   constructor(file: DiskFile, options: LogFileOptions) {
@@ -53,7 +55,7 @@ export class LogFile {
     this.#allocated = options.size;
   }
 
-  /** Newest index in it. */
+  /** The index of the last batch. */
   get index(): number {
     return this.#index;
   }
@@ -63,16 +65,16 @@ export class LogFile {
     return this.#end;
   }
 
-  /** What the batches appended since it was opened have added to the rows. */
+  /** How much the batches appended since opening have grown the rows, in bytes. */
   get grownBytes(): number {
     return this.#grownBytes;
   }
 
-  /** One at a time. Durable when it resolves. When it throws, the batch is not in the log. */
+  /** Appends a batch durably. Calls must not overlap. If it throws, the batch is not in the log. */
   async append(batch: Batch): Promise<void> {
     if (this.#broken) throw this.#refusal(this.#broken);
     const frame = this.#frameOf(batch);
-    // What lies beyond #allocated belongs to the zeros while they are being written.
+    // Do not write beyond #allocated while zeros are being written there.
     if (this.#end + frame.length > this.#allocated) await this.#extending;
     try {
       await this.#file.write(frame, this.#end);
@@ -98,7 +100,7 @@ export class LogFile {
     return sealFrame(frameKind.batch, frame);
   }
 
-  /** Marks the log as closed in order, and closes the file. */
+  /** Closes the file. With `mark`, it first records a clean shutdown. */
   async close(options: { mark: boolean }): Promise<void> {
     await this.#extending;
     try {
@@ -111,7 +113,7 @@ export class LogFile {
     }
   }
 
-  /** Takes the failed batch out again: it was refused, so it must not come back at the next start. */
+  /** Truncates a failed batch, so that it does not reappear at the next start. */
   async #rollBack(cause: Error): Promise<void> {
     try {
       await this.#extending;
@@ -126,12 +128,12 @@ export class LogFile {
   #refusal(cause: Error): AppError {
     return new AppError(
       'unavailable',
-      `state log "${this.path}" could not be repaired after a failed write (${cause.message}): no more writes are taken; fix the disk and restart the agent`,
+      `state log "${this.path}" could not be repaired after a failed write (${cause.message}): writes are disabled; fix the disk and restart the agent`,
       { cause },
     );
   }
 
-  /** In the background; a full disk is found out by the next append that needs the space. */
+  /** Preallocates space in the background. A full disk is reported by the next append that needs the space. */
   #extend(): void {
     if (this.#extending || this.#end < this.#extendNotBefore) return;
     const from = this.#allocated;

@@ -7,13 +7,14 @@ import { FrameReader, frameHeaderBytes, frameKind, magicBytes, parseFrameHeader 
 import { corrupt } from './data-directory.ts';
 import { chunksOf, type DiskFile } from './disk.ts';
 
+/** Where the valid batches of a log file end. */
 export interface LogScan {
-  /** newest index in the log */
+  /** The index of the last batch. */
   readonly index: number;
-  /** bytes up to the end of the newest batch */
+  /** The offset after the last batch. */
   readonly end: number;
   readonly size: number;
-  /** bytes after `end` that belong to no batch: a write that never was acknowledged */
+  /** The bytes of a torn write after `end`, which was never acknowledged. */
   readonly cutBytes: number;
 }
 
@@ -48,7 +49,7 @@ export async function scanLog(
   }
 }
 
-/** Is there the header of another frame? Then what is before it was complete once. */
+/** Whether a later frame header exists, which proves that the damaged frame was once complete. */
 async function somethingFollows(file: DiskFile, range: { from: number; to: number }): Promise<boolean> {
   let carried = Buffer.alloc(0);
   for await (const chunk of chunksOf(file, range)) {

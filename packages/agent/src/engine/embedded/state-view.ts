@@ -9,6 +9,7 @@ import { decodeRowStream } from '../row-stream.ts';
 import { corrupt } from './data-directory.ts';
 import { chunksOf, type Disk, type DiskFile } from './disk.ts';
 
+/** The checkpoint and logs that together hold all rows at one index. */
 export interface ViewFiles {
   readonly index: number;
   readonly checkpoint: string | undefined;
@@ -79,7 +80,7 @@ async function* rowsOf(view: Opened, discard: () => Promise<void>): AsyncGenerat
   }
 }
 
-/** For each key in the logs the index of its last change. */
+/** Returns the index of the last change of each key in the logs. */
 async function newestIndexes(logs: readonly OpenLog[]): Promise<Map<string, number>> {
   const newest = new Map<string, number>();
   for (const log of logs) {

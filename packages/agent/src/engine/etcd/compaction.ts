@@ -7,13 +7,13 @@ import type { CallOptions, EtcdClient } from './client/etcd-client.ts';
 import { isCompacted } from './client/etcd-errors.ts';
 import { encodeCompaction } from './wire/cluster.ts';
 
-/** Pause between two looks, in milliseconds. */
+/** Interval between compaction checks, in milliseconds. */
 const lookMs = 10_000;
-/** Versions younger than this are kept for those who read all rows just now, in milliseconds. */
+/** How long old revisions are kept for readers of the full state, in milliseconds. */
 const keepMs = 5 * 60_000;
-/** … but only this long once much was written, in milliseconds. */
+/** How long they are kept after heavy writes, in milliseconds. */
 const keepUnderPressureMs = 30_000;
-/** What counts as much: bytes written since the last compaction. */
+/** The bytes written since the last compaction that count as heavy writes. */
 const pressureBytes = 512 * 1024 * 1024;
 
 /** Compacts etcd up to a revision. Also succeeds if another server has already done so. */
@@ -25,7 +25,7 @@ export async function compact(
   try {
     await client.call('/etcdserverpb.KV/Compact', encodeCompaction(revision), options);
   } catch (error) {
-    // Somebody was faster.
+    // Another server compacted first.
     if (!isCompacted(error)) throw error;
   }
 }
@@ -37,7 +37,7 @@ interface CompactionDependencies {
   readonly client: EtcdClient;
   readonly clock: Clock;
   readonly log: Logger;
-  /** the newest revision, also of what others wrote */
+  /** Returns the latest revision, including other servers' writes. */
   readonly newest: () => Promise<number>;
 }
 
@@ -46,6 +46,7 @@ interface Mark {
   readonly revision: number;
 }
 
+/** Periodically compacts etcd's old revisions, sooner after heavy writes or when it is full. */
 export class Compaction {
   readonly #with: CompactionDependencies;
   readonly #marks: Mark[] = [];
@@ -62,12 +63,12 @@ export class Compaction {
     this.#bytes += bytes;
   }
 
-  /** etcd is full: the next look keeps nothing. */
+  /** Makes the next check compact everything, because etcd is full. */
   urgent(): void {
     this.#isUrgent = true;
   }
 
-  /** `leads`: only one server does it, unless it is urgent. */
+  /** Compacts until the signal aborts. Only the leader does, unless it is urgent. */
   async run(leads: () => boolean, signal: AbortSignal): Promise<void> {
     const { clock, log } = this.#with;
     while (!signal.aborted) {
@@ -76,7 +77,7 @@ export class Compaction {
       try {
         await this.look();
       } catch (error) {
-        if (!signal.aborted) log.warn('etcd was not told to forget old versions', { error });
+        if (!signal.aborted) log.warn('failed to compact etcd', { error });
       }
     }
   }
@@ -86,7 +87,7 @@ export class Compaction {
     const revision = this.#isUrgent ? await newest() : this.#due(clock.monotonicMs());
     if (revision === undefined) return;
     await compact(client, revision, { timeoutMs: compactTimeoutMs, attemptMs: compactTimeoutMs });
-    this.#with.log.debug('etcd forgets old versions', { revision });
+    this.#with.log.debug('compacted etcd', { revision });
     this.#bytes = 0;
     this.#isUrgent = false;
   }

@@ -36,34 +36,36 @@ import {
   type TransactionResult,
 } from './wire/kv.ts';
 
+/** The endpoints, key prefix and limits of the etcd storage engine. */
 export interface EtcdEngineOptions {
   /** `https://host:port` */
   readonly endpoints: readonly string[];
   readonly tls?: GrpcTls;
-  /** keys of this region start with it; ends with a slash */
+  /** The prefix of this region's keys, ending with a slash. */
   readonly prefix: string;
-  /** what etcd was started with; left out: etcd's defaults */
+  /** The limits that etcd was started with. Defaults to etcd's defaults. */
   readonly limits?: RequestLimits;
-  /** A leader that is not heard of for this long has lost its place. Seconds; etcd grants at least 2. */
+  /** The leader's lease duration in seconds. etcd grants at least 2. */
   readonly leaseSeconds?: number;
 }
 
+/** The services that the etcd storage engine uses. */
 export interface EtcdEngineDependencies {
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Logger;
-  /** rejects when this etcd will never answer */
+  /** Rejects if this etcd can never start. */
   readonly hopeless?: Promise<never>;
-  /** ends what was started for this engine alone */
+  /** Stops whatever was started for this engine. */
   readonly onClosed?: () => Promise<void>;
 }
 
-/** Seconds after which a leader that went silent is replaced. Less: faster, but a pause of the machine may do it. */
+/** Seconds after which an unresponsive leader is replaced. Less means faster failover, but a stall can trigger it. */
 const defaultLeaseSeconds = 5;
 
 /** Timeout in milliseconds for etcd's first response when the engine opens. After it, opening fails. */
 const firstOpenTimeoutMs = 120_000;
-/** Time after which the log says that it is being waited for, in milliseconds. */
+/** Delay in milliseconds before logging that the engine is waiting for etcd. */
 const waitNoticeMs = 3_000;
 
 interface Opened {
@@ -71,6 +73,7 @@ interface Opened {
   readonly watch: StateWatch;
 }
 
+/** The storage engine for high availability: commits each batch as one fenced etcd transaction. */
 export class EtcdEngine implements SharedEngine {
   readonly shared = true;
   readonly limits: BatchLimits;
@@ -86,7 +89,7 @@ export class EtcdEngine implements SharedEngine {
   #stopWatch = (): void => {};
   #head: HeadAt = { ...emptyHead, revision: 0 };
   #leads = false;
-  /** commits, the start of each view, and restores, one after another */
+  /** Serializes commits, opens and restores. */
   #queue: Promise<void> = Promise.resolve();
 
   constructor(options: EtcdEngineOptions, dependencies: EtcdEngineDependencies) {
@@ -206,7 +209,7 @@ export class EtcdEngine implements SharedEngine {
     if (this.#ended.signal.aborted) return;
     this.#ended.abort();
     this.#opened?.feed.close();
-    // It may wait for an etcd that has no majority.
+    // Opening may be waiting for an etcd without a quorum.
     if (!this.#opened) this.client.close();
     await this.#election.settled();
     await this.#tasks.stop();
@@ -215,7 +218,7 @@ export class EtcdEngine implements SharedEngine {
     await this.#with.onClosed?.();
   }
 
-  /** At the start of a server its peers may still be on their way, or it may have to catch up with them. */
+  /** Reads the head with a long timeout, since peers may still be starting or this member may be catching up. */
   async #firstHead(): Promise<HeadAt> {
     const { clock, log, hopeless } = this.#with;
     const endpoints = this.client.endpoints.join(',');
@@ -231,7 +234,7 @@ export class EtcdEngine implements SharedEngine {
   }
 
   async #commit(batch: Batch): Promise<CommitOutcome> {
-    // Tells this commit from any other that writes the same index: an answer that was lost is found again by it.
+    // Distinguishes this commit from others at the same index, in case the response is lost.
     const mark = this.#with.random.uuid();
     const before = this.#head;
     for (;;) {
@@ -252,21 +255,21 @@ export class EtcdEngine implements SharedEngine {
       }
       const knewRows = head.generation === generation;
       this.#learn({ ...head, revision });
-      // Another server has restored a snapshot: the rows lie elsewhere now.
+      // Retry if another server's restore only changed the generation.
       if (knewRows || head.index !== batch.expect) return 'fenced';
     }
   }
 
   /**
-   * The answer to a commit may get lost, and another server may have gone on from it before it was asked again. Who is
-   * told that nothing was written writes it anew, so that must be true.
+   * Finds out who wrote an index after a lost response, when another server has already built on it. A fenced writer
+   * writes its changes again, so `fenced` must be accurate.
    */
   #headAt(index: number, revision: number): Promise<string> {
     const { clock } = this.#with;
     return headAtIndex({ index, revision }, { client: this.client, keys: this.#keys, clock });
   }
 
-  /** Unless others' batches before it are still on their way: then it comes after them, as they do. */
+  /** Pushes an own commit to the feed, unless earlier batches are still in flight. The watch then delivers it in order. */
   #feedOwn({ expect, index, changes }: Batch, at: { revision: number; generation: string }): void {
     const { feed, watch } = this.#mustBeOpen();
     if (feed.index !== expect) return;
@@ -276,7 +279,7 @@ export class EtcdEngine implements SharedEngine {
 
   #transaction(batch: Batch, to: { readonly generation: string; readonly text: string }): Transaction {
     const { head } = this.#keys;
-    // etcd refuses a key that comes twice.
+    // etcd rejects a transaction with a duplicate key.
     const newest = new Map(batch.changes.map((change) => [change.key, change]));
     const operations = Array.from(newest.values(), ({ key, value }: Change): KeyOperation => {
       const stored = this.#keys.row(to.generation, key);
@@ -293,13 +296,13 @@ export class EtcdEngine implements SharedEngine {
     } catch (error) {
       if (!isOutOfSpace(error)) throw error;
       this.#compaction.urgent();
-      // The write that makes etcd full is done, and answered with this error all the same.
+      // The write that fills etcd is applied, but still returns this error.
       const now = await this.client.call(rangeMethod, encodeRange({ key: this.#keys.head }));
       const { rows, revision } = decodeRange(now);
       if (rows[0]?.value.toString('utf8') === text) return { succeeded: true, revision, found: [] };
       throw new AppError(
         'unavailable',
-        'etcd takes no more writes: its database has reached its quota. Old versions are cleared away within a minute; if that is not enough raise the quota. An etcd of your own also needs "etcdctl defrag" and "etcdctl alarm disarm"',
+        'etcd takes no more writes: its database has reached its quota. Old revisions are compacted within a minute; if that is not enough, raise the quota. An external etcd also needs "etcdctl defrag" and "etcdctl alarm disarm"',
         { cause: error },
       );
     }
@@ -314,7 +317,7 @@ export class EtcdEngine implements SharedEngine {
     return { feed, watch };
   }
 
-  /** What is known of the head only goes forward: a message may be older than the last answer. */
+  /** Advances the known head. It never moves back, since a watch event may be older than the last response. */
   #learn(head: HeadAt): void {
     if (head.index >= this.#head.index) this.#head = head;
   }

@@ -1,22 +1,23 @@
 // SPDX-License-Identifier: MPL-2.0
-// All keys below a prefix, page by page. For each page etcd walks to the end of the range that was asked for, to count its keys
-// (etcd-io/etcd#11057). So while the keys of full pages begin alike, the range is narrowed to those, one character at a time.
+// Reads all keys under a prefix, page by page. etcd counts the keys of the whole requested range for each page
+// (etcd-io/etcd#11057), so the range is narrowed one character at a time while full pages share a prefix.
 
 import type { Row } from '../contract.ts';
 import { prefixEnd } from './wire/kv.ts';
 
 /** Rows of the first page. */
 const firstPageRows = 200;
-/** Aim for the size of a page, in bytes. Larger: fewer calls, more memory at once and longer pauses of others. */
+/** Target size of a page in bytes. A higher value means fewer calls, but more memory and longer pauses for others. */
 const pageBytes = 4 * 1024 * 1024;
 /**
  * Maximum number of rows in one page read from etcd, even if they are small, because large rows may follow. A higher
  * value means fewer calls but more memory in etcd.
  */
 const maxPageRows = 4_000;
-/** The last character that a range may be narrowed to: it and the one after it are one byte each. */
+/** The highest character that a range is narrowed to, since it and its successor are single bytes. */
 const lastPlain = 0x7e;
 
+/** The key range and row limit of one page read from etcd. */
 export interface PageRange {
   readonly key: string;
   readonly end: string;

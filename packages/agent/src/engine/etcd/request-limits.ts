@@ -29,11 +29,11 @@ export const defaultRequestLimits: RequestLimits = { operations: 128, bytes: 1.5
 /** The request limits with which a managed etcd is started. */
 export const managedRequestLimits: RequestLimits = { operations: maxChanges + 1, bytes: maxRequestBytes };
 
-/** The head of the state, which each commit writes as well. */
+/** Each commit also writes the head key. */
 const ownOperations = 1;
-/** Of a request beside its changes: guards, the head and what etcd adds, in bytes. */
+/** Bytes of a request besides its changes: comparisons, the head key and etcd's own overhead. */
 const requestOverheadBytes = 16 * 1024;
-/** Of a change beside its key and value: where rows lie below the prefix, and protobuf. Bytes. */
+/** Bytes of a change besides its key and value: the row path and protobuf framing. */
 const changeOverheadBytes = 64;
 
 /** Returns batch limits under which a batch always fits in one etcd request, whatever the size of its rows. */

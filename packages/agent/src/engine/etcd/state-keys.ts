@@ -1,24 +1,27 @@
 // SPDX-License-Identifier: MPL-2.0
-// Where a region's state lies in etcd, below a prefix:
+// The layout of a region's keys in etcd, under a prefix:
 //
 //   state/head                  `<index>/<generation>/<mark of the commit>`: every commit compares and writes it
 //   state/rows/<generation>/…   the rows; a restore writes a new generation and then lets the head point to it
-//   leader/<lease>              who would lead: the oldest of them does
+//   leader/<lease>              the election's candidates; the oldest is the leader
 
 import { AppError } from '#base';
 import { type Guard, prefixEnd } from './wire/kv.ts';
 
+/** The value of the state's head key in etcd: the committed index, and the generation that holds the rows. */
 export interface StateHead {
   readonly index: number;
   readonly generation: string;
 }
 
+/** The head of an etcd state to which nothing has been committed. */
 export const emptyHead: StateHead = { index: 0, generation: '0' };
 
+/** Builds the etcd keys and ranges of one region's state. */
 export class StateKeys {
   readonly head: string;
   readonly #rows: string;
-  /** everything that followers want to hear of */
+  /** The range that followers watch. */
   readonly watched: { readonly key: string; readonly end: string };
   readonly leader: string;
 
@@ -30,7 +33,7 @@ export class StateKeys {
     this.leader = `${prefix}leader/`;
   }
 
-  /** Holds while the state has this index, and its rows lie where they did. */
+  /** Returns the comparisons that hold while the head has this index and generation. */
   headIs({ index, generation }: StateHead): Guard[] {
     if (index === 0) return [{ key: this.head, createRevision: 0 }];
     const start = `${index}/${generation}`;
@@ -45,7 +48,7 @@ export class StateKeys {
     return `${this.#rows}${generation}/${key}`;
   }
 
-  /** undefined: not a row of this generation */
+  /** Returns a stored key's row key, or undefined if it is not in this generation. */
   keyOf(generation: string, stored: string): string | undefined {
     const start = this.row(generation, '');
     return stored.startsWith(start) ? stored.slice(start.length) : undefined;
@@ -55,7 +58,7 @@ export class StateKeys {
     return range(this.row(generation, ''));
   }
 
-  /** What restores, finished and unfinished, have left behind. */
+  /** Returns the ranges of all other generations, which completed or interrupted restores left. */
   otherGenerations(generation: string): readonly { readonly key: string; readonly end: string }[] {
     const kept = this.generation(generation);
     return [
@@ -69,10 +72,12 @@ function range(prefix: string): { readonly key: string; readonly end: string } {
   return { key: prefix, end: prefixEnd(prefix) };
 }
 
+/** Formats the value of the state's head key in etcd. `mark` identifies the commit. */
 export function headText({ index, generation }: StateHead, mark: string): string {
   return `${index}/${generation}/${mark}`;
 }
 
+/** Parses the value of the state's head key in etcd. @throws AppError `internal` */
 export function parseHead(value: Uint8Array): StateHead {
   const text = Buffer.from(value).toString('utf8');
   const match = /^(\d{1,16})\/([0-9a-f]+)\//.exec(text);

@@ -10,9 +10,10 @@ import { type HeadAt, rangeMethod, readHead } from './state-view.ts';
 import { transact } from './transact.ts';
 import { decodeRange, encodeRange } from './wire/kv.ts';
 
-/** Rows cleared away at once. Larger: fewer calls, longer pauses of others. */
+/** Rows deleted per request. A higher value means fewer calls, but longer pauses for others. */
 const clearedRows = 5_000;
 
+/** The services and limits needed to restore a snapshot into etcd. */
 export interface RestoreParts {
   readonly client: EtcdClient;
   readonly keys: StateKeys;
@@ -34,14 +35,14 @@ export async function restoreRows(source: RowsAt, parts: RestoreParts): Promise<
     throw error;
   }
   const revision = await pointTo(head, before, parts);
-  // The old rows are in nobody's way.
+  // Leftover rows are harmless.
   await clear(client, keys.otherGenerations(generation)).catch((error: unknown) =>
-    log.warn('rows from before the restore are still in etcd: the next restore clears them away', { error }),
+    log.warn('rows from before the restore are still in etcd: the next restore deletes them', { error }),
   );
   return { ...head, revision };
 }
 
-/** Says at which revision. When this fails without an answer nobody knows whether it was done: so nothing is cleared away then. */
+/** Switches the head to the new generation and returns the revision. After a failure the outcome is unknown, so nothing is deleted. */
 async function pointTo(
   head: StateHead,
   before: StateHead,

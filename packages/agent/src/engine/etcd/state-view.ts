@@ -16,7 +16,9 @@ import {
   type RangeResult,
 } from './wire/kv.ts';
 
+/** The gRPC path of etcd's Range method. */
 export const rangeMethod = '/etcdserverpb.KV/Range';
+/** The gRPC path of etcd's Watch method. */
 export const watchMethod = '/etcdserverpb.Watch/Watch';
 
 /** The state's head key in etcd, with the revision at which it was read. */
@@ -47,7 +49,7 @@ export async function headAtIndex(
   { index, revision }: Pick<HeadAt, 'index' | 'revision'>,
   from: { readonly client: EtcdClient; readonly keys: StateKeys; readonly clock: Clock },
 ): Promise<string> {
-  const unknown = new GrpcError(grpcStatus.unavailable, 'etcd does not tell who wrote an index');
+  const unknown = new GrpcError(grpcStatus.unavailable, 'cannot determine who wrote an index in etcd');
   const stream = await from.client.stream(watchMethod);
   const timer = from.clock.after(writerTimeoutMs, () => stream.fail(unknown));
   try {
@@ -66,6 +68,7 @@ export async function headAtIndex(
   }
 }
 
+/** Yields all rows of the state in etcd at a head's revision. */
 export async function* rowsAt(client: EtcdClient, keys: StateKeys, head: HeadAt): AsyncGenerator<Row> {
   const prefix = keys.row(head.generation, '');
   for await (const page of pagesBelow(prefix, (range) =>
@@ -74,7 +77,7 @@ export async function* rowsAt(client: EtcdClient, keys: StateKeys, head: HeadAt)
     for (const { key, value } of page) yield { key: key.slice(prefix.length), value };
 }
 
-/** undefined: so many rows are too long for a message */
+/** Returns undefined if that many rows do not fit in one message. */
 async function readPage(
   client: EtcdClient,
   range: PageRange & { readonly revision: number },

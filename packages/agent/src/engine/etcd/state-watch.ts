@@ -16,25 +16,27 @@ import { decodeWatchAnswer, encodeWatchStart, type KeyEvent } from './wire/kv.ts
  * Maximum number of consecutive etcd watches that break before delivering anything. After that, the state is reloaded.
  */
 const maxVainWatches = 5;
-/** Pause before a watch that broke is opened again, in milliseconds. */
+/** Delay before reopening a broken watch, in milliseconds. */
 const retryPauseMs = 100;
 
+/** The services that the watch on etcd's state uses. */
 export interface StateWatchDependencies {
   readonly client: EtcdClient;
   readonly keys: StateKeys;
   readonly feed: BatchFeed;
   readonly clock: Clock;
   readonly log: Logger;
-  /** the head has moved */
+  /** Called when the head advances. */
   readonly onHead: (head: HeadAt) => void;
 }
 
+/** Watches etcd for all servers' commits and pushes them into the batch feed. */
 export class StateWatch {
   readonly #with: StateWatchDependencies;
   #generation: string;
-  /** the next revision to hear of */
+  /** The next revision to watch from. */
   #next: number;
-  /** watches in a row that began and told nothing */
+  /** Consecutive watches that opened but delivered nothing. */
   #vain = 0;
 
   constructor(from: HeadAt, dependencies: StateWatchDependencies) {
@@ -43,13 +45,13 @@ export class StateWatch {
     this.#next = from.revision + 1;
   }
 
-  /** This engine's own commit is in the feed: it need not be heard of. */
+  /** Skips a revision that this engine committed and has already put in the feed. */
   passed(revision: number, generation: string): void {
     this.#next = Math.max(this.#next, revision + 1);
     this.#generation = generation;
   }
 
-  /** Until the signal fires. Goes on where it was when it is called again. */
+  /** Watches until the signal aborts. A later call resumes where it stopped. */
   async run(signal: AbortSignal): Promise<void> {
     const { clock, log } = this.#with;
     while (!signal.aborted) {
@@ -57,22 +59,22 @@ export class StateWatch {
         await this.#watch(signal);
       } catch (error) {
         if (signal.aborted) return;
-        log.debug('the watch on etcd broke: it is opened again', { error });
+        log.debug('the etcd watch broke: reopening it', { error });
         await this.#mend(error);
       }
       await clock.sleep(retryPauseMs, signal).catch(() => {});
     }
   }
 
-  /** What was missed may be more than one message holds, and would be so each time. */
+  /** Reloads the state if the missed events can never fit in one message. */
   async #mend(error: unknown): Promise<void> {
     const { log } = this.#with;
     if (!isTooLong(error) && this.#vain < maxVainWatches) return;
     this.#vain = 0;
     try {
-      await this.#startOver('more was missed than etcd can tell at once');
+      await this.#startOver('the missed events do not fit in one message');
     } catch (failure) {
-      log.debug('what was missed is not known yet', { error: failure });
+      log.debug('failed to read the state after a broken watch', { error: failure });
     }
   }
 
@@ -115,7 +117,7 @@ export class StateWatch {
   #commit(events: readonly KeyEvent[]): void {
     const { keys, feed, onHead } = this.#with;
     const written = events.find(({ row }) => row.key === keys.head);
-    // Without the head: rows that a restore prepares or clears away.
+    // Events without the head are rows that a restore writes or deletes.
     if (!written || written.deleted) return;
     const head = parseHead(written.row.value);
     const isReset = head.generation !== this.#generation;
@@ -135,7 +137,7 @@ export class StateWatch {
     feed.push({ index: head.index, changes });
   }
 
-  /** What happened since can't be told any more: whoever follows must read all rows, unless nothing was committed. */
+  /** Skips the missed events. Followers must reload all rows, unless nothing was committed. */
   async #startOver(reason: string): Promise<void> {
     const { client, keys, feed, onHead, log } = this.#with;
     const head = await readHead(client, keys);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The one way by which anything is written to etcd.
+// All writes of keys to etcd go through this function.
 
 import type { CallOptions, EtcdClient } from './client/etcd-client.ts';
 import { checkRequest } from './request-limits.ts';
@@ -7,6 +7,7 @@ import { decodeTransaction, encodeTransaction, type Transaction, type Transactio
 
 const transactionMethod = '/etcdserverpb.KV/Txn';
 
+/** Runs an etcd transaction after checking its size. */
 export async function transact(
   client: Pick<EtcdClient, 'call'>,
   transaction: Transaction,

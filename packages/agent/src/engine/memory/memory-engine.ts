@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// An engine that forgets everything when the process ends: for tests and simulation.
+// An in-memory storage engine, for tests and simulation.
 
 import { Readable } from 'node:stream';
 import { AppError } from '#base';
@@ -9,6 +9,7 @@ import type { Batch, CommitOutcome, CommittedBatch, Engine, Leadership, Row, Row
 import { alwaysLeader } from '../leading.ts';
 import { damagedSnapshot, decodeRowStream, encodeRowStream } from '../row-stream.ts';
 
+/** A storage engine that keeps its rows in memory, for tests and simulation. */
 export class MemoryEngine implements Engine {
   readonly limits = { maxChanges: 10_000, maxBytes: 16 * 1024 * 1024 };
   readonly #ended = new AbortController();
@@ -81,7 +82,7 @@ export class MemoryEngine implements Engine {
   }
 }
 
-/** At the moment of the call, whatever is written while it is read. */
+/** Iterates over a copy of the rows, so that later writes are not seen. */
 function iterate(rows: ReadonlyMap<string, Uint8Array>): AsyncIterable<Row> {
   const entries = [...rows];
   return {

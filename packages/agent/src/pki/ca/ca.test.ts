@@ -100,14 +100,14 @@ test('a request proves its key and nothing else', async () => {
   assert.ok((await requestedKey(pem)).equals(createPublicKey(key)));
   await assert.rejects(
     requestedKey('-----BEGIN CERTIFICATE REQUEST-----\nAAAA\n-----END CERTIFICATE REQUEST-----\n'),
-    /can not be read/,
+    /cannot be read/,
   );
   await assert.rejects(requestedKey('x'.repeat(20_000)), /larger than 16384/);
   const body = pem.split('\n').slice(1, -2).join('');
   const bytes = Buffer.from(body, 'base64');
   bytes[bytes.length - 3] = (bytes[bytes.length - 3] ?? 0) ^ 1;
   const forged = `-----BEGIN CERTIFICATE REQUEST-----\n${bytes.toString('base64')}\n-----END CERTIFICATE REQUEST-----\n`;
-  await assert.rejects(requestedKey(forged), /signature is wrong|can not be read/);
+  await assert.rejects(requestedKey(forged), /signature is wrong|cannot be read/);
 });
 
 test('a CA with name constraints carries them, critical', async () => {

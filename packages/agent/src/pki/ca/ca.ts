@@ -8,16 +8,19 @@ import { type CertifiedIdentity, identityUri, statePeerUri } from '../names/iden
 import { roleName } from '../names/role-name.ts';
 import { type Issuer, newKey, signCertificate } from './signing.ts';
 
+/** The clock and randomness with which the CA signs certificates. */
 export interface AuthorityDependencies {
   readonly clock: Clock;
   readonly random: Random;
 }
 
+/** One day in milliseconds. */
 export const dayMs = 86_400_000;
 /** Lifetime of a root CA certificate in milliseconds: 10 years. */
 export const rootLifetimeMs = 3_650 * dayMs;
 /** Lifetime of an intermediate CA certificate in milliseconds: 1 year. It is replaced long before it expires. */
 export const intermediateLifetimeMs = 365 * dayMs;
+/** Default lifetime of an agent's certificate in milliseconds: 3 days. */
 export const defaultLeafLifetimeMs = 3 * dayMs;
 /**
  * Lifetime of a server's etcd peer certificate in milliseconds: 2 years. All servers can be off for that long and still
@@ -31,15 +34,17 @@ export const minLeafLifetimeMs = 5 * 60_000;
 /** Time in milliseconds by which a certificate's validity is backdated, to tolerate clock skew. */
 export const backdateMs = 5 * 60_000;
 
+/** The cluster and region that a CA's subject names. */
 export interface CaNames {
   readonly clusterId: string;
   readonly region: string;
 }
 
-/** The region and the start of the cluster id: two clusters' CAs must not look alike in an error. */
+/** Includes the region and a cluster ID prefix, so that errors distinguish two clusters' CAs. */
 const caName = (kind: string, { clusterId, region }: CaNames): string =>
   `Serai ${region} ${kind} CA ${clusterId.slice(0, 8)}`;
 
+/** Creates a self-signed root CA with a new key. */
 export async function createRoot(names: CaNames, dependencies: AuthorityDependencies): Promise<Issuer> {
   const key = newKey();
   const certificatePem = await signCertificate(
@@ -97,19 +102,21 @@ export async function crossSign(
   );
 }
 
+/** The identity, key and lifetime of a leaf certificate to issue. */
 export interface LeafRequest {
   readonly identity: CertifiedIdentity;
   readonly publicKey: KeyObject;
   readonly lifetimeMs: number;
-  /** for the etcd of other servers, and nothing else */
+  /** Restricts it to etcd peer connections. */
   readonly forStateOnly?: boolean;
-  /** beside the role name and localhost: names and addresses under which the holder is reached */
+  /** The subject's names besides its role name and localhost. */
   readonly dnsNames?: readonly string[];
   readonly ipAddresses?: readonly string[];
 }
 
+/** An issued leaf certificate with its chain, serial and validity. */
 export interface Leaf {
-  /** leaf, then the intermediate: what a holder serves */
+  /** The leaf followed by the intermediate, as an agent serves them. */
   readonly certificatePem: string;
   readonly serial: string;
   readonly notAfterMs: number;
@@ -159,7 +166,7 @@ function validity(clock: Clock, lifetimeMs: number): Validity {
   return { notBeforeMs: nowMs - backdateMs, notAfterMs: nowMs + lifetimeMs };
 }
 
-/** OpenSSL asks every certificate of a chain for its own validity, so no one may outlive its issuer. */
+/** Limits a validity period to the issuer's, since OpenSSL checks every certificate of a chain. */
 function within(issuer: Issuer, wanted: Validity): Validity {
   const { validFromDate, validToDate } = new X509Certificate(issuer.certificatePem);
   return {
@@ -168,7 +175,7 @@ function within(issuer: Issuer, wanted: Validity): Validity {
   };
 }
 
-/** Of no use to anybody: the issuer is not valid now, or this clock is wrong. */
+/** Rejects a certificate that would not be valid now, because the issuer is not or the clock is wrong. */
 function checkTimes({ notBeforeMs, notAfterMs }: Validity, clock: Clock): void {
   const nowMs = clock.nowMs();
   if (notBeforeMs <= nowMs && nowMs < notAfterMs) return;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// PKCS#10 requests (RFC 2986). Of a request only the public key counts: names are written by the CA.
+// PKCS#10 certificate signing requests (RFC 2986). Only the public key is used: the CA sets the names.
 
 import { createPublicKey, type KeyObject } from 'node:crypto';
 import { AppError } from '#base';
@@ -41,7 +41,7 @@ export async function requestedKey(pem: string): Promise<KeyObject> {
     if (!(await request.verify())) throw new Error('its signature is wrong');
   } catch (error) {
     const reason = error instanceof Error ? error.message : String(error);
-    throw new AppError('invalid', `the certificate request can not be read: ${reason}`);
+    throw new AppError('invalid', `the certificate request cannot be read: ${reason}`);
   }
   const { asymmetricKeyType: type, asymmetricKeyDetails: details } = key;
   if (type === 'ec' && acceptedCurves.includes(details?.namedCurve ?? '')) return key;

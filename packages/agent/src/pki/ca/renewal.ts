@@ -3,6 +3,7 @@
 
 import { jitteredBackoffMs, type Random } from '#base';
 
+/** When a certificate was issued and when it expires, in Unix milliseconds. */
 export interface Lifetime {
   readonly issuedMs: number;
   readonly notAfterMs: number;
@@ -27,6 +28,7 @@ export function retryAfterMs(attempt: number, { issuedMs, notAfterMs }: Lifetime
 
 /** Percentages of a certificate's remaining lifetime at which a warning is due. 0 means expired. */
 export const expiryLevels = [50, 20, 5, 0] as const;
+/** A percentage of remaining certificate lifetime at which a warning is due. */
 export type ExpiryLevel = (typeof expiryLevels)[number];
 
 /**

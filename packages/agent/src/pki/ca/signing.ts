@@ -14,6 +14,7 @@ import { isIP } from 'node:net';
 import { AppError, type Random, Secret } from '#base';
 import { type X509Library, x509Library } from './x509-library.ts';
 
+/** The distinguished name of a certificate's subject. */
 export interface Subject {
   readonly commonName: string;
   readonly organization?: string;
@@ -25,13 +26,14 @@ export interface Subject {
   readonly postalCode?: string;
 }
 
+/** The subject, key, validity and names of a certificate to sign. */
 export interface CertificateTemplate {
-  /** the name, or a certificate (PEM) whose name and key identifier are taken over to the letter */
+  /** The name, or a PEM certificate whose name and key identifier are copied exactly. */
   readonly subject: Subject | { readonly sameAs: string };
   readonly publicKey: KeyObject;
   readonly notBeforeMs: number;
   readonly notAfterMs: number;
-  /** a CA: how many CAs may follow below it (undefined: any), and under which DNS names it may sign */
+  /** Makes it a CA, with optional path length and DNS name constraints. */
   readonly ca?: { readonly pathLength?: number; readonly permittedDns?: readonly string[] };
   readonly dnsNames?: readonly string[];
   readonly ipAddresses?: readonly string[];
@@ -44,6 +46,7 @@ export interface Issuer {
   readonly key: KeyObject;
 }
 
+/** The randomness for certificate serial numbers. */
 export interface SigningDependencies {
   readonly random: Random;
 }
@@ -95,7 +98,7 @@ export async function signCertificate(
   return `${certificate.toString('pem')}\n`;
 }
 
-/** 127 random bits: positive, and never shorter than the others by chance of a leading zero. */
+/** Returns a random 16-byte serial that is positive and has no leading zero. */
 function serialNumber(random: Random): string {
   const bytes = Buffer.from(random.bytes(16));
   bytes[0] = ((bytes[0] ?? 0) & 0x7f) | 0x40;
@@ -147,7 +150,7 @@ function extensions(
   ];
 }
 
-/** What the CA calls its own key: tools hash it in different ways, and OpenSSL compares. */
+/** Returns a CA's own key identifier, since tools compute it differently and OpenSSL compares it. */
 function keyIdOfCa(
   library: X509Library,
   certificate: InstanceType<X509Library['X509Certificate']>,
@@ -156,7 +159,7 @@ function keyIdOfCa(
 }
 
 function ipAddress(value: string): string {
-  if (isIP(value) === 0) throw new AppError('invalid', `${JSON.stringify(value)} is no IP address`);
+  if (isIP(value) === 0) throw new AppError('invalid', `${JSON.stringify(value)} is not an IP address`);
   return value;
 }
 
@@ -208,7 +211,7 @@ function signatureAlgorithm(key: KeyObject): Algorithms {
   if (type !== 'ec' || !curve) {
     throw new AppError(
       'invalid',
-      `a ${type || 'symmetric'} key can not sign certificates; use P-256, P-384, RSA or Ed25519`,
+      `a ${type || 'symmetric'} key cannot sign certificates; use P-256, P-384, RSA or Ed25519`,
     );
   }
   return {
@@ -226,7 +229,7 @@ function publicCryptoKey(key: KeyObject): webcrypto.CryptoKey {
 export function issuerFromPem(certificatePem: string, privateKeyPem: Secret): Issuer {
   const key = createPrivateKey(privateKeyPem.reveal());
   const certificate = new X509Certificate(certificatePem);
-  if (!certificate.ca) throw new AppError('invalid', 'the certificate is no CA');
+  if (!certificate.ca) throw new AppError('invalid', 'the certificate is not a CA');
   if (!certificate.checkPrivateKey(key)) {
     throw new AppError('invalid', 'the key does not belong to the CA certificate');
   }

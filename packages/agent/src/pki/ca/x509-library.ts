@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: MPL-2.0
-// The X.509 library, loaded when the first certificate is made: it takes 70 ms that no other command should pay.
+// Loads the X.509 library on first use, because it takes 70 ms that other commands should not pay.
 
 import { webcrypto } from 'node:crypto';
 
+/** The exports of `@peculiar/x509`. */
 export type X509Library = typeof import('@peculiar/x509');
 
 let loading: Promise<X509Library> | undefined;
 
+/** Loads `@peculiar/x509` on first use. */
 export function x509Library(): Promise<X509Library> {
   loading ??= load();
   return loading;

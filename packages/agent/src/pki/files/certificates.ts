@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// PEM files as certificates and keys.
+// Parses certificates and private keys from PEM files.
 
 import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto';
 import { bad, pemBlocks } from './pem.ts';
@@ -17,7 +17,7 @@ export function readCertificates(text: string, file: string): X509Certificate[] 
       return new X509Certificate(block.text);
     } catch (error) {
       const reason = error instanceof Error ? error.message : String(error);
-      throw bad(file, `line ${block.line}: the certificate can not be read (${reason})`);
+      throw bad(file, `line ${block.line}: the certificate cannot be read (${reason})`);
     }
   });
 }
@@ -39,13 +39,13 @@ export function readPrivateKey(
   if (block.label === 'ENCRYPTED PRIVATE KEY' || block.headers.some((each) => each.includes('ENCRYPTED'))) {
     throw bad(
       file,
-      'the private key is encrypted with a passphrase, which an agent that starts by itself can not ask for; decrypt it (openssl pkey -in KEY -out KEY.plain) and protect the file with mode 0600',
+      'the private key is encrypted with a passphrase, which an unattended agent cannot prompt for; decrypt it (openssl pkey -in KEY -out KEY.plain) and protect the file with mode 0600',
     );
   }
   try {
     return { key: createPrivateKey(block.text), pem: block.text };
   } catch (error) {
     const reason = error instanceof Error ? error.message : String(error);
-    throw bad(file, `line ${block.line}: the private key can not be read (${reason})`);
+    throw bad(file, `line ${block.line}: the private key cannot be read (${reason})`);
   }
 }

@@ -3,6 +3,7 @@
 
 import { AppError, decodeTextFile, stripBom } from '#base';
 
+/** One BEGIN/END block of a PEM file. */
 export interface PemBlock {
   /** e.g. `CERTIFICATE`, `EC PRIVATE KEY` */
   readonly label: string;
@@ -66,7 +67,7 @@ function finished(open: { label: string; line: number; lines: string[] }, file: 
   const headers = inner.filter((line) => /^[A-Za-z0-9-]+:/.test(line));
   const body = inner.filter((line) => !headers.includes(line)).join('');
   if (body === '' || !/^[A-Za-z0-9+/\s]+={0,2}$/.test(body)) {
-    throw bad(file, `line ${open.line}: the ${open.label} block is no base64; the file is damaged`);
+    throw bad(file, `line ${open.line}: the ${open.label} block is not base64; the file is damaged`);
   }
   return { label: open.label, line: open.line, headers, text: `${open.lines.join('\n')}\n` };
 }
@@ -75,6 +76,7 @@ function cutOff(file: string, open: { label: string; line: number }): AppError {
   return bad(file, `line ${open.line}: the ${open.label} block has no end; the file is only half written`);
 }
 
+/** Creates the error for an invalid certificate or key file. */
 export function bad(file: string, reason: string): AppError {
   return new AppError('invalid', `${file}: ${reason}`, { context: { file } });
 }

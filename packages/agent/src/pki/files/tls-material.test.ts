@@ -74,10 +74,10 @@ test('garbage, half-written and empty files are named', () => {
     /^key\.pem: line 1: the PRIVATE KEY block has no end; the file is only half written$/,
   );
   refused(withCertificate(good.certificatePem.slice(0, 300)), /^cert\.pem: line 1: .* half written$/);
-  refused(withCertificate(good.certificatePem.replace(/^MII/m, 'éé')), /^cert\.pem: line 1: .*no base64/);
+  refused(withCertificate(good.certificatePem.replace(/^MII/m, 'éé')), /^cert\.pem: line 1: .*not base64/);
   refused(
     withCertificate(good.certificatePem.replace(/^MII..../m, 'AAAAAAA')),
-    /^cert\.pem: line 1: the certificate can not be read/,
+    /^cert\.pem: line 1: the certificate cannot be read/,
   );
   refused(withCa('x'.repeat(2_000_000)), /^ca\.pem: is larger than 1048576 bytes$/);
 });
@@ -88,7 +88,7 @@ test('files in the wrong place are told', () => {
     withKey(good.certificatePem),
     /^key\.pem: line 1: holds a CERTIFICATE where the private key belongs$/,
   );
-  refused(withCa(good.certificatePem), /^ca\.pem: the certificate "CN=server\.global\.nomad" is no CA/);
+  refused(withCa(good.certificatePem), /^ca\.pem: the certificate "CN=server\.global\.nomad" is not a CA/);
   refused(withCertificate(ca.issuer.certificatePem), /^cert\.pem: the first certificate .* is a CA/);
 });
 
@@ -139,7 +139,7 @@ test('the role is checked by exact name, and the error has the command that make
   const client = await ca.issue({ role: 'client' });
   refused(
     client.texts,
-    /needs a certificate for "server\.global\.nomad", but this one has "client\.global\.nomad", "localhost"; make one with: serai tls cert create -server -region global -ca ca\.pem$/,
+    /needs a certificate for "server\.global\.nomad", but this one has "client\.global\.nomad", "localhost"; create one with: serai tls cert create -server -region global -ca ca\.pem$/,
   );
   const region = await ca.issue({ role: 'server', region: 'eu' });
   refused(region.texts, /has "server\.eu\.nomad"/);
@@ -182,7 +182,7 @@ test('a file that is missing is named with its key in the configuration', async 
     throw Object.assign(new Error('x'), { code: 'ENOENT' });
   };
   await assert.rejects(readTlsTexts({ ca: 'a.pem', certificate: 'b.pem', key: 'c.pem' }, read), {
-    message: 'a.pem: tls.ca_file can not be read: does not exist',
+    message: 'a.pem: tls.ca_file cannot be read: does not exist',
   });
   await assert.rejects(
     readTlsTexts({ ca: '', certificate: 'b.pem', key: 'c.pem' }, async () => 'x'),

@@ -14,18 +14,21 @@ export interface NamedText {
   readonly text: string;
 }
 
+/** The contents of an agent's CA, certificate and key files. */
 export interface TlsTexts {
   readonly ca: NamedText;
   readonly certificate: NamedText;
   readonly key: NamedText;
 }
 
+/** The time and role against which an agent's TLS files are validated. */
 export interface MaterialChecks {
   readonly nowMs: number;
-  /** the role name that the certificate must carry; undefined: any */
+  /** The role names of which the certificate must have one; undefined for any. */
   readonly expect: { readonly roles: readonly Role[]; readonly region: string } | undefined;
 }
 
+/** An agent's trusted CAs, certificate and key, parsed and validated together. */
 export interface TlsMaterial {
   /** all CAs that are trusted */
   readonly caPem: string;
@@ -35,13 +38,13 @@ export interface TlsMaterial {
   readonly identity: PeerIdentity;
   readonly leaf: X509Certificate;
   readonly cas: readonly X509Certificate[];
-  /** the one of them that the certificate leads to */
+  /** The CA that the certificate chains to. */
   readonly root: X509Certificate;
   /** rsa, ec, ed25519, … */
   readonly keyType: string;
-  /** of a cluster whose certificates are not called `<role>.<region>.nomad` */
+  /** Set if the cluster's certificates are not named `<role>.<region>.nomad`. */
   readonly alias: RoleAlias | undefined;
-  /** what is accepted, but should be otherwise */
+  /** Problems that do not prevent its use. */
   readonly warnings: readonly string[];
 }
 
@@ -94,7 +97,7 @@ export function trustedCas({ file, text }: NamedText, nowMs: number): X509Certif
     if (!ca.ca) {
       throw bad(
         file,
-        `the certificate "${oneLine(ca.subject)}" is no CA; give the certificate that signed the others`,
+        `the certificate "${oneLine(ca.subject)}" is not a CA; use the certificate that signed the others`,
       );
     }
   }
@@ -123,7 +126,7 @@ function certificateChain(
   return { leaf, chain };
 }
 
-/** Both ends of the validity; a wrong clock looks the same, so the text names the clock. */
+/** Checks the validity period. The message includes the local time, since a wrong clock has the same symptom. */
 function checkTime(file: string, certificate: X509Certificate, nowMs: number, what: string): void {
   const { validFromDate, validToDate, subject } = certificate;
   const now = new Date(nowMs).toISOString();
@@ -179,7 +182,7 @@ function rootOf(
 
 type Named = Pick<TlsMaterial, 'alias' | 'warnings'>;
 
-/** The agent's own certificate must say what it is, or nobody will talk to it. */
+/** Checks that the certificate has the agent's role name, without which peers reject it. */
 function checkNames(texts: TlsTexts, leaf: X509Certificate, expect: MaterialChecks['expect']): Named {
   const { file } = texts.certificate;
   if (!expect) return { alias: undefined, warnings: [] };
@@ -187,7 +190,7 @@ function checkNames(texts: TlsTexts, leaf: X509Certificate, expect: MaterialChec
   const wanted = expect.roles.map((role) => roleName({ role, region: expect.region }));
   const list = wanted.map((name) => `"${name}"`).join(' or ');
   const [role] = expect.roles;
-  const fix = `make one with: serai tls cert create -${role ?? 'server'} -region ${expect.region} -ca ${texts.ca.file}`;
+  const fix = `create one with: serai tls cert create -${role ?? 'server'} -region ${expect.region} -ca ${texts.ca.file}`;
   const bare = (): readonly string[] => bareName(file, { leaf, fix, list }, expect);
   if (names.some((name) => wanted.includes(name))) return { alias: undefined, warnings: bare() };
   const alias = aliasOf(names, expect);
@@ -205,12 +208,12 @@ function aliasOf(
 }
 
 function aliasWarning(file: string, { domain }: RoleAlias, list: string): string {
-  return `${file}: the certificate is not for ${list} but for the domain ${domain}; this agent therefore takes server.${domain} and client.${domain}, exactly, for its region. Write the name of role and region into the certificates instead: other regions and tools look for it`;
+  return `${file}: the certificate is not for ${list} but for the domain ${domain}; this agent therefore accepts exactly server.${domain} and client.${domain} for its region. Put the role and region in the certificates instead, since other regions and tools expect them`;
 }
 
 /**
- * A name that stands only in the subject is none for programs that verify a server. A client is asked over the
- * connections that it opens itself, where the common name is enough.
+ * Handles a certificate with only a common name, which TLS clients ignore when they verify a server. That is enough for a
+ * client agent, which is called over the connections that it opens itself.
  */
 function bareName(
   file: string,
@@ -238,7 +241,7 @@ export async function readTlsTexts(
       return { file, text: await read(file) };
     } catch (error) {
       const reason = (error as NodeJS.ErrnoException).code === 'ENOENT' ? 'does not exist' : String(error);
-      throw bad(file, `tls.${what} can not be read: ${reason}`);
+      throw bad(file, `tls.${what} cannot be read: ${reason}`);
     }
   };
   // One after the other, so that the same file is reported each time when several are missing.

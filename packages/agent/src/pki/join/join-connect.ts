@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// The joiner's side of the join channel: TLS without a certificate of its own. Before anything is sent, the server has
-// to be one of the region, certified by the CA that is pinned or known.
+// The joining side of the join channel: TLS without a client certificate. Nothing is sent until the server is verified as
+// one of the region's, against the pinned or stored CA.
 
 import { X509Certificate } from 'node:crypto';
 import type { Socket } from 'node:net';
@@ -16,11 +16,13 @@ import { pinnedRoot } from './pinned-chain.ts';
 /** How a joining machine verifies the server: by the token's pin on the first join, and by its stored CA afterwards. */
 export type JoinTrust = { readonly pin: string } | { readonly caPem: string };
 
+/** How a joining machine verifies the server. */
 export interface JoinConnectOptions {
   readonly trust: JoinTrust;
   readonly region: string;
 }
 
+/** An established join channel, and the verified server. */
 export interface JoinConnected {
   readonly socket: TLSSocket;
   readonly server: PeerIdentity;
@@ -59,7 +61,7 @@ export async function joinConnect(
     raw.destroy();
     if (error instanceof AppError) throw error;
     const reason = handshakeFailure(error instanceof Error ? error : new Error(String(error)));
-    // Without a CA nothing of the certificate was judged yet: it is the network that failed.
+    // With only a pin, the certificate has not been checked yet, so this is a network failure.
     const code = 'pin' in trust ? 'unavailable' : 'denied';
     throw new AppError(code, reason.replace('the peer', 'the server'), { cause: error });
   }
@@ -79,7 +81,7 @@ function verified(socket: TLSSocket, { trust, region }: JoinConnectOptions, nowM
   return server;
 }
 
-/** In the order in which one was signed by the next. */
+/** Returns the peer's chain, from the leaf to the root. */
 function chainOf(socket: TLSSocket): X509Certificate[] {
   const chain: X509Certificate[] = [];
   let at: DetailedPeerCertificate | undefined = socket.getPeerCertificate(true);
@@ -99,7 +101,7 @@ function secured(socket: TLSSocket, signal: AbortSignal): Promise<void> {
       reject(
         new AppError(
           'unavailable',
-          'the other end closed the connection during the TLS handshake; does its server give certificates (tls.auto)?',
+          'the other end closed the connection during the TLS handshake; does its server issue certificates (tls.auto)?',
         ),
       );
     signal.addEventListener('abort', onAbort, { once: true });
@@ -109,7 +111,7 @@ function secured(socket: TLSSocket, signal: AbortSignal): Promise<void> {
       signal.removeEventListener('abort', onAbort);
       socket.removeListener('close', onClose);
       socket.removeListener('error', reject);
-      // Whoever takes the socket listens; between the two nothing may be unhandled.
+      // Avoid an unhandled error until the caller adds its listener.
       socket.on('error', () => {});
       resolve();
     });

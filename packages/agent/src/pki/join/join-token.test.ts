@@ -42,7 +42,8 @@ test('a token that was cut or changed is refused without being repeated', () => 
     assert.throws(
       () => parseJoinToken(each),
       (error: Error) =>
-        error.message.startsWith('this is no join token') && (each === '' || !error.message.includes(each)),
+        error.message.startsWith('this is not a join token') &&
+        (each === '' || !error.message.includes(each)),
     );
   }
 });

@@ -7,13 +7,15 @@ import { createHash, timingSafeEqual } from 'node:crypto';
 import { AppError, type Random, Secret } from '#base';
 import { base32 } from '../ca/ca.ts';
 
+/** The role that a join token grants. */
 export type JoinRole = 'server' | 'client';
 
+/** A parsed join token, which a machine exchanges for its first certificate. */
 export interface JoinToken {
   readonly role: JoinRole;
-  /** see `rootPin` */
+  /** The hash of the root CA's key; see `rootPin`. */
   readonly pin: string;
-  /** finds the token's row; not secret */
+  /** Identifies the token; not secret. */
   readonly id: string;
   readonly secret: Secret;
 }
@@ -35,6 +37,7 @@ export function createJoinToken(role: JoinRole, pin: string, random: Random): Jo
   };
 }
 
+/** Formats a join token as `serai-1-<role>-<pin>-<id>-<secret>`. */
 export function formatJoinToken(token: JoinToken): Secret {
   return new Secret(`serai-1-${token.role}-${token.pin}-${token.id}-${token.secret.reveal()}`);
 }
@@ -47,7 +50,7 @@ export function parseJoinToken(text: string): JoinToken {
   if (!match) {
     throw new AppError(
       'invalid',
-      'this is no join token: it has the form serai-1-<role>-<pin>-<id>-<secret>, made by "serai join-token create -role client"; was it copied completely?',
+      'this is not a join token: it has the form serai-1-<role>-<pin>-<id>-<secret>, from "serai join-token create -role client"; was it copied completely?',
     );
   }
   const [, role, pin, id, secret] = match as unknown as [string, JoinRole, string, string, string];

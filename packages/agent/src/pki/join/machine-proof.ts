@@ -18,7 +18,7 @@ function message(binding: Uint8Array, holder: string): Buffer {
   return Buffer.concat([Buffer.from(`serai machine proof 1\0${holder}\0`), binding]);
 }
 
-/** Signs a holder's name and a channel binding to prove possession of the key. Returns the signature in base64. */
+/** Signs a node or server ID and a channel binding to prove possession of the key. Returns the signature in base64. */
 export function proveMachine(key: KeyObject, holder: string, binding: Uint8Array): string {
   return sign('sha256', message(binding, holder), key).toString('base64');
 }

@@ -28,12 +28,12 @@ export function pinnedRoot(
   if (roots.length === 0) {
     throw new AppError(
       'denied',
-      'the server does not belong to the CA that the join token pins: the token is of another cluster, or somebody else answers at this address. Nothing secret was sent',
+      'the server does not belong to the CA that the join token pins: the token is for another cluster, or another server is at this address. Nothing secret was sent',
     );
   }
   checkTime(leaf, expect.nowMs);
   const reached = new Set<X509Certificate>([leaf]);
-  // Each round goes one certificate up; a cross-signed root may open a second way.
+  // Each round climbs one level. A cross-signed root may add a second path.
   for (let round = 0; round < maxShown; round++) {
     const size = reached.size;
     for (const issuer of authorities) {
@@ -57,14 +57,14 @@ const signedBy = (each: X509Certificate, issuer: X509Certificate): boolean =>
 const inTime = (each: X509Certificate, nowMs: number): boolean =>
   each.validFromDate.getTime() <= nowMs && nowMs < each.validToDate.getTime();
 
-/** Most often it is the joiner's own clock that is wrong, so the text shows it. */
+/** Checks the validity period. The message includes the local time, since that is most often what is wrong. */
 function checkTime(each: X509Certificate, nowMs: number): void {
   if (inTime(each, nowMs)) return;
   const late = each.validToDate.getTime() <= nowMs;
   const when = late
     ? `expired at ${each.validToDate.toISOString()}`
     : `is not valid before ${each.validFromDate.toISOString()}`;
-  // Clocks are set: another time the answer may be another one.
+  // Retryable, because the clock may be corrected.
   throw new AppError(
     'unavailable',
     `the server's certificate "${oneLine(each.subject)}" ${when}, and this machine's clock says ${new Date(nowMs).toISOString()}: compare the clocks of both machines`,

@@ -4,16 +4,17 @@
 
 import type { Role } from './role-name.ts';
 
+/** The identity that Serai's CA writes into a certificate's URI SAN. */
 export interface CertifiedIdentity {
   readonly clusterId: string;
   readonly region: string;
   readonly role: Role;
-  /** node id of a client, server id of a server, user's label of a cli certificate */
+  /** A client's node ID, a server's ID, or the label of a CLI certificate. */
   readonly holder: string;
 }
 
 const scheme = 'serai://';
-/** No character that means something in a URI or in OpenSSL's text form of SANs. */
+/** Excludes characters that are special in URIs or in OpenSSL's text form of SANs. */
 const part = /^[A-Za-z0-9_.-]{1,128}$/;
 
 /** Builds a certificate's identity URI: `serai://<cluster>/<region>/<role>/<holder>`. */
@@ -33,9 +34,11 @@ export function statePeerUri({ clusterId, region, holder }: Omit<CertifiedIdenti
   return identityUri({ clusterId, region, role: 'server', holder }).replace(/\/server\/([^/]*)$/, '/etcd/$1');
 }
 
+/** Whether a URI SAN marks an etcd peer certificate. */
 export const isStatePeerUri = (uri: string): boolean =>
   uri.startsWith(scheme) && uri.slice(scheme.length).split('/')[2] === 'etcd';
 
+/** Parses a certificate's identity URI. Returns undefined for any other URI. */
 export function parseIdentityUri(uri: string): CertifiedIdentity | undefined {
   if (!uri.startsWith(scheme)) return undefined;
   const parts = uri.slice(scheme.length).split('/');

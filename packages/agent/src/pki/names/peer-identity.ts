@@ -6,11 +6,12 @@ import { createHash, type KeyObject, type X509Certificate } from 'node:crypto';
 import { type CertifiedIdentity, isStatePeerUri, parseIdentityUri } from './identity-uri.ts';
 import { type Role, type RoleAlias, type RoleName, roleOf } from './role-name.ts';
 
+/** The names, roles and validity in a TLS peer's verified certificate. */
 export interface PeerIdentity {
-  /** common name first, then DNS SANs, without doubles */
+  /** The common name, then the DNS SANs, without duplicates. */
   readonly names: readonly string[];
   readonly roles: readonly RoleName[];
-  /** written by Serai's CA; undefined for certificates made by hand */
+  /** Undefined unless Serai's CA issued it. */
   readonly certified: CertifiedIdentity | undefined;
   /** hex, upper case, without leading zeros: as OpenSSL and Node print it */
   readonly serial: string;
@@ -19,7 +20,7 @@ export interface PeerIdentity {
   readonly issuer: string;
   readonly notBeforeMs: number;
   readonly notAfterMs: number;
-  /** A server's for etcd alone: it has no names and no roles here, and nobody takes it. */
+  /** An etcd peer certificate. It has no names or roles, and agents reject it. */
   readonly forStateOnly?: true;
 }
 
@@ -43,10 +44,12 @@ export function peerIdentity(certificate: X509Certificate, alias?: RoleAlias): P
   };
 }
 
+/** Whether a TLS peer's certificate has a role in a region. */
 export function hasRole(peer: PeerIdentity, role: Role, region: string): boolean {
   return peer.roles.some((each) => each.role === role && each.region === region);
 }
 
+/** Returns the hex SHA-256 of a certificate's public key. */
 export function keyIdOf(certificate: X509Certificate): string {
   return spkiId(certificate.publicKey);
 }

@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: MPL-2.0
 // The names by which agents know each other: `<role>.<region>.nomad`.
 
+/** The role that a certificate grants in a cluster. */
 export type Role = 'server' | 'client' | 'cli';
 
+/** The role and region in a certificate name `<role>.<region>.nomad`. */
 export interface RoleName {
   readonly role: Role;
   readonly region: string;
@@ -10,6 +12,7 @@ export interface RoleName {
 
 const roles: readonly string[] = ['server', 'client', 'cli'] satisfies Role[];
 
+/** Formats the certificate name `<role>.<region>.nomad`. */
 export function roleName({ role, region }: RoleName): string {
   return `${role}.${region}.nomad`;
 }

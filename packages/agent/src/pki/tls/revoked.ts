@@ -4,6 +4,7 @@
 import type { TrustBundle } from '@serai/api';
 import type { Revoked } from './tls-store.ts';
 
+/** Returns a check for the serials and identities that a trust bundle revokes. */
 export function revokedBy(bundle: Pick<TrustBundle, 'RevokedSerials' | 'RevokedHolders'>): Revoked {
   const serials = new Set((bundle.RevokedSerials ?? []).map(plainSerial));
   const holders = new Set(bundle.RevokedHolders ?? []);

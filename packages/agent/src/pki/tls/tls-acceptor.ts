@@ -7,29 +7,31 @@ import { AppError, type Logger } from '#base';
 import { type PeerIdentity, peerIdentity } from '../names/peer-identity.ts';
 import type { TlsGeneration, TlsStore } from './tls-store.ts';
 
+/** An incoming TLS connection after its handshake, with the verified peer. */
 export interface TlsAccepted {
   readonly socket: TLSSocket;
-  /** undefined only where no certificate is asked for */
+  /** Undefined if no client certificate is required. */
   readonly peer: PeerIdentity | undefined;
   readonly generation: number;
 }
 
+/** The timeout and client certificate policy for incoming TLS handshakes. */
 export interface TlsAcceptorOptions {
   /** milliseconds for the handshake */
   readonly handshakeTimeoutMs: number;
   /**
-   * `none`: nobody is asked for a certificate. There is no "optional": whether one was shown could then not be told
-   * of a resumed session.
+   * Whether a client certificate is required. There is no "optional", because a resumed session would not reveal whether
+   * one was presented.
    */
   readonly clientCertificate: (generation: TlsGeneration) => 'required' | 'none';
-  /** Shows the CAs with the certificate, roots as well: for joiners, which know no more than the hash of a root's key. */
+  /** Also sends the CAs, including roots, for joining machines that know only the hash of a root's key. */
   readonly sendAuthorities?: boolean;
 }
 
 interface Waiting {
   /** the handshake's socket, once it has begun */
   socket?: TLSSocket;
-  /** what the connection had before, and gets back after the handshake */
+  /** The socket's original setting, restored after the handshake. */
   readonly allowHalfOpen: boolean;
   readonly resolve: (accepted: TlsAccepted) => void;
   readonly reject: (error: AppError) => void;
@@ -53,13 +55,13 @@ export class TlsAcceptor {
   }
 
   /**
-   * What was read of the socket before (a selector byte) is gone; what is still buffered is used.
-   * @throws AppError `denied` that says why the peer was refused; the socket is closed then.
+   * Performs the handshake, starting with any data that is still buffered.
+   * @throws AppError `denied` with the reason, after closing the socket
    */
   async accept(raw: Socket): Promise<TlsAccepted> {
     const key = peerKey(raw);
     const { allowHalfOpen } = raw;
-    // Node's TLS socket takes this over: a peer that hangs up would otherwise be waited for until the time is over.
+    // The TLS socket inherits this. Otherwise a peer that disconnects would be awaited until the timeout.
     raw.allowHalfOpen = false;
     try {
       return await new Promise<TlsAccepted>((resolve, reject) => {
@@ -140,8 +142,8 @@ export class TlsAcceptor {
 }
 
 /**
- * Node takes `allowPartialTrustChain` for clients and drops it for servers: who trusts an intermediate alone would refuse
- * everybody. If a version of Node has no such place any more, that is how it stays.
+ * Node ignores `allowPartialTrustChain` for servers, so a CA file with only an intermediate would reject everyone. This
+ * sets it through Node's internals, and does nothing if they change.
  */
 function trustIntermediates(server: Server): void {
   const { _sharedCreds: credentials } = server as unknown as ServerInternals;

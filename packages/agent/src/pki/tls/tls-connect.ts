@@ -9,6 +9,7 @@ import { type RoleName, roleName } from '../names/role-name.ts';
 import { handshakeFailure } from './tls-acceptor.ts';
 import type { TlsGeneration, TlsStore } from './tls-store.ts';
 
+/** An outgoing TLS connection after its handshake, with the verified peer. */
 export interface TlsConnected {
   readonly socket: TLSSocket;
   readonly peer: PeerIdentity;
@@ -62,7 +63,7 @@ function secured(socket: TLSSocket, signal: AbortSignal | undefined): Promise<vo
       signal?.removeEventListener('abort', onAbort);
       socket.removeListener('error', reject);
       socket.removeListener('close', onClose);
-      // Whoever takes the socket listens; between the two nothing may be unhandled.
+      // Avoid an unhandled error until the caller adds its listener.
       socket.on('error', () => {});
       resolve();
     });

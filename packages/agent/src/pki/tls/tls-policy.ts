@@ -4,15 +4,17 @@
 import type { SecureVersion } from 'node:tls';
 import { AppError } from '#base';
 
+/** The configured minimum TLS version and cipher suites. */
 export interface TlsPolicyOptions {
   /** tls10, tls11, tls12, tls13 */
   readonly minVersion: string;
   /** Go's names, separated by commas; '': the default list */
   readonly cipherSuites: string;
-  /** of the agent's own key */
+  /** The type of the agent's own key. */
   readonly keyType: string;
 }
 
+/** The minimum TLS version and ciphers, in OpenSSL's terms. */
 export interface TlsPolicy {
   readonly minVersion: SecureVersion;
   /** OpenSSL's names, separated by colons; TLS 1.3 suites are in it as well */

@@ -10,31 +10,34 @@ import type { PeerIdentity } from '../names/peer-identity.ts';
  */
 export const retireMs = 10_000;
 
+/** An open connection of the agent, tracked so that revocations and TLS changes can close it. */
 export interface TlsSession {
   readonly peer: PeerIdentity | undefined;
-  /** its bytes are encrypted, whether or not the peer showed a certificate */
+  /** It uses TLS, with or without a client certificate. */
   readonly encrypted: boolean;
-  /** of the setup it was opened with */
+  /** The generation of the TLS setup that it was opened with. */
   readonly generation: number;
-  /** what it is, for the log: `rpc`, `http`, `rpc out` */
+  /** For logs: `rpc`, `http` or `rpc out`. */
   readonly kind: string;
   readonly remote: string;
-  /** Ends it when its work is done: no new calls, no keep-alive. */
+  /** Closes it once its current requests are done. */
   drain(): void;
-  /** Ends it now. */
+  /** Closes it immediately. */
   destroy(): void;
 }
 
+/** The handle of a tracked connection. */
 export interface OpenSession {
-  /** The connection is closed. */
+  /** Stops tracking it, because it has closed. */
   end(): void;
 }
 
+/** Tracks an agent's open connections, and closes those of revoked peers or replaced TLS setups. */
 export class TlsSessions {
   readonly #clock: Clock;
   readonly #log: Logger;
   readonly #open = new Set<TlsSession>();
-  /** sessions of setups before this one are retired */
+  /** Connections of earlier generations are retired. */
   #oldest = 0;
 
   constructor(dependencies: { readonly clock: Clock; readonly log: Logger }) {
@@ -57,7 +60,7 @@ export class TlsSessions {
     return { end: () => this.#open.delete(session) };
   }
 
-  /** Cuts every connection whose peer is refused. */
+  /** Closes every connection whose peer is denied, and returns their number. */
   sweep(refused: (peer: PeerIdentity) => string | undefined): number {
     let closed = 0;
     for (const session of [...this.#open]) {
@@ -71,7 +74,7 @@ export class TlsSessions {
     return closed;
   }
 
-  /** Lets older connections end their work, and cuts them after `retireMs`. */
+  /** Drains the connections of earlier generations, and closes them after `retireMs`. */
   retireBefore(generation: number): void {
     this.#oldest = generation;
     this.#retire([...this.#open].filter((session) => session.generation < generation));

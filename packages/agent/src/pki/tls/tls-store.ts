@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// The one place from which every listener and every outgoing connection takes certificate, CA and rules. A reload
-// replaces all of it at once; what was opened before is drained.
+// The single source of the certificate, CAs and rules for all listeners and outgoing connections. A reload replaces them
+// together, and existing connections are drained.
 
 import { constants } from 'node:crypto';
 import { createSecureContext, type SecureContext, type SecureContextOptions } from 'node:tls';
@@ -10,18 +10,20 @@ import type { PeerIdentity } from '../names/peer-identity.ts';
 import { type TlsPolicy, type TlsPolicyOptions, tlsPolicy } from './tls-policy.ts';
 import { TlsSessions } from './tls-sessions.ts';
 
+/** Which of an agent's ports use TLS, and what they verify. */
 export interface TlsRules {
-  /** `both`: rpc_upgrade_mode, plain connections are taken as well; what goes out is TLS */
+  /** `both` is rpc_upgrade_mode: plaintext is also accepted, and outgoing connections use TLS. */
   readonly rpc: 'off' | 'both' | 'required';
   /** HTTPS on the HTTP port */
   readonly http: boolean;
   /** outgoing RPC checks `server.<region>.nomad`, incoming RPC the role of the peer */
   readonly verifyServerHostname: boolean;
-  /** HTTPS demands a client certificate of the CA */
+  /** HTTPS requires a client certificate from the CA. */
   readonly verifyHttpsClient: boolean;
   readonly policy: Pick<TlsPolicyOptions, 'minVersion' | 'cipherSuites'>;
 }
 
+/** An agent's certificates together with its TLS rules. */
 export interface TlsSetup {
   readonly material: TlsMaterial;
   readonly rules: TlsRules;
@@ -39,13 +41,15 @@ export interface TlsGeneration extends TlsSetup {
 /** A revocation check: returns why a peer with a valid chain must be denied, or undefined if it is allowed. */
 export type Revoked = (peer: PeerIdentity) => string | undefined;
 
+/** The services that a `TlsStore` uses. */
 export interface TlsStoreDependencies {
   readonly clock: Clock;
   readonly log: Logger;
-  /** There will be a certificate: before it is there, RPC takes nobody, rather than everybody without TLS. */
+  /** A certificate is pending. Until it arrives, RPC rejects everyone instead of accepting plaintext. */
   readonly awaited?: boolean;
 }
 
+/** An agent's current TLS setup and revocations, shared by all its listeners and outgoing connections. */
 export class TlsStore {
   readonly sessions: TlsSessions;
   #number = 1;
@@ -61,7 +65,7 @@ export class TlsStore {
     this.#awaited = dependencies.awaited ?? false;
   }
 
-  /** undefined: TLS is off */
+  /** The current setup, or undefined if TLS is off. */
   get current(): TlsGeneration | undefined {
     return this.#current;
   }
@@ -91,18 +95,18 @@ export class TlsStore {
     this.sessions.retireBefore(this.#number);
   }
 
-  /** Called after each replacement. Returns how to stop it. */
+  /** Registers a listener for replacements, and returns the function that removes it. */
   onReplace(listener: () => void): () => void {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);
   }
 
-  /** Why this peer must not be connected; undefined: it may. */
+  /** Returns why a peer must be denied, or undefined if it is allowed. */
   refusal(peer: PeerIdentity): string | undefined {
     return peer.forStateOnly ? 'the certificate is for etcd only' : this.#revoked(peer);
   }
 
-  /** Sets the revocations and closes what is open of the identities in them. Returns how many were closed. */
+  /** Sets the revocations, closes the affected connections and returns their number. */
   setRevoked(revoked: Revoked): number {
     this.#revoked = revoked;
     return this.sessions.sweep(revoked);
@@ -120,7 +124,7 @@ function prepare(setup: TlsSetup, number: number): TlsGeneration {
     minVersion: policy.minVersion,
     ciphers: policy.ciphers,
     honorCipherOrder: true,
-    // A CA file may hold only the intermediate that signed: as Go, that is trust enough.
+    // As in Go, a CA file may contain only the issuing intermediate.
     allowPartialTrustChain: true,
     // No session outlives its handshake: a resumed one would not show its certificate again (it could have been
     // revoked meanwhile), and Node calls resumed sessions authorized that never had one.

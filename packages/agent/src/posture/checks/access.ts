@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Who may do what, and whether somebody writes it down.
+// Security checks of ACL tokens, policies, logins and the audit log.
 
 import { type Check, type ClusterFacts, dayMs, ofAgents, type Weakness } from '../check.ts';
 
@@ -12,7 +12,7 @@ const isForEver = ({ ExpirationTime }: Token): boolean => ExpirationTime === nul
 const ageMs = ({ CreateTime }: Token, nowMs: number): number => nowMs - Date.parse(CreateTime);
 const deleteToken = ({ AccessorID }: Token): string => `serai acl token delete ${AccessorID}`;
 
-/** Policies with a rule of this kind. */
+/** Builds a check that reports each policy with a matching rule. */
 function ofPolicies(
   isWeak: (rule: Policy['parsed'][number], policy: Policy) => boolean,
   what: (block: string, policy: Policy) => Omit<Weakness, 'where'>,
@@ -24,7 +24,7 @@ function ofPolicies(
     });
 }
 
-const apply = ({ Name }: Policy): string => `serai acl policy apply ${Name} <file with less>`;
+const apply = ({ Name }: Policy): string => `serai acl policy apply ${Name} <narrower policy file>`;
 const writing = ['submit-job', 'alloc-exec', 'dispatch-job', 'scale-job'];
 const usedPolicies = ({ tokens, roles, bindingRules, policies }: ClusterFacts): ReadonlySet<string> =>
   new Set([
@@ -35,22 +35,23 @@ const usedPolicies = ({ tokens, roles, bindingRules, policies }: ClusterFacts): 
     'anonymous',
   ]);
 
+/** The security checks of ACL tokens, policies, logins and the audit log. */
 export const accessChecks: readonly Check[] = [
   {
     id: 'acl-off',
     severity: 'high',
-    title: 'Who wants to do something needs the right to it',
-    why: 'everybody who reaches an agent may run programs on every machine',
+    title: 'ACLs are enabled',
+    why: 'anyone who reaches an agent can run code on every machine',
     find: ofAgents(
       ({ ACL }) => !ACL,
-      () => ({ what: 'it asks nobody for a token', fix: 'acl { enabled = true }, then serai acl bootstrap' }),
+      () => ({ what: 'it requires no token', fix: 'acl { enabled = true }, then serai acl bootstrap' }),
     ),
   },
   {
     id: 'anonymous-writes',
     severity: 'high',
-    title: 'Who has no token changes nothing',
-    why: 'everybody in the network may do it',
+    title: 'Anonymous requests cannot write',
+    why: 'anyone on the network can make these changes',
     find: ofPolicies(
       (rule, { Name }) => Name === 'anonymous' && ['write', ...writing].some((word) => rule.grants.has(word)),
       (block, policy) => ({ what: `without a token, ${block} may be changed`, fix: apply(policy) }),
@@ -59,8 +60,8 @@ export const accessChecks: readonly Check[] = [
   {
     id: 'anonymous-reads',
     severity: 'low',
-    title: 'Who has no token sees nothing',
-    why: 'job files say where what runs',
+    title: 'Anonymous requests cannot read',
+    why: 'job files reveal what runs where',
     find: ofPolicies(
       (rule, { Name }) =>
         Name === 'anonymous' && ['read', 'read-job', 'list-jobs'].some((word) => rule.grants.has(word)),
@@ -70,8 +71,8 @@ export const accessChecks: readonly Check[] = [
   {
     id: 'management-tokens',
     severity: 'medium',
-    title: 'Few tokens may do everything',
-    why: 'each of them is a key to every machine',
+    title: 'There are few management tokens',
+    why: 'each of them grants access to every machine',
     find: ({ tokens }) => {
       const managing = tokens.filter(({ Type }) => Type === 'management').filter(isForEver);
       return managing.slice(3).map((token) => ({
@@ -84,8 +85,8 @@ export const accessChecks: readonly Check[] = [
   {
     id: 'management-token-age',
     severity: 'low',
-    title: 'Tokens that may do everything are replaced',
-    why: 'nobody knows who copied them in a year',
+    title: 'Management tokens are rotated',
+    why: 'an old token may have been copied unnoticed',
     find: ({ tokens, nowMs }) =>
       tokens
         .filter(
@@ -101,7 +102,7 @@ export const accessChecks: readonly Check[] = [
     id: 'token-without-end',
     severity: 'low',
     title: 'Tokens expire',
-    why: 'a forgotten token works for ever',
+    why: 'a forgotten token works forever',
     find: ({ tokens, nowMs }) =>
       tokens
         .filter((token) => token.Type === 'client' && isForEver(token) && ageMs(token, nowMs) > 90 * dayMs)
@@ -114,8 +115,8 @@ export const accessChecks: readonly Check[] = [
   {
     id: 'token-without-rights',
     severity: 'low',
-    title: 'Every token is of use',
-    why: 'nobody can tell what it was for',
+    title: 'Every token has a policy or role',
+    why: 'a token without permissions has no known purpose',
     find: ({ tokens }) =>
       tokens
         .filter(({ Type, Policies, Roles }) => Type === 'client' && !Policies?.length && !Roles?.length)
@@ -124,8 +125,8 @@ export const accessChecks: readonly Check[] = [
   {
     id: 'token-lost-policy',
     severity: 'low',
-    title: 'Policies of tokens are there',
-    why: 'who makes a policy of that name gives rights to a token that nobody thinks of',
+    title: 'The policies of all tokens exist',
+    why: 'a new policy with that name would grant permissions to a forgotten token',
     find: ({ tokens, policies }) => {
       const known = new Set(policies.map(({ Name }) => Name));
       return tokens.flatMap((token) => {
@@ -140,7 +141,7 @@ export const accessChecks: readonly Check[] = [
   {
     id: 'policy-every-namespace',
     severity: 'medium',
-    title: 'No policy writes everywhere',
+    title: 'No policy can submit jobs to all namespaces',
     why: 'one stolen token reaches every team',
     find: ofPolicies(
       (rule) => rule.on === 'namespace' && rule.name === '*' && rule.grants.has('submit-job'),
@@ -151,7 +152,7 @@ export const accessChecks: readonly Check[] = [
     id: 'policy-every-variable',
     severity: 'medium',
     title: 'No policy reads all secrets',
-    why: 'one stolen token opens every password',
+    why: 'one stolen token reveals every secret',
     find: ofPolicies(
       (rule) => rule.on === 'variable' && rule.name === '*' && rule.path === '*' && rule.grants.has('read'),
       (block, policy) => ({ what: `${block} reads the variables of all namespaces`, fix: apply(policy) }),
@@ -161,7 +162,7 @@ export const accessChecks: readonly Check[] = [
     id: 'policy-host-shell',
     severity: 'medium',
     title: 'No policy opens shells on machines',
-    why: 'a shell beside a task that is not isolated is one on its machine',
+    why: 'a shell in a task without isolation is a shell on its machine',
     find: ofPolicies(
       (rule) => rule.grants.has('alloc-node-exec'),
       (block, policy) => ({ what: `${block} has alloc-node-exec`, fix: apply(policy) }),
@@ -170,8 +171,8 @@ export const accessChecks: readonly Check[] = [
   {
     id: 'policy-operator',
     severity: 'medium',
-    title: 'Only management tokens run the cluster',
-    why: 'who may write to operator restores a state in which they are management',
+    title: 'Only management tokens have operator write access',
+    why: 'operator write access can restore a snapshot that contains a chosen management token',
     find: ofPolicies(
       (rule) => rule.on === 'operator' && rule.grants.has('write'),
       (block, policy) => ({ what: `${block} may be written`, fix: apply(policy) }),
@@ -180,8 +181,8 @@ export const accessChecks: readonly Check[] = [
   {
     id: 'policy-override',
     severity: 'low',
-    title: 'Rules for jobs hold for all',
-    why: 'soft rules are none for who has the right to override them',
+    title: 'No policy overrides Sentinel policies',
+    why: 'soft-mandatory policies do not bind anyone who can override them',
     find: ofPolicies(
       (rule) => rule.grants.has('sentinel-override'),
       (block, policy) => ({ what: `${block} has sentinel-override`, fix: apply(policy) }),
@@ -191,7 +192,7 @@ export const accessChecks: readonly Check[] = [
     id: 'policy-unused',
     severity: 'low',
     title: 'Every policy is in use',
-    why: 'a token that names it one day gets rights that nobody looked at',
+    why: 'a token that names it later gets unreviewed permissions',
     find: (facts) => {
       const used = usedPolicies(facts);
       return facts.policies
@@ -206,8 +207,8 @@ export const accessChecks: readonly Check[] = [
   {
     id: 'login-management',
     severity: 'high',
-    title: 'No login makes an administrator',
-    why: 'whoever can change a group of the provider owns the cluster',
+    title: 'No login grants a management token',
+    why: 'anyone who can change a group in the identity provider controls the cluster',
     find: ({ bindingRules }) =>
       bindingRules
         .filter(({ BindType }) => BindType === 'management')
@@ -220,8 +221,8 @@ export const accessChecks: readonly Check[] = [
   {
     id: 'login-for-everybody',
     severity: 'medium',
-    title: 'Rights come with a group, not with any account',
-    why: 'every account of the provider has them',
+    title: 'Binding rules have a selector',
+    why: 'every account in the identity provider gets these permissions',
     find: ({ bindingRules }) =>
       bindingRules
         .filter(({ BindType, Selector }) => BindType !== 'management' && Selector === '')
@@ -234,8 +235,8 @@ export const accessChecks: readonly Check[] = [
   {
     id: 'login-long',
     severity: 'low',
-    title: 'Logins end the same day',
-    why: 'who left the company goes on working',
+    title: 'Login tokens are short-lived',
+    why: 'people who have left keep their access',
     find: ({ authMethods }) =>
       authMethods
         .filter(({ MaxTokenTTL }) => MaxTokenTTL / 1e6 > 7 * dayMs)
@@ -248,8 +249,8 @@ export const accessChecks: readonly Check[] = [
   {
     id: 'token-secrets',
     severity: 'medium',
-    title: 'Secrets of tokens are shown once',
-    why: 'one management token gives all others',
+    title: 'Token secrets are shown only once',
+    why: 'one management token reveals all other tokens',
     find: ofAgents(
       ({ TokenSecretsReadable }) => TokenSecretsReadable,
       () => ({ what: 'acl.token_secrets_readable is on', fix: 'acl { token_secrets_readable = false }' }),
@@ -258,12 +259,12 @@ export const accessChecks: readonly Check[] = [
   {
     id: 'token-life',
     severity: 'low',
-    title: 'Expiry of tokens has a sensible limit',
-    why: 'a token for years is one for ever',
+    title: 'The maximum token TTL is reasonable',
+    why: 'a token that lasts for years effectively never expires',
     find: ofAgents(
       ({ Server, TokenMaxTTL }) => Server && TokenMaxTTL / 1e6 > 366 * dayMs,
       () => ({
-        what: 'tokens may be made for more than a year',
+        what: 'it allows tokens that last more than a year',
         fix: 'acl { token_max_expiration_ttl = "720h" }',
       }),
     ),
@@ -271,8 +272,8 @@ export const accessChecks: readonly Check[] = [
   {
     id: 'audit-off',
     severity: 'high',
-    title: 'Changes are written down',
-    why: 'nobody can tell afterwards who did what',
+    title: 'The audit log is enabled',
+    why: 'there is no record of who did what',
     find: ofAgents(
       ({ Audit }) => !Audit,
       () => ({ what: 'it has no audit log', fix: 'audit { enabled = true }' }),
@@ -281,8 +282,8 @@ export const accessChecks: readonly Check[] = [
   {
     id: 'audit-best-effort',
     severity: 'low',
-    title: 'What can not be written down does not happen',
-    why: 'a full disk hides what is done meanwhile',
+    title: 'Audit logging is enforced',
+    why: 'requests go unrecorded while the disk is full',
     find: ofAgents(
       ({ Audit, AuditBestEffort }) => Audit && AuditBestEffort,
       () => ({
@@ -294,13 +295,13 @@ export const accessChecks: readonly Check[] = [
   {
     id: 'audit-filters',
     severity: 'low',
-    title: 'The audit log leaves nothing out',
-    why: 'what is filtered never happened',
+    title: 'The audit log has no filters',
+    why: 'filtered requests leave no record',
     find: ofAgents(
       ({ AuditFilters }) => AuditFilters > 0,
       ({ AuditFilters }) => ({
-        what: `${AuditFilters} filters take calls out of its audit log`,
-        fix: 'less audit { filter … }',
+        what: `${AuditFilters} filters exclude requests from its audit log`,
+        fix: 'remove audit { filter … } blocks',
       }),
     ),
   },

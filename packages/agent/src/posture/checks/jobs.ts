@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What runs, and what may.
+// Security checks of jobs and of the separation between teams.
 
 import { type Check, ofTasks, option } from '../check.ts';
 
@@ -8,16 +8,17 @@ const isSecret = ([name, value]: readonly [string, string]): boolean =>
   secretName.test(name) && !/_(file|path|url)$/i.test(name) && value !== '' && !value.startsWith('${');
 const builtin = (name: string): string => `serai sentinel apply -builtin ${name}`;
 
+/** The security checks of jobs and of the separation between teams. */
 export const jobChecks: readonly Check[] = [
   {
     id: 'job-secrets',
     severity: 'medium',
-    title: 'Job files hold no secrets',
-    why: 'who may read the job reads them, in every version of it',
+    title: 'Job files contain no secrets',
+    why: 'anyone who can read the job can read them, in all of its versions',
     find: ofTasks(
       ({ task }) => Object.entries(task.Env ?? {}).some(isSecret),
       ({ task }) => ({
-        what: `${Object.entries(task.Env ?? {}).find(isSecret)?.[0]} stands in its env block`,
+        what: `${Object.entries(task.Env ?? {}).find(isSecret)?.[0]} is in its env block`,
         fix: 'serai var put, and a template with env = true',
       }),
     ),
@@ -35,18 +36,18 @@ export const jobChecks: readonly Check[] = [
   {
     id: 'job-host-network',
     severity: 'low',
-    title: 'Containers have a network of their own',
-    why: 'they reach what listens on the machine for itself alone',
+    title: 'Containers do not use the host network',
+    why: "they can reach services on the host's loopback interface",
     find: ofTasks(
       (placed) => option(placed, 'network_mode') === 'host',
-      () => ({ what: 'its container is on the network of the machine', fix: 'network { mode = "bridge" }' }),
+      () => ({ what: 'its container uses the host network', fix: 'network { mode = "bridge" }' }),
     ),
   },
   {
     id: 'job-host-processes',
     severity: 'medium',
-    title: 'Tasks see their own processes',
-    why: 'they read the environment of others, with its secrets',
+    title: 'Tasks see only their own processes',
+    why: "they can read other processes' environments and secrets",
     find: ofTasks(
       (placed) => [option(placed, 'pid_mode'), option(placed, 'ipc_mode')].includes('host'),
       () => ({ what: 'it shares the processes of its machine', fix: 'remove pid_mode and ipc_mode' }),
@@ -55,8 +56,8 @@ export const jobChecks: readonly Check[] = [
   {
     id: 'job-runtime-socket',
     severity: 'high',
-    title: 'No task rules the containers',
-    why: 'it starts a privileged container, and owns the machine',
+    title: 'No task controls the container runtime',
+    why: 'it can start a privileged container and take over the machine',
     find: ofTasks(
       (placed) =>
         /docker\.sock|containerd\.sock|podman\.sock/.test(
@@ -64,15 +65,15 @@ export const jobChecks: readonly Check[] = [
         ),
       () => ({
         what: 'it mounts the socket of the container runtime',
-        fix: 'remove the mount, or give it a proxy that only reads',
+        fix: 'remove the mount, or use a read-only proxy',
       }),
     ),
   },
   {
     id: 'job-latest',
     severity: 'low',
-    title: 'Images are named exactly',
-    why: 'tomorrow another program may run',
+    title: 'Images are pinned to a version',
+    why: 'the same job may run different code tomorrow',
     find: ofTasks(
       (placed) => {
         const image = option(placed, 'image');
@@ -87,8 +88,8 @@ export const jobChecks: readonly Check[] = [
   {
     id: 'job-root',
     severity: 'low',
-    title: 'Tasks say that they are not root',
-    why: 'root gets out of what holds others',
+    title: 'Jobs do not request the root user',
+    why: 'root can escape isolation more easily',
     find: ofTasks(
       ({ task }) => task.User === 'root' || task.User === '0',
       () => ({ what: 'it runs as root', fix: 'user = "nobody"' }),
@@ -98,7 +99,7 @@ export const jobChecks: readonly Check[] = [
     id: 'job-raw-exec',
     severity: 'low',
     title: 'Jobs run isolated where they can',
-    why: 'the task sees the machine as it is',
+    why: 'the task has direct access to the machine',
     find: ofTasks(
       ({ task }) => task.Driver === 'raw_exec',
       () => ({ what: 'it uses raw_exec', fix: 'driver = "exec"' }),
@@ -107,15 +108,15 @@ export const jobChecks: readonly Check[] = [
   {
     id: 'job-rules',
     severity: 'low',
-    title: 'There are rules for jobs',
-    why: 'whoever may submit a job decides alone what it may do',
+    title: 'Sentinel policies check jobs',
+    why: 'anyone who can submit a job decides what it may do',
     find: ({ sentinelPolicies, region }) =>
       sentinelPolicies.length > 0
         ? []
         : [
             {
               where: `region ${region}`,
-              what: 'no Sentinel policy is asked about jobs',
+              what: 'no Sentinel policy checks jobs',
               fix: 'serai sentinel apply -builtin no-privileged',
               safe: true,
             },
@@ -124,8 +125,8 @@ export const jobChecks: readonly Check[] = [
   {
     id: 'namespaces',
     severity: 'low',
-    title: 'Teams are apart',
-    why: 'who may change one job may change all',
+    title: 'Teams have separate namespaces',
+    why: 'anyone who can change one job can change all of them',
     find: ({ namespaces, jobs, region }) =>
       namespaces.length > 1 || jobs.length < 20
         ? []
@@ -140,8 +141,8 @@ export const jobChecks: readonly Check[] = [
   {
     id: 'node-pools',
     severity: 'low',
-    title: 'Machines of different trust are apart',
-    why: 'a job of one team is the neighbour of all others',
+    title: 'Machines with different trust levels are in separate pools',
+    why: "each team's jobs share machines with all others",
     find: ({ nodes, region }) =>
       nodes.length < 10 ||
       new Set(nodes.map(({ NodePool, NodeClass }) => `${NodePool}/${NodeClass}`)).size > 1

@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: MPL-2.0
-// Agents and the machines that they run on.
+// Security checks of agents and their machines.
 
 import type { AgentFacts, PostureFile } from '@serai/api';
 import { type Check, ofAgents, type Weakness } from '../check.ts';
 
-/** Folders by which a task gets hold of its machine. */
+/** Host paths that give a task control of its machine. */
 const sensitive =
   /^\/(|etc|root|boot|proc|sys|dev|run|var|var\/run|var\/lib|usr|bin|sbin|lib|home)\/?$|docker\.sock|containerd|\/\.ssh/;
 
-/** Permission bits of others, and of the group. */
+/** Whether a file's mode has any of these permission bits. */
 const isOpen = ({ Mode }: PostureFile, bits: number): boolean => (Mode & bits) !== 0;
 
 function ofFiles(kinds: readonly string[], bits: number, what: string): Check['find'] {
@@ -47,12 +47,13 @@ function pendingChanges(agent: AgentFacts): Weakness[] {
   ];
 }
 
+/** The security checks of agent settings, file permissions and host access. */
 export const machineChecks: readonly Check[] = [
   {
     id: 'agent-silent',
     severity: 'medium',
-    title: 'Every agent could be asked',
-    why: 'what is wrong there is not in this report',
+    title: 'Every agent responds',
+    why: 'its findings are missing from this report',
     find: ({ silent }) =>
       silent.map(({ name, error }) => ({
         where: `agent ${name}`,
@@ -93,8 +94,8 @@ export const machineChecks: readonly Check[] = [
   {
     id: 'version',
     severity: 'medium',
-    title: 'Agents have one version',
-    why: 'what was mended is open on the older ones',
+    title: 'All agents run the same version',
+    why: 'older agents lack security fixes',
     find: (facts) => {
       const latest = newest(facts.agents);
       return ofAgents(
@@ -109,8 +110,8 @@ export const machineChecks: readonly Check[] = [
   {
     id: 'server-root',
     severity: 'low',
-    title: 'Servers need no root',
-    why: 'a hole in the server is one in the machine',
+    title: 'Servers do not run as root',
+    why: 'a vulnerability in the server compromises the machine',
     find: ofAgents(
       ({ Server, NodeID, UserID }) => Server && NodeID === '' && UserID === 0,
       () => ({ what: 'it runs as root though it runs no tasks', fix: 'User=serai in its systemd unit' }),
@@ -119,8 +120,8 @@ export const machineChecks: readonly Check[] = [
   {
     id: 'server-with-tasks',
     severity: 'low',
-    title: 'Tasks run apart from the state',
-    why: 'a task that breaks out holds the keys of the region',
+    title: 'Servers run no tasks',
+    why: "a task that escapes gets the region's keys",
     find: (facts) =>
       facts.agents.length < 4
         ? []
@@ -132,7 +133,7 @@ export const machineChecks: readonly Check[] = [
   {
     id: 'debug',
     severity: 'medium',
-    title: 'Nobody looks into the program without a token',
+    title: 'Profiling requires a token',
     why: 'memory dumps hold secrets',
     find: ofAgents(
       ({ Debug, ACL }) => Debug && !ACL,
@@ -142,8 +143,8 @@ export const machineChecks: readonly Check[] = [
   {
     id: 'log-level',
     severity: 'low',
-    title: 'Logs say what is needed',
-    why: 'detailed logs say more of jobs than their readers may know',
+    title: 'Debug logging is off',
+    why: 'verbose logs reveal job details to anyone who reads them',
     find: ofAgents(
       ({ LogLevel }) => ['trace', 'debug'].includes(LogLevel.toLowerCase()),
       ({ LogLevel }) => ({ what: `log_level is ${LogLevel}`, fix: 'log_level = "INFO"' }),
@@ -152,7 +153,7 @@ export const machineChecks: readonly Check[] = [
   {
     id: 'metrics-open',
     severity: 'medium',
-    title: 'Metrics are not for everybody',
+    title: 'Metrics require a token',
     why: 'they name every job and machine',
     find: ofAgents(
       ({ Metrics, ACL, HTTPOpen }) => Metrics && HTTPOpen && !ACL,
@@ -162,8 +163,8 @@ export const machineChecks: readonly Check[] = [
   {
     id: 'rate-limits',
     severity: 'low',
-    title: 'Nobody keeps the API to themselves',
-    why: 'tokens can be tried out, and others wait',
+    title: 'The API is rate limited',
+    why: 'tokens can be brute-forced, and one caller can starve the others',
     find: ofAgents(
       ({ HTTPOpen, RateLimits }) => HTTPOpen && !RateLimits,
       () => ({ what: 'requests have no limit', fix: 'limits { rate_per_address = 100 }' }),
@@ -172,36 +173,36 @@ export const machineChecks: readonly Check[] = [
   {
     id: 'file-keys',
     severity: 'high',
-    title: 'Private keys are read by the agent alone',
-    why: 'every user of the machine can pass for it',
+    title: 'Only the agent can read its private key',
+    why: 'any local user can impersonate the agent',
     find: ofFiles(['tls key'], 0o077, 'others may read the key'),
   },
   {
     id: 'file-state',
     severity: 'high',
-    title: 'The state is read by the agent alone',
+    title: 'Only the agent can read its state',
     why: 'it holds jobs, hashes and sealed secrets',
-    find: ofFiles(['state'], 0o077, 'others may look into it'),
+    find: ofFiles(['state'], 0o077, 'others may read it'),
   },
   {
     id: 'file-configuration',
     severity: 'medium',
-    title: 'Nobody else changes the configuration',
-    why: 'who writes there runs programs as the agent',
+    title: 'Other users cannot change the configuration',
+    why: 'anyone who can write it can run code as the agent',
     find: ofFiles(['configuration'], 0o022, 'others may change it'),
   },
   {
     id: 'file-secrets',
     severity: 'medium',
-    title: 'Secrets of the configuration are read by the agent alone',
-    why: 'keys and tokens stand in it',
+    title: 'Only the agent can read secrets in its configuration',
+    why: 'it contains keys and tokens',
     find: ofFiles(['configuration with secrets'], 0o077, 'others may read the secrets in it'),
   },
   {
     id: 'file-audit',
     severity: 'medium',
-    title: 'The audit log is read by few',
-    why: 'it says who does what, and where',
+    title: 'The audit log is not world-readable',
+    why: 'it shows who does what, and where',
     find: ofFiles(['audit log'], 0o007, 'everybody may read it'),
   },
   {
@@ -223,8 +224,8 @@ export const machineChecks: readonly Check[] = [
   {
     id: 'listens-everywhere',
     severity: 'low',
-    title: 'Agents listen where they are needed',
-    why: 'a new network card opens the cluster to another network',
+    title: 'Agents listen on specific addresses',
+    why: 'a new network interface exposes the cluster to another network',
     find: ofAgents(
       ({ TLS }) => TLS?.Ports?.some(({ Address }) => /^(0\.0\.0\.0|\[?::\]?):/.test(Address)),
       ({ TLS }) => ({
@@ -236,12 +237,12 @@ export const machineChecks: readonly Check[] = [
   {
     id: 'vault-open',
     severity: 'high',
-    title: 'Vault is asked over TLS',
-    why: 'whoever listens on the network reads every secret',
+    title: 'Connections to Vault use TLS',
+    why: 'anyone on the network can read every secret',
     find: ofAgents(
       ({ OpenVaults }) => (OpenVaults?.length ?? 0) > 0,
       ({ OpenVaults }) => ({
-        what: `the way to Vault (${OpenVaults?.join(', ')}) is not encrypted, or its certificate is not checked`,
+        what: `the connection to Vault (${OpenVaults?.join(', ')}) is not encrypted, or its certificate is not checked`,
         fix: 'vault { address = "https://…", ca_file = "…" }',
       }),
     ),
@@ -250,7 +251,7 @@ export const machineChecks: readonly Check[] = [
     id: 'vault-token',
     severity: 'low',
     title: 'Tasks log in to Vault themselves',
-    why: 'the token of the servers gives every policy that tasks may have',
+    why: "the servers' token can grant every policy that tasks may have",
     find: ofAgents(
       ({ VaultToken }) => VaultToken,
       () => ({
@@ -263,11 +264,11 @@ export const machineChecks: readonly Check[] = [
     id: 'gossip-key-file',
     severity: 'low',
     title: 'The gossip key is in the keyring, not in files',
-    why: 'a copied configuration lets others listen, also after the key was replaced',
+    why: 'a copy of the configuration reveals the key, even after it was rotated',
     find: ofAgents(
       ({ GossipKeyInFile }) => GossipKeyInFile,
       () => ({
-        what: 'server.encrypt stands in its configuration',
+        what: 'server.encrypt is set in its configuration',
         fix: 'remove the line: the agent has the key in its data directory',
       }),
     ),
@@ -275,8 +276,8 @@ export const machineChecks: readonly Check[] = [
   {
     id: 'raw-exec',
     severity: 'low',
-    title: 'Programs run isolated',
-    why: 'who may submit jobs has the rights of the agent on that machine',
+    title: 'The raw_exec driver is disabled',
+    why: "anyone who can submit jobs has the agent's privileges on that machine",
     find: ofAgents(
       ({ RawExec }) => RawExec,
       ({ ACL }) => ({
@@ -289,7 +290,7 @@ export const machineChecks: readonly Check[] = [
   {
     id: 'privileged',
     severity: 'medium',
-    title: 'No container has the rights of its machine',
+    title: 'Privileged containers are not allowed',
     why: 'a privileged container is root on the machine',
     find: ofAgents(
       ({ Privileged }) => Privileged,
@@ -302,12 +303,12 @@ export const machineChecks: readonly Check[] = [
   {
     id: 'host-paths',
     severity: 'medium',
-    title: 'Jobs mount what the operator lists',
-    why: 'a job that mounts / owns the machine',
+    title: 'Jobs mount only the volumes that the operator lists',
+    why: 'a job that mounts / controls the machine',
     find: ofAgents(
       ({ HostPaths }) => HostPaths,
       () => ({
-        what: 'containers may mount any folder',
+        what: 'containers may mount any directory',
         fix: 'plugin "docker" { config { volumes { enabled = false } } }',
       }),
     ),
@@ -316,7 +317,7 @@ export const machineChecks: readonly Check[] = [
     id: 'capabilities',
     severity: 'medium',
     title: 'Tasks get few capabilities',
-    why: 'some of them lead out of a container',
+    why: 'some capabilities allow a container escape',
     find: ofAgents(
       ({ Capabilities }) => (Capabilities?.length ?? 0) > 0,
       ({ Capabilities }) => ({
@@ -329,11 +330,11 @@ export const machineChecks: readonly Check[] = [
     id: 'root-tasks',
     severity: 'medium',
     title: 'Tasks do not run as root',
-    why: 'root gets out of what holds others',
+    why: 'root can escape isolation more easily',
     find: ofAgents(
       ({ NodeID, DeniedUsers }) => NodeID !== '' && !DeniedUsers?.includes('root'),
       () => ({
-        what: 'its user.denylist lets root through',
+        what: 'its user.denylist allows root',
         fix: 'client { options { "user.denylist" = "root" } }',
       }),
     ),
@@ -341,8 +342,8 @@ export const machineChecks: readonly Check[] = [
   {
     id: 'templates-confined',
     severity: 'medium',
-    title: 'Templates see the files of their task',
-    why: 'a job reads any file of the machine',
+    title: "Templates read only their task's files",
+    why: 'a job can read any file on the machine',
     find: ofAgents(
       ({ TemplatesEverywhere }) => TemplatesEverywhere,
       () => ({
@@ -354,12 +355,12 @@ export const machineChecks: readonly Check[] = [
   {
     id: 'template-functions',
     severity: 'medium',
-    title: 'Templates start no programs',
-    why: 'a job runs programs with the rights of the agent',
+    title: 'Templates cannot run commands or write files',
+    why: "a job can run commands with the agent's privileges",
     find: ofAgents(
       ({ TemplateFunctions }) => TemplateFunctions,
       () => ({
-        what: 'function_denylist lets plugin or writeToFile through',
+        what: 'function_denylist allows plugin or writeToFile',
         fix: 'client { template { function_denylist = ["plugin", "writeToFile"] } }',
       }),
     ),
@@ -367,8 +368,8 @@ export const machineChecks: readonly Check[] = [
   {
     id: 'artifacts-confined',
     severity: 'medium',
-    title: 'Downloads see the folder of their task',
-    why: 'a crafted archive reaches the machine',
+    title: 'Artifact downloads are sandboxed',
+    why: 'a crafted archive can reach the host file system',
     find: ofAgents(
       ({ ArtifactsUnconfined }) => ArtifactsUnconfined,
       () => ({
@@ -380,16 +381,16 @@ export const machineChecks: readonly Check[] = [
   {
     id: 'host-volume-machine',
     severity: 'high',
-    title: 'No volume holds the machine itself',
-    why: 'a task that writes there owns the machine',
+    title: 'No host volume exposes system directories',
+    why: 'a task that writes there controls the machine',
     find: ({ agents }) =>
       agents.flatMap((agent) =>
         (agent.Volumes ?? [])
           .filter(({ Path, ReadOnly }) => !ReadOnly && sensitive.test(Path))
           .map(({ Name, Path }) => ({
             where: `agent ${agent.Name}`,
-            what: `host volume "${Name}" is ${Path}, to be written`,
-            fix: `host_volume "${Name}" { read_only = true }, or a folder of its own`,
+            what: `host volume "${Name}" is ${Path}, and writable`,
+            fix: `host_volume "${Name}" { read_only = true }, or a dedicated directory`,
           })),
       ),
   },

@@ -18,6 +18,7 @@ function ofDrivers(
     );
 }
 
+/** The security checks of node settings that weaken the task sandbox. */
 export const sandboxChecks: readonly Check[] = [
   {
     id: 'sandbox-outdated',

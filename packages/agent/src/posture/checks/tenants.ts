@@ -6,7 +6,7 @@ import { type Check, type ClusterFacts, ofAgents, type Weakness } from '../check
 /** Names that a finding lists before it counts the rest. */
 const namesShown = 3;
 
-/** `a, b, c and 2 more` */
+/** Formats the first few names and counts the rest: `a, b, c and 2 more`. */
 export function someNames(names: readonly string[]): string {
   const more = names.length > namesShown ? ` and ${names.length - namesShown} more` : '';
   return names.slice(0, namesShown).join(', ') + more;
@@ -64,6 +64,7 @@ const privilegedDefaults = ofAgents(
   }),
 );
 
+/** The security check for Vault roles that let jobs read another namespace's secrets. */
 export const vaultRoleCheck: Check = {
   id: 'vault-role',
   severity: 'high',
@@ -79,6 +80,7 @@ export const vaultRoleCheck: Check = {
     })),
 };
 
+/** The security checks for tenants or local users that get more access than their policies grant. */
 export const tenantChecks: readonly Check[] = [
   {
     id: 'tenant-raw-exec',

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// TLS, and the certificates behind it.
+// Security checks of TLS, certificates and keys.
 
 import type { AgentFacts, TlsCertificateFacts } from '@serai/api';
 import { type Check, dayMs, ofAgents } from '../check.ts';
@@ -7,15 +7,16 @@ import { type Check, dayMs, ofAgents } from '../check.ts';
 const migrate = 'serai tls migrate';
 const served = ({ TLS }: AgentFacts): TlsCertificateFacts | null => TLS?.OnDisk ?? null;
 const msUntil = (time: string | undefined, nowMs: number): number => Date.parse(time ?? '') - nowMs;
-/** Made by hand: nobody renews it. */
+/** Whether the operator provides the agent's certificate, so that it is not renewed automatically. */
 const isManual = (agent: AgentFacts): boolean => served(agent) !== null && agent.TLS?.Auto === false;
 
+/** The security checks of TLS, certificates, join tokens and key rotation. */
 export const transportChecks: readonly Check[] = [
   {
     id: 'tls-http',
     severity: 'high',
     title: 'The HTTP API is encrypted',
-    why: 'whoever listens on the network reads tokens and job files',
+    why: 'anyone on the network can read tokens and job files',
     find: ofAgents(
       ({ HTTPOpen, HTTPS }) => HTTPOpen && !HTTPS,
       () => ({ what: 'its HTTP port is open to the network and has no TLS', fix: migrate }),
@@ -24,8 +25,8 @@ export const transportChecks: readonly Check[] = [
   {
     id: 'tls-rpc',
     severity: 'high',
-    title: 'Agents speak TLS with each other',
-    why: 'without it anybody can pass for a server or a client',
+    title: 'RPC between agents is encrypted',
+    why: 'without TLS, anyone can impersonate a server or a client',
     find: ofAgents(
       ({ RPCTls }) => !RPCTls,
       () => ({ what: 'its RPC port has no TLS', fix: migrate }),
@@ -34,12 +35,12 @@ export const transportChecks: readonly Check[] = [
   {
     id: 'tls-server-names',
     severity: 'high',
-    title: 'A client certificate does not make a server',
+    title: 'A client certificate cannot impersonate a server',
     why: 'with one stolen client key the whole region can be taken over',
     find: ofAgents(
       ({ RPCTls, RPCServerNames }) => RPCTls && !RPCServerNames,
       () => ({
-        what: 'it takes every certificate of the CA for a server',
+        what: "it accepts any of the CA's certificates as a server's",
         fix: 'tls { verify_server_hostname = true }',
       }),
     ),
@@ -47,23 +48,23 @@ export const transportChecks: readonly Check[] = [
   {
     id: 'tls-client-certificates',
     severity: 'medium',
-    title: 'Where no token is asked for, a certificate is',
-    why: 'anybody in the network may run jobs',
+    title: 'The API requires a token or a client certificate',
+    why: 'anyone on the network can run jobs',
     find: ofAgents(
       ({ HTTPS, HTTPOpen, HTTPSClientCertificates, ACL }) =>
         HTTPOpen && HTTPS && !HTTPSClientCertificates && !ACL,
-      () => ({ what: 'its HTTPS port asks for neither', fix: 'tls { verify_https_client = true }' }),
+      () => ({ what: 'its HTTPS port requires neither', fix: 'tls { verify_https_client = true }' }),
     ),
   },
   {
     id: 'tls-version',
     severity: 'medium',
-    title: 'Old versions of TLS are refused',
+    title: 'Old TLS versions are rejected',
     why: 'TLS 1.0 and 1.1 can be broken',
     find: ofAgents(
       ({ TLSMinVersion }) => ['tls10', 'tls11'].includes(TLSMinVersion),
       ({ TLSMinVersion }) => ({
-        what: `it takes ${TLSMinVersion}`,
+        what: `it accepts ${TLSMinVersion}`,
         fix: 'tls { tls_min_version = "tls12" }',
       }),
     ),
@@ -71,8 +72,8 @@ export const transportChecks: readonly Check[] = [
   {
     id: 'tls-upgrade-mode',
     severity: 'medium',
-    title: 'The switch to TLS is over',
-    why: 'plain connections are still taken',
+    title: 'The migration to TLS is complete',
+    why: 'plaintext connections are still accepted',
     find: ofAgents(
       ({ TLSUpgradeMode }) => TLSUpgradeMode,
       () => ({
@@ -84,8 +85,8 @@ export const transportChecks: readonly Check[] = [
   {
     id: 'tls-problems',
     severity: 'medium',
-    title: 'Certificates, keys and CAs fit together',
-    why: 'after the next restart the agent may not come back',
+    title: 'Certificates, keys and CAs are consistent',
+    why: 'the agent may fail after its next restart',
     find: ofAgents(
       ({ TLS }) => (TLS?.Problems?.length ?? 0) > 0,
       ({ TLS }) => ({ what: TLS?.Problems?.join('; ') ?? '', fix: 'serai tls status' }),
@@ -100,7 +101,7 @@ export const transportChecks: readonly Check[] = [
       (agent, { nowMs }) => isManual(agent) && msUntil(served(agent)?.NotAfter, nowMs) < 14 * dayMs,
       (agent) => ({
         what: `its certificate is valid until ${served(agent)?.NotAfter}`,
-        fix: 'a new certificate, or tls { auto = true }, by which agents renew them',
+        fix: 'a new certificate, or tls { auto = true } for automatic renewal',
       }),
     ),
   },
@@ -117,8 +118,8 @@ export const transportChecks: readonly Check[] = [
   {
     id: 'certificate-life',
     severity: 'low',
-    title: 'Certificates live short',
-    why: 'a stolen key is good for as long as its certificate',
+    title: 'Certificates are short-lived',
+    why: 'a stolen key works until its certificate expires',
     find: ofAgents(
       (agent) =>
         isManual(agent) &&
@@ -130,7 +131,7 @@ export const transportChecks: readonly Check[] = [
     id: 'certificate-wildcard',
     severity: 'medium',
     title: 'Each certificate is for one machine',
-    why: 'a wildcard can pass for every machine of the domain',
+    why: 'a wildcard certificate can impersonate every machine in the domain',
     find: ofAgents(
       (agent) => served(agent)?.Names?.some((name) => name.includes('*')),
       (agent) => ({
@@ -142,7 +143,7 @@ export const transportChecks: readonly Check[] = [
   {
     id: 'certificate-serving',
     severity: 'medium',
-    title: 'Agents use the certificates that they have',
+    title: 'Agents serve their current certificates',
     why: 'a certificate that was replaced is still in use',
     find: ofAgents(
       ({ TLS }) =>
@@ -158,8 +159,8 @@ export const transportChecks: readonly Check[] = [
   {
     id: 'ca-expiry',
     severity: 'high',
-    title: 'The CA lives on',
-    why: 'with it every certificate of the region ends',
+    title: 'The CA is not about to expire',
+    why: 'all certificates of the region expire with it',
     find: ({ authorities, nowMs }) =>
       authorities
         .filter(({ isActive, notAfterMs }) => isActive && notAfterMs - nowMs < 60 * dayMs)
@@ -172,15 +173,15 @@ export const transportChecks: readonly Check[] = [
   {
     id: 'ca-expiry-manual',
     severity: 'high',
-    title: 'CAs made by hand live on',
-    why: 'with it every certificate that it signed ends',
+    title: 'No operator-provided CA is about to expire',
+    why: 'all certificates that it signed expire with it',
     find: ofAgents(
       (agent, { nowMs }) =>
         agent.TLS?.Auto === false &&
         agent.TLS.CAs?.some(({ NotAfter }) => msUntil(NotAfter, nowMs) < 60 * dayMs),
       () => ({
         what: 'a CA of its ca_file expires within 60 days',
-        fix: 'a new CA beside the old one in ca_file',
+        fix: 'add a new CA to ca_file next to the old one',
       }),
     ),
   },
@@ -188,21 +189,21 @@ export const transportChecks: readonly Check[] = [
     id: 'join-tokens',
     severity: 'medium',
     title: 'Join tokens are short-lived',
-    why: 'who finds one brings a machine of their own into the cluster',
+    why: 'anyone who finds one can add a machine to the cluster',
     find: ({ joinTokens, nowMs }) =>
       joinTokens
         .filter(({ expiresMs }) => expiresMs - nowMs > 7 * dayMs)
         .map(({ name }) => ({
           where: `join token ${name}`,
-          what: 'it is good for more than a week',
+          what: 'it is valid for more than a week',
           fix: `serai join-token delete ${name}`,
         })),
   },
   {
     id: 'join-token-uses',
     severity: 'low',
-    title: 'Join tokens are for few machines',
-    why: 'nobody notices one machine more',
+    title: 'Join tokens have few uses',
+    why: 'an extra machine would go unnoticed',
     find: ({ joinTokens, nowMs }) =>
       joinTokens
         .filter(({ expiresMs, usesLeft }) => expiresMs > nowMs && usesLeft > 50)
@@ -215,8 +216,8 @@ export const transportChecks: readonly Check[] = [
   {
     id: 'gossip-key-age',
     severity: 'low',
-    title: 'The gossip key is replaced',
-    why: 'who once had it goes on listening',
+    title: 'The gossip key is rotated',
+    why: 'anyone who once had it can still read gossip',
     find: ({ gossipKeyMs, nowMs, region }) =>
       nowMs - gossipKeyMs < 180 * dayMs
         ? []
@@ -232,8 +233,8 @@ export const transportChecks: readonly Check[] = [
   {
     id: 'root-key-age',
     severity: 'medium',
-    title: 'The key of the variables is replaced',
-    why: 'one stolen key opens all that was ever stored',
+    title: 'The root key for variables is rotated',
+    why: 'one stolen key decrypts everything that was ever stored',
     find: ({ rootKeyMs, nowMs, region }) =>
       nowMs - rootKeyMs < 90 * dayMs
         ? []

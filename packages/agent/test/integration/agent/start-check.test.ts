@@ -52,7 +52,7 @@ test('files of TLS, the data directory and volumes are looked at before anything
   const tls = { ...noTls, http: true, caFile: '/nowhere/ca.pem', certFile: '/c.pem', keyFile: '/k.pem' };
   assert.match(
     (await check({ tls })).errors.join(),
-    /\/nowhere\/ca\.pem: tls\.ca_file can not be read: does not exist/,
+    /\/nowhere\/ca\.pem: tls\.ca_file cannot be read: does not exist/,
   );
   assert.match(
     (await check({ dataDir: '/proc/x' })).errors.join(),

@@ -1,27 +1,30 @@
 // SPDX-License-Identifier: MPL-2.0
-// Calls to a cluster of etcd: one connection to one of its members, and the next member when that one fails.
+// An etcd client that keeps one connection to one member, and fails over to the next.
 
 import { type Backoff, backoffMs, type Clock, type Logger } from '#base';
 import { GrpcError, GrpcSession, type GrpcStream, type GrpcTls, grpcStatus } from '#grpc';
 import { isPassing } from './etcd-errors.ts';
 
+/** The endpoints and TLS settings of an etcd cluster. */
 export interface EtcdClientOptions {
-  /** `https://host:port`; the first that works is used */
+  /** `https://host:port`. The first that works is used. */
   readonly endpoints: readonly string[];
   readonly tls?: GrpcTls;
 }
 
+/** The clock and log of an etcd client. */
 export interface EtcdClientDependencies {
   readonly clock: Clock;
   readonly log: Logger;
 }
 
+/** The timeouts and retry behavior of an etcd call. */
 export interface CallOptions {
-  /** for all attempts together, in milliseconds */
+  /** The timeout for all attempts together, in milliseconds. */
   readonly timeoutMs?: number;
-  /** for the first attempt, in milliseconds; each further one gets twice as long, up to eight times that */
+  /** The timeout of the first attempt, in milliseconds. It doubles for each retry, up to eight times. */
   readonly attemptMs?: number;
-  /** false: asked once, since asking twice could do it twice */
+  /** False disables retries, for calls that are not idempotent. */
   readonly repeat?: boolean;
   readonly signal?: AbortSignal;
 }
@@ -41,10 +44,11 @@ const memberTimeoutMs = 3_000;
  * fails.
  */
 const callTimeoutMs = 10_000;
-/** A member that failed is not asked for this long while there are others, in milliseconds. */
+/** How long a failed member is tried last, in milliseconds. */
 const avoidMs = 5_000;
 const retryBackoff: Backoff = { minMs: 25, maxMs: 400 };
 
+/** A gRPC client for an etcd cluster, with retries and failover between members. */
 export class EtcdClient {
   readonly #clock: Clock;
   readonly #log: Logger;
@@ -65,14 +69,14 @@ export class EtcdClient {
     return this.#endpoints;
   }
 
-  /** Members came or went. The connection stays while its member does. */
+  /** Replaces the endpoints without closing the current connection. */
   setEndpoints(endpoints: readonly string[]): void {
     if (endpoints.length === 0 || endpoints.join() === this.#endpoints.join()) return;
     this.#endpoints = endpoints;
     this.#log.debug('members of etcd', { endpoints: endpoints.join(',') });
   }
 
-  /** The next call makes a new connection, to the first member and with the newest certificate. */
+  /** Makes the next call reconnect, to the first member and with the current certificate. */
   renew(): void {
     this.#failedMs.clear();
     const session = this.#session;
@@ -80,7 +84,7 @@ export class EtcdClient {
     session?.then((old) => old.drain()).catch(() => {});
   }
 
-  /** @throws GrpcError of the last attempt. */
+  /** Makes a unary call, retrying transient errors. @throws the last attempt's GrpcError */
   async call(method: string, message: Buffer, options: CallOptions = {}): Promise<Buffer> {
     const { timeoutMs = callTimeoutMs, attemptMs = attemptTimeoutMs, repeat = true, signal } = options;
     const endMs = this.#clock.monotonicMs() + timeoutMs;
@@ -99,20 +103,20 @@ export class EtcdClient {
         if (!(error instanceof GrpcError) || !isPassing(error) || this.#ended.signal.aborted) throw error;
         if (session) this.#leave(session);
         const delayMs = backoffMs(retryBackoff, attempt);
-        // A call that never left may be made again whatever it does.
+        // A call that was never sent is always safe to retry.
         if ((session && !repeat) || endMs - this.#clock.monotonicMs() <= delayMs) throw error;
         await this.#clock.sleep(delayMs, this.#ended.signal);
       }
     }
   }
 
-  /** A stream on the current connection. It does not move: who reads it opens another when it ends. */
+  /** Opens a stream on the current connection. It does not fail over: the caller reopens it. */
   async stream(method: string): Promise<GrpcStream> {
     const session = await this.#connected();
     return session.open(method, { requireLeader: true });
   }
 
-  /** Asks this member and no other: for what concerns the member itself. */
+  /** Calls one specific member. */
   async callAt(
     endpoint: string,
     method: string,
@@ -178,7 +182,7 @@ export class EtcdClient {
     return GrpcSession.connect(options, this.#clock);
   }
 
-  /** As given, those that failed lately last. */
+  /** Returns the endpoints in order, with recently failed ones last. */
   #inOrder(): string[] {
     const nowMs = this.#clock.monotonicMs();
     const failedMs = (endpoint: string): number => {

@@ -5,12 +5,13 @@ import { GrpcError, grpcStatus } from '#grpc';
 
 /** Whether an etcd error is transient, so that another member or a later retry may succeed. */
 export function isPassing({ grpc, message }: GrpcError): boolean {
-  // A member that catches up with the others. etcd 3.4 says "unavailable", 3.6 another code.
+  // A learner that is catching up. etcd 3.4 reports "unavailable", and 3.6 another code.
   if (message.includes('not supported for learner')) return true;
   if (grpc === grpcStatus.resourceExhausted) return message.includes('too many requests');
   return grpc === grpcStatus.unavailable || grpc === grpcStatus.deadlineExceeded;
 }
 
+/** Whether an etcd call failed because its revision has been compacted. */
 export const isCompacted = (error: unknown): boolean =>
   error instanceof GrpcError && error.grpc === grpcStatus.outOfRange;
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Reads the database file of an etcd, or of a Nomad client, that does not run. Its format is bbolt's: pages of a B+ tree, whose
-// leaves hold keys and values in order, or further trees ("buckets"). The newer of two meta pages says where the root is.
+// Reads the bbolt database of a stopped etcd or Nomad client: pages of a B+tree whose leaves hold ordered keys and values,
+// or nested trees ("buckets"). The newer of two meta pages points to the root.
 //
 //   page: id u64 | flags u16 | count u16 | further pages u32 | elements                                  (little endian)
 //   element of a branch: position u32 | key length u32 | page u64
@@ -18,7 +18,7 @@ const version = 2;
 const branchFlag = 1;
 const leafFlag = 2;
 const bucketFlag = 1;
-/** Page size where the first meta page does not tell, in bytes. */
+/** The page size in bytes to assume if the first meta page is invalid. */
 const usualPageBytes = 4096;
 /**
  * Maximum depth of a B+tree in an etcd database file. Real trees have fewer than ten levels, so a deeper one is
@@ -38,16 +38,18 @@ interface Meta {
   readonly transaction: bigint;
 }
 
+/** A key and its value or nested bucket in a bbolt database. */
 export interface BoltEntry {
   readonly key: Buffer;
-  /** a view on its page */
+  /** A view on its page. */
   readonly value: Buffer;
-  /** it has entries of its own */
+  /** It is a nested bucket. */
   readonly isBucket: boolean;
 }
 
 type Node = { readonly bytes: Buffer; readonly depth: number };
 
+/** A read-only parser for a bbolt database file. */
 export class BoltFile {
   readonly #file: FileHandle;
   readonly #meta: Meta;
@@ -57,7 +59,7 @@ export class BoltFile {
     this.#meta = meta;
   }
 
-  /** @throws AppError `invalid` when it is no such file */
+  /** Reads the meta pages. @throws AppError `invalid` if it is not a bbolt file */
   static async open(file: FileHandle): Promise<BoltFile> {
     const first = await metaAt(file, 0);
     const second = await metaAt(file, first?.pageBytes ?? usualPageBytes);
@@ -66,7 +68,7 @@ export class BoltFile {
     return new BoltFile(file, newer);
   }
 
-  /** What a bucket holds, in the order of its keys. Nothing when there is no such bucket. Further names: of buckets in it. */
+  /** Yields the entries of the bucket at a path of names, in key order. Yields nothing if it does not exist. */
   async *entries(...path: readonly string[]): AsyncGenerator<BoltEntry> {
     let node: Node | undefined = await this.#node(this.#meta.root, 0);
     for (const name of path) {
@@ -81,7 +83,7 @@ export class BoltFile {
       if (!isBucket || key.toString('latin1') !== name) continue;
       if (value.length < pageHeaderBytes) throw damaged('a bucket is cut off');
       const page = Number(value.readBigUInt64LE(0));
-      // A small one lies in the value itself.
+      // A small bucket is stored inline.
       return page === 0 ? { bytes: value.subarray(16), depth: 0 } : await this.#node(page, 0);
     }
     return undefined;
@@ -123,7 +125,7 @@ export class BoltFile {
   }
 }
 
-/** undefined: there is none, or it was cut short by a crash */
+/** Reads a meta page. Returns undefined if it is missing or torn. */
 async function metaAt(file: FileHandle, at: number): Promise<Meta | undefined> {
   const bytes = (await read(file, at, pageHeaderBytes + metaBytes)).subarray(pageHeaderBytes);
   if (bytes.length < metaBytes || bytes.readUInt32LE(0) !== magic || bytes.readUInt32LE(4) !== version) {

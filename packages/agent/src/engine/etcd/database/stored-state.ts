@@ -12,7 +12,7 @@ import { decodeKeyValue } from '../wire/kv.ts';
 import { BoltFile } from './bolt-file.ts';
 
 const bucket = 'key';
-/** Revisions are 17 bytes long; one that deleted its key has a mark behind. */
+/** The length of a revision key. A deletion has an additional marker byte. */
 const revisionBytes = 17;
 
 /**

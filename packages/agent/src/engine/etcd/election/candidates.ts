@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The candidates as etcd has them, oldest first: the first one leads.
+// The leader election's candidates in etcd, oldest first. The first one is the leader.
 
 import type { Clock, Logger } from '#base';
 import type { CallOptions, EtcdClient } from '../client/etcd-client.ts';
@@ -14,6 +14,7 @@ import {
   type Transaction,
 } from '../wire/kv.ts';
 
+/** A server that stands for leader election, as its key in etcd records it. */
 export interface Candidate {
   readonly key: string;
   readonly name: string;
@@ -21,13 +22,14 @@ export interface Candidate {
   readonly createRevision: number;
 }
 
+/** The services needed to read and change the election's candidates. */
 export interface CandidatesDependencies {
   readonly client: EtcdClient;
   readonly clock: Clock;
   readonly log: Logger;
 }
 
-/** Pause before a watch that broke is opened again, in milliseconds. */
+/** Delay before reopening a broken watch, in milliseconds. */
 const retryPauseMs = 200;
 /**
  * Timeout in milliseconds for reading the leader election's candidates. After it, the leader is unknown, and a leader
@@ -35,6 +37,7 @@ const retryPauseMs = 200;
  */
 const readTimeoutMs = 1_000;
 
+/** Lists, watches and changes the leader election's candidates in etcd. */
 export class Candidates {
   readonly #range: { readonly key: string; readonly end: string };
   readonly #with: CandidatesDependencies;
@@ -49,8 +52,8 @@ export class Candidates {
   }
 
   /**
-   * The list, and again whenever it changes, until the signal fires. undefined: nobody knows, since no etcd can be
-   * reached, or the one that is reached has not been in touch with a majority for three seconds.
+   * Yields the candidates whenever they change, until the signal aborts. Yields undefined while etcd is unreachable or
+   * has been without a quorum for three seconds.
    */
   async *follow(signal: AbortSignal): AsyncGenerator<readonly Candidate[] | undefined> {
     const { clock, log } = this.#with;
@@ -58,27 +61,27 @@ export class Candidates {
       try {
         yield* this.#watch(signal);
       } catch (error) {
-        if (!signal.aborted) log.debug('the watch on the leader broke: it is opened again', { error });
+        if (!signal.aborted) log.debug('the leader watch broke: reopening it', { error });
       }
       await clock.sleep(retryPauseMs, signal).catch(() => {});
     }
   }
 
-  /** Becomes one, unless it is one. It stays for as long as the lease. */
+  /** Registers a candidate for the life of its lease, unless it is already registered. */
   async enter(name: string, lease: bigint): Promise<void> {
     const key = this.keyOf(lease);
     const operations = [{ put: key, value: name, lease }];
     await this.#transact({ guards: [{ key, createRevision: 0 }], operations });
   }
 
-  /** Deletes what an earlier life of this candidate has left: its process is gone, its lease lives on for some seconds. */
+  /** Deletes the keys of this server's earlier process, whose lease has not expired yet. */
   async forgetFormer(name: string, lease: bigint): Promise<void> {
     const former = (await this.list()).filter((other) => other.name === name && other.lease !== lease);
     const operations = former.map(({ key }) => ({ delete: key }));
     if (operations.length > 0) await this.#transact({ guards: [], operations });
   }
 
-  /** Deletes the keys of those before it, while it and the first of them are there. Who is alive enters again, behind it. */
+  /** Makes a candidate the leader by deleting the keys before it, if it and the leader still exist. The others re-register. */
   async putFirst(
     candidate: Candidate,
     before: readonly Candidate[],
@@ -98,7 +101,7 @@ export class Candidates {
 
   async *#watch(signal: AbortSignal): AsyncGenerator<readonly Candidate[] | undefined> {
     const known = await this.#read({ timeoutMs: readTimeoutMs }).catch((error: unknown) => {
-      if (!signal.aborted) this.#with.log.debug('who leads is not known', { error });
+      if (!signal.aborted) this.#with.log.debug('the leader is unknown', { error });
     });
     yield known?.candidates;
     if (!known) return;
@@ -112,7 +115,7 @@ export class Candidates {
       for await (const message of stream.messages()) {
         const answer = decodeWatchAnswer(message);
         if (answer.canceled) return;
-        // What happened matters less than how things are now.
+        // Read the current list instead of applying the events.
         if (answer.events.length > 0) yield await this.list();
       }
     } finally {

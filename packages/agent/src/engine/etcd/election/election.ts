@@ -10,21 +10,23 @@ import { isOutOfSpace } from '../client/etcd-errors.ts';
 import { type Candidate, Candidates } from './candidates.ts';
 import { Lease, type LeaseDependencies } from './lease.ts';
 
+/** The key prefix and lease duration of a leader election on etcd. */
 export interface ElectionOptions {
-  /** of the candidates' keys */
+  /** The prefix of the candidates' keys. */
   readonly prefix: string;
-  /** A leader that is silent for this long has lost its place. */
+  /** A leader that does not renew its lease for this long is replaced. */
   readonly leaseSeconds: number;
 }
 
-/** Pause before a lease that could not be had is asked for again, in milliseconds. */
+/** Delay before retrying a lease grant, in milliseconds. */
 const retryPauseMs = 200;
 /**
- * For a leader that is to be replaced. A question that went to a dead leader of etcd is lost, so it is asked again soon; and
- * whoever has no majority gives up, rather than replace a leader that is fine once the network is back. Milliseconds.
+ * Short timeouts for replacing a leader. A request sent to a dead etcd leader is lost, so it is retried quickly. A server
+ * without a quorum gives up, instead of deposing a healthy leader once the network returns.
  */
 const soon: CallOptions = { attemptMs: 300, timeoutMs: 1_000 };
 
+/** Elects the region's leader with etcd leases, and transfers leadership on request. */
 export class Election {
   readonly #options: ElectionOptions;
   readonly #with: LeaseDependencies;
@@ -57,7 +59,7 @@ export class Election {
     }
   }
 
-  /** Resolves when candidates whose signal has fired have given back their place. */
+  /** Resolves once the aborted campaigns have revoked their leases. */
   async settled(): Promise<void> {
     await Promise.all(this.#running);
   }
@@ -79,7 +81,7 @@ export class Election {
     return at === 0 || this.#candidates.putFirst(next, list.slice(0, at));
   }
 
-  /** Only one of those who try gets through: the transaction names the old leader's key. */
+  /** Replaces a leader with this server. Only one contender succeeds, because the transaction checks the leader's key. */
   async replace(name: string): Promise<boolean> {
     const list = await this.#candidates.list(soon);
     const at = list.findIndex(({ lease }) => [...this.#standing].some((own) => own.lease === lease));
@@ -89,7 +91,7 @@ export class Election {
   }
 }
 
-/** One candidate, from its first lease to its last. */
+/** One server's campaign, across all of its leases. */
 class Candidacy {
   readonly #name: string;
   readonly #leaseSeconds: number;
@@ -124,7 +126,7 @@ class Candidacy {
   async stop(): Promise<void> {
     const stopped = this.#tasks.stop();
     const lease = this.#lease;
-    // At once, so that the next one leads while the rest winds down.
+    // Revoke first, so that the next leader starts while this one shuts down.
     await lease?.revoke();
     await stopped;
     if (this.#lease !== lease) await this.#lease?.revoke();
@@ -148,10 +150,10 @@ class Candidacy {
     }
   }
 
-  /** undefined: not known yet */
+  /** Returns undefined until the role is known. */
   #role(): Leadership | undefined {
     if (!this.#lease) return undefined;
-    // It was known, and etcd can't be asked any more.
+    // Step down if etcd has become unreachable.
     if (!this.#list) return this.#hasHeard ? 'follower' : undefined;
     const isFirst = this.#list[0]?.lease === this.#lease.id;
     if (isFirst && this.#lease.held) return 'leader';
@@ -177,7 +179,7 @@ class Candidacy {
     }
   }
 
-  /** Somebody else was put first: behind the others again. */
+  /** Registers again, at the end of the queue, after another candidate was moved to the front. */
   async #standAgain(): Promise<void> {
     if (!this.#list || !this.#lease?.held || this.#isListed()) return;
     await this.#enter(this.#lease).catch((error: unknown) =>
@@ -199,21 +201,21 @@ class Candidacy {
       } catch (error) {
         if (signal.aborted) return;
         if (isOutOfSpace(error)) onOutOfSpace?.();
-        log.warn('no lease from etcd: this server does not lead', { error });
+        log.warn('no lease from etcd: this server is not the leader', { error });
       }
       this.#notify();
       await clock.sleep(retryPauseMs, signal).catch(() => {});
     }
   }
 
-  /** Until it is lost. */
+  /** Renews the lease until it is lost. */
   async #renew(lease: Lease, signal: AbortSignal): Promise<void> {
     const { clock, log } = this.#with;
     while (!signal.aborted && lease.held) {
       await clock.sleep(Math.min(lease.leftMs, (this.#leaseSeconds * 1000) / 3), signal);
       try {
         if (!(await lease.renew())) return;
-        // It may have run out by this machine's clock while etcd was away, and not by etcd's.
+        // It may have expired by the local clock during an etcd outage, but not by etcd's.
         this.#notify();
         await this.#standAgain();
       } catch (error) {

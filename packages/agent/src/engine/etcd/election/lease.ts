@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// A lease of etcd: keys bound to it live for as long as it is renewed.
+// An etcd lease. Keys bound to it exist for as long as it is renewed.
 
 import type { Clock, Logger, Random } from '#base';
 import { GrpcError, grpcStatus } from '#grpc';
@@ -7,18 +7,20 @@ import type { EtcdClient } from '../client/etcd-client.ts';
 import { isPassing } from '../client/etcd-errors.ts';
 import { decodeTtl, encodeId, encodeLease } from '../wire/cluster.ts';
 
+/** The services that an etcd lease uses. */
 export interface LeaseDependencies {
   readonly client: EtcdClient;
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Logger;
-  /** etcd is full, and grants none */
+  /** Called when etcd is full and grants no lease. */
   readonly onOutOfSpace?: () => void;
 }
 
 /** Timeout in milliseconds for revoking an etcd lease. After it, the lease is left to expire. */
 const revokeTimeoutMs = 2_000;
 
+/** An etcd lease, with a conservative local estimate of its expiry. */
 export class Lease {
   readonly id: bigint;
   readonly #ttlSeconds: number;
@@ -28,11 +30,11 @@ export class Lease {
   constructor(ttlSeconds: number, dependencies: LeaseDependencies) {
     this.#ttlSeconds = ttlSeconds;
     this.#with = dependencies;
-    // 56 bits: positive in etcd's signed numbers, and nobody else's.
+    // 56 random bits: positive as a signed number, and unique.
     this.id = BigInt(`0x01${Buffer.from(dependencies.random.bytes(7)).toString('hex')}`);
   }
 
-  /** By this machine's own clock, which runs out before etcd's. */
+  /** Whether it is valid by the local clock, by which it expires earlier than in etcd. */
   get held(): boolean {
     return this.leftMs > 0;
   }
@@ -48,14 +50,14 @@ export class Lease {
       const answer = await this.#with.client.call('/etcdserverpb.Lease/LeaseGrant', message);
       this.#heldUntilMs = sentMs + decodeTtl(answer) * 1000;
     } catch (error) {
-      // The first attempt got through, its answer did not.
+      // The first attempt succeeded, but its response was lost.
       if (!(error instanceof GrpcError) || error.grpc !== grpcStatus.failedPrecondition || isPassing(error))
         throw error;
       await this.renew();
     }
   }
 
-  /** False: it has ended, and is not coming back. */
+  /** Renews the lease. Returns false if it has expired. */
   async renew(): Promise<boolean> {
     const { client, clock } = this.#with;
     const sentMs = clock.monotonicMs();
@@ -69,15 +71,16 @@ export class Lease {
     return ttl > 0;
   }
 
-  /** Its keys are gone when this resolves, or soon after. */
+  /** Revokes the lease. If that fails, it expires on its own. */
   async revoke(): Promise<void> {
     this.#heldUntilMs = 0;
     await revokeLease(this.#with.client, this.id).catch((error: unknown) =>
-      this.#with.log.debug('the lease was not given back: it ends by itself', { error }),
+      this.#with.log.debug('failed to revoke the lease: it will expire', { error }),
     );
   }
 }
 
+/** Revokes an etcd lease, unless it is already gone. */
 export async function revokeLease(client: EtcdClient, id: bigint): Promise<void> {
   try {
     await client.call('/etcdserverpb.Lease/LeaseRevoke', encodeId(id), { timeoutMs: revokeTimeoutMs });

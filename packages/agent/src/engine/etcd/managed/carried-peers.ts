@@ -17,21 +17,22 @@ export function carriedAddress(url: string): string | undefined {
   return /^unix:\/\/([^/]+:[1-9]\d*)$/.exec(url)?.[1];
 }
 
+/** The etcd peers whose traffic is tunneled through this agent. */
 export interface CarriedPeers {
-  /** of etcd: absolute, for this user alone */
+  /** The absolute path of etcd's private directory. */
   readonly directory: string;
-  /** `https://ip:port` where others come in; undefined: not through the agent */
+  /** The `https://ip:port` for incoming peers; undefined if they connect to etcd directly. */
   readonly listenUrl: string | undefined;
-  /** `host:port`, which is also the name of the socket */
+  /** The `host:port` of each peer, which is also the name of its socket. */
   readonly others: readonly string[];
 }
 
 /** Updates the tunnels for etcd peers: opens missing ones and closes those no longer needed. */
 export type CarryPeers = (peers: CarriedPeers) => Promise<void>;
 
-/** What was known last: etcd names its members only once it has reached most of them. */
+/** The file with the last known peers. etcd lists its members only once it has a quorum. */
 const fileName = 'carried-peers';
-/** Between two looks for members that came or went, in milliseconds. */
+/** Interval between membership checks, in milliseconds. */
 const lookMs = 2_000;
 
 interface PeerRoutesOptions {
@@ -46,6 +47,7 @@ interface PeerRoutesDependencies {
   readonly log: Logger;
 }
 
+/** Keeps the etcd peer tunnels in step with the cluster's membership. */
 export class PeerRoutes {
   readonly #options: PeerRoutesOptions;
   readonly #with: PeerRoutesDependencies;
@@ -57,11 +59,11 @@ export class PeerRoutes {
     this.#with = dependencies;
   }
 
-  /** Before etcd starts. @param first members of its first start */
+  /** Opens the tunnels before etcd starts. `first` is used if no peers are stored. */
   async open(own: string, first: readonly string[]): Promise<void> {
     this.#own = own;
     if (carriedAddress(own) === undefined) this.#known = own;
-    // Whoever it knew before it was alone does not count.
+    // A lone member forgets its former peers.
     if (own === lonePeerUrl) return await rm(this.#path, { force: true });
     const stored = await readFile(this.#path, 'utf8').catch(() => '');
     await this.learn(stored === '' ? first : stored.split('\n'));
@@ -90,7 +92,7 @@ export class PeerRoutes {
       try {
         await this.learn((await members.list()).flatMap(({ peerUrls }) => peerUrls));
       } catch (error) {
-        if (!signal.aborted) log.debug('members of etcd are not known now', { error });
+        if (!signal.aborted) log.debug('failed to list the etcd members', { error });
       }
     }
   }

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: MPL-2.0
-// How etcd is started. Its clients come through a socket in its own directory, which only this user may enter; the
-// network is for its peers alone, and only once there are any.
+// The command line of a managed etcd. Clients connect through a socket in its private directory. It uses the network only
+// for peers, and only once it has any.
 
 import { managedRequestLimits } from '../request-limits.ts';
 
 /** Names of the files in a managed etcd's directory. */
 export const managedFiles = {
   data: 'data',
-  /** etcd makes a socket with the name of the address */
+  /** etcd names a socket after its address. */
   clientSocket: 'client:0',
   peerSocket: 'peer:0',
   ca: 'peer-ca.pem',
@@ -26,30 +26,33 @@ export const etcdPeerSocket = managedFiles.peerSocket;
 /** The peer URL of a managed etcd that has no peers. */
 export const lonePeerUrl = `unix://${etcdPeerSocket}`;
 
+/** The name and peer URL of an etcd member. */
 export interface PeerMember {
   readonly name: string;
   readonly peerUrl: string;
 }
 
+/** The settings from which a managed etcd's command line is built. */
 export interface EtcdArguments {
   readonly name: string;
-  /** `https://host:port`, `lonePeerUrl`, or `unix://host:port` where agents carry what it says */
+  /** `https://host:port`, `lonePeerUrl`, or `unix://host:port` for tunneled traffic. */
   readonly peerUrl: string;
-  /** where it listens for peers, when that is not where they reach it */
+  /** The URL on which it listens for peers. */
   readonly listenUrl: string;
-  /** all members at its first start, itself included; later on it knows them */
+  /** The initial members, including itself. Only used at the first start. */
   readonly members: readonly PeerMember[];
-  /** the others run already */
+  /** It joins a running cluster. */
   readonly joins: boolean;
-  /** the same on all members of a new cluster, and different from any other's */
+  /** The bootstrap token, unique to the cluster. */
   readonly token: string;
-  /** in a peer's certificate */
+  /** The name that a peer's certificate must have. */
   readonly peerName: string;
   readonly quotaBytes: number;
   /** `3.4`, `3.5`, … */
   readonly version: string;
 }
 
+/** Builds the command-line arguments of a managed etcd. */
 export function etcdArguments(of: EtcdArguments): string[] {
   const client = `unix://${managedFiles.clientSocket}`;
   const members = of.members.map(({ name, peerUrl }) => `${name}=${peerUrl}`).join(',');
@@ -66,7 +69,7 @@ export function etcdArguments(of: EtcdArguments): string[] {
     `--max-txn-ops=${managedRequestLimits.operations}`,
     `--max-request-bytes=${managedRequestLimits.bytes}`,
     `--quota-backend-bytes=${of.quotaBytes}`,
-    // A member that comes back after a pause doesn't unseat the leader.
+    // Keeps a returning member from deposing the leader.
     '--pre-vote=true',
     '--logger=zap',
     '--log-outputs=stderr',
@@ -74,7 +77,7 @@ export function etcdArguments(of: EtcdArguments): string[] {
   ];
 }
 
-/** Every agent of the region has a certificate of its CA. Only those of servers are good here. */
+/** Accepts only server certificates, since every agent has one from the same CA. */
 function peerTls({ peerName, version }: EtcdArguments): string[] {
   const skipAddress = isBefore(version, '3.6')
     ? '--experimental-peer-skip-client-san-verification=true'
@@ -85,11 +88,12 @@ function peerTls({ peerName, version }: EtcdArguments): string[] {
     `--peer-trusted-ca-file=${managedFiles.ca}`,
     '--peer-client-cert-auth=true',
     `--peer-cert-allowed-hostname=${peerName}`,
-    // The address a peer calls from says nothing that its certificate doesn't.
+    // A peer's source address adds nothing to its certificate.
     skipAddress,
   ];
 }
 
+/** Whether one `major.minor` version is lower than another. */
 export function isBefore(version: string, other: string): boolean {
   const [major = 0, minor = 0] = version.split('.').map(Number);
   const [otherMajor = 0, otherMinor = 0] = other.split('.').map(Number);

@@ -1,23 +1,24 @@
 // SPDX-License-Identifier: MPL-2.0
-// etcd's log lines in the agent's log. etcd writes them to a file, so that it can go on while no agent runs.
+// Forwards a managed etcd's log to the agent's. etcd writes to a file, so that it can keep running without an agent.
 
 import { type FileHandle, open } from 'node:fs/promises';
 import type { Clock, Logger, LogLevel } from '#base';
 
-/** Pause between two looks at the file, in milliseconds. */
+/** Interval between reads of the file, in milliseconds. */
 const pollMs = 500;
 /** Size in bytes at which a managed etcd's log file is truncated, once all of it has been read. */
 const maxLogBytes = 8 * 1024 * 1024;
 /** Bytes read at once. */
 const chunkBytes = 64 * 1024;
 
+/** Tails a managed etcd's log file into the agent's log, and detects fatal conditions in it. */
 export class EtcdLog {
   readonly #path: string;
   readonly #clock: Clock;
   readonly #log: Logger;
   #rest = '';
   #from = 0;
-  /** the last lines that say why it ended */
+  /** The last warning or error. */
   #reason = '';
   #removed = false;
   #unreadable = '';
@@ -31,22 +32,22 @@ export class EtcdLog {
     this.#log = dependencies.log;
   }
 
-  /** The other members have given up its place, for good. */
+  /** Whether etcd reported its permanent removal from the cluster. */
   get wasRemoved(): boolean {
     return this.#removed;
   }
 
-  /** Why etcd can't read its own log, and never will; '' : it can. */
+  /** Why etcd cannot read its write-ahead log; empty if it can. */
   get unreadable(): string {
     return this.#unreadable;
   }
 
-  /** What it complained of last. */
+  /** The last warning or error that etcd logged. */
   get reason(): string {
     return this.#reason;
   }
 
-  /** What is written from now on counts. */
+  /** Skips what is already in the file. */
   async start(): Promise<void> {
     const file = await open(this.#path, 'a', 0o600);
     try {
@@ -56,7 +57,7 @@ export class EtcdLog {
     }
   }
 
-  /** Until the signal fires. */
+  /** Forwards new lines until the signal aborts. */
   async follow(signal: AbortSignal): Promise<void> {
     const file = await open(this.#path, 'a+', 0o600);
     this.#follows = true;
@@ -79,7 +80,7 @@ export class EtcdLog {
     }
   }
 
-  /** Without `follow`: what was written since the start. */
+  /** Reads all new lines once, for use without `follow`. */
   async readAll(): Promise<void> {
     const file = await open(this.#path, 'a+', 0o600);
     try {
@@ -89,7 +90,7 @@ export class EtcdLog {
     }
   }
 
-  /** Resolves when what has been written until now is read. */
+  /** Resolves once everything written so far has been read. */
   async caughtUp(): Promise<void> {
     if (!this.#follows) return;
     const { promise, resolve } = Promise.withResolvers<void>();
@@ -108,7 +109,7 @@ export class EtcdLog {
       this.#take(bytes.toString('utf8', 0, bytesRead));
     }
     if (at < maxLogBytes) return at;
-    // It appends, so it goes on at the start.
+    // etcd appends, so it continues at the start of the truncated file.
     await file.truncate(0);
     return 0;
   }
@@ -131,16 +132,17 @@ export class EtcdLog {
   }
 }
 
-/** How etcd says that it is not a member any more. */
+/** etcd's message when it is no longer a member. */
 const removal = /the member has been permanently removed from the cluster/;
-/** Errors of what it writes ahead of its database: damage, or an entry that an etcd before 3.5.5 takes and can't read again. */
+/** Write-ahead log errors: corruption, or an entry that etcd before 3.5.5 writes but cannot read. */
 const unreadableLog = /^wal(pb)?: /;
-/** What of etcd's own fields says nothing here. */
+/** etcd's log fields that are not forwarded. */
 const dropped = new Set(['level', 'ts', 'caller', 'msg', 'stacktrace']);
-/** Said at every start, and whenever a peer comes or goes, of what is meant to be so. */
+/** Expected warnings at startup and on membership changes. */
 const harmless =
   /strongly discouraged|TCP streaming connection|find remote peer|exceeded recommended request limit|simple token is not/;
 
+/** Parses one line of etcd's JSON log. Other lines are passed on as they are. */
 export function parseEtcdLine(text: string): {
   readonly level: LogLevel;
   readonly message: string;
@@ -153,7 +155,7 @@ export function parseEtcdLine(text: string): {
   return { level: levelOf(String(line['level']), message), message, fields };
 }
 
-/** etcd tells much at its start: what it calls information is for those who look closer. */
+/** Maps etcd's log level to ours. Its verbose info level becomes debug. */
 function levelOf(level: string, message: string): LogLevel {
   if (harmless.test(message) || level === 'info' || level === 'debug') return 'debug';
   return level === 'warn' ? 'warn' : 'error';

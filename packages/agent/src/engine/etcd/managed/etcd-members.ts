@@ -31,9 +31,10 @@ const defragmentTimeoutMs = 120_000;
  * stability. After the timeout, the change fails.
  */
 const settleTimeoutMs = 30_000;
-/** Pause before a change that was refused is tried again, in milliseconds. */
+/** Delay before retrying a rejected membership change, in milliseconds. */
 const settlePauseMs = 250;
 
+/** A client for etcd's membership and maintenance APIs. */
 export class EtcdMembers {
   readonly #client: EtcdClient;
   readonly #clock: Clock;
@@ -47,7 +48,7 @@ export class EtcdMembers {
     return decodeMembers(await this.#client.call(`${service}/MemberList`, nothing), 2);
   }
 
-  /** As a learner: it has no vote before it has caught up, so a machine that never comes costs nothing. */
+  /** Adds a member as a learner. It has no vote until it catches up, so one that never starts does not affect the quorum. */
   async add(peerUrl: string): Promise<void> {
     const message = encodeMemberAdd({ peerUrls: [peerUrl], learner: true });
     await this.#change('MemberAdd', message);
@@ -61,12 +62,12 @@ export class EtcdMembers {
     await this.#client.call(`${service}/MemberUpdate`, encodeMemberUpdate({ id, peerUrls: [peerUrl] }));
   }
 
-  /** Gives a learner its vote. Refused while it has not caught up. */
+  /** Promotes a learner to a voter. Fails until it has caught up. */
   async promote(id: bigint): Promise<void> {
     await this.#client.call(`${service}/MemberPromote`, encodeId(id), { repeat: false });
   }
 
-  /** Of the member that is connected. */
+  /** Returns the status of the connected member. */
   async status(options: CallOptions = {}): Promise<EtcdStatus> {
     return decodeStatus(await this.#client.call(`${maintenance}/Status`, nothing, options));
   }
@@ -79,18 +80,18 @@ export class EtcdMembers {
     await this.#client.call(`${maintenance}/Alarm`, encodeAlarm(alarm));
   }
 
-  /** Before it resolves, their space is free for others. */
+  /** Compacts up to a revision, and resolves once the space is reusable. */
   async forgetVersions(revision: number): Promise<void> {
     await compact(this.#client, revision, { timeoutMs: defragmentTimeoutMs, attemptMs: defragmentTimeoutMs });
   }
 
-  /** Gives free space of the connected member back to the disk. It answers nothing else meanwhile. */
+  /** Defragments the connected member, which serves nothing meanwhile. */
   async defragment(): Promise<void> {
     const options = { timeoutMs: defragmentTimeoutMs, repeat: false };
     await this.#client.call(`${maintenance}/Defragment`, nothing, options);
   }
 
-  /** etcd refuses while another change settles: a member is new, or has been away in the last seconds. */
+  /** Applies a membership change, retrying while etcd rejects it because a member is new or was recently down. */
   async #change(method: string, message: Buffer): Promise<void> {
     const endMs = this.#clock.monotonicMs() + settleTimeoutMs;
     for (;;) {
@@ -105,7 +106,7 @@ export class EtcdMembers {
     }
   }
 
-  /** etcd's own leader, which is not the region's: this one decides about commits. */
+  /** Transfers etcd's Raft leadership, which is separate from the region's. */
   async moveLeader(to: bigint): Promise<void> {
     await this.#client.call(`${maintenance}/MoveLeader`, encodeId(to), { repeat: false });
   }

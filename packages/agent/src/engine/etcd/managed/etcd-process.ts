@@ -1,36 +1,40 @@
 // SPDX-License-Identifier: MPL-2.0
-// The process of a managed etcd. It outlives an agent that is killed, and so keeps its vote among its peers; the next
-// agent finds it by process id and start time, and takes it over or ends it.
+// The process of a managed etcd. It outlives a killed agent and so keeps its vote. The next agent finds it by PID and
+// start time, and adopts or stops it.
 
 import { spawn } from 'node:child_process';
 import { open, readFile, rm, writeFile } from 'node:fs/promises';
 import type { Socket } from 'node:net';
 import { join } from 'node:path';
+import { decode, int, list, str, struct } from '@serai/api';
 import { AppError, type Clock, type Logger } from '#base';
 import { managedFiles } from './etcd-arguments.ts';
 import { startTicksOf } from './process-start.ts';
 
+/** The binary and directory of a managed etcd process. */
 export interface EtcdProcessOptions {
   readonly binary: string;
-  /** absolute; it runs in it */
+  /** The absolute path of its working directory. */
   readonly directory: string;
-  /** false: it ends with this agent, however that ends */
+  /** If false, it exits whenever the agent does. */
   readonly outlivesAgent: boolean;
 }
 
 interface Running {
   readonly pid: number;
-  /** since boot, in the kernel's ticks: another process of this id has another one */
+  /** The start time in clock ticks since boot, which detects PID reuse. */
   readonly startTicks: string;
   readonly args: readonly string[];
 }
 
-/** Pause between two looks at whether it lives, in milliseconds. */
+const ProcessFile = struct('EtcdProcess', { pid: int, startTicks: str, args: list(str) });
+
+/** Interval between liveness checks, in milliseconds. */
 const pollMs = 200;
 /** Timeout in milliseconds for a managed etcd to shut down gracefully. After it, the process is killed. */
 const stopTimeoutMs = 10_000;
 
-/** Ends etcd when the agent's end of a pipe closes, which the kernel does however the agent ends. */
+/** A wrapper script that stops etcd when the agent's end of a pipe closes, which happens however the agent exits. */
 const leash = [
   'trap : TERM',
   '"$0" "$@" 3<&- </dev/null & etcd=$!',
@@ -38,6 +42,7 @@ const leash = [
   'while kill -0 $etcd 2>/dev/null; do wait $etcd; done',
 ].join('\n');
 
+/** Starts, adopts and stops the process of a managed etcd. */
 export class EtcdProcess {
   readonly #options: EtcdProcessOptions;
   readonly #clock: Clock;
@@ -58,16 +63,16 @@ export class EtcdProcess {
     return this.#running !== undefined && startTicksOf(this.#running.pid) === this.#running.startTicks;
   }
 
-  /** Starts it, or takes over one that an earlier agent left running with the same arguments. */
+  /** Starts etcd, or adopts one that an earlier agent left running with the same arguments. */
   async start(args: readonly string[]): Promise<void> {
     const left = await this.#readRunning();
     if (left && startTicksOf(left.pid) === left.startTicks) {
       this.#running = left;
       if (this.#options.outlivesAgent && left.args.join('\n') === args.join('\n')) {
-        this.#log.info('took over the etcd that an earlier agent started', { pid: left.pid });
+        this.#log.info('adopted the etcd that an earlier agent started', { pid: left.pid });
         return;
       }
-      this.#log.info('ending the etcd that an earlier agent started', { pid: left.pid });
+      this.#log.info('stopping the etcd that an earlier agent started', { pid: left.pid });
       await this.stop();
     }
     this.#running = await this.#spawn(args);
@@ -76,20 +81,20 @@ export class EtcdProcess {
         mode: 0o600,
       });
     } catch (error) {
-      // The next agent would not find it, and could not start another beside it.
+      // The next agent could neither find it nor start another.
       await this.stop();
       throw error;
     }
     this.#log.info('started etcd', { pid: this.#running.pid });
   }
 
-  /** In order: it hands over what it leads. */
+  /** Stops etcd gracefully, so that it transfers its leadership, and kills it after a timeout. */
   async stop(): Promise<void> {
     const endMs = this.#clock.monotonicMs() + stopTimeoutMs;
     this.#signal('SIGTERM');
     while (this.alive) {
       if (this.#clock.monotonicMs() > endMs) {
-        this.#log.warn('etcd did not end in time: it is killed', { pid: this.#running?.pid });
+        this.#log.warn('etcd did not stop in time: killing it', { pid: this.#running?.pid });
         this.#signal('SIGKILL');
       }
       await this.#clock.sleep(20);
@@ -98,7 +103,7 @@ export class EtcdProcess {
     await rm(this.#path(managedFiles.process), { force: true });
   }
 
-  /** Resolves when it has ended, or the signal fires. */
+  /** Resolves when etcd has exited or the signal aborts. */
   async ended(signal: AbortSignal): Promise<void> {
     while (this.alive && !signal.aborted) await this.#clock.sleep(pollMs, signal).catch(() => {});
   }
@@ -111,16 +116,16 @@ export class EtcdProcess {
     const { pid } = this.#running ?? {};
     if (pid === undefined || !this.alive) return;
     try {
-      // The group: all that was started with it.
+      // Signal the whole process group.
       process.kill(-pid, name);
     } catch {
-      // It ended between the two.
+      // It has just exited.
     }
   }
 
   async #spawn(args: readonly string[]): Promise<Running> {
     const { binary, directory, outlivesAgent } = this.#options;
-    // One that was killed leaves its sockets, and no other can take their place.
+    // A killed etcd leaves its socket files, which would block a new one.
     await rm(this.#path(managedFiles.clientSocket), { force: true });
     await rm(this.#path(managedFiles.peerSocket), { force: true });
     const log = await open(this.#path(managedFiles.log), 'a', 0o600);
@@ -128,7 +133,7 @@ export class EtcdProcess {
       const command = outlivesAgent ? [binary, ...args] : ['/bin/sh', '-c', leash, binary, ...args];
       const child = spawn(command[0] ?? binary, command.slice(1), {
         cwd: directory,
-        // A process group of its own: a Ctrl-C at the terminal is for the agent, which then ends etcd last.
+        // In its own process group, so that Ctrl-C reaches only the agent, which stops etcd last.
         detached: true,
         stdio: ['ignore', log.fd, log.fd, outlivesAgent ? 'ignore' : 'pipe'],
         env: { PATH: process.env['PATH'], HOME: directory, GOMAXPROCS: process.env['GOMAXPROCS'] },
@@ -149,7 +154,11 @@ export class EtcdProcess {
 
   async #readRunning(): Promise<Running | undefined> {
     try {
-      return JSON.parse(await readFile(this.#path(managedFiles.process), 'utf8')) as Running;
+      const stored = decode(
+        ProcessFile,
+        JSON.parse(await readFile(this.#path(managedFiles.process), 'utf8')),
+      );
+      return { ...stored, args: stored.args ?? [] };
     } catch {
       return undefined;
     }

@@ -5,19 +5,21 @@
 import type { Clock, Logger } from '#base';
 import type { EtcdMembers } from './etcd-members.ts';
 
-/** Pause between two looks, in milliseconds. */
+/** Interval between checks, in milliseconds. */
 const lookMs = 2_000;
-/** For so long somebody must have led the region: who is lost in this moment would stop all writes for a second. Milliseconds. */
+/** How long the region's leader must be stable first, in milliseconds. Losing the target mid-transfer would stall writes. */
 const steadyMs = 3_000;
 
+/** The services needed to keep etcd's leader on the region's leader. */
 export interface LeaderPlaceDependencies {
-  /** names of the region's leaders, which are those of their members; '' : not known */
+  /** Yields the etcd member name of the region's leader, or '' if it is unknown. */
   readonly leaders: (signal: AbortSignal) => AsyncIterable<string>;
   readonly members: Pick<EtcdMembers, 'status' | 'list' | 'moveLeader'>;
   readonly clock: Clock;
   readonly log: Logger;
 }
 
+/** Transfers etcd's leadership to the server that leads the region, until the signal aborts. */
 export async function keepLeadersTogether(of: LeaderPlaceDependencies, signal: AbortSignal): Promise<void> {
   const { leaders, clock, log } = of;
   let known = { name: '', sinceMs: 0 };
@@ -29,7 +31,7 @@ export async function keepLeadersTogether(of: LeaderPlaceDependencies, signal: A
     await clock.sleep(lookMs, signal).catch(() => {});
     if (known.name === '' || clock.monotonicMs() - known.sinceMs < steadyMs) continue;
     await moveTo(known.name, of).catch((error: unknown) => {
-      if (!signal.aborted) log.debug("etcd's leader stays where it is", { error });
+      if (!signal.aborted) log.debug("failed to transfer etcd's leadership", { error });
     });
   }
   await followed;
@@ -41,5 +43,5 @@ async function moveTo(name: string, { members, log }: LeaderPlaceDependencies): 
   const next = (await members.list()).find((member) => member.name === name);
   if (!next || next.id === memberId || next.learner) return;
   await members.moveLeader(next.id);
-  log.info("etcd's leader is the region's now", { member: name });
+  log.info("transferred etcd's leadership to the region's leader", { member: name });
 }

@@ -39,7 +39,7 @@ export interface PeerCertificate {
   readonly caPem: string;
   readonly certificatePem: string;
   readonly keyPem: Secret;
-  /** of a region whose certificates have another domain than `<region>.nomad` */
+  /** Set if the region's certificates use another domain than `<region>.nomad`. */
   readonly alias?: { readonly domain: string } | undefined;
 }
 
@@ -48,41 +48,43 @@ export interface PeerCertificate {
  * cluster.
  */
 export type FirstStart =
-  /** one server; others may come */
+  /** A single server, which others may join later. */
   | { readonly kind: 'alone' }
-  /** all of these start together; `token` is the same on all of them */
+  /** All members start together, with the same `token`. */
   | { readonly kind: 'together'; readonly members: readonly PeerMember[]; readonly token: string }
-  /** these run already, and one of them was told of this one (`addMember`), which is in the list */
+  /** The other members are running and have added this one (`addMember`). The list includes it. */
   | { readonly kind: 'join'; readonly members: readonly PeerMember[] };
 
+/** The binary, directory, addresses and quota of a managed etcd. */
 export interface ManagedEtcdOptions {
   readonly binary: string;
-  /** made with mode 0700, used by nothing else */
+  /** Its private directory, created with mode 0700. */
   readonly directory: string;
-  /** unique and stable: the server's id */
+  /** The member name: the server's ID. */
   readonly name: string;
-  /** `https://host:port` by which peers reach it */
+  /** The `https://host:port` at which peers reach it. */
   readonly peerUrl: string;
-  /** `https://ip:port` on which it listens for them */
+  /** The `https://ip:port` on which it listens for peers. */
   readonly listenUrl: string;
-  /** in the certificates of all peers: `server.<region>.nomad` */
+  /** The name in every peer's certificate: `server.<region>.nomad`. */
   readonly peerName: string;
-  /** larger databases take no more writes, in bytes */
+  /** The database size in bytes above which writes are rejected. */
   readonly quotaBytes: number;
-  /** false: it ends with this agent, however that ends */
+  /** If false, it exits whenever the agent does. */
   readonly outlivesAgent: boolean;
 }
 
+/** The services and callbacks that a managed etcd uses. */
 export interface ManagedEtcdDependencies {
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Logger;
   readonly metrics: Metrics;
-  /** undefined: this server has none yet */
+  /** Returns undefined if this server has no certificate yet. */
   readonly certificate: () => PeerCertificate | undefined;
-  /** The others have given up this member's place: it does not run any more, and has to join anew. */
+  /** Called when the others have removed this member, so that it has stopped and must rejoin. */
   readonly onRemoved?: (() => void) | undefined;
-  /** Left out: every member has a certificate for its address. */
+  /** Omitted if every member's certificate covers its address. */
   readonly carryPeers?: CarryPeers | undefined;
 }
 
@@ -93,7 +95,7 @@ export interface ManagedEtcdDependencies {
 const maxSocketPath = 100;
 /** Delay before etcd is restarted after an unexpected exit. */
 const restartBackoff: Backoff = { minMs: 250, maxMs: 8_000 };
-/** After this time an etcd that ended was not a failed start, in milliseconds. */
+/** Uptime in milliseconds after which an exit no longer counts as a failed start. */
 const steadyMs = 60_000;
 /**
  * Timeout in milliseconds for a managed etcd to start as a single member from its existing data during recovery. After
@@ -106,6 +108,7 @@ const recoverTimeoutMs = 300_000;
  */
 const leaveTimeoutMs = 10_000;
 
+/** An etcd member that the agent runs: starts and supervises it, manages its peers and certificates, and recovers it. */
 export class ManagedEtcd {
   readonly client: EtcdClient;
   readonly members: EtcdMembers;
@@ -122,7 +125,7 @@ export class ManagedEtcd {
   #caPem = '';
   readonly #unreadable = Promise.withResolvers<never>();
   #directoryFd: number | undefined;
-  /** starts and stops, one after another */
+  /** Serializes starts and stops. */
   #queue: Promise<void> = Promise.resolve();
 
   constructor(options: ManagedEtcdOptions, dependencies: ManagedEtcdDependencies) {
@@ -144,7 +147,7 @@ export class ManagedEtcd {
     );
   }
 
-  /** `unix:…`: for clients on this machine, of this user. */
+  /** The `unix:` endpoint for local clients. */
   get endpoint(): string {
     const path = join(this.#options.directory, managedFiles.clientSocket);
     if (path.length <= maxSocketPath) return `unix:${path}`;
@@ -152,43 +155,42 @@ export class ManagedEtcd {
     return `unix:/proc/self/fd/${this.#directoryFd}/${managedFiles.clientSocket}`;
   }
 
-  /** Rejects when etcd says that it can't read its log: then it never starts. */
+  /** Rejects when etcd reports that it cannot read its log, and so can never start. */
   get unreadable(): Promise<never> {
     return this.#unreadable.promise;
   }
 
-  /** Resolves when it runs; whether it answers depends on its peers. */
+  /** Starts etcd. Resolves once the process runs; it serves requests only with a quorum. */
   async start(first: FirstStart): Promise<void> {
     const { directory, binary } = this.#options;
     await makeDurableDirectory(directory, 0o700);
-    // Whoever may enter it may read and write all state.
+    // Anyone who can enter the directory can read and write all state.
     await chmod(directory, 0o700);
     this.#version = versionOf(binary);
     this.#member = await this.#loadMember(first);
     this.client.setEndpoints([this.endpoint]);
     await this.#output.start();
     await this.#inOrder(() => this.#run());
-    this.#tasks.run('log of etcd', (signal) => this.#output.follow(signal));
-    this.#tasks.run('watch over etcd', (signal) => this.#supervise(signal));
-    this.#tasks.run('upkeep of etcd', (signal) => this.#upkeep.run(signal));
-    this.#tasks.run('ways to other members', (signal) => this.#routes.follow(signal));
+    this.#tasks.run('forward etcd log', (signal) => this.#output.follow(signal));
+    this.#tasks.run('supervise etcd', (signal) => this.#supervise(signal));
+    this.#tasks.run('maintain etcd', (signal) => this.#upkeep.run(signal));
+    this.#tasks.run('update etcd peer tunnels', (signal) => this.#routes.follow(signal));
   }
 
-  /** @param leaders of the region, by their names as members */
+  /** Keeps etcd's leader on the region's leader, whose member name `leaders` yields. */
   leadBeside(leaders: LeaderPlaceDependencies['leaders']): void {
     const of = { ...this.#with, members: this.members, leaders };
-    this.#tasks.run('place of the leader of etcd', (signal) => keepLeadersTogether(of, signal));
+    this.#tasks.run('colocate etcd leader', (signal) => keepLeadersTogether(of, signal));
   }
 
   /**
-   * Makes this member the only one, with what it has: for a cluster that has lost more than half of its members for good.
-   * It must not run, and neither may any of the others again with what they have. It is stopped afterwards. False: etcd can't
-   * read its log.
+   * Makes this stopped member the only one, after a permanent loss of quorum, and stops it again. The others must not return
+   * with their old data. Returns false if etcd cannot read its log.
    */
   async recover(): Promise<boolean> {
     const { directory, binary } = this.#options;
     if (!(await stat(this.#path(managedFiles.data)).catch(() => undefined))) {
-      throw new AppError('not-found', `there is no state of etcd in "${directory}"`);
+      throw new AppError('not-found', `there is no etcd state in "${directory}"`);
     }
     this.#version = versionOf(binary);
     this.client.setEndpoints([this.endpoint]);
@@ -205,7 +207,7 @@ export class ManagedEtcd {
     }
   }
 
-  /** A large state takes its time. undefined: it ended, since it can't read its log. */
+  /** Waits for etcd to load its state. Returns undefined if it exited because it cannot read its log. */
   async #firstStatus(): Promise<EtcdStatus | undefined> {
     const { clock } = this.#with;
     const endMs = clock.monotonicMs() + recoverTimeoutMs;
@@ -216,14 +218,14 @@ export class ManagedEtcd {
         if (!this.#process.alive) {
           await this.#output.readAll();
           if (this.#output.unreadable !== '') return undefined;
-          throw new AppError('unavailable', `etcd ended: ${this.#output.reason}`, { cause: error });
+          throw new AppError('unavailable', `etcd exited: ${this.#output.reason}`, { cause: error });
         }
         if (clock.monotonicMs() > endMs) throw error;
       }
     }
   }
 
-  /** It does not come back soon: when it stops, it gives up its place, so that the others can go on with fewer. */
+  /** Makes the member leave the cluster when it stops, which reduces the quorum for the others. */
   leaveOnStop(): void {
     this.#leaves = true;
   }
@@ -240,8 +242,8 @@ export class ManagedEtcd {
   }
 
   /**
-   * Lets another server in that has no state, and says with whom it starts. The first time this opens the peer port, for which etcd is
-   * started again. Asked twice for the same server it says the same.
+   * Adds a server without a state as a member, and returns its initial member list. The first call restarts etcd to open the
+   * peer port. Idempotent.
    */
   async addMember(member: PeerMember): Promise<PeerMember[]> {
     if (member.name !== this.#options.name && member.peerUrl === this.#options.peerUrl) {
@@ -249,15 +251,15 @@ export class ManagedEtcd {
     }
     if (this.#member?.peerUrl === lonePeerUrl) await this.#openToPeers();
     const known = await this.members.list();
-    // Let in already, and not started yet: it asks again.
+    // A retry from a member that was added but has not started.
     const isAwaited = known.some(({ name, peerUrls }) => name === '' && peerUrls.includes(member.peerUrl));
     if (!isAwaited) {
-      // Who asks has no state. A member in its place is what it was before it lost its disk, and never comes back.
+      // The caller has no state, so an existing member with its name or address is its former self, with a lost disk.
       for (const { id, name, peerUrls } of known) {
         if (name === member.name || peerUrls.includes(member.peerUrl)) await this.members.remove(id);
       }
       await this.members.add(member.peerUrl);
-      this.#tasks.run('let the new member vote', (signal) => this.#upkeep.promoteLearners(signal));
+      this.#tasks.run('promote the new member', (signal) => this.#upkeep.promoteLearners(signal));
     }
     const now = await this.members.list();
     await this.#routes.learn(now.flatMap(({ peerUrls }) => peerUrls));
@@ -266,13 +268,13 @@ export class ManagedEtcd {
     );
   }
 
-  /** Those that hold the state. One that was let in and has not started yet has no name. */
+  /** Lists the members. One that was added but has not started has no name. */
   async listMembers(): Promise<PeerMember[]> {
     const members = await this.members.list();
     return members.map(({ name, peerUrls: [peerUrl = ''] }) => ({ name, peerUrl }));
   }
 
-  /** False: there is none of this name. */
+  /** Removes a member. Returns false if there is none with this name. */
   async removeMember(name: string): Promise<boolean> {
     const member = (await this.members.list()).find((each) => each.name === name);
     if (!member) return false;
@@ -280,7 +282,7 @@ export class ManagedEtcd {
     return true;
   }
 
-  /** A new certificate is read by etcd itself at the next handshake; new CAs are not, so it is started again. */
+  /** Installs a new certificate, which etcd reads at the next handshake. New CAs require a restart. */
   certificateChanged(): void {
     if (!this.#member || this.#member.peerUrl === lonePeerUrl) return;
     this.#tasks.run('certificate for peers', async (signal) => {
@@ -291,7 +293,7 @@ export class ManagedEtcd {
       });
       if (!isTrustNew) return;
       const restart = async (): Promise<void> => {
-        this.#with.log.info('other CAs are trusted now: etcd is started again');
+        this.#with.log.info('the trusted CAs changed: restarting etcd');
         await this.#process.stop();
         await this.#run();
       };
@@ -299,7 +301,7 @@ export class ManagedEtcd {
     });
   }
 
-  /** False: there is nobody else, or the others did not agree in time. */
+  /** Leaves the cluster. Returns false if there is no other voter, or the others did not agree in time. */
   async #leave(): Promise<boolean> {
     if (this.#output.wasRemoved) return true;
     const { clock, log } = this.#with;
@@ -315,17 +317,17 @@ export class ManagedEtcd {
     try {
       const timeout = clock.sleep(leaveTimeoutMs, late.signal).then(() => false);
       const hasLeft = await Promise.race([removed(), timeout]);
-      log.info(hasLeft ? 'gave up the place in the state' : 'the place in the state is kept');
+      log.info(hasLeft ? 'left the etcd cluster' : 'still a member of the etcd cluster');
       return hasLeft;
     } catch (error) {
-      log.warn('the place in the state is kept: the others did not agree', { error });
+      log.warn('still a member of the etcd cluster: the others did not agree', { error });
       return false;
     } finally {
       late.abort();
     }
   }
 
-  /** An etcd that is removed may end before it has answered. @throws `error` when that was not the reason */
+  /** Ignores an error if etcd exited because of its removal before it could respond. */
   async #endedBy(error: unknown, signal: AbortSignal): Promise<void> {
     if (!(error instanceof GrpcError && isPassing(error))) throw error;
     await this.#process.ended(signal);
@@ -342,7 +344,7 @@ export class ManagedEtcd {
       const own = await this.members.status();
       await this.members.setPeerUrl(own.memberId, peerUrl);
       await this.#saveMember({ ...this.#member, peerUrl, members: [{ name, peerUrl }] });
-      this.#with.log.info('etcd is started again to open its port for peers', { peer_url: peerUrl });
+      this.#with.log.info('restarting etcd to open its peer port', { peer_url: peerUrl });
       await this.#process.stop();
       await this.#run();
     });
@@ -362,7 +364,7 @@ export class ManagedEtcd {
   #arguments(): string[] {
     const { name, quotaBytes, listenUrl } = this.#options;
     const member = this.#member;
-    if (!member) throw new AppError('internal', 'the member of etcd is not known yet');
+    if (!member) throw new AppError('internal', 'the etcd member is not loaded yet');
     const domain = this.#with.certificate()?.alias?.domain;
     const isCarried = carriedAddress(member.peerUrl) !== undefined;
     return etcdArguments({
@@ -384,7 +386,7 @@ export class ManagedEtcd {
       await this.#output.caughtUp();
       if (this.#output.wasRemoved) {
         if (this.#leaves || signal.aborted) return;
-        log.error('this server was removed from those that hold the state: it has to join again');
+        log.error('this server was removed from the etcd cluster: it has to join again');
         this.#with.onRemoved?.();
         return;
       }
@@ -392,15 +394,15 @@ export class ManagedEtcd {
       if (clock.monotonicMs() - startMs > steadyMs) failures = 0;
       await clock.sleep(backoffMs(restartBackoff, failures), signal).catch(() => {});
       await this.#inOrder(async () => {
-        // Somebody may have started it again on purpose.
+        // It may have been restarted deliberately.
         if (signal.aborted || this.#process.alive) return;
         failures += 1;
         metrics.incr('serai.state.etcd_restarts');
-        log.error('etcd ended by itself: it is started again', { reason: this.#output.reason });
+        log.error('etcd exited unexpectedly: restarting it', { reason: this.#output.reason });
         await this.#run();
       }).catch((error: unknown) => {
-        // A full disk may be freed, a program that is replaced comes back.
-        if (!signal.aborted) log.error("etcd can't be started: it is tried again", { error });
+        // Disk space may be freed, or a binary that is being upgraded may reappear.
+        if (!signal.aborted) log.error("etcd can't be started: retrying", { error });
       });
     }
   }
@@ -408,7 +410,7 @@ export class ManagedEtcd {
   #cantStart(): AppError {
     return new AppError(
       'invalid',
-      `etcd can't read its log (${this.#output.unreadable}), so it never starts. Where other servers hold the state, remove "${this.#options.directory}" and start this agent again: it gets the state from them. Otherwise "serai server recover-state -alone" brings it back from the database beside the log`,
+      `etcd can't read its log (${this.#output.unreadable}), so it never starts. If other servers hold the state, remove "${this.#options.directory}" and start this agent again to get it from them. Otherwise "serai server recover-state -alone" restores it from etcd's database`,
     );
   }
 
@@ -444,7 +446,7 @@ export class ManagedEtcd {
     if (hasData) {
       throw new AppError(
         'invalid',
-        `"${this.#path(managedFiles.member)}" is missing beside the data of etcd: restore the file, or remove the directory and join again`,
+        `"${this.#path(managedFiles.member)}" is missing, but etcd's data exists: restore the file, or remove the directory and join again`,
       );
     }
     return this.#saveMember(firstMember(first, this.#options));
@@ -481,7 +483,10 @@ function firstMember(first: FirstStart, { name, peerUrl }: ManagedEtcdOptions): 
   }
   const { kind, members } = first;
   if (!members.some((member) => member.name === name && member.peerUrl === peerUrl)) {
-    throw new AppError('internal', `the first members of etcd don't have this server (${name}, ${peerUrl})`);
+    throw new AppError(
+      'internal',
+      `the initial etcd members do not include this server (${name}, ${peerUrl})`,
+    );
   }
   return { peerUrl, members, joins: kind === 'join', token: kind === 'together' ? first.token : '' };
 }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The port for etcd on other servers. Several servers on one machine each need their own.
+// The etcd peer port. Servers on the same machine each need their own.
 
 import { once } from 'node:events';
 import { createServer } from 'node:net';
@@ -14,7 +14,7 @@ export async function checkPeerPort(listenUrl: string): Promise<void> {
     await once(server, 'listening');
   } catch (error) {
     const { code, message } = error as NodeJS.ErrnoException;
-    const reason = code === 'EADDRINUSE' ? 'is taken' : `can't be had (${message})`;
+    const reason = code === 'EADDRINUSE' ? 'is taken' : `cannot be opened (${message})`;
     throw new AppError(
       'conflict',
       `port ${port} of ${hostname}, for etcd on the other servers, ${reason}: ${ownPort}`,

@@ -8,19 +8,20 @@ import { Lease } from '../election/lease.ts';
 import { transact } from '../transact.ts';
 import { encodeRange } from '../wire/kv.ts';
 
-/** Nobody but agents uses a managed etcd; rows lie below `serai/`. */
+/** The lock's key. Only agents use a managed etcd, and their rows are under `serai/`. */
 const key = 'serai-etcd/restarts';
-/** A member that is not well again by then does not keep the others waiting. Seconds. */
+/** The lock's TTL in seconds, so that a member that does not recover cannot block the others. */
 const turnSeconds = 60;
-/** After this time it starts again whoever's turn it is: a certificate may be about to end. Milliseconds. */
+/** After this many milliseconds it restarts without the lock, since a certificate may be about to expire. */
 const longestWaitMs = 600_000;
-/** While its leader starts again etcd refuses writes for a moment. After so many milliseconds of that it has no majority. */
+/** How long etcd may reject writes during an election, in milliseconds. After that, it has lost its quorum. */
 const electionMs = 15_000;
-/** Pause between two looks, in milliseconds. */
+/** Polling interval in milliseconds. */
 const lookMs = 250;
 
+/** The services needed for a rolling restart of etcd members. */
 export interface RestartTurnDependencies {
-  /** to the own member */
+  /** Connected to the local member. */
   readonly client: EtcdClient;
   readonly clock: Clock;
   readonly random: Random;
@@ -41,15 +42,15 @@ export async function restartInTurn(
   try {
     lease = await takeTurn(dependencies, signal);
   } catch (error) {
-    // Without a majority nobody has anything to lose.
-    if (!signal.aborted) log.warn('etcd is started again without asking the others', { error });
+    // Without a quorum, there is no availability to protect.
+    if (!signal.aborted) log.warn('restarting etcd without the restart lock', { error });
   }
   if (signal.aborted) return;
   await restart();
   if (!lease) return;
   const endMs = clock.monotonicMs() + turnSeconds * 1000;
   while (!signal.aborted && clock.monotonicMs() < endMs) {
-    // Linearizable: answered only by who is in touch with a majority.
+    // A linearizable read succeeds only with a quorum.
     const isWell = await dependencies.client.call('/etcdserverpb.KV/Range', encodeRange({ key })).then(
       () => true,
       () => false,
@@ -69,7 +70,7 @@ async function takeTurn(
   let answeredMs = clock.monotonicMs();
   while (clock.monotonicMs() < endMs) {
     signal.throwIfAborted();
-    // A new one each time: it must last for all of the turn.
+    // Use a fresh lease, so that it lasts for the whole restart.
     const lease = new Lease(turnSeconds, dependencies);
     try {
       await lease.grant();

@@ -5,9 +5,11 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
+import { bool, decode, list, str, struct } from '@serai/api';
 import { writeFileAtomic } from '#base';
 import { lonePeerUrl, managedFiles, type PeerMember } from './etcd-arguments.ts';
 
+/** The peer URL and bootstrap settings that a managed etcd's member.json records. */
 export interface StoredMember {
   readonly peerUrl: string;
   readonly members: readonly PeerMember[];
@@ -24,12 +26,12 @@ export interface StoredMember {
  */
 export type StatePlace = 'none' | 'member' | 'former';
 
-/** What stands in the file of one that has lost its place. */
+/** The file's contents after the membership was lost. */
 const lost = { lost: true } as const;
-/** The state that it had, until it loses its place again. */
+/** The directory to which a former member's data is moved. */
 const asideName = `${managedFiles.data}.former`;
 
-/** Reads a server's etcd membership status from its etcd directory. @throws SyntaxError if the file is damaged */
+/** Reads a server's etcd membership status from its etcd directory. @throws if the file is damaged */
 export function statePlace(directory: string): StatePlace {
   const stored = readMember(directory);
   if (stored === undefined) return 'none';
@@ -45,6 +47,15 @@ export function holdsStateAlone(directory: string): boolean {
   return stored !== undefined && stored !== 'lost' && stored.peerUrl === lonePeerUrl;
 }
 
+const MemberFile = struct('EtcdMember', {
+  lost: bool,
+  peerUrl: str,
+  members: list(struct('PeerMember', { name: str, peerUrl: str })),
+  joins: bool,
+  token: str,
+});
+
+/** Reads member.json from a managed etcd's directory. Returns undefined if it does not exist. */
 export function readMember(directory: string): StoredMember | 'lost' | undefined {
   let text: string;
   try {
@@ -53,8 +64,8 @@ export function readMember(directory: string): StoredMember | 'lost' | undefined
     if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
     throw error;
   }
-  const stored = JSON.parse(text) as StoredMember | typeof lost;
-  return 'lost' in stored ? 'lost' : stored;
+  const { lost: isLost, members, ...member } = decode(MemberFile, JSON.parse(text), managedFiles.member);
+  return isLost ? 'lost' : { ...member, members: members ?? [] };
 }
 
 /**
@@ -75,6 +86,7 @@ export async function setAside(directory: string): Promise<void> {
   await rename(data, aside);
 }
 
+/** Atomically writes member.json in a managed etcd's directory. */
 export async function writeStored(directory: string, stored: StoredMember | typeof lost): Promise<void> {
   await writeFileAtomic(join(directory, managedFiles.member), `${JSON.stringify(stored)}\n`);
 }

@@ -6,6 +6,7 @@ import type { Clock, Logger, Metrics } from '#base';
 import type { EtcdAlarm, EtcdStatus } from '../wire/cluster.ts';
 import type { EtcdMembers } from './etcd-members.ts';
 
+/** The services that etcd maintenance uses. */
 export interface UpkeepDependencies {
   readonly members: EtcdMembers;
   readonly clock: Clock;
@@ -13,15 +14,15 @@ export interface UpkeepDependencies {
   readonly metrics: Metrics;
 }
 
-/** Pause between two looks, in milliseconds. */
+/** Interval between maintenance checks, in milliseconds. */
 const lookMs = 10_000;
-/** … while a new member has no vote yet. */
+/** Interval between attempts to promote a learner, in milliseconds. */
 const promoteMs = 300;
 /** Free bytes in the database below which it is never defragmented. */
 const minFreeBytes = 256 * 1024 * 1024;
-/** An alarm about space is taken back when this part of the quota is free again. */
+/** A space alarm is cleared once this fraction of the quota is free. */
 const roomAfterAlarm = 0.1;
-/** After this time another member's alarm counts as forgotten: it is away, or gone for good. Milliseconds. */
+/** After this many milliseconds, another member's alarm is cleared too, since that member must be down. */
 const othersAlarmMs = 60_000;
 
 /** Whether etcd should be defragmented: more than half of its file is free, and enough to justify the pause. */
@@ -30,6 +31,7 @@ export function wantsDefragmentation({ dbBytes, dbBytesInUse }: EtcdStatus): boo
   return freeBytes > minFreeBytes && freeBytes > dbBytes / 2;
 }
 
+/** Periodically promotes a managed etcd's learners, defragments it, and clears its space alarms. */
 export class Upkeep {
   readonly #quotaBytes: number;
   readonly #with: UpkeepDependencies;
@@ -49,13 +51,13 @@ export class Upkeep {
         await this.promoteLearners(signal);
         await this.#look();
       } catch (error) {
-        if (!signal.aborted) log.debug('etcd could not be looked after', { error });
+        if (!signal.aborted) log.debug('etcd maintenance failed', { error });
       }
       await clock.sleep(lookMs, signal).catch(() => {});
     }
   }
 
-  /** Until every member votes. Any server may do it. */
+  /** Promotes learners until all members are voters. Any server may do this. */
   async promoteLearners(signal: AbortSignal): Promise<void> {
     const { members, clock, log } = this.#with;
     while (!signal.aborted) {
@@ -63,9 +65,9 @@ export class Upkeep {
       if (!learner) return;
       try {
         await members.promote(learner.id);
-        log.info('a new member of etcd has caught up and votes now', { member: learner.name });
+        log.info('promoted a new etcd member to voter', { member: learner.name });
       } catch {
-        // Not yet.
+        // It has not caught up yet.
         await clock.sleep(promoteMs, signal).catch(() => {});
       }
     }
@@ -91,7 +93,7 @@ export class Upkeep {
 
   async #defragment({ dbBytes, dbBytesInUse }: EtcdStatus): Promise<EtcdStatus> {
     const { members, log } = this.#with;
-    log.info('giving free space of etcd back to the disk', { bytes: dbBytes, used: dbBytesInUse });
+    log.info('defragmenting etcd', { bytes: dbBytes, used: dbBytesInUse });
     await members.defragment();
     return await members.status();
   }
@@ -101,14 +103,14 @@ export class Upkeep {
     const enoughBytes = this.#quotaBytes * (1 - roomAfterAlarm);
     await members.forgetVersions(full.revision);
     let status = await members.status();
-    // What was freed last counts as used until the next write, which a full etcd refuses: so it is tried once for each revision.
+    // Freed pages count as used until the next write, which a full etcd rejects, so defragment once per revision.
     if (status.dbBytes > enoughBytes && this.#triedRevision !== full.revision) {
       this.#triedRevision = full.revision;
       status = await this.#defragment(status);
     }
     if (status.dbBytes > enoughBytes) {
       const { dbBytesInUse: used } = status;
-      log.error('etcd is full of what is needed: raise server.state.quota', {
+      log.error('etcd is still full after compaction: raise server.state.quota', {
         used,
         quota: this.#quotaBytes,
       });
@@ -117,6 +119,6 @@ export class Upkeep {
     const isOld = clock.monotonicMs() - this.#alarmedMs > othersAlarmMs;
     const over = alarms.filter(({ memberId }) => isOld || memberId === status.memberId);
     for (const alarm of over) await members.clearAlarm(alarm);
-    if (over.length > 0) log.info('etcd has room again', { bytes: status.dbBytes });
+    if (over.length > 0) log.info('etcd has free space again', { bytes: status.dbBytes });
   }
 }

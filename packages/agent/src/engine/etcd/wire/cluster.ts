@@ -3,15 +3,17 @@
 
 import { ProtoWriter, protoFields } from '#grpc';
 
+/** A member of an etcd cluster, as etcd lists it. */
 export interface EtcdMember {
   readonly id: bigint;
-  /** '' : it has never been started */
+  /** Empty until it has started. */
   readonly name: string;
   readonly peerUrls: readonly string[];
   readonly clientUrls: readonly string[];
   readonly learner: boolean;
 }
 
+/** Encodes an etcd LeaseGrant request. */
 export function encodeLease(lease: { readonly ttlSeconds: number; readonly id: bigint }): Buffer {
   const writer = new ProtoWriter();
   writer.number(2, lease.id);
@@ -42,6 +44,7 @@ export function decodeTtl(message: Buffer): number {
   return 0;
 }
 
+/** Encodes an etcd MemberAdd request. */
 export function encodeMemberAdd(member: {
   readonly peerUrls: readonly string[];
   readonly learner: boolean;
@@ -52,6 +55,7 @@ export function encodeMemberAdd(member: {
   return writer.finish();
 }
 
+/** Encodes an etcd MemberUpdate request. */
 export function encodeMemberUpdate(member: {
   readonly id: bigint;
   readonly peerUrls: readonly string[];
@@ -85,16 +89,17 @@ function decodeMember(message: Buffer): EtcdMember {
   return { ...member, peerUrls, clientUrls };
 }
 
+/** The status of one etcd member: database size, Raft state and leader. */
 export interface EtcdStatus {
   readonly revision: number;
-  /** of the member that answered */
+  /** The responding member. */
   readonly memberId: bigint;
   readonly clusterId: bigint;
   readonly version: string;
-  /** on disk, and what of it is in use: the rest is free for reuse, and given back by defragmentation */
+  /** The file size. What is not in use is reusable, and defragmentation releases it. */
   readonly dbBytes: number;
   readonly dbBytesInUse: number;
-  /** 0: none */
+  /** 0 if there is no leader. */
   readonly leaderId: bigint;
   readonly raftIndex: number;
   readonly raftTerm: number;
@@ -102,6 +107,7 @@ export interface EtcdStatus {
   readonly learner: boolean;
 }
 
+/** Decodes an etcd Status response. */
 export function decodeStatus(message: Buffer): EtcdStatus {
   const numbers = new Map<number, bigint>();
   let version = '';
@@ -135,8 +141,10 @@ function decodeHeader(message: Buffer): { memberId: bigint; clusterId: bigint; r
   return ids;
 }
 
+/** The cause of an etcd alarm. */
 export type AlarmKind = 'nospace' | 'corrupt';
 
+/** An alarm that an etcd member has raised. */
 export interface EtcdAlarm {
   readonly memberId: bigint;
   readonly kind: AlarmKind;
@@ -154,6 +162,7 @@ export function encodeAlarm(clear?: EtcdAlarm): Buffer {
   return writer.finish();
 }
 
+/** Decodes an etcd Alarm response. */
 export function decodeAlarms(message: Buffer): EtcdAlarm[] {
   const alarms: EtcdAlarm[] = [];
   for (const { number, bytes } of protoFields(message)) {

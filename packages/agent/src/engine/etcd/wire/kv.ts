@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: MPL-2.0
-// Keys and values: messages of etcd's services KV and Watch. Field numbers are those of etcd's rpc.proto.
+// Messages of etcd's KV and Watch services. Field numbers are those of etcd's rpc.proto.
 
 import { ProtoWriter, protoFields } from '#grpc';
 
+/** An etcd key with its value, revisions and lease. */
 export interface KeyValue {
   readonly key: string;
   readonly value: Buffer;
@@ -11,36 +12,41 @@ export interface KeyValue {
   readonly lease: bigint;
 }
 
+/** The parameters of an etcd Range request. */
 export interface KeyRange {
   readonly key: string;
-  /** exclusive; left out: this key alone */
+  /** Exclusive. If omitted, only `key` is read. */
   readonly end?: string;
-  /** left out: no limit */
+  /** Unlimited if omitted. */
   readonly limit?: number;
-  /** left out: the newest */
+  /** The latest if omitted. */
   readonly revision?: number;
   readonly keysOnly?: boolean;
 }
 
+/** A comparison on which an etcd transaction depends. */
 export type Guard =
   | { readonly key: string; readonly value: 'greater' | 'less'; readonly than: string }
   | { readonly key: string; readonly createRevision: number };
 
+/** A put, delete or read in an etcd transaction. */
 export type KeyOperation =
   | { readonly put: string; readonly value: Uint8Array | string; readonly lease?: bigint }
   | { readonly delete: string; readonly end?: string }
   | { readonly range: KeyRange };
 
+/** An etcd transaction: runs `operations` if all `guards` hold, or else `otherwise`. */
 export interface Transaction {
   readonly guards: readonly Guard[];
   readonly operations: readonly KeyOperation[];
   readonly otherwise?: readonly KeyOperation[];
 }
 
+/** The response to an etcd transaction. */
 export interface TransactionResult {
   readonly succeeded: boolean;
   readonly revision: number;
-  /** one for each operation; what is not a range is empty */
+  /** The rows that each operation read; empty for puts and deletes. */
   readonly found: readonly (readonly KeyValue[])[];
 }
 
@@ -92,6 +98,7 @@ function writeGuard(writer: ProtoWriter, guard: Guard): void {
   writer.number(1, compareAs.equal);
 }
 
+/** Encodes an etcd Range request. */
 export function encodeRange(range: KeyRange): Buffer {
   const writer = new ProtoWriter();
   writeRange(writer, range);
@@ -106,12 +113,14 @@ function writeRange(writer: ProtoWriter, range: KeyRange): void {
   writer.bytes(1, range.key);
 }
 
+/** The response to an etcd Range request. */
 export interface RangeResult {
   readonly revision: number;
   readonly rows: readonly KeyValue[];
   readonly more: boolean;
 }
 
+/** Decodes an etcd Range response. */
 export function decodeRange(message: Buffer): RangeResult {
   let revision = 0;
   let more = false;
@@ -124,6 +133,7 @@ export function decodeRange(message: Buffer): RangeResult {
   return { revision, rows, more };
 }
 
+/** Decodes an etcd Txn response. */
 export function decodeTransaction(message: Buffer): TransactionResult {
   let revision = 0;
   let succeeded = false;
@@ -137,7 +147,7 @@ export function decodeTransaction(message: Buffer): TransactionResult {
 }
 
 function rangeIn(response: Buffer): KeyValue[] {
-  // A put says no more than that it was done.
+  // Only range responses carry data.
   if (response[0] !== rangeTag) return [];
   for (const { bytes } of protoFields(response)) return [...decodeRange(bytes).rows];
   return [];
@@ -150,6 +160,7 @@ export function revisionOf(header: Buffer): number {
   return 0;
 }
 
+/** Decodes an etcd KeyValue message. */
 export function decodeKeyValue(message: Buffer): KeyValue {
   let key = '';
   let value: Buffer = empty;
@@ -167,6 +178,7 @@ export function decodeKeyValue(message: Buffer): KeyValue {
 }
 const empty = Buffer.alloc(0);
 
+/** The key range and first revision of an etcd watch. */
 export interface WatchStart {
   readonly key: string;
   readonly end: string;
@@ -174,6 +186,7 @@ export interface WatchStart {
   readonly revision: number;
 }
 
+/** Encodes the request that creates an etcd watch. */
 export function encodeWatchStart({ key, end, revision }: WatchStart): Buffer {
   const writer = new ProtoWriter();
   writer.message(1, () => {
@@ -184,22 +197,25 @@ export function encodeWatchStart({ key, end, revision }: WatchStart): Buffer {
   return writer.finish();
 }
 
+/** A put or delete that an etcd watch reports. */
 export interface KeyEvent {
   readonly deleted: boolean;
   readonly row: KeyValue;
 }
 
+/** One message of an etcd watch stream. */
 export interface WatchAnswer {
   readonly revision: number;
   readonly created: boolean;
   readonly canceled: boolean;
-  /** larger than 0: what was asked for is compacted away */
+  /** Positive if the requested revision has been compacted. */
   readonly compactRevision: number;
   readonly reason: string;
-  /** all events of a revision come in one answer */
+  /** All events of a revision arrive in one message. */
   readonly events: readonly KeyEvent[];
 }
 
+/** Decodes an etcd WatchResponse. */
 export function decodeWatchAnswer(message: Buffer): WatchAnswer {
   const answer = { revision: 0, created: false, canceled: false, compactRevision: 0, reason: '' };
   const events: KeyEvent[] = [];
@@ -224,7 +240,7 @@ function decodeEvent(message: Buffer): KeyEvent {
   return { deleted, row: row ?? decodeKeyValue(empty) };
 }
 
-/** The key after the last one that starts with the prefix. */
+/** Returns the exclusive end of the etcd range that covers a prefix. */
 export function prefixEnd(prefix: string): string {
   const last = prefix.charCodeAt(prefix.length - 1);
   return prefix.slice(0, -1) + String.fromCharCode(last + 1);

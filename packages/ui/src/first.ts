@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The browser runs this as soon as it has it, mostly before the rest is there.
+// A tiny entry point that starts prefetching, usually before the main bundle has loaded.
 
 import { askEarly } from './app/session/early.ts';
 

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: MPL-2.0
-// What a button does: the request, a word about its end, and fresh answers on the page.
+// Runs the request behind a button, reports the result, and refreshes the page's data.
 
 import { say } from '../design/index.ts';
 import { type Live, useLiveness } from '../live/index.ts';
 import { problemText } from './problem.tsx';
 
-/** Runs a change; a failure is thrown in words, for the dialog that asked. */
+/** Runs a write request, shows `done` as a toast and refreshes live queries. Rethrows failures with a readable message. */
 export async function change<T>(live: Live, run: () => Promise<T>, done: string): Promise<T> {
   try {
     const result = await run();
@@ -17,13 +17,15 @@ export async function change<T>(live: Live, run: () => Promise<T>, done: string)
   }
 }
 
+/** Functions that run a write request on behalf of a button or dialog. */
 export interface Actor {
-  /** For dialogs, which show the failure themselves. */
+  /** Runs the request and throws on failure, so that a dialog can show the error. */
   readonly change: <T>(run: () => Promise<T>, done: string) => Promise<T>;
-  /** For plain buttons: a failure is told in the corner. */
+  /** Runs the request and shows a failure as a toast. */
   readonly act: (run: () => Promise<unknown>, done: string) => Promise<void>;
 }
 
+/** Returns the functions through which a component changes the cluster. */
 export function useActor(): Actor {
   const live = useLiveness();
   return {

@@ -1,25 +1,26 @@
 // SPDX-License-Identifier: MPL-2.0
-// Every address of the UI is built and read here. The UI lies where its scripts lie, so a proxy may give it any path.
+// Builds and parses all URLs of the UI. The base path comes from the script's URL, so the UI works under any proxy path.
 
 import { useEffect, useState } from 'preact/hooks';
 
-/** `https://host/prefix/ui/`; scripts lie in its folder `assets`. */
+/** Base URL of the UI, such as `https://host/prefix/ui/`. Scripts are in its `assets` directory. */
 const uiRoot = new URL('..', import.meta.url);
 const rootPath = uiRoot.pathname;
-/** `/prefix`: what stands before `/v1/`. */
+/** Path prefix of the HTTP API: the part before `/v1/`, or '' without a proxy prefix. */
 export const apiRoot = rootPath.replace(/\/ui\/$/, '');
 
+/** URL query parameters. Empty and undefined values are omitted. */
 export type Query = Readonly<Record<string, string | undefined>>;
 
-/** The region that is looked at; '' for the agent's own. It is part of every address. */
+/** Returns the selected region from the URL, or '' for the agent's own. Every link preserves it. */
 export const region = (): string => new URLSearchParams(globalThis.location?.search).get('region') ?? '';
 
-/** `to('jobs', { status: 'running' })`. Slashes of a path stay; an id is put in by `segment`. */
+/** Builds a link to a UI page, such as `to('jobs', { status: 'running' })`. Encode IDs with `segment`. */
 export function to(path: string, query: Query = {}): string {
   return rootPath + path + queryText({ region: region(), ...query });
 }
 
-/** An id as part of a path: its slashes stay, since proxies turn `%2F` into one anyway. */
+/** Encodes an ID for use in a URL path. Slashes are kept, because proxies decode `%2F` anyway. */
 export const segment = (id: string): string => id.split('/').map(encodeURIComponent).join('/');
 
 function queryText(query: Query): string {
@@ -28,18 +29,18 @@ function queryText(query: Query): string {
   return text === '' ? '' : `?${text}`;
 }
 
-/** Files of the API that a browser saves or opens by itself, with its session. */
+/** Builds the URL of an API route that the browser opens or downloads directly, using its session cookie. */
 export const apiLink = (path: string, query: Query = {}): string =>
   apiRoot + path + queryText({ region: region(), ...query });
 
-/** The same as a WebSocket. */
+/** Builds the WebSocket URL of an API route. */
 export function apiSocket(path: string, query: Query = {}): string {
   const url = new URL(apiLink(path, query), location.href);
   url.protocol = url.protocol === 'https:' ? 'wss:' : 'ws:';
   return url.href;
 }
 
-/** Where an object has its page. */
+/** Builds links to the detail page of a job, allocation, node or evaluation. */
 export const pageOf = {
   job: (
     job: { readonly ID: string; readonly Namespace?: string | undefined },
@@ -54,27 +55,30 @@ export const pageOf = {
   evaluation: (id: string): string => to('evaluations', { id }),
 } as const;
 
+/** The browser's location, relative to the UI's base path. */
 export interface Address {
-  /** below the root, encoded: `jobs/web@default` */
+  /** URL-encoded path, such as `jobs/web@default`. */
   readonly path: string;
   readonly query: URLSearchParams;
 }
 
 const moved = new EventTarget();
 
+/** Returns the browser's location, relative to the UI's base path. */
 export function address(): Address {
   const { pathname, search } = location;
   const path = pathname.startsWith(rootPath) ? pathname.slice(rootPath.length) : '';
   return { path: path.replace(/\/$/, ''), query: new URLSearchParams(search) };
 }
 
+/** Returns the current location and re-renders on navigation. */
 export function useAddress(): Address {
   const [now, set] = useState(address);
   useEffect(() => {
     const look = (): void => set(address());
     moved.addEventListener('move', look);
     addEventListener('popstate', look);
-    // Somebody may have gone on before this listened.
+    // Navigation may have happened before the listeners were added.
     if (address().path !== now.path) look();
     return () => {
       moved.removeEventListener('move', look);
@@ -84,18 +88,18 @@ export function useAddress(): Address {
   return now;
 }
 
-/** To another page, or with `replace` to another view of this one that is no step back. */
+/** Navigates without a page load. With `replace`, no history entry is added. */
 export function go(href: string, { replace = false, state = null as unknown } = {}): void {
   if (replace) history.replaceState(state, '', href);
   else {
     history.pushState(state, '', href);
-    // The browser does that where a link loads a page.
+    // Scroll to the top, as a regular page load would.
     scrollTo(0, 0);
   }
   moved.dispatchEvent(new Event('move'));
 }
 
-/** Changes parameters of this page's address; '' or undefined removes one. */
+/** Updates query parameters of the current URL. '' or undefined removes a parameter. */
 export function setQuery(
   changes: Query,
   options: { readonly replace?: boolean; readonly state?: unknown } = {},
@@ -109,7 +113,7 @@ export function setQuery(
   go(location.pathname + (text === '' ? '' : `?${text}`), { replace: true, ...options });
 }
 
-/** Links within the UI change the page without loading it anew. */
+/** Intercepts clicks on links within the UI and navigates without a page load. */
 export function followLinks(): void {
   document.addEventListener('click', (event) => {
     if (event.defaultPrevented || event.button !== 0) return;

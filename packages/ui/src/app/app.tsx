@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The whole UI: who is signed in, then the page that the address means within its frame.
+// The root component: checks the session, then renders the page for the current URL inside the frame.
 
 import type { ComponentType, JSX } from 'preact';
 import { useEffect, useErrorBoundary, useMemo, useState } from 'preact/hooks';
@@ -16,6 +16,7 @@ import { client, signOut, type Who, watchEnd } from './session/session.ts';
 import { SignInForm, SignInPage } from './session/sign-in.tsx';
 import type { Entry } from './session/start.ts';
 
+/** Root component: the sign-in page, or the frame with the current page. */
 export function App({
   pages,
   entry,
@@ -75,7 +76,7 @@ function Inside(props: {
               reason={asking === 'ended' ? signInTexts.ended : undefined}
               onDone={(found) => {
                 setAsking(undefined);
-                // The same person goes on where he was, with what he typed.
+                // The same user stays on the page and keeps unsaved input.
                 if (found.id === who.id) live.refresh();
                 else props.onWho(found);
               }}
@@ -109,7 +110,7 @@ function LoadedPage({
       () => setFailed(true),
     );
   }, [page, Page]);
-  // A chunk that is gone: the agent was updated while this page stood open.
+  // The chunk no longer exists: the agent was upgraded while this page was open.
   if (failed)
     return (
       <Empty
@@ -133,12 +134,12 @@ function LoadedPage({
 
 const loaded = new Map<string, ComponentType<PageProps>>();
 
-/** The page that the address means: it comes while the servers are asked who is signed in. */
+/** Starts loading the current page's chunk, in parallel with the session request. */
 export function loadAhead(pages: readonly PageEntry[]): void {
   const page = findPage(pages, address().path)?.page;
   page?.load().then(
     ({ Page }) => loaded.set(page.path, Page),
-    // The page itself says so when it is its turn.
+    // `LoadedPage` reports the failure when it renders.
     () => {},
   );
 }

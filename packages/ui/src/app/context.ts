@@ -1,26 +1,29 @@
 // SPDX-License-Identifier: MPL-2.0
-// What every page may ask of the frame.
+// The context that the application frame provides to pages.
 
 import { createContext } from 'preact';
 import { useContext, useEffect } from 'preact/hooks';
 import { frameTexts } from '../strings/frame.ts';
 import type { Who } from './session/session.ts';
 
+/** What the application frame provides to pages: the current user and the sign-in dialog. */
 export interface Frame {
   readonly who: Who;
-  /** Opens the sign-in over the page, which stays. */
+  /** Opens the sign-in dialog over the current page. */
   readonly signIn: () => void;
 }
 
+/** Preact context that carries the current user and the sign-in action. */
 export const FrameContext = createContext<Frame | undefined>(undefined);
 
+/** Returns the current user and the sign-in action. Throws outside the application frame. */
 export function useFrame(): Frame {
   const frame = useContext(FrameContext);
-  if (!frame) throw new Error('there is no frame around this component');
+  if (!frame) throw new Error('useFrame requires a FrameContext provider');
   return frame;
 }
 
-/** Title of the window: the object first, since tabs are narrow. */
+/** Sets the window title. Pass the most specific part first, because tabs truncate it. */
 export function useTitle(...parts: readonly string[]): void {
   const text = [...parts, frameTexts.product].filter((part) => part !== '').join(' · ');
   useEffect(() => {

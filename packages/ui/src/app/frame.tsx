@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What stands around each page: navigation, settings, messages.
+// The application frame around every page: navigation, search, settings and toasts.
 
 import { routes } from '@serai/api';
 import type { ComponentChildren, JSX } from 'preact';
@@ -26,6 +26,7 @@ interface FrameProps {
 
 type Open = 'search' | 'keys' | 'settings' | undefined;
 
+/** Renders the navigation, search, settings and toasts around the current page. */
 export function FrameView(props: FrameProps): JSX.Element {
   const { pages, current, children } = props;
   const [open, setOpen] = useState<Open>();
@@ -98,7 +99,7 @@ function Brand(): JSX.Element {
   );
 }
 
-/** Another region is another cluster: the page starts anew there. */
+/** Region selector. Switching regions reloads the page, because each region is a separate cluster. */
 function Regions(): JSX.Element | null {
   const { value } = useLive(routes.status.regions, {});
   const names = value ?? [];
@@ -143,13 +144,13 @@ function Navigation({ pages, current }: Pick<FrameProps, 'pages' | 'current'>): 
   );
 }
 
-/** `jobs/:job*@:namespace` lies within `jobs`. */
+/** Whether the current page belongs under a menu entry, as `jobs/:job*@:namespace` does under `jobs`. */
 function isWithin(entry: PageEntry, current: PageEntry | undefined): boolean {
   if (!current) return false;
   return entry.path === current.path || (entry.path !== '' && current.path.startsWith(`${entry.path}/`));
 }
 
-/** Milliseconds before a token ends in which that is said. */
+/** The token's expiration is shown once it is this close, in milliseconds. */
 const soonMs = 3_600_000;
 
 function Person(props: FrameProps & { readonly onSettings: () => void }): JSX.Element {
@@ -207,7 +208,7 @@ function Liveness(): JSX.Element {
   );
 }
 
-/** Milliseconds without a connection before it is said: an agent that restarts is back sooner. */
+/** Delay before a lost connection is reported, in milliseconds. An agent restart takes less. */
 const lostMs = 8000;
 
 function Connection(): JSX.Element | null {

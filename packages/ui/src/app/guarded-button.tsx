@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: MPL-2.0
-// A button that says which right is missing, if one is.
+// A button that depends on an ACL permission.
 
 import type { ComponentProps, JSX } from 'preact';
 import { Button } from '../design/index.ts';
 import { useMay } from './may.ts';
 
-/** `right`: what it takes, as in `useMay`. */
+/** A button that is disabled, with an explanation, when the token lacks `right` (an action as in `useMay`). */
 export function GuardedButton({
   right,
   refused,

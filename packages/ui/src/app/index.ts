@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The frame around all pages: addresses, session, navigation, search, keyboard. Knows no page.
+// The application shell: URLs, session, navigation, search and keyboard shortcuts. Imports no page.
 
 export { type Actor, useActor } from './action.ts';
 export { apiLink, apiSocket, go, pageOf, region, segment, setQuery, to, useAddress } from './address.ts';

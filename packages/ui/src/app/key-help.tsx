@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: MPL-2.0
-// The list of shortcuts.
+// The keyboard shortcuts dialog.
 
 import type { JSX } from 'preact';
 import { Dialog } from '../design/index.ts';
 import { frameTexts as texts } from '../strings/frame.ts';
 import type { PageEntry } from './page.ts';
 
+/** Dialog that lists all keyboard shortcuts. */
 export function KeyHelp(props: {
   readonly pages: readonly PageEntry[];
   readonly onClose: () => void;

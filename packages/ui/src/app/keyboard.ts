@@ -1,16 +1,16 @@
 // SPDX-License-Identifier: MPL-2.0
-// Shortcuts. None of them changes anything in the cluster: they go somewhere or open something.
+// Keyboard shortcuts. They only navigate or open dialogs, and never change the cluster.
 
 import { useLayoutEffect, useRef } from 'preact/hooks';
 import { preference } from '../design/index.ts';
 
-/** `g j`: one after the other. `ctrl+k`: together; Cmd counts as Ctrl. */
+/** Handlers by key combination: `g j` is a sequence and `ctrl+k` a chord. Cmd counts as Ctrl. */
 export type Shortcuts = Readonly<Record<string, () => void>>;
 
-/** Milliseconds in which the second key has to follow. */
+/** Maximum time between the two keys of a sequence, in milliseconds. */
 const pairMs = 1000;
 
-/** They count from the moment when the page is seen. */
+/** Registers global keyboard shortcuts before the first paint. */
 export function useShortcuts(shortcuts: Shortcuts): void {
   useLayoutEffect(() => {
     let first = '';
@@ -32,7 +32,7 @@ export function useShortcuts(shortcuts: Shortcuts): void {
   }, [shortcuts]);
 }
 
-/** On another page the focus goes on in its content, if what had it is gone: Tab comes to the page's buttons first. */
+/** Moves the focus to the main content after navigation, if the focused element was removed. */
 export function useArrival(path: string): void {
   const before = useRef(path);
   useLayoutEffect(() => {
@@ -53,7 +53,7 @@ function isWriting({ target }: KeyboardEvent): boolean {
   return element?.closest?.('input, textarea, select, [contenteditable], dialog') != null;
 }
 
-/** `j` and `k` walk through the rows of the page's first table; Enter follows the link, as everywhere. */
+/** Moves the focus to the next or previous table row link, for the `j` and `k` shortcuts. */
 export function moveInRows(step: 1 | -1): void {
   const links = [...document.querySelectorAll<HTMLElement>('main .row-link')];
   const at = links.indexOf(document.activeElement as HTMLElement);

@@ -1,16 +1,17 @@
 // SPDX-License-Identifier: MPL-2.0
-// Whether the buttons of a page may be pressed: one question for all of them, answered by the server, with the rule that decides.
+// Checks the permissions of a page's buttons in one request. The server also returns the deciding rule.
 
 import { routes } from '@serai/api';
 import { useLive } from '../live/index.ts';
 import { mayTexts as texts } from '../strings/frame.ts';
 
+/** The result of checking the current token against a list of ACL actions. */
 export interface May {
-  /** Why not, and who can grant it; undefined: go ahead, or it is not known yet. */
+  /** Explains why the action is denied and who can grant it. Undefined if it is allowed or not checked yet. */
   readonly refused: (action: string) => string | undefined;
 }
 
-/** `actions` as `acl explain` takes them: `write on node`, `job.register on namespace prod`. */
+/** Checks actions against the current token. The syntax is that of `acl explain`: `write on node`, `job.register on namespace prod`. */
 export function useMay(actions: readonly string[]): May {
   const { value } = useLive(routes.aclExplain.may, { body: { Actions: actions } });
   return {

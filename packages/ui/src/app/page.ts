@@ -1,30 +1,33 @@
 // SPDX-License-Identifier: MPL-2.0
-// What a page is for the frame.
+// The contract between pages and the application frame.
 
 import type { ComponentType } from 'preact';
 import type { IconName } from '../design/index.ts';
 
+/** Props that the router passes to every page component. */
 export interface PageProps {
-  /** the parts of the address that the page's path names */
+  /** Values of the parameters in the page's path pattern. */
   readonly params: Readonly<Record<string, string>>;
   readonly query: URLSearchParams;
 }
 
+/** A lazily loaded module that exports a page component. */
 export interface PageModule {
   readonly Page: ComponentType<PageProps>;
 }
 
-/** Where it stands in the navigation, and the letter that goes there after `g`. */
+/** A page's entry in the navigation menu. `key` is the shortcut that follows `g`. */
 export interface MenuPlace {
   readonly group: 'top' | 'run' | 'cluster' | 'access';
   readonly icon: IconName;
   readonly key?: string;
 }
 
+/** A row of the route table: path pattern, title and loader of one page. */
 export interface PageEntry {
-  /** below /ui/: see `findPage` */
+  /** Path pattern below /ui/. See `findPage`. */
   readonly path: string;
-  readonly title: string;
+  /** Loads the page's chunk. */
   /** A chunk of its own. */
   readonly load: () => Promise<PageModule>;
   readonly menu?: MenuPlace;

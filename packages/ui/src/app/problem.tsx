@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// A failed request, as something that people can act on.
+// Turns failed requests into actionable error messages.
 
 import { ApiError } from '@serai/api';
 import type { JSX } from 'preact';
@@ -7,13 +7,15 @@ import { Button, Empty, Notice } from '../design/index.ts';
 import { designTexts } from '../strings/design.ts';
 import { problemTexts as texts } from '../strings/problems.ts';
 
+/** A user-facing description of a failed request. */
 export interface Problem {
   readonly title: string;
   readonly hint: string;
-  /** what the agent said, when that says more */
+  /** The agent's error message, if it adds information. */
   readonly detail: string;
 }
 
+/** Describes an error with a title and a hint, based on its HTTP status. */
 export function problemOf(error: unknown): Problem {
   if (!(error instanceof ApiError)) {
     const isNetwork = error instanceof TypeError;
@@ -42,7 +44,7 @@ export function problemOf(error: unknown): Problem {
   }
 }
 
-/** The words of a failure, for dialogs and messages. */
+/** Formats an error as one string, for dialogs and toasts. */
 export function problemText(error: unknown): string {
   const { title, hint, detail } = problemOf(error);
   return detail === '' ? `${title}. ${hint}`.trim() : detail;
@@ -51,10 +53,11 @@ export function problemText(error: unknown): string {
 interface ProblemProps {
   readonly error: unknown;
   readonly again?: (() => void) | undefined;
-  /** in place of a whole page or list, instead of above old content */
+  /** Replaces the whole page or list, instead of appearing above stale content. */
   readonly whole?: boolean;
 }
 
+/** Shows a failed request, with an optional retry button. */
 export function ProblemNotice({ error, again, whole }: ProblemProps): JSX.Element {
   const { title, hint, detail } = problemOf(error);
   const actions = again && (

@@ -1,14 +1,15 @@
 // SPDX-License-Identifier: MPL-2.0
-// Which page an address means. Pure.
+// Matches URL paths against page patterns. Pure.
 
+/** A page whose pattern matched the URL, with the decoded path parameters. */
 export interface Match<P> {
   readonly page: P;
   readonly params: Readonly<Record<string, string>>;
 }
 
 /**
- * The first page whose pattern fits. `:name` is one part of a path, `:name*` may hold slashes: ids of jobs do.
- * `jobs/:job*@:namespace` fits `jobs/a/b@default`.
+ * Returns the first page whose pattern matches the path. `:name` matches one segment. `:name*` may contain slashes, as job IDs
+ * do: `jobs/:job*@:namespace` matches `jobs/a/b@default`.
  */
 export function findPage<P extends { readonly path: string }>(
   pages: readonly P[],

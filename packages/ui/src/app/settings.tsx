@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: MPL-2.0
-// What a reader chooses for this browser.
+// The settings dialog.
 
 import type { JSX } from 'preact';
 import { Button, Dialog, prefer, Segments, usePreference } from '../design/index.ts';
 import { frameTexts as texts } from '../strings/frame.ts';
 
+/** Dialog for this browser's preferences: theme, time zone and keyboard shortcuts. */
 export function SettingsDialog(props: {
   readonly onClose: () => void;
   readonly onKeys: () => void;

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: MPL-2.0
-// A state as word, shape and colour: each of them is enough.
+// Status badges. The label, shape and color each convey the status on their own.
 
 import type { JSX } from 'preact';
 
-/** good: as it should be. busy: on its way. warn: look soon. bad: look now. off: over or not wanted. */
+/** Severity of a status: healthy (`good`), in progress (`busy`), warning (`warn`), error (`bad`) or inactive (`off`). */
 export type Tone = 'good' | 'busy' | 'warn' | 'bad' | 'off';
 
 const shapes: Readonly<Record<Tone, JSX.Element>> = {
@@ -39,6 +39,7 @@ const shapes: Readonly<Record<Tone, JSX.Element>> = {
   ),
 };
 
+/** A small status icon with a distinct shape and color for each tone. */
 export function Shape({ tone }: { readonly tone: Tone }): JSX.Element {
   return (
     <svg class={`shape ${tone}`} width="12" height="12" viewBox="0 0 12 12" aria-hidden="true">
@@ -50,12 +51,13 @@ export function Shape({ tone }: { readonly tone: Tone }): JSX.Element {
 interface BadgeProps {
   readonly tone: Tone;
   readonly word: string;
-  /** shown under the pointer */
+  /** Tooltip. */
   readonly title?: string | undefined;
-  /** without its own ground, for tables */
+  /** Omits the background, for use in tables. */
   readonly plain?: boolean;
 }
 
+/** A status icon with a label. */
 export function Badge({ tone, word, title, plain }: BadgeProps): JSX.Element {
   return (
     <span class={`badge ${tone}${plain ? ' plain' : ''}`} title={title}>

@@ -7,7 +7,7 @@ import { designTexts as texts } from '../strings/design.ts';
 import { Icon, type IconName } from './icon.tsx';
 
 interface Looks {
-  /** main: the one thing most people came for. danger: ends or deletes something. quiet: no ground of its own. */
+  /** `main` is the primary action, `danger` stops or deletes something, and `quiet` has no background. */
   readonly kind?: 'plain' | 'main' | 'danger' | 'quiet';
   readonly icon?: IconName | undefined;
   readonly small?: boolean;
@@ -16,10 +16,10 @@ interface Looks {
 
 interface ButtonProps extends Looks {
   readonly children?: ComponentChildren;
-  /** needed when there is only an icon */
+  /** Accessible name. Required for an icon-only button. */
   readonly label?: string;
   readonly type?: 'button' | 'submit';
-  /** A reason: shown, and the button does nothing. It stays focusable, so that the reason can be read. */
+  /** Disables the button and shows this reason as its tooltip. It stays focusable, so that the reason can be read. */
   readonly refused?: string | undefined;
   readonly busy?: boolean;
   readonly pressed?: boolean;
@@ -52,6 +52,7 @@ export function Button(props: ButtonProps): JSX.Element {
   );
 }
 
+/** A link styled as a button. */
 export function LinkButton(
   props: Looks & { readonly href: string; readonly children?: ComponentChildren; readonly label?: string },
 ): JSX.Element {
@@ -68,7 +69,7 @@ export function LinkButton(
   );
 }
 
-/** The text, to the clipboard. */
+/** An icon button that copies `text` to the clipboard. */
 export function CopyButton({ text, label }: { readonly text: string; readonly label?: string }): JSX.Element {
   const [done, setDone] = useState(false);
   const copy = async (): Promise<void> => {
@@ -87,7 +88,7 @@ export function CopyButton({ text, label }: { readonly text: string; readonly la
   );
 }
 
-/** Browsers give the clipboard only to pages over TLS or of this machine; elsewhere a selection is copied. */
+/** Copies text. The Clipboard API requires HTTPS or localhost, so other origins copy a selection instead. */
 async function copyText(text: string): Promise<void> {
   if (navigator.clipboard) return await navigator.clipboard.writeText(text);
   const field = document.createElement('textarea');

@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: MPL-2.0
-// Small pictures of numbers, as SVG: a line over time, a bar of parts, a meter.
+// Small charts: a stacked bar, a meter and a time series.
 
 import type { JSX } from 'preact';
 import { designTexts as texts } from '../strings/design.ts';
 import { Shape, type Tone } from './badge.tsx';
 import { countText } from './format.ts';
 
+/** One segment of a stacked bar: a status and its count. */
 export interface Part {
   readonly tone: Tone;
   readonly word: string;
@@ -13,7 +14,7 @@ export interface Part {
   readonly href?: string | undefined;
 }
 
-/** How many of each state: a bar, and the same as words when there is room. */
+/** A stacked bar of counts by status, with an optional legend. */
 export function PartsBar({
   parts,
   words = true,
@@ -58,14 +59,14 @@ function PartWord({ part }: { readonly part: Part }): JSX.Element {
   return part.href === undefined ? <span>{inner}</span> : <a href={part.href}>{inner}</a>;
 }
 
-/** How full something is. `used` lies within `reserved`: what runs takes less than what it may. */
+/** A horizontal utilization or progress bar. `share` is the filled fraction, from 0 to 1. */
 export function Meter(props: {
   readonly label: string;
   readonly share: number;
   readonly text: string;
-  /** of the same whole */
+  /** Actual usage as a fraction of the same total, drawn inside the allocated `share`. */
   readonly used?: number | undefined;
-  /** Full is what is wanted. */
+  /** Treats a full bar as good instead of as a warning. */
   readonly progress?: boolean;
 }): JSX.Element {
   const { label, share, text, used } = props;
@@ -85,6 +86,7 @@ export function Meter(props: {
   );
 }
 
+/** One sample of a time series. */
 export interface Point {
   /** Unix milliseconds */
   readonly at: number;
@@ -94,14 +96,14 @@ export interface Point {
 interface LineProps {
   readonly label: string;
   readonly points: readonly Point[];
-  /** top of the picture; missing: the highest point */
+  /** Upper end of the y-axis. Defaults to the highest value. */
   readonly most?: number;
-  /** a value as text, for the last point and the top */
+  /** Formats the latest value. */
   readonly text: (value: number) => string;
   readonly height?: number;
 }
 
-/** A line over time, as wide as its place. */
+/** A time series chart that fills the width of its container. */
 export function LineChart({ label, points, most, text, height = 64 }: LineProps): JSX.Element {
   const top = Math.max(most ?? 0, ...points.map(({ value }) => value), 1e-9);
   const last = points.at(-1);

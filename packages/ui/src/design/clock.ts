@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: MPL-2.0
-// What time it is for the servers: a browser's clock may be wrong, and ages would be, too.
+// The current time according to the servers, so that a wrong browser clock doesn't distort ages.
 
 import { useEffect, useState } from 'preact/hooks';
 
 let aheadMs = 0;
 
-/** `date`: the Date header of an answer that came just now. It has whole seconds, so small differences mean nothing. */
+/** Updates the clock offset from a response's Date header. It has whole seconds, so offsets up to 2 seconds are ignored. */
 export function noteServerTime(date: string | null): void {
   const serverMs = Date.parse(date ?? '');
   if (Number.isNaN(serverMs)) return;
@@ -13,14 +13,15 @@ export function noteServerTime(date: string | null): void {
   aheadMs = Math.abs(difference) > 2000 ? difference : 0;
 }
 
+/** Returns the server's current time in Unix milliseconds. */
 export const nowMs = (): number => Date.now() + aheadMs;
 
 const readers = new Set<() => void>();
 let timer: ReturnType<typeof setInterval> | undefined;
-/** Milliseconds between two looks at the clock, of all ages on a page together. */
+/** Interval at which all relative times on a page update, in milliseconds. */
 const tickMs = 5000;
 
-/** Renders again as time passes. */
+/** Returns the server's current time in Unix milliseconds and re-renders periodically. */
 export function useNow(): number {
   const [now, set] = useState(nowMs);
   useEffect(() => {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Windows over the page. One that changes something says before what it will hit, and never has the focus on "yes".
+// Modal dialogs. A confirmation describes the impact first and never focuses the confirm button.
 
 import type { ComponentChildren, JSX } from 'preact';
 import { useId, useLayoutEffect, useRef, useState } from 'preact/hooks';
@@ -15,6 +15,7 @@ interface DialogProps {
   readonly wide?: boolean;
 }
 
+/** A modal dialog with a title, a close button and an optional footer. */
 export function Dialog({ title, onClose, children, footer, wide }: DialogProps): JSX.Element {
   const room = useRef<HTMLDialogElement>(null);
   const heading = useId();
@@ -48,20 +49,21 @@ export function Dialog({ title, onClose, children, footer, wide }: DialogProps):
 
 interface ConfirmProps {
   readonly title: string;
-  /** what will be hit */
+  /** Describes the impact of the action. */
   readonly children: ComponentChildren;
-  /** the verb: "Stop job" */
+  /** Label of the confirm button, such as "Stop job". */
   readonly action: string;
   readonly danger?: boolean;
-  /** What will be hit is not known yet: nothing can be confirmed. */
+  /** Disables the confirm button while the impact is loading. */
   readonly looking?: boolean;
-  /** has to be typed before: for what can't be undone */
+  /** Text that the user must type to confirm an irreversible action. */
   readonly typed?: { readonly text: string; readonly label: string } | undefined;
-  /** Resolves when it is done; a failure is shown in the dialog, which stays. */
+  /** Performs the action. On failure, the dialog stays open and shows the error. */
   readonly run: () => Promise<unknown>;
   readonly onClose: () => void;
 }
 
+/** A dialog that asks for confirmation, runs the action and shows its error, if any. */
 export function Confirm(props: ConfirmProps): JSX.Element {
   const [busy, setBusy] = useState(false);
   const [failure, setFailure] = useState('');

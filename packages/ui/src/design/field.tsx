@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Inputs with their labels, and a choice between a few things.
+// Labeled form controls.
 
 import type { ComponentChildren, InputHTMLAttributes, JSX } from 'preact';
 import { useId } from 'preact/hooks';
@@ -9,16 +9,17 @@ interface FieldProps {
   readonly value: string;
   readonly onChange: (value: string) => void;
   readonly hint?: ComponentChildren;
-  /** what is wrong with the value */
+  /** Validation error, shown instead of the hint. */
   readonly wrong?: string | undefined;
   readonly required?: boolean;
   readonly type?: 'text' | 'password' | 'number' | 'search' | 'date' | 'datetime-local';
   readonly placeholder?: string;
   readonly lines?: number;
-  /** the label for screen readers only */
+  /** Shows the label only to screen readers. */
   readonly bare?: boolean;
 }
 
+/** A labeled text input, or a textarea if `lines` is set. */
 export function Field(props: FieldProps): JSX.Element {
   const id = useId();
   const hint = props.hint !== undefined || props.wrong !== undefined ? `${id}-hint` : undefined;
@@ -53,6 +54,7 @@ export function Field(props: FieldProps): JSX.Element {
   );
 }
 
+/** One choice in a select or segmented control. */
 export interface Option {
   readonly value: string;
   readonly text: string;
@@ -66,7 +68,7 @@ interface ChoiceProps {
   readonly bare?: boolean;
 }
 
-/** One of many. */
+/** A labeled drop-down list. */
 export function Select({ label, value, options, onChange, bare }: ChoiceProps): JSX.Element {
   const id = useId();
   return (
@@ -85,7 +87,7 @@ export function Select({ label, value, options, onChange, bare }: ChoiceProps): 
   );
 }
 
-/** One of two to four, all visible. */
+/** Radio buttons styled as a segmented control, for two to four options. */
 export function Segments({ label, value, options, onChange }: ChoiceProps): JSX.Element {
   const name = useId();
   return (
@@ -106,6 +108,7 @@ export function Segments({ label, value, options, onChange }: ChoiceProps): JSX.
   );
 }
 
+/** A labeled checkbox. */
 export function Check(props: {
   readonly label: ComponentChildren;
   readonly checked: boolean;

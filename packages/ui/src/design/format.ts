@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: MPL-2.0
-// Values as text. Pure: what is now is passed in.
+// Formats sizes, counts and times for display. Pure.
 
 const binary = ['B', 'KiB', 'MiB', 'GiB', 'TiB', 'PiB'] as const;
 
-/** `2.1 GiB`: three digits at most before a unit would be better, one decimal below ten. */
+/** Formats a byte count in binary units, such as `2.1 GiB`. Values below 10 get one decimal. */
 export function bytesText(bytes: number): string {
   let value = Math.abs(bytes);
   let unit = 0;
@@ -14,6 +14,7 @@ export function bytesText(bytes: number): string {
   return `${bytes < 0 ? '-' : ''}${short(value, unit > 0)} ${binary[unit]}`;
 }
 
+/** Formats a size given in MiB, such as `2.1 GiB`. */
 export const mebibytesText = (mebibytes: number): string => bytesText(mebibytes * 1024 * 1024);
 
 function short(value: number, decimals: boolean): string {
@@ -21,10 +22,10 @@ function short(value: number, decimals: boolean): string {
   return value.toFixed(digits).replace(/\.0$/, '');
 }
 
-/** `10,342` */
+/** Formats a number with thousands separators, such as `10,342`. */
 export const countText = (count: number): string => count.toLocaleString('en');
 
-/** A little is not nothing. */
+/** Formats a fraction from 0 to 1 as a percentage. A tiny nonzero value becomes `< 1 %`. */
 export const percentText = (share: number): string =>
   share > 0 && share < 0.005 ? '< 1 %' : `${Math.round(share * 100)} %`;
 
@@ -35,7 +36,7 @@ const steps = [
   ['s', 1000],
 ] as const;
 
-/** The two largest units that matter: `3 d 4 h`, `12 min`, `45 s`, `20 ms`. */
+/** Formats milliseconds with at most two units: `3 d 4 h`, `12 min`, `45 s`, `20 ms`. */
 export function spanText(ms: number): string {
   if (ms < 1000) return `${Math.max(0, Math.round(ms))} ms`;
   const first = steps.findIndex(([, size]) => ms >= size);
@@ -43,14 +44,15 @@ export function spanText(ms: number): string {
   const whole = Math.floor(ms / size);
   const next = steps[first + 1];
   const rest = next ? Math.floor((ms % size) / next[1]) : 0;
-  // Seconds beside minutes only while there are few of them.
+  // The second unit is shown only while the first is below 10.
   const isFine = rest > 0 && whole < 10 && unit !== 's' && next !== undefined;
   return isFine ? `${whole} ${unit} ${rest} ${next[0]}` : `${whole} ${unit}`;
 }
 
+/** The time zone in which the UI displays times. */
 export type Zone = 'local' | 'utc';
 
-/** `2026-12-23 05:37:22 UTC+1`: in every language the same, and the zone is always told. */
+/** Formats Unix milliseconds as `2026-12-23 05:37:22 UTC+1`, regardless of the locale. */
 export function exactText(ms: number, zone: Zone): string {
   const date = new Date(ms);
   if (Number.isNaN(date.getTime())) return '';
@@ -66,17 +68,17 @@ function zoneText(minutes: number): string {
   return `UTC${minutes < 0 ? '-' : '+'}${hours}${rest === 0 ? '' : `:${String(rest).padStart(2, '0')}`}`;
 }
 
-/** Go's zero time is year 1. undefined: nobody set it. */
+/** Parses an RFC 3339 timestamp into Unix milliseconds. Returns undefined if it is invalid or Go's zero time. */
 export function timeOf(text: string | undefined): number | undefined {
   const ms = Date.parse(text ?? '');
   return Number.isNaN(ms) || ms <= 0 ? undefined : ms;
 }
 
-/** Unix nanoseconds → milliseconds; undefined for 0. */
+/** Converts Unix nanoseconds to milliseconds. Returns undefined for 0, which means unset. */
 export const nanosecondsOf = (ns: number | undefined): number | undefined =>
   ns === undefined || ns <= 0 ? undefined : ns / 1e6;
 
-/** Cut in the middle, since names differ at their end. */
+/** Shortens text with an ellipsis in the middle, because names often differ only at the end. */
 export function middleText(text: string, longest: number): string {
   const letters = [...text];
   if (letters.length <= longest) return text;
@@ -84,5 +86,5 @@ export function middleText(text: string, longest: number): string {
   return `${letters.slice(0, head).join('')}…${letters.slice(letters.length - (longest - 1 - head)).join('')}`;
 }
 
-/** With a capital letter, as the agent's parts of sentences have none. */
+/** Capitalizes the first letter, for sentence fragments from the API. */
 export const sentence = (text: string): string => text.slice(0, 1).toUpperCase() + text.slice(1);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Our own icons, on a grid of 16 pixels. They say nothing that a word beside them does not say.
+// The icon set, drawn on a 16-pixel grid. Icons are decorative and always have a text label.
 
 import type { JSX } from 'preact';
 
@@ -54,6 +54,7 @@ const paths = {
 
 export type IconName = keyof typeof paths;
 
+/** A decorative SVG icon, hidden from screen readers. */
 export function Icon({ name, size = 16 }: { readonly name: IconName; readonly size?: number }): JSX.Element {
   return (
     <svg class="icon" width={size} height={size} viewBox="0 0 16 16" aria-hidden="true" focusable="false">

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// The design system: how things look and feel. Knows nothing of the API, of addresses, of who is signed in.
-// /ui/design shows all of it.
+// The design system: generic components and formatting. Independent of the API, routing and the session.
+// /ui/design shows every component.
 
 export { Badge, Shape, type Tone } from './badge.tsx';
 export { Button, CopyButton, LinkButton } from './button.tsx';

@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: MPL-2.0
-// How a page is built: its head, sections, facts and tabs.
+// Page layout components: header, sections, description lists and tabs.
 
 import type { ComponentChildren, JSX } from 'preact';
 import { useLayoutEffect, useRef } from 'preact/hooks';
 import { designTexts as texts } from '../strings/design.ts';
 
+/** One link in a page header's breadcrumb trail. */
 export interface Crumb {
   readonly text: string;
   readonly href: string;
@@ -13,13 +14,14 @@ export interface Crumb {
 interface HeadProps {
   readonly title: ComponentChildren;
   readonly crumbs?: readonly Crumb[];
-  /** state, type: right of the title */
+  /** Badges and tags to the right of the title. */
   readonly marks?: ComponentChildren;
   readonly actions?: ComponentChildren;
-  /** one line below */
+  /** One line below the title. */
   readonly children?: ComponentChildren;
 }
 
+/** The page header: breadcrumbs, title, badges and action buttons. */
 export function PageHead({ title, crumbs, marks, actions, children }: HeadProps): JSX.Element {
   return (
     <header class="page-head">
@@ -42,11 +44,12 @@ export function PageHead({ title, crumbs, marks, actions, children }: HeadProps)
   );
 }
 
+/** A page section with an optional heading and action buttons. */
 export function Section(props: {
   readonly title?: ComponentChildren;
   readonly actions?: ComponentChildren;
   readonly children: ComponentChildren;
-  /** on a ground of its own */
+  /** Gives the section its own background. */
   readonly card?: boolean;
 }): JSX.Element {
   return (
@@ -62,9 +65,10 @@ export function Section(props: {
   );
 }
 
+/** One name and value in a description list. */
 export type Fact = readonly [name: string, value: ComponentChildren];
 
-/** Names and values. Those without a value are left out. */
+/** A list of names and values. Entries without a value are omitted. */
 export function Facts({ facts }: { readonly facts: readonly (Fact | undefined)[] }): JSX.Element {
   return (
     <dl class="facts">
@@ -83,7 +87,7 @@ export function Facts({ facts }: { readonly facts: readonly (Fact | undefined)[]
   );
 }
 
-/** A number that matters, with its name. */
+/** A prominent statistic with a label and an optional link. */
 export function Figure(props: {
   readonly value: ComponentChildren;
   readonly name: string;
@@ -106,6 +110,7 @@ export function Figure(props: {
   );
 }
 
+/** One link in a tab bar, with an optional count. */
 export interface Tab {
   readonly key: string;
   readonly text: string;
@@ -113,14 +118,14 @@ export interface Tab {
   readonly count?: number | undefined;
 }
 
-/** Parts of a page that have addresses of their own. */
+/** A tab bar in which each tab links to its own URL. */
 export function Tabs(props: {
   readonly label: string;
   readonly tabs: readonly Tab[];
   readonly current: string;
 }): JSX.Element {
   const room = useRef<HTMLElement>(null);
-  // On a narrow screen the chosen one may lie outside.
+  // Scroll the current tab into view on narrow screens.
   useLayoutEffect(() => {
     const chosen = room.current?.querySelector<HTMLElement>('[aria-current]');
     if (room.current && chosen) room.current.scrollLeft = chosen.offsetLeft - chosen.offsetWidth;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Something to know: inside a page, or after an action for a moment in the corner.
+// Feedback components: inline notices, empty states, loading placeholders and toasts.
 
 import type { ComponentChildren, JSX } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
@@ -11,10 +11,11 @@ interface NoticeProps {
   readonly tone: Tone;
   readonly title: ComponentChildren;
   readonly children?: ComponentChildren;
-  /** what can be done about it */
+  /** Buttons that resolve the notice. */
   readonly actions?: ComponentChildren;
 }
 
+/** An inline message with a status icon and optional buttons. */
 export function Notice({ tone, title, children, actions }: NoticeProps): JSX.Element {
   return (
     <div class={`notice ${tone}`} role={tone === 'bad' ? 'alert' : undefined}>
@@ -28,7 +29,7 @@ export function Notice({ tone, title, children, actions }: NoticeProps): JSX.Ele
   );
 }
 
-/** A list or page without content: why, and the next step. */
+/** Placeholder for an empty list or page, with an explanation and a next step. */
 export function Empty(props: {
   readonly title: string;
   readonly children?: ComponentChildren;
@@ -43,7 +44,7 @@ export function Empty(props: {
   );
 }
 
-/** Grey lines where text will be. */
+/** Gray skeleton lines shown while content is loading. */
 export function Loading({ lines = 3 }: { readonly lines?: number }): JSX.Element {
   return (
     <div class="loading" role="status" aria-label={texts.loading}>
@@ -62,16 +63,16 @@ interface Said {
 
 const said = new EventTarget();
 let lastId = 0;
-/** Milliseconds that a word of success stays; a failure stays until it is dismissed. */
+/** How long a toast is shown, in milliseconds. Errors stay until they are dismissed. */
 const shownMs = 6000;
 
-/** Tells in the corner how an action ended. */
+/** Shows a toast with the result of an action. */
 export function say(tone: Tone, text: string): void {
   lastId += 1;
   said.dispatchEvent(new CustomEvent<Said>('say', { detail: { id: lastId, tone, text } }));
 }
 
-/** The corner. Once in the frame. */
+/** Renders the current toasts. The application frame mounts it once. */
 export function Messages(): JSX.Element {
   const [list, setList] = useState<readonly Said[]>([]);
   useEffect(() => {

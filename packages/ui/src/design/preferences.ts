@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: MPL-2.0
-// What a reader has chosen for this browser: colours, zone of times, shortcuts. No secrets.
+// User preferences, stored in localStorage. They contain no secrets.
 
 import { useEffect, useState } from 'preact/hooks';
 import type { Zone } from './format.ts';
 
+/** This browser's display settings: theme, time zone, and whether keyboard shortcuts are on. */
 export interface Preferences {
   readonly theme: 'system' | 'light' | 'dark';
   readonly zone: Zone;
@@ -18,18 +19,21 @@ const allowed: { readonly [K in keyof Preferences]: readonly Preferences[K][] } 
 const prefix = 'serai.';
 const changed = new EventTarget();
 
+/** Returns a stored preference, or its default. */
 export function preference<K extends keyof Preferences>(name: K): Preferences[K] {
   const values = allowed[name];
   const kept = localStorage.getItem(prefix + name);
   return (values.find((value) => value === kept) ?? values[0]) as Preferences[K];
 }
 
+/** Stores a preference and notifies the components that use it. */
 export function prefer<K extends keyof Preferences>(name: K, value: Preferences[K]): void {
   localStorage.setItem(prefix + name, value);
   applyTheme();
   changed.dispatchEvent(new Event('change'));
 }
 
+/** Returns a preference and re-renders when it changes, including in another tab. */
 export function usePreference<K extends keyof Preferences>(name: K): Preferences[K] {
   const [value, set] = useState(() => preference(name));
   useEffect(() => {
@@ -44,6 +48,7 @@ export function usePreference<K extends keyof Preferences>(name: K): Preferences
   return value;
 }
 
+/** Applies the preferred color theme to the document. */
 export function applyTheme(): void {
   const theme = preference('theme');
   if (theme === 'system') delete document.documentElement.dataset['theme'];

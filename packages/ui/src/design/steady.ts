@@ -1,15 +1,16 @@
 // SPDX-License-Identifier: MPL-2.0
-// Rows that stay where they are while somebody aims at one.
+// Keeps table rows from moving while the pointer or the focus is on them.
 
+/** Table rows in their previous order, with the number of deferred changes. */
 export interface Steady<T> {
   readonly rows: readonly T[];
-  /** changes of order that are held back */
+  /** Number of additions, removals and moves that are not shown yet. */
   readonly held: number;
 }
 
 /**
- * `shown`: what stands there now. Known rows get their new content in their old place; rows that are gone keep their last
- * one, new ones wait.
+ * Updates the rows in `shown` with their content from `newest` without reordering them. Removed rows stay visible and new rows are
+ * deferred.
  */
 export function holdOrder<T>(
   shown: readonly T[],

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// A table whose rows are links. Sorting, filtering and paging is the server's work: the table only asks for it.
+// A data table with linked rows. The server does the sorting, filtering and pagination.
 
 import type { ComponentChildren, HTMLAttributes, JSX } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
@@ -8,39 +8,42 @@ import { Button } from './button.tsx';
 import { Icon } from './icon.tsx';
 import { holdOrder } from './steady.ts';
 
+/** Definition of a table column. */
 export interface Column<T> {
   readonly key: string;
   readonly title: string;
   readonly cell: (row: T) => ComponentChildren;
-  /** The server can sort by it, under this name. */
+  /** The server's sort key for this column, if it is sortable. */
   readonly sort?: string;
-  /** numbers: to the right */
+  /** Aligns the column to the right, for numbers. */
   readonly end?: boolean;
-  /** left out on a narrow screen */
+  /** Hides the column on narrow screens. */
   readonly wide?: boolean;
 }
 
+/** A table's sort key and direction. */
 export interface Sort {
   readonly by: string;
   readonly reverse: boolean;
 }
 
 interface TableProps<T> {
-  /** what the table lists, for screen readers */
+  /** Accessible name of the table. */
   readonly label: string;
   readonly columns: readonly Column<T>[];
   readonly rows: readonly T[];
   readonly keyOf: (row: T) => string;
-  /** where the row leads; the first column carries the link */
+  /** The row's link, which is rendered in the first column. */
   readonly href?: (row: T) => string | undefined;
   readonly sort?: Sort | undefined;
   readonly onSort?: (sort: Sort) => void;
-  /** Another list than before (filter, page): the order is not held. */
+  /** Identifies the filter and page. When it changes, the previous row order is discarded. */
   readonly list?: string;
-  /** instead of rows when there are none */
+  /** Shown when there are no rows. */
   readonly empty?: ComponentChildren;
 }
 
+/** A data table whose rows keep their order while the pointer or the focus is on them. */
 export function Table<T>(props: TableProps<T>): JSX.Element {
   const { rows, held, show, hold } = useSteadyRows(props);
   if (rows.length === 0 && props.empty !== undefined) return <>{props.empty}</>;
@@ -79,7 +82,7 @@ function Head<T>(props: {
   const { column, sort, onSort } = props;
   const isSorted = column.sort !== undefined && sort?.by === column.sort;
   const direction = sort?.reverse ? 'descending' : 'ascending';
-  // A heading without words is none.
+  // An empty header cell is not accessible, so use a data cell.
   if (column.title === '') return <td class={cellClass(column)} />;
   return (
     <th scope="col" class={cellClass(column)} aria-sort={isSorted ? direction : undefined}>
@@ -129,7 +132,7 @@ interface SteadyRows<T> {
   readonly rows: readonly T[];
   readonly held: number;
   readonly show: () => void;
-  /** for the part whose rows must not move under the pointer */
+  /** Event handlers for the table body that detect the pointer and the focus. */
   readonly hold: HTMLAttributes<HTMLTableSectionElement>;
 }
 
@@ -158,13 +161,14 @@ function useSteadyRows<T>({ rows, keyOf, list }: TableProps<T>): SteadyRows<T> {
 }
 
 interface PagerProps {
-  /** undefined: there is no such page */
+  /** Each handler is undefined if that page doesn't exist. */
   readonly first?: (() => void) | undefined;
   readonly previous?: (() => void) | undefined;
   readonly next?: (() => void) | undefined;
   readonly children?: ComponentChildren;
 }
 
+/** Pagination buttons for the first, previous and next page. */
 export function Pager({ first, previous, next, children }: PagerProps): JSX.Element | null {
   if (!first && !previous && !next && children === undefined) return null;
   return (

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// A moment: its age, and exactly on focus, touch or under the pointer.
+// Displays timestamps.
 
 import type { JSX } from 'preact';
 import { designTexts as texts } from '../strings/design.ts';
@@ -8,14 +8,15 @@ import { exactText, spanText } from './format.ts';
 import { usePreference } from './preferences.ts';
 
 interface TimeProps {
-  /** Unix milliseconds; undefined: it never was */
+  /** Unix milliseconds. Undefined is shown as "never". */
   readonly at: number | undefined;
-  /** date and clock time instead of the age */
+  /** Shows the date and time instead of the age. */
   readonly exact?: boolean;
-  /** the age alone, without "ago" */
+  /** Shows the age without "ago". */
   readonly bare?: boolean;
 }
 
+/** Shows a timestamp as a relative time, with the exact time as a tooltip. */
 export function Time({ at, exact, bare }: TimeProps): JSX.Element {
   const now = useNow();
   const zone = usePreference('zone');

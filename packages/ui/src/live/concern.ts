@@ -1,17 +1,18 @@
 // SPDX-License-Identifier: MPL-2.0
-// Which events change the answer of a route.
+// Decides which events invalidate the response of an API route.
 
 import type { LiveEvent } from './event.ts';
 
+/** Selects the events that invalidate a query. */
 export interface Concern {
   readonly topics: readonly string[];
-  /** only events about this object; undefined: about any */
+  /** Restricts the filter to events about this object. */
   readonly id?: string | undefined;
 }
 
 const work = ['Job', 'Allocation', 'Deployment', 'Evaluation'] as const;
 
-/** By the first word of the route's name. Others have no events. */
+/** Event topics by the first part of a route's name. Other routes have no events. */
 const topics: Readonly<Record<string, readonly string[]>> = {
   jobs: work,
   allocations: ['Allocation'],
@@ -38,17 +39,18 @@ const byRoute: Readonly<Record<string, readonly string[]>> = {
   'jobs.deployment': ['Deployment'],
 };
 
-/** `about`: the one object that a list was asked for. undefined: no event tells of changes. */
+/** Returns the event filter for a route, or undefined if it has no events. `about` is the ID of the object that a list is limited to. */
 export function concernOf(
   name: string,
   params: Readonly<Record<string, string>> | undefined,
   about?: string,
 ): Concern | undefined {
   const found = byRoute[name] ?? topics[name.split('.')[0] ?? ''];
-  // A node's allocations say in no key on which node they are.
+  // Allocation events have no key for the node.
   return found && { topics: found, id: name === 'nodes.allocations' ? undefined : (params?.['id'] ?? about) };
 }
 
+/** Whether an event matches the filter's topics and object ID. */
 export function concerns({ topics: wanted, id }: Concern, event: LiveEvent): boolean {
   if (!wanted.includes(event.topic)) return false;
   return id === undefined || event.key === id || event.keys.includes(id);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
-// What the event stream says, without the objects: pages read those anew.
+// Parses the event stream. Payloads are dropped, because pages refetch the objects.
 
+/** An event from the agent's event stream, without its payload. */
 export interface LiveEvent {
   readonly topic: string;
   readonly type: string;
@@ -22,7 +23,7 @@ interface Batch {
   }[];
 }
 
-/** One object of the stream; a sign of life has no events. */
+/** Parses one JSON message of the event stream. A heartbeat yields no events. */
 export function eventsOf(text: string): LiveEvent[] {
   const { Events, Index = 0 } = JSON.parse(text) as Batch;
   return (Events ?? []).map((event) => ({

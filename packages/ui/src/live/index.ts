@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Answers that stay fresh, by one event stream for all tabs of a browser. Knows the API client, and no page.
+// Live queries: API responses that stay current through one event stream per browser. Imports the API client but no page.
 
 export type { LiveEvent } from './event.ts';
 export { Live } from './live.ts';

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: MPL-2.0
-// All that is read on a page, and the events that make it fresh.
+// The cache of all live queries, and its connection to the event stream.
 
 import { type ApiClient, ApiError, type ResponseOf, type Route, type RouteInput } from '@serai/api';
 import { concernOf } from './concern.ts';
 import { Reader, type Reading } from './reader.ts';
 import { EventFeed, type StreamState } from './stream.ts';
 
-/** Milliseconds that an answer is kept after its last reader has gone: the way back shows it at once. */
+/** How long a response stays cached after its last subscriber leaves, in milliseconds. This makes going back instant. */
 const keptMs = 60_000;
 
 interface Kept {
@@ -15,6 +15,7 @@ interface Kept {
   drop?: ReturnType<typeof setTimeout> | undefined;
 }
 
+/** An API request whose response is kept current. */
 export interface Question<R extends Route> {
   readonly route: R;
   readonly input: RouteInput<R>;
@@ -23,17 +24,20 @@ export interface Question<R extends Route> {
   readonly about: string | undefined;
 }
 
+/** A component's handle on a live query: read its state, refetch it, or unsubscribe. */
 export interface Followed<T> {
   readonly state: () => Reading<T>;
   readonly again: () => void;
   readonly leave: () => void;
 }
 
+/** Dependencies of the live query cache: the API client, and a key for the current user and region. */
 export interface LiveParts {
   readonly client: () => ApiClient;
   readonly who: () => string;
 }
 
+/** Caches API responses, shares them between components, and refetches them when a matching event arrives. */
 export class Live {
   readonly #parts: LiveParts;
   readonly #kept = new Map<string, Kept>();
@@ -64,14 +68,14 @@ export class Live {
     this.#feed.start();
   }
 
-  /** Somebody else is signed in: nothing of before may stay. */
+  /** Drops all cached responses and reconnects, for when the user changes. */
   restart(): void {
     for (const { reader } of this.#kept.values()) reader.end();
     this.#kept.clear();
     this.#feed.restart();
   }
 
-  /** After an action: what it changed shows at once. */
+  /** Refetches all active queries, so that the result of a write shows immediately. */
   refresh(): void {
     this.#each((reader) => void reader.again());
   }
@@ -81,7 +85,7 @@ export class Live {
     return () => this.#watchers.delete(changed);
   }
 
-  /** The answer as it is known now, and what keeps it fresh until the returned function is called. */
+  /** Subscribes to a query, starting it if it isn't cached. `changed` is called after each fetch. */
   follow<R extends Route>(key: string, asked: Question<R>, changed: () => void): Followed<ResponseOf<R>> {
     const kept = this.#kept.get(key) ?? this.#open(key, asked);
     clearTimeout(kept.drop);
@@ -130,7 +134,7 @@ export class Live {
     for (const { reader, listeners } of this.#kept.values()) if (listeners.size > 0) run(reader);
   }
 
-  /** What the oldest answer on the page does not know. */
+  /** The first index that the oldest cached response doesn't include. */
   #since(): number | undefined {
     const known = [...this.#kept.values()].flatMap(({ reader }) => (reader.index > 0 ? [reader.index] : []));
     return known.length === 0 ? undefined : Math.min(...known) + 1;
@@ -145,7 +149,7 @@ export class Live {
   }
 }
 
-/** No answer at all, too many requests, or a server that is not ready. */
+/** Whether an error is worth retrying: a network error, a rate limit or a server error. */
 function passes(error: unknown): boolean {
   return !(error instanceof ApiError) || error.status === 429 || error.status >= 500;
 }

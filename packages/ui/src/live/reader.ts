@@ -1,40 +1,43 @@
 // SPDX-License-Identifier: MPL-2.0
-// One answer that is kept fresh: read at once, again when an event concerns it, never faster than its server answers.
+// Keeps one API response current.
 
 import type { ApiReply } from '@serai/api';
 import { type Concern, concerns } from './concern.ts';
 import type { LiveEvent } from './event.ts';
 
-/** Milliseconds in which changes are gathered before they are read. */
+/** How long events are collected before a refetch, in milliseconds. */
 export const gatherMs = 250;
-/** Milliseconds between the starts of two reads of the same thing, at least. */
+/** Minimum time between the starts of two fetches of one query, in milliseconds. */
 export const leastGapMs = 1000;
-/** A list that takes long to answer is read less often: this many times its duration apart. */
+/** Slow queries are refetched less often: at least this multiple of their duration apart. */
 const restFactor = 4;
 const retryMs = [1000, 2000, 5000, 10_000] as const;
 
+/** The state of a live query: its latest value and error. */
 export interface Reading<T> {
-  /** the last good answer; it stays when a later read fails */
+  /** The last successful response. It is kept when a later fetch fails. */
   readonly value?: T;
   readonly nextToken?: string;
   readonly error?: unknown;
-  /** nothing has come yet */
+  /** True until the first fetch has finished. */
   readonly first: boolean;
 }
 
+/** The fetch function, event filter and timers of one live query. */
 export interface ReaderParts<T> {
   readonly read: (signal: AbortSignal) => Promise<ApiReply<T>>;
   readonly concern: Concern | undefined;
-  /** for what no event tells of; undefined: read once */
+  /** Polling interval for data that has no events. Undefined disables polling. */
   readonly everyMs: number | undefined;
   readonly now: () => number;
-  /** like setTimeout; the answer cancels it */
+  /** Like setTimeout, but returns a cancel function. */
   readonly after: (ms: number, run: () => void) => () => void;
   readonly changed: () => void;
-  /** The failure will pass: it is tried again. */
+  /** Whether a failed fetch should be retried. */
   readonly passes: (error: unknown) => boolean;
 }
 
+/** Fetches one query, and refetches it after matching events, with rate limiting and retry backoff. */
 export class Reader<T> {
   readonly #parts: ReaderParts<T>;
   #state: Reading<T> = { first: true };
@@ -55,7 +58,7 @@ export class Reader<T> {
     return this.#state;
   }
 
-  /** of the last good answer; 0: there is none */
+  /** State index of the last successful response, or 0. */
   get index(): number {
     return this.#index;
   }
@@ -66,7 +69,7 @@ export class Reader<T> {
       this.#plan(gatherMs);
   }
 
-  /** Events were missed, or something was done that has to show. */
+  /** Refetches now, after missed events or a write. */
   async again(): Promise<void> {
     this.#cancel?.();
     this.#cancel = undefined;

@@ -1,53 +1,55 @@
 // SPDX-License-Identifier: MPL-2.0
-// The event stream of one browser. Its visible tabs share it: the one that holds the lock reads, and tells the others.
+// The browser's event stream. The visible tab that holds a Web Lock reads it and broadcasts to the other tabs.
 
 import { type ApiClient, ApiError, JsonSplitter, routes } from '@serai/api';
 import { eventsOf, type LiveEvent } from './event.ts';
 
-/** `polling`: there is no stream, for want of rights or because a proxy holds it back. */
+/** Connection state of the event stream. `polling` is the fallback when the token may not read events. */
 export type StreamState = 'connecting' | 'open' | 'polling' | 'hidden';
 
+/** Dependencies and callbacks of the shared event stream. */
 export interface StreamParts {
   readonly client: () => ApiClient;
-  /** tabs with the same text see the same events */
+  /** Identifies the user and region. Tabs with the same key share a stream. */
   readonly who: () => string;
-  /** Index after which events are news; undefined: only what comes from now on. */
+  /** The index to start at, or undefined for new events only. */
   readonly since: () => number | undefined;
-  /** Whether the page has its first answers: events are wanted from there on. */
+  /** Whether the page's first fetches have finished, which determines the start index. */
   readonly isSettled: () => boolean;
   readonly onEvents: (events: readonly LiveEvent[]) => void;
-  /** Some may have been missed. */
+  /** Called when events may have been missed. */
   readonly onGap: () => void;
   readonly onState: (state: StreamState) => void;
 }
 
 const allTopics = ['Job', 'Allocation', 'Deployment', 'Evaluation', 'Service', 'Node'] as const;
-/** Milliseconds before a stream that broke is opened again. */
+/** Delay before reconnecting a broken stream, in milliseconds. */
 const reopenMs = 2000;
-/** Milliseconds in which first answers are waited for at most, and between two looks whether they are there. */
+/** Maximum wait for the first fetches, and the interval of checking for them, in milliseconds. */
 const settleMs = 3000;
 const settleStepMs = 50;
-/** Milliseconds between two looks where there is no stream. */
+/** Polling interval when there is no stream, in milliseconds. */
 const pollMs = 5000;
 
 type Message =
-  /** from a tab that has just come: is there a stream? */
+  /** A new tab requests the stream's state. */
   | { readonly isNew: true }
   | { readonly events: readonly LiveEvent[] }
   | { readonly state: StreamState; readonly gap?: boolean };
 
+/** One connection to the agent's event stream, shared by all visible tabs of the browser. */
 export class EventFeed {
   readonly #parts: StreamParts;
   #gone: AbortController | undefined;
   #channel: BroadcastChannel | undefined;
-  /** of the stream that this tab reads for all; undefined: another one does */
+  /** The stream's state if this tab reads it, or undefined if another tab does. */
   #own: StreamState | undefined;
 
   constructor(parts: StreamParts) {
     this.#parts = parts;
   }
 
-  /** Follows who is signed in and whether the page is visible. */
+  /** Connects, and from then on disconnects while the tab is hidden. */
   start(): void {
     document.addEventListener('visibilitychange', () => (document.hidden ? this.#stop() : this.restart()));
     if (!document.hidden) this.restart();
@@ -64,7 +66,7 @@ export class EventFeed {
     this.#parts.onState('connecting');
     this.#own = undefined;
     channel.postMessage({ isNew: true } satisfies Message);
-    // Where a page came without encryption from another machine there are no locks: each visible tab reads by itself.
+    // Web Locks require HTTPS or localhost. Without them, each visible tab opens its own stream.
     const led = navigator.locks
       ? navigator.locks.request(name, { signal: gone.signal }, () => this.#lead(gone.signal))
       : this.#lead(gone.signal);
@@ -91,7 +93,7 @@ export class EventFeed {
     }
   }
 
-  /** To this tab and the others. */
+  /** Delivers a message to this tab and all others. */
   #tell(message: Message): void {
     if ('state' in message) this.#own = message.state;
     this.#hear(message);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Reading the API from a page.
+// Hooks for reading live data from the API.
 
 import type { ResponseOf, Route, RouteInput } from '@serai/api';
 import { createContext } from 'preact';
@@ -8,32 +8,36 @@ import type { Live } from './live.ts';
 import type { Reading } from './reader.ts';
 import type { StreamState } from './stream.ts';
 
+/** Preact context that carries the live query cache. */
 export const LiveContext = createContext<Live | undefined>(undefined);
 
+/** Returns the live query cache. Throws outside its provider. */
 export function useLiveness(): Live {
   const live = useContext(LiveContext);
-  if (!live) throw new Error('there is no LiveContext around this component');
+  if (!live) throw new Error('live queries require a LiveContext provider');
   return live;
 }
 
+/** What `useLive` returns: the query's state and a function to refetch it. */
 export interface LiveAnswer<T> extends Reading<T> {
-  /** an older question's answer, until the new one is there: another page or filter of the same list */
+  /** True while the previous page or filter of the same list is shown, until the new response arrives. */
   readonly old: boolean;
   readonly again: () => void;
 }
 
+/** Options of `useLive`. */
 export interface LiveOptions {
-  /** For what no event tells of, such as use of memory: read again after so many milliseconds. */
+  /** Polling interval in milliseconds, for data that has no events, such as memory usage. */
   readonly everyMs?: number;
-  /** A list that was asked for one object only: its id. Events of others don't matter then. */
+  /** ID of the object that a list is limited to. Events about other objects are ignored. */
   readonly about?: string;
 }
 
 const nothing = { first: true } as const;
 
 /**
- * The answer of a route: read once, and again within a second when an event concerns it. Pauses while the page is hidden.
- * Components that ask for the same share one read. `input` undefined: nothing is asked yet.
+ * Fetches an API route and refetches it within a second of a matching event. Pauses while the tab is hidden. Components with the
+ * same request share one fetch. Nothing is fetched while `input` is undefined.
  */
 export function useLive<R extends Route>(
   route: R,
@@ -62,6 +66,7 @@ export function useLive<R extends Route>(
   return { ...reading, old: false, again };
 }
 
+/** Returns the event stream's connection state and re-renders when it changes. */
 export function useStreamState(): StreamState {
   const live = useLiveness();
   const [, render] = useReducer((count: number) => count + 1, 0);

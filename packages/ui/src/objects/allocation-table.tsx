@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Allocations as rows: of a job, of a node.
+// The allocation table of job and node pages.
 
 import type { AllocListStub } from '@serai/api';
 import type { ComponentChildren, JSX } from 'preact';
@@ -10,7 +10,7 @@ import { allocationState, lastEnd } from './state.ts';
 
 interface AllocationTableProps {
   readonly rows: readonly AllocListStub[];
-  /** columns that say the same in every row are left out */
+  /** Columns to omit because they are the same in every row. */
   readonly without?: readonly ('job' | 'node')[];
   readonly sort?: Sort | undefined;
   readonly onSort?: (sort: Sort) => void;
@@ -18,6 +18,7 @@ interface AllocationTableProps {
   readonly empty?: ComponentChildren;
 }
 
+/** Returns the first 8 characters of a UUID, as the CLI prints it. */
 export const shortId = (id: string): string => id.slice(0, 8);
 
 const restartsOf = ({ TaskStates }: AllocListStub): number =>
@@ -74,6 +75,7 @@ function AllocationBadge({ alloc }: { readonly alloc: AllocListStub }): JSX.Elem
   );
 }
 
+/** A table of allocations with their status, job, node and restart count. */
 export function AllocationTable({ rows, without = [], ...rest }: AllocationTableProps): JSX.Element {
   const hidden: readonly string[] = without;
   return (

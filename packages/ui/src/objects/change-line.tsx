@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// One change as a line of a list: what was done to what, by whom and why.
+// Renders entries of the cluster's change history.
 
 import type { Change } from '@serai/api';
 import type { JSX } from 'preact';
@@ -9,9 +9,11 @@ import { changeTexts as texts } from '../strings/objects.ts';
 
 const tones: Readonly<Record<string, Tone>> = { job: 'busy', scaling: 'busy', node: 'off', variable: 'warn' };
 
+/** Returns the list key of a change history entry. */
 export const changeKey = ({ Time: at, Operation, Object: name, What }: Change): string =>
   `${at} ${Operation} ${name} ${What}`;
 
+/** One entry of the change history: what changed, who changed it, why and when. */
 export function ChangeLine({ change }: { readonly change: Change }): JSX.Element {
   const { Kind, Object: name, Namespace, What, Who, Why, Time: at } = change;
   const isJob = Kind === 'job' || Kind === 'scaling';

@@ -1,20 +1,22 @@
 // SPDX-License-Identifier: MPL-2.0
-// A job's diff as lines that people read. Pure.
+// Flattens a job diff into lines for display. Pure.
 
 import type { FieldDiff, JobDiff, ObjectDiff } from '@serai/api';
 import { diffTexts as texts } from '../strings/objects.ts';
 
+/** How a field or block differs in a job diff. */
 export type Change = 'Added' | 'Deleted' | 'Edited' | 'None';
 
+/** One line of a displayed job diff: a changed field or a block heading. */
 export interface DiffLine {
   readonly change: Change;
   readonly depth: number;
-  /** `group "web"`; of a field its name */
+  /** A heading such as `group "web"`, or a field name. */
   readonly name: string;
-  /** undefined: a heading */
+  /** Undefined for a heading. */
   readonly old?: string;
   readonly new?: string;
-  /** what it makes the scheduler do */
+  /** Scheduler annotations, such as "forces create". */
   readonly effects: readonly string[];
 }
 
@@ -25,6 +27,7 @@ interface Node {
   readonly Objects: readonly ObjectDiff[] | null;
 }
 
+/** Flattens a job diff into indented lines, omitting what is unchanged. */
 export function diffLines(diff: JobDiff): DiffLine[] {
   return [
     ...partsOf({ ...diff, Name: diff.ID }, 0),
@@ -73,12 +76,12 @@ const fieldLine = (field: FieldDiff, depth: number): DiffLine => ({
   effects: field.Annotations ?? [],
 });
 
-/** Changed fields, and things that came or went as a whole. */
+/** Counts the changed fields in a job diff. */
 export function changeCount(diff: JobDiff): number {
   return diffLines(diff).filter((line) => line.old !== undefined).length;
 }
 
-/** `image 1.4 → 1.5, memory 256 → 512`: what a version is about, in one line. */
+/** Summarizes a job diff in one line, such as `image 1.4 → 1.5, memory 256 → 512`. */
 export function diffSummary(diff: JobDiff, most = 3): string {
   const fields = diffLines(diff).filter((line) => line.old !== undefined);
   const said = fields.slice(0, most).map(({ name, old, new: now }) => {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// How objects of the API are shown and acted on, the same on every page. Knows the frame, and no page.
+// Components and actions for API objects that several pages share. Imports the application shell but no page.
 
 export { AllocationTable, shortId } from './allocation-table.tsx';
 export { ChangeLine, changeKey } from './change-line.tsx';

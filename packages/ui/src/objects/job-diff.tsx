@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What differs between two versions of a job, or what a plan would change.
+// Renders job diffs.
 
 import type { JobDiff } from '@serai/api';
 import type { JSX } from 'preact';
@@ -14,6 +14,7 @@ const words: Readonly<Record<Change, string>> = {
   None: '',
 };
 
+/** Shows the differences between two job versions, or the changes in a plan. */
 export function JobDiffView({ diff }: { readonly diff: JobDiff }): JSX.Element {
   const lines = diffLines(diff);
   if (lines.length === 0) return <p class="muted">{texts.none}</p>;

@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: MPL-2.0
-// Nomad's states as people read them: one word and how urgent it is. The same on every page.
+// Maps Nomad's statuses to a label and a tone, consistently for all pages.
 
 import type { AllocListStub, JobOverview, NodeListStub } from '@serai/api';
 import type { Part, Tone } from '../design/index.ts';
 import { allocationTexts, jobStateTexts, stateTexts as texts } from '../strings/objects.ts';
 
+/** The label and tone with which an object's status is displayed. */
 export interface State {
   readonly tone: Tone;
   readonly word: string;
@@ -24,12 +25,13 @@ const jobTones: Readonly<Record<string, Tone>> = {
   scheduled: 'good',
 };
 
+/** Returns the label and tone of a job's overview state. */
 export const jobState = (state: string): State => ({
   tone: jobTones[state] ?? 'off',
   word: jobStateTexts[state] ?? state,
 });
 
-/** Allocations of a job by what they do; of its launches where it has some. */
+/** Returns a job's allocation counts by status, or its child job counts if it is periodic or parameterized. */
 export function jobParts(job: JobOverview): readonly Part[] {
   const words = texts.counts;
   if (job.Launches) {
@@ -57,6 +59,7 @@ const allocationTones: Readonly<Record<string, Tone>> = {
   unknown: 'warn',
 };
 
+/** Returns the label and tone of an allocation, including the derived states stopping, crashing and unhealthy. */
 export function allocationState(
   alloc: Pick<AllocListStub, 'ClientStatus' | 'DesiredStatus' | 'TaskStates' | 'DeploymentStatus'>,
 ): State {
@@ -72,7 +75,7 @@ export function allocationState(
   return { tone: allocationTones[status] ?? 'off', word };
 }
 
-/** How the last task that ended did so, when it was no good end. */
+/** Describes the most recent failed task exit, such as "exit code 3". Returns '' if there is none. */
 export function lastEnd(tasks: AllocListStub['TaskStates']): string {
   const ends = Object.values(tasks ?? {}).flatMap(({ Events }) =>
     (Events ?? []).filter(
@@ -85,6 +88,7 @@ export function lastEnd(tasks: AllocListStub['TaskStates']): string {
   return last.Signal !== 0 ? allocationTexts.signal(last.Signal) : allocationTexts.exit(last.ExitCode);
 }
 
+/** Returns the label and tone of a node, from its status, drain and eligibility. */
 export function nodeState(node: Pick<NodeListStub, 'Status' | 'SchedulingEligibility' | 'Drain'>): State {
   const words = texts.nodes;
   if (node.Status === 'down') return { tone: 'bad', word: words.down };
@@ -103,6 +107,7 @@ const deploymentTones: Readonly<Record<string, Tone>> = {
   blocked: 'warn',
 };
 
+/** Returns the label and tone of a deployment status. */
 export const deploymentState = (status: string): State => ({
   tone: deploymentTones[status] ?? 'busy',
   word: texts.deployments[status] ?? status,

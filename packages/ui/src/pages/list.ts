@@ -1,15 +1,16 @@
 // SPDX-License-Identifier: MPL-2.0
-// Every page of the UI. A path that fits several entries belongs to the first.
+// The route table.
 
 import type { PageEntry } from '../app/index.ts';
 import { pageTitles } from '../strings/pages.ts';
 import * as home from './home/home.tsx';
 
+/** Every page of the UI. If several patterns match a path, the first wins. */
 export const pages: readonly PageEntry[] = [
   {
     path: '',
     title: pageTitles.home,
-    // Most people come here first, so it comes with the frame.
+    // Most visits start here, so this page is part of the main bundle.
     load: () => Promise.resolve(home),
     menu: { group: 'top', icon: 'overview', key: 'h' },
   },
@@ -33,7 +34,7 @@ export const pages: readonly PageEntry[] = [
   },
   { path: 'jobs/:job*@:namespace/:view', title: pageTitles.jobs, load: () => import('./jobs/job/job.tsx') },
   { path: 'jobs/:job*@:namespace', title: pageTitles.jobs, load: () => import('./jobs/job/job.tsx') },
-  // Addresses that leave the default namespace out, as commands and other tools write them.
+  // Commands and other tools omit the default namespace from their links.
   { path: 'jobs/:job*', title: pageTitles.jobs, load: () => import('./jobs/job/job.tsx') },
   {
     path: 'allocations',
@@ -125,7 +126,7 @@ export const pages: readonly PageEntry[] = [
     load: () => import('./access/policies/policy.tsx'),
   },
   { path: 'access-control/:view', title: pageTitles.access, load: () => import('./access/access.tsx') },
-  // Where Nomad's UI has it, and providers send people back to.
+  // The path in Nomad's UI, which is also the OIDC redirect URI.
   { path: 'settings/tokens', title: pageTitles.access, load: () => import('./access/access.tsx') },
   { path: 'topology', title: pageTitles.nodes, load: () => import('./nodes/list/nodes.tsx') },
   {

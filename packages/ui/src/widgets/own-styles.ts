@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
-// xterm.js and CodeMirror write their rules into style elements, which the content policy forbids. While they open, those become style
-// sheets by the object model, which the policy allows. (xterm's option for another document does not reach all of its parts.)
+// xterm.js and CodeMirror create style elements, which the Content Security Policy forbids. Constructed style sheets are allowed, so
+// they are substituted. (xterm's `documentOverride` option doesn't cover all of its parts.)
 
-/** Returns what `open` does. */
+/** Runs `open` and turns every style element that it creates into a constructed style sheet. */
 export function withStyleSheets<T>(page: Document, open: () => T): T {
   const create = page.createElement.bind(page);
   page.createElement = ((name: string) =>
@@ -14,7 +14,7 @@ export function withStyleSheets<T>(page: Document, open: () => T): T {
   }
 }
 
-/** Stands where the style element would; its text becomes a style sheet of the page as long as it is there. */
+/** Creates a stand-in for a style element. Its text is applied as a style sheet until it is removed. */
 function styleSheetOf(page: Document, create: (name: string) => HTMLElement): HTMLElement {
   const sheet = new CSSStyleSheet();
   page.adoptedStyleSheets = [...page.adoptedStyleSheets, sheet];

@@ -1,18 +1,19 @@
 // SPDX-License-Identifier: MPL-2.0
-// What a search found, as places to go to. Pure.
+// Converts search API matches into results that link to pages. Pure.
 
 import type { FuzzyMatch } from '@serai/api';
 import type { PageEntry } from '../page.ts';
 
-/** Leads to a page by kind and ids. */
+/** One result of the global search. */
 export interface Find {
   readonly kind: string;
   readonly title: string;
-  /** where it lies: namespace, job */
+  /** Where the object belongs, such as its namespace and job. */
   readonly scope: string;
   readonly place: Place | undefined;
 }
 
+/** The page or object that a search result links to. */
 export type Place =
   | { readonly kind: 'page'; readonly path: string }
   | { readonly kind: 'job'; readonly ID: string; readonly Namespace: string }
@@ -32,14 +33,16 @@ const order = [
 ];
 const rankOf = ({ kind }: Find): number => (order.includes(kind) ? order.indexOf(kind) : order.length);
 
-/** What most people look for comes first; allocations are many, and named like their job. */
+/** Sorts search results by kind. Allocations come late, because there are many and they are named after their job. */
 export const inOrder = (finds: readonly Find[]): Find[] => finds.toSorted((a, b) => rankOf(a) - rankOf(b));
 
-/** Part of an id as logs and commands print it. */
+/** Whether the text looks like a UUID or its prefix, as printed in logs and by the CLI. */
 export const isId = (text: string): boolean => /^[0-9a-f]{4,8}(-[0-9a-f-]*)?$/i.test(text);
+/** Whether the text looks like a full or partial IPv4 or IPv6 address. */
 export const isIpAddress = (text: string): boolean =>
   /^\d{1,3}(\.\d{1,3}){1,3}(:\d+)?$/.test(text) || /^[0-9a-f]*:[0-9a-f:]+$/i.test(text);
 
+/** Returns the menu pages whose title contains the text, as search results. */
 export function findPages(pages: readonly PageEntry[], text: string): Find[] {
   const wanted = text.toLowerCase();
   return pages
@@ -47,7 +50,7 @@ export function findPages(pages: readonly PageEntry[], text: string): Find[] {
     .map(({ title, path }) => ({ kind: 'pages', title, scope: '', place: { kind: 'page', path } }));
 }
 
-/** Scopes of Nomad's search: namespace first, then the job, the group, the task; nodes have none. */
+/** Converts a fuzzy search match. Nomad's scope lists the namespace, job, group and task; for a node it is the ID. */
 export function ofFuzzy(kind: string, { ID, Scope }: FuzzyMatch): Find {
   const [first = '', second = '', ...rest] = Scope ?? [];
   const scope = (Scope ?? []).join(' / ');
@@ -75,6 +78,7 @@ export function ofFuzzy(kind: string, { ID, Scope }: FuzzyMatch): Find {
   }
 }
 
+/** Converts an ID from the prefix search into a search result. */
 export function ofPrefix(kind: string, id: string): Find {
   const places: Readonly<Record<string, Place>> = {
     allocs: { kind: 'alloc', id },

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// One field that goes anywhere: pages, names, ids from a log, addresses of nodes.
+// The global search dialog for pages, names, IDs and node addresses.
 
 import { type ApiClient, routes } from '@serai/api';
 import type { JSX } from 'preact';
@@ -11,9 +11,9 @@ import type { PageEntry } from '../page.ts';
 import { client } from '../session/session.ts';
 import { type Find, findPages, inOrder, isId, isIpAddress, ofFuzzy, ofPrefix, type Place } from './finds.ts';
 
-/** Milliseconds after the last letter before the servers are asked. */
+/** Delay between the last keystroke and the search request, in milliseconds. */
 const restMs = 120;
-/** Of one kind. */
+/** Maximum number of results of each kind. */
 const mostOfKind = 6;
 
 interface Found {
@@ -22,6 +22,7 @@ interface Found {
   readonly cut: boolean;
 }
 
+/** The global search dialog, opened with Ctrl+K. */
 export function Palette(props: {
   readonly pages: readonly PageEntry[];
   readonly onClose: () => void;
@@ -31,7 +32,7 @@ export function Palette(props: {
   const found = useFound(text.trim());
   const finds = inOrder([...findPages(props.pages, text.trim()), ...found.finds]).filter(isSomewhere);
   const isAnswered = found.text === text.trim();
-  // Enter came before the answer: it counts when that is there.
+  // If Enter is pressed before the response arrives, the first result opens when it does.
   const isWanted = useRef(false);
   const openFirst = (): void => {
     isWanted.current = !isAnswered && finds[0]?.kind !== 'pages';
@@ -40,7 +41,7 @@ export function Palette(props: {
   useLayoutEffect(() => {
     if (isWanted.current && isAnswered) openFirst();
   }, [isAnswered]);
-  // Before the next key: what is typed right after Ctrl+K belongs into the field.
+  // Open synchronously, so that keys typed right after Ctrl+K reach the field.
   useLayoutEffect(() => {
     room.current?.showModal();
   }, []);
@@ -83,7 +84,7 @@ export function Palette(props: {
 type Placed = Find & { readonly place: Place };
 const isSomewhere = (find: Find): find is Placed => find.place !== undefined;
 
-/** Arrows walk through what was found, Enter in the field opens the first; letters go back to the field. */
+/** Arrow keys move through the results, Enter in the field opens the first, and letters return to the field. */
 function walk(event: KeyboardEvent, room: HTMLElement, openFirst: () => void): void {
   const links = [...room.querySelectorAll('a')];
   const field = room.querySelector('input');
@@ -148,7 +149,7 @@ function useFound(text: string): Found {
   return found;
 }
 
-/** What may not be searched is left out, the rest is shown. */
+/** Runs the prefix, fuzzy and address searches. A search that is denied yields no results. */
 async function search(api: ApiClient, text: string, signal: AbortSignal): Promise<Omit<Found, 'text'>> {
   if (text.length < 2) return { finds: [], cut: false };
   const options = { namespace: '*' };

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Questions that are asked while most scripts are still on their way: who is signed in, and what the first page shows.
-// Imports nothing, since it has to run before the rest is there.
+// Prefetches the session and the overview page's data while the other scripts are still loading.
+// It imports only types, so that it can run first.
 
 import type { routes, uiHeader } from '@serai/api';
 
@@ -14,30 +14,30 @@ const header: typeof uiHeader = 'x-serai-ui';
 const answers = new Map<string, Promise<Response>>();
 let hasAsked = false;
 
-/** Once, by the script that comes first. `root`: address of the UI. */
+/** Starts the requests that the first render needs. Only the first call has an effect. `root` is the UI's base URL. */
 export function askEarly(root: URL, { pathname, search }: Location): void {
   if (hasAsked) return;
   hasAsked = true;
-  // Another region, or somebody who comes with a token of his own.
+  // Skip for another region, or when the URL carries a sign-in.
   if (/[?&](?:region|ott|code|error)=/.test(search)) return;
   const isFirstPage = pathname === root.pathname;
-  // As the api client writes them: it takes what fits to the letter.
+  // These must match the API client's paths exactly.
   const paths = [session, ...(isFirstPage ? [attention, `${jobs}?namespace=*&per_page=1`] : [])];
   for (const path of paths) {
     const url = new URL(`..${path}`, root);
     const answer = fetch(url, { headers: { [header]: '1' }, cache: 'no-store', credentials: 'same-origin' });
-    // Whoever takes it hears of a failure.
+    // The consumer handles failures.
     answer.catch(() => {});
     answers.set(path, answer);
   }
 }
 
-/** The answer to this path, once. */
+/** Returns the prefetched response for an API path, if there is one, and removes it. */
 export function takeEarly(path: string): Promise<Response> | undefined {
   const answer = answers.get(path);
   answers.delete(path);
   return answer;
 }
 
-/** They were for somebody else. */
+/** Discards prefetched responses, which belong to the previous session after a sign-in. */
 export const forgetEarly = (): void => answers.clear();

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: MPL-2.0
-// The api client's door in a browser: the agent that served this page, also behind a proxy that gives it a path.
+// The API client's transport in the browser. It calls the agent that served the page, including behind a proxy prefix.
 
 import type { ApiResponse, ApiTransport } from '@serai/api';
 import { noteServerTime } from '../../design/index.ts';
 import { takeEarly } from './early.ts';
 
-/** `root`: path of the agent without a slash at its end; '' when it has a host of its own. `answered`: with which status. */
+/** Creates an API transport on `fetch`. `root` is the agent's path prefix without a trailing slash. `answered` receives each status code. */
 export function fetchTransport(root: string, answered: (status: number) => void): ApiTransport {
   return async (request) => {
     const gone = new AbortController();

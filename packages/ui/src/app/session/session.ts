@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Who is signed in. The browser has a cookie that no script can read; here is nothing that anybody could steal.
+// Sign-in, sign-out and the current user. The session is an HttpOnly cookie, so scripts hold no secret.
 
 import { ApiClient, ApiError, routes, uiHeader } from '@serai/api';
 import { signInTexts as texts } from '../../strings/frame.ts';
@@ -7,14 +7,14 @@ import { apiRoot, region } from '../address.ts';
 import { forgetEarly } from './early.ts';
 import { fetchTransport } from './fetch-transport.ts';
 
-/** `open`: the region has no access rules. `nobody`: no session; the anonymous policy may allow something all the same. */
+/** The user of this browser. Kind `open` means ACLs are disabled; `nobody` means no session, so the anonymous policy applies. */
 export interface Who {
   readonly kind: 'user' | 'open' | 'nobody';
   readonly name: string;
-  /** '' where there is no token */
+  /** The token's accessor ID, or '' without a token. */
   readonly id: string;
   readonly management: boolean;
-  /** Unix milliseconds; undefined: it has no end */
+  /** Token expiration in Unix milliseconds, or undefined if it never expires. */
   readonly endsAt: number | undefined;
 }
 
@@ -25,13 +25,14 @@ const transport = fetchTransport(apiRoot, (status) => {
   if (status === 401 || status === 403) refusals.dispatchEvent(new Event('refused'));
 });
 
+/** Returns an API client for the selected region that authenticates with the session cookie. */
 export function client(): ApiClient {
   const inRegion = region();
   const headers = { [uiHeader]: '1' };
   return new ApiClient({ headers, ...(inRegion === '' ? {} : { region: inRegion }) }, { transport });
 }
 
-/** @throws when the agent can't say */
+/** Fetches the user of the current session. @throws on a network or server error */
 export async function who(): Promise<Who> {
   try {
     const token = await client().value(routes.aclTokens.self, {});
@@ -62,17 +63,18 @@ async function enter(way: {
   });
 }
 
-/** @throws ApiError when the agent does not take it */
+/** Creates a session from a token's secret ID. @throws ApiError if the agent rejects it */
 export async function signIn(secret: string): Promise<Who> {
   await enter({ SecretID: secret.trim() });
   return await who();
 }
 
+/** Ends the current browser session. */
 export async function signOut(): Promise<void> {
   await client().value(routes.sessions.leave, {});
 }
 
-/** Calls when a session that was there has ended. Refusals of a right alone don't count. */
+/** Calls `ended` when the session expires, but not for a mere permission error. Returns a function that stops watching. */
 export function watchEnd(ended: () => void): () => void {
   let isAsking = false;
   const look = async (): Promise<void> => {
@@ -81,7 +83,7 @@ export function watchEnd(ended: () => void): () => void {
     try {
       if ((await who()).kind === 'nobody') ended();
     } catch {
-      // No answer: the next refusal asks again.
+      // No response: the next denied request checks again.
     } finally {
       isAsking = false;
     }
@@ -92,8 +94,8 @@ export function watchEnd(ended: () => void): () => void {
 }
 
 /**
- * `?ott=` in the address is a one-time token: it is exchanged, and leaves the address and the history. `?code=` and `?error=` are what a
- * provider answers. @throws Error that says why it did not work
+ * Completes a sign-in from the URL: a one-time token (`?ott=`) or an OIDC callback (`?code=`, `?error=`). The parameters are removed
+ * from the URL and the history. @throws Error with the reason if the sign-in fails
  */
 export async function enterByAddress(): Promise<void> {
   const address = new URL(location.href);
@@ -123,16 +125,16 @@ interface OidcAnswer {
 interface OidcRequest {
   readonly method: string;
   readonly nonce: string;
-  /** where the reader was */
+  /** The URL to return to after the sign-in. */
   readonly from: string;
 }
 
-/** Only for the way to the provider and back, in this tab. */
+/** Session storage key of the pending OIDC request of this tab. */
 const oidcKey = 'serai.oidc';
-/** Where Nomad's UI has it: what providers and auth methods allow already goes on to work. */
+/** The same redirect URI as Nomad's UI, so that existing provider and auth method allowlists keep working. */
 const redirectUri = (): string => new URL('settings/tokens', new URL(`${apiRoot}/ui/`, location.origin)).href;
 
-/** Leaves for the provider's page. */
+/** Starts an OIDC sign-in by redirecting to the identity provider of the auth method. */
 export async function leaveForProvider(method: string): Promise<void> {
   const nonce = Array.from(crypto.getRandomValues(new Uint8Array(20)), (byte) =>
     byte.toString(16).padStart(2, '0'),
@@ -146,7 +148,7 @@ export async function leaveForProvider(method: string): Promise<void> {
   location.assign(AuthURL);
 }
 
-/** `refusal`: what the provider says instead of a code. */
+/** Completes an OIDC sign-in. `refusal` is the error that the provider returned instead of a code. */
 async function comeBack(answer: Pick<OidcAnswer, 'Code' | 'State' | 'Iss'>, refusal: string): Promise<void> {
   const kept = sessionStorage.getItem(oidcKey);
   sessionStorage.removeItem(oidcKey);

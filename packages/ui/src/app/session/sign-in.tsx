@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The ways in: a command that opens the browser signed in, or the secret of a token.
+// The sign-in form: a CLI command, OIDC providers, or a token's secret ID.
 
 import { type ACLAuthMethodStub, ApiError, routes } from '@serai/api';
 import type { JSX } from 'preact';
@@ -13,10 +13,11 @@ const command = 'serai ui -authenticate';
 
 interface SignInProps {
   readonly onDone: (who: Who) => void;
-  /** why somebody has to */
+  /** Why a sign-in is required. */
   readonly reason?: string | undefined;
 }
 
+/** Form to sign in with a CLI command, an OIDC provider or a token's secret ID. */
 export function SignInForm({ onDone, reason }: SignInProps): JSX.Element {
   const [secret, setSecret] = useState('');
   const [failure, setFailure] = useState('');
@@ -62,7 +63,7 @@ export function SignInForm({ onDone, reason }: SignInProps): JSX.Element {
   );
 }
 
-/** Logins that the region knows, such as that of the company. */
+/** One sign-in button for each OIDC auth method of the region. */
 function Providers(): JSX.Element | null {
   const [methods, setMethods] = useState<readonly ACLAuthMethodStub[]>([]);
   const [failure, setFailure] = useState('');
@@ -94,7 +95,7 @@ function Providers(): JSX.Element | null {
   );
 }
 
-/** Instead of all pages: without a token there is nothing to see. */
+/** Full-page sign-in form, shown when anonymous users can't read anything. */
 export function SignInPage(props: SignInProps): JSX.Element {
   return (
     <main class="sign-in-page">

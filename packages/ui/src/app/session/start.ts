@@ -1,17 +1,19 @@
 // SPDX-License-Identifier: MPL-2.0
-// Before the first page: a link that signs in, the token of before, or nobody.
+// Determines the user at startup, from a sign-in link, an existing session, or anonymous access.
 
 import { ApiError, routes } from '@serai/api';
 import { problemText } from '../problem.tsx';
 import { client, enterByAddress, type Who, who } from './session.ts';
 
+/** The session at startup: a user, or the reason why a sign-in is required. */
 export interface Entry {
-  /** undefined: somebody has to sign in first */
+  /** Undefined if a sign-in is required. */
   readonly who: Who | undefined;
-  /** why, in words */
+  /** Why the automatic sign-in failed, or ''. */
   readonly reason: string;
 }
 
+/** Completes any sign-in from the URL and returns the session to start with. */
 export async function enter(): Promise<Entry> {
   let reason = await enterByAddress().then(
     () => '',
@@ -25,7 +27,7 @@ export async function enter(): Promise<Entry> {
   return { who: found, reason };
 }
 
-/** Whether somebody without a token may see anything. */
+/** Whether the anonymous policy allows listing jobs. */
 async function mayLook(): Promise<boolean> {
   return await client()
     .value(routes.jobs.list, { options: { namespace: '*', perPage: 1 } })

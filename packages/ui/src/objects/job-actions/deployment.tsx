@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Deciding about a deployment.
+// Dialogs to promote or fail a deployment.
 
 import { type Deployment, routes } from '@serai/api';
 import type { JSX } from 'preact';
@@ -12,6 +12,7 @@ interface DeploymentProps {
   readonly onClose: () => void;
 }
 
+/** Confirmation dialog that promotes all canaries of a deployment. */
 export function PromoteDeployment({ deployment, onClose }: DeploymentProps): JSX.Element {
   const { change } = useActor();
   const groups = Object.values(deployment.TaskGroups ?? {});
@@ -35,6 +36,7 @@ export function PromoteDeployment({ deployment, onClose }: DeploymentProps): JSX
   );
 }
 
+/** Confirmation dialog that marks a deployment as failed. */
 export function FailDeployment({ deployment, onClose }: DeploymentProps): JSX.Element {
   const { change } = useActor();
   const revertsItself = Object.values(deployment.TaskGroups ?? {}).some(({ AutoRevert }) => AutoRevert);

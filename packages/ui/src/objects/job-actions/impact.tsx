@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What will be hit: allocations, where they run, and services that lose instances.
+// The impact of stopping a job.
 
 import { type Impact, routes } from '@serai/api';
 import type { JSX } from 'preact';
@@ -9,6 +9,7 @@ import { useLive } from '../../live/index.ts';
 import { actionTexts as texts } from '../../strings/objects.ts';
 import type { JobTarget } from './target.ts';
 
+/** Shows how many allocations stop with a job, and which services lose instances. */
 export function StopImpact({ job }: { readonly job: JobTarget }): JSX.Element {
   const { value, error } = useLive(
     routes.overview.impact,

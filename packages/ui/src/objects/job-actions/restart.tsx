@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Restarting a job gently: one allocation after another, each in its place.
+// Rolling restart of a job.
 
 import { type AllocListStub, routes } from '@serai/api';
 import type { JSX } from 'preact';
@@ -10,11 +10,12 @@ import { useLive } from '../../live/index.ts';
 import { actionTexts as texts } from '../../strings/objects.ts';
 import { type JobTarget, ofJob } from './target.ts';
 
-/** Milliseconds between two looks at a restarted allocation. */
+/** Interval for polling a restarted allocation, in milliseconds. */
 const lookMs = 700;
-/** Milliseconds after which one that is not back stops the rest. */
+/** The restart is aborted if an allocation isn't running again after this many milliseconds. */
 const patienceMs = 120_000;
 
+/** Confirmation dialog that restarts a job's allocations in place, one at a time. */
 export function RestartJob({
   job,
   onClose,

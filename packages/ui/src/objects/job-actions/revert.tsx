@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Back to an earlier version, with the difference to what runs now.
+// Rollback of a job to an earlier version.
 
 import { type Job, routes } from '@serai/api';
 import type { JSX } from 'preact';
@@ -12,11 +12,12 @@ import { type JobTarget, ofJob } from './target.ts';
 
 interface RevertProps {
   readonly job: JobTarget;
-  /** undefined: the last one that ran well */
+  /** Defaults to the last stable version. */
   readonly version?: number | undefined;
   readonly onClose: () => void;
 }
 
+/** Confirmation dialog that shows the diff to an earlier job version and rolls back to it. */
 export function RevertJob({ job, version, onClose }: RevertProps): JSX.Element {
   const { change } = useActor();
   const known = useLive(routes.jobs.versions, ofJob(job));
@@ -68,6 +69,6 @@ export function RevertJob({ job, version, onClose }: RevertProps): JSX.Element {
   );
 }
 
-/** The newest one before the current that came through its deployment. */
-export const lastGood = (versions: readonly Job[]): Job | undefined =>
+/** Returns the newest stable version before the current one. */
+const lastGood = (versions: readonly Job[]): Job | undefined =>
   versions.slice(1).find(({ Stable, Stop }) => Stable && !Stop);

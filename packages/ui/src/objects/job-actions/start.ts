@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: MPL-2.0
-// Starting what was stopped, and having the scheduler look again. Neither ends anything, so neither asks.
+// Starting and rescheduling a job. Neither stops anything, so they need no confirmation.
 
 import { ApiError, type JobSubmission, routes } from '@serai/api';
 import { client } from '../../app/index.ts';
 import { actionTexts as texts } from '../../strings/objects.ts';
 import { type JobTarget, ofJob } from './target.ts';
 
-/** With its newest version that was not stopped, and the source text of it. */
+/** Starts a stopped job by resubmitting its newest version that isn't stopped, along with its job file. */
 export async function startJob(job: JobTarget): Promise<void> {
   const api = client();
   const { Versions } = await api.value(routes.jobs.versions, ofJob(job));
@@ -24,7 +24,7 @@ export async function startJob(job: JobTarget): Promise<void> {
   });
 }
 
-/** Also what failed too often to be tried again by itself. */
+/** Reschedules a job's failed allocations, even those that have used up their reschedule attempts. */
 export async function placeAgain(job: JobTarget): Promise<void> {
   await client().value(routes.jobs.evaluate, {
     ...ofJob(job),

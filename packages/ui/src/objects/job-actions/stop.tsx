@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Stopping a job: what ends, and who will miss it.
+// Stopping a job.
 
 import { routes } from '@serai/api';
 import type { JSX } from 'preact';
@@ -10,6 +10,7 @@ import { actionTexts as texts } from '../../strings/objects.ts';
 import { StopImpact } from './impact.tsx';
 import { type JobTarget, ofJob } from './target.ts';
 
+/** Confirmation dialog that shows the impact of stopping a job, then stops or purges it. */
 export function StopJob({
   job,
   onClose,

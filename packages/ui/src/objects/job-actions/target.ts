@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: MPL-2.0
-// Which job an action is about.
+// Identifies the job of an action.
 
+/** The ID and namespace of the job that an action applies to. */
 export interface JobTarget {
   readonly ID: string;
   readonly Namespace: string;
 }
 
-/** Parameters of a route below `/v1/job/:id`. */
+/** Builds the path parameter and namespace option for a route below `/v1/job/:id`. */
 export const ofJob = ({
   ID,
   Namespace,

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Access control: tokens, roles, policies, who may do something, who is signed in.
+// The access control page and its tabs.
 
 import type { JSX } from 'preact';
 import { type PageProps, to, useFrame, useTitle } from '../../app/index.ts';
@@ -14,6 +14,7 @@ import { Who } from './who.tsx';
 const views = ['tokens', 'roles', 'policies', 'who', 'sessions'] as const;
 type View = (typeof views)[number];
 
+/** The access control page: tokens, roles, policies, permission lookup and sessions. */
 export function Page({ params, query }: PageProps): JSX.Element {
   const view = views.find((each) => each === params['view']) ?? 'tokens';
   useTitle(texts.views[view], texts.title);

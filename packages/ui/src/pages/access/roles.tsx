@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Roles: policies under one name.
+// The Roles tab of the access control page.
 
 import { ACLRole, make, routes } from '@serai/api';
 import type { JSX } from 'preact';
@@ -9,6 +9,7 @@ import { Button, Check, Confirm, Empty, Field, Loading, Table } from '../../desi
 import { useLive } from '../../live/index.ts';
 import { accessTexts as texts } from '../../strings/security.ts';
 
+/** Lists ACL roles, with dialogs to create, edit and delete them. */
 export function Roles(): JSX.Element {
   const { value, error, again } = useLive(routes.aclRoles.list, {});
   const refused = useMay(['management']).refused('management');

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Browsers that are signed in.
+// The Sessions tab of the access control page.
 
 import { routes } from '@serai/api';
 import type { JSX } from 'preact';
@@ -9,6 +9,7 @@ import { useLive } from '../../live/index.ts';
 import { shortId } from '../../objects/index.ts';
 import { sessionTexts as texts } from '../../strings/security.ts';
 
+/** Lists the signed-in browser sessions, each with a button to sign it out. */
 export function Sessions(): JSX.Element {
   const { value, error, again } = useLive(routes.sessions.list, {}, { everyMs: 10_000 });
   const { act } = useActor();

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Who may do this? An action in words, answered with tokens, roles and policies.
+// The "Who can?" tab of the access control page.
 
 import { type ACLWho, routes } from '@serai/api';
 import type { JSX } from 'preact';
@@ -10,6 +10,7 @@ import { useLive } from '../../live/index.ts';
 import { shortId } from '../../objects/index.ts';
 import { accessTexts, whoTexts as texts } from '../../strings/security.ts';
 
+/** Looks up the tokens, roles and policies that allow an action. */
 export function Who({ query }: { readonly query: URLSearchParams }): JSX.Element {
   const asked = query.get('action') ?? '';
   const [action, setAction] = useState(asked);

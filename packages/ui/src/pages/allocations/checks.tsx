@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What the health checks of an allocation's services found last.
+// The health checks section of the allocation page.
 
 import { type Allocation, type CheckQueryResult, routes } from '@serai/api';
 import type { JSX } from 'preact';
@@ -24,6 +24,7 @@ const columns: readonly Column<CheckQueryResult>[] = [
   { key: 'at', title: listTexts.changed, cell: ({ Timestamp }) => <Time at={Timestamp * 1000} />, end: true },
 ];
 
+/** Shows the latest health check results of a running allocation's services. */
 export function Checks({ alloc }: { readonly alloc: Allocation }): JSX.Element | null {
   const isRunning = alloc.ClientStatus === 'running';
   const input = { params: { id: alloc.ID }, options: { namespace: alloc.Namespace } };

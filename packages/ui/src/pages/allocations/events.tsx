@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What happened to the tasks, newest first, with the reason of each end in words.
+// The task events section of the allocation page.
 
 import type { Allocation, TaskEvent } from '@serai/api';
 import type { JSX } from 'preact';
@@ -20,13 +20,14 @@ function toneOf({ Type, ExitCode, FailsTask, Details }: TaskEvent): Tone {
   return bad.has(Type) ? 'warn' : 'off';
 }
 
-/** The end of a program as people say it. */
+/** Describes how a task exited, such as "exit code 3". Returns '' for other event types. */
 export function endText({ Type, ExitCode, Signal, Details }: TaskEvent): string {
   if (Type !== 'Terminated') return '';
   if (Details?.['oom_killed'] === 'true') return texts.outOfMemory;
   return Signal > 0 ? texts.signal(Signal) : texts.exit(ExitCode);
 }
 
+/** Lists the task events of an allocation, newest first. */
 export function Events({ alloc }: { readonly alloc: Allocation }): JSX.Element {
   const states = Object.entries(alloc.TaskStates ?? {});
   const all: Happening[] = states

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The files of an allocation: folders as lists, texts and pictures shown, everything else to be saved.
+// The file browser of an allocation.
 
 import { type Allocation, type AllocFileInfo, routes } from '@serai/api';
 import type { JSX } from 'preact';
@@ -11,9 +11,9 @@ import { allocationPageTexts } from '../../strings/allocations.ts';
 import { AllocationFrame } from './frame.tsx';
 
 const texts = allocationPageTexts.files;
-/** Bytes of a file that are shown. */
+/** Maximum number of bytes shown of a file. */
 const shownBytes = 512 * 1024;
-/** Pictures that browsers show, by the end of their name. */
+/** Content types of the images that are previewed, by file extension. */
 const pictures: Readonly<Record<string, string>> = {
   png: 'image/png',
   jpg: 'image/jpeg',
@@ -22,6 +22,7 @@ const pictures: Readonly<Record<string, string>> = {
   webp: 'image/webp',
 };
 
+/** The page that browses an allocation's directory, previews text and images, and downloads files. */
 export function Page({ params, query }: PageProps): JSX.Element {
   const path = query.get('path') ?? '/';
   const isFile = query.get('file') !== null;
@@ -88,7 +89,7 @@ function Folder({ alloc, path }: Place): JSX.Element {
       rows={rows}
       keyOf={({ Name }) => Name}
       href={({ Name, IsDir }) => hrefOf({ alloc, path: `${path === '/' ? '' : path}/${Name}` }, !IsDir)}
-      // What stands there until the new folder has come is not held under the pointer.
+      // Don't hold the row order of the previous directory while the new one loads.
       list={old ? '' : path}
       empty={<Empty title={texts.empty} />}
     />

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Head and tabs that all pages of an allocation share.
+// The layout that all allocation pages share.
 
 import { type Allocation, routes } from '@serai/api';
 import type { ComponentChildren, JSX } from 'preact';
@@ -18,6 +18,7 @@ interface FrameProps {
   readonly children: (alloc: Allocation) => ComponentChildren;
 }
 
+/** Loads an allocation and renders its header, actions and tabs around the page content. */
 export function AllocationFrame({ id, view, children }: FrameProps): JSX.Element {
   const { value: alloc, error, again } = useLive(routes.allocations.get, { params: { id } });
   useTitle(alloc?.Name ?? texts.title, view === 'overview' ? '' : texts.views[view]);
@@ -52,6 +53,7 @@ export function AllocationFrame({ id, view, children }: FrameProps): JSX.Element
   );
 }
 
+/** Whether an allocation's client status is complete, failed or lost. */
 export const isOver = ({ ClientStatus }: Pick<Allocation, 'ClientStatus'>): boolean =>
   ['complete', 'failed', 'lost'].includes(ClientStatus);
 

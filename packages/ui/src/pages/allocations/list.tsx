@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// All allocations, the last changed first.
+// The allocation list.
 
 import { type AllocListStub, routes } from '@serai/api';
 import type { JSX } from 'preact';
@@ -50,6 +50,7 @@ const columns: readonly Column<AllocListStub>[] = [
   },
 ];
 
+/** The page that lists all allocations, most recently modified first. */
 export function Page({ query }: PageProps): JSX.Element {
   const chosen = chosenOf(query, 'ClientStatus');
   const answer = useLive(routes.allocations.list, {

@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: MPL-2.0
-// The logs of one allocation.
+// The Logs tab of an allocation.
 
 import type { JSX } from 'preact';
 import type { PageProps } from '../../app/index.ts';
 import { LogViewer } from '../../widgets/logs/index.ts';
 import { AllocationFrame } from './frame.tsx';
 
+/** The page that streams the logs of one allocation. */
 export function Page({ params, query }: PageProps): JSX.Element {
   return (
     <AllocationFrame id={params['id'] ?? ''} view="logs">

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// One allocation: its tasks with what they use, its addresses, and what happened to it.
+// The Overview tab of an allocation.
 
 import type { Allocation } from '@serai/api';
 import type { JSX } from 'preact';
@@ -12,6 +12,7 @@ import { Events } from './events.tsx';
 import { AllocationFrame } from './frame.tsx';
 import { Tasks } from './tasks.tsx';
 
+/** The allocation page: tasks, resource usage, health checks, ports and events. */
 export function Page({ params }: PageProps): JSX.Element {
   return (
     <AllocationFrame id={params['id'] ?? ''} view="overview">
@@ -60,10 +61,10 @@ interface Port {
   readonly to: number;
 }
 
-/** An address of IPv6 stands in brackets before a port. */
+/** Formats host and port, with brackets around an IPv6 address. */
 const addressOf = ({ host, value }: Port): string => `${host.includes(':') ? `[${host}]` : host}:${value}`;
 
-/** A port says nothing of TLS: most speak plain HTTP. */
+/** Links to a port over plain HTTP, because the allocation doesn't record whether it uses TLS. */
 const linkOf = (port: Port): string => ['http:', '', addressOf(port), ''].join('/');
 
 const portColumns: readonly Column<Port>[] = [

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The tasks of an allocation, and what they use while one looks.
+// The tasks section of the allocation page.
 
 import { type Allocation, type AllocResourceUsage, routes, type TaskState } from '@serai/api';
 import type { JSX } from 'preact';
@@ -24,7 +24,7 @@ import { endText } from './events.tsx';
 import { isOver } from './frame.tsx';
 
 const everyMs = 2000;
-/** Five minutes. */
+/** Samples kept per chart: five minutes. */
 const maxPoints = 150;
 
 interface Task {
@@ -42,6 +42,7 @@ function lastEvent({ state }: Task): string {
   return endText(last) || last.DisplayMessage || last.Type;
 }
 
+/** Lists an allocation's tasks, with live memory and CPU charts. */
 export function Tasks({ alloc }: { readonly alloc: Allocation }): JSX.Element {
   const running = alloc.ClientStatus === 'running';
   const { value: use } = useLive(
@@ -130,7 +131,7 @@ function TaskBadge({ state }: { readonly state: TaskState }): JSX.Element {
   return <Badge plain tone={tone} word={state.State} />;
 }
 
-/** What the kernel counts against the limit, where it says so. */
+/** Memory usage as the kernel counts it against the limit, or else the RSS. */
 const memoryOf = (use: AllocResourceUsage['ResourceUsage'] | undefined): number | undefined => {
   const memory = use?.MemoryStats;
   return memory ? memory.Usage || memory.RSS : undefined;
@@ -139,11 +140,11 @@ const memoryOf = (use: AllocResourceUsage['ResourceUsage'] | undefined): number 
 interface History {
   readonly memory: Point[];
   readonly cpu: Point[];
-  /** of the last answer that is in it */
+  /** Timestamp of the latest sample. */
   seen: number;
 }
 
-/** What was seen of the last allocations: a way back shows it again. */
+/** Usage history of recently viewed allocations, so that charts survive navigation. */
 const histories = new Map<string, History>();
 const maxHistories = 20;
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// A terminal in one of the tasks of an allocation.
+// The Terminal tab of an allocation.
 
 import type { Allocation } from '@serai/api';
 import type { JSX } from 'preact';
@@ -10,6 +10,7 @@ import { terminalTexts as texts } from '../../strings/logs.ts';
 import { Terminal } from '../../widgets/terminal/index.ts';
 import { AllocationFrame } from './frame.tsx';
 
+/** The page that opens a terminal in one of an allocation's running tasks. */
 export function Page({ params, query }: PageProps): JSX.Element {
   return (
     <AllocationFrame id={params['id'] ?? ''} view="terminal">

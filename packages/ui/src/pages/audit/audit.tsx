@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Who changed something, read a secret, opened a shell, or was refused; and why a request was refused, by its id.
+// The audit log page.
 
 import { type ACLRefusal, type RecentCall, routes } from '@serai/api';
 import type { JSX } from 'preact';
@@ -24,7 +24,7 @@ import { useLive } from '../../live/index.ts';
 import { shortId } from '../../objects/index.ts';
 import { auditTexts as texts } from '../../strings/security.ts';
 
-/** What each preset asks for. */
+/** The filter of each preset. */
 const presets: Readonly<Record<string, (call: RecentCall) => boolean>> = {
   refused: ({ Status }) => Status === 401 || Status === 403,
   shells: ({ Operation }) => /^(alloc\.exec|job\.action)/.test(Operation),
@@ -39,6 +39,7 @@ const mentions = (call: RecentCall, text: string): boolean =>
 
 const hoursOf: Readonly<Record<string, number>> = { '1h': 1, '24h': 24, '168h': 168 };
 
+/** The audit log page: recent changes, secret reads, shells and denied requests, with an explanation for each denial. */
 export function Page({ query }: PageProps): JSX.Element {
   useTitle(texts.title);
   const preset = query.get('show') ?? '';
@@ -94,15 +95,15 @@ export function Page({ query }: PageProps): JSX.Element {
   );
 }
 
-/** Rows that are shown at first. */
+/** Number of rows shown initially. */
 const firstRows = 50;
 
 interface Row extends RecentCall {
-  /** the same, one after the other */
+  /** Number of consecutive identical requests. */
   readonly times: number;
 }
 
-/** A program that is refused asks again and again: that is one thing to know. */
+/** Collapses consecutive identical requests, such as the retries of a denied client, into one row. */
 function together(calls: readonly RecentCall[]): readonly Row[] {
   const rows: Row[] = [];
   const sameAs = (a: RecentCall): string =>
@@ -183,7 +184,7 @@ function Outcome({ call }: { readonly call: RecentCall }): JSX.Element {
   );
 }
 
-/** One JSON object per line, as the log itself has them. */
+/** Downloads the entries as JSON Lines, like the audit log's files. */
 function saveLines(calls: readonly RecentCall[]): void {
   const link = document.createElement('a');
   link.href = URL.createObjectURL(new Blob(calls.map((call) => `${JSON.stringify(call)}\n`)));

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What changed, newest first: jobs, scaling, nodes, variables, rights. Who, what, when, why.
+// The change history page.
 
 import { routes } from '@serai/api';
 import type { JSX } from 'preact';
@@ -12,6 +12,7 @@ import { changeTexts as texts } from '../../strings/security.ts';
 
 const hoursOf: Readonly<Record<string, number>> = { '1h': 1, '24h': 24, '168h': 168 };
 
+/** The page that lists changes to jobs, scaling, nodes, variables and permissions, newest first. */
 export function Page({ query }: PageProps): JSX.Element {
   useTitle(texts.title);
   const span = query.get('since') || '24h';

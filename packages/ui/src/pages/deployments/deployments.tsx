@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Deployments of all jobs. Each leads to its job, where it can be promoted or given up.
+// The deployment list.
 
 import { type Deployment, routes } from '@serai/api';
 import type { JSX } from 'preact';
@@ -36,6 +36,7 @@ const columns: readonly Column<Deployment>[] = [
   { key: 'id', title: texts.id, cell: ({ ID }) => <code>{ID.slice(0, 8)}</code>, wide: true },
 ];
 
+/** The page that lists the deployments of all jobs. Each links to its job, where it can be promoted or failed. */
 export function Page({ query }: PageProps): JSX.Element {
   const chosen = chosenOf(query, 'Status');
   const id = query.get('id') ?? '';

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// All of the design system on one page: for whoever builds pages, and for the tests that look at it.
+// The design system's showcase.
 
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
@@ -53,12 +53,13 @@ const curve = Array.from({ length: 40 }, (_, i) => ({
   value: 40 + 20 * Math.sin(i / 4) + (i % 5) * 3,
 }));
 
+/** The page that shows every design system component, for developers and accessibility tests. */
 export function Page(): JSX.Element {
   return (
     <>
       <PageHead
         title={pageTitles.design}
-        crumbs={[{ text: 'Crumb', href: '#' }]}
+        crumbs={[{ text: 'Breadcrumb', href: '#' }]}
         marks={<Badge tone="good" word="healthy" />}
         actions={
           <>
@@ -69,10 +70,11 @@ export function Page(): JSX.Element {
           </>
         }
       >
-        One look for all pages: few borders, one accent, states as word, shape and colour.
+        All pages share one style: few borders, one accent color, and a label, shape and color for each
+        status.
       </PageHead>
       <Tabs
-        label="Parts"
+        label="Sections"
         current="one"
         tabs={[
           { key: 'one', text: 'Overview', href: '#one' },
@@ -94,10 +96,10 @@ export function Page(): JSX.Element {
         />
       </Section>
       <Pictures />
-      <Section title="Nothing, soon, wrong">
+      <Section title="Empty and loading states">
         <div class="columns">
           <Empty title="No jobs yet" actions={<Button kind="main">Run a job</Button>}>
-            A job says what should run and how often.
+            A job describes what to run and how many instances.
           </Empty>
           <Loading lines={5} />
         </div>
@@ -121,8 +123,8 @@ function States(): JSX.Element {
         <Notice
           key={tone}
           tone={tone}
-          title={`A notice that is ${tone}`}
-          actions={<Button small>Mend it</Button>}
+          title={`A notice with the ${tone} tone`}
+          actions={<Button small>Fix it</Button>}
         >
           What happened, and what to do next.
         </Notice>
@@ -146,17 +148,17 @@ function Controls(): JSX.Element {
           Danger…
         </Button>
         <Button kind="quiet">Quiet</Button>
-        <Button refused="Your token lacks submit-job in namespace default">Refused</Button>
+        <Button refused="Your token lacks submit-job in namespace default">Disabled</Button>
         <Button busy>Busy</Button>
         <Button icon="more" label="More" />
         <Button small onClick={() => say('good', 'Saved')}>
-          Say something
+          Show a toast
         </Button>
         <CopyButton text="copied text" />
       </p>
       <div class="columns">
         <Field label="Name" value={text} onChange={setText} hint="Letters, digits and dashes" required />
-        <Field label="Count" value="x" onChange={() => {}} wrong="A whole number is needed" />
+        <Field label="Count" value="x" onChange={() => {}} wrong="Enter a whole number" />
         <Select label="Choice" value={choice} options={options} onChange={setChoice} />
       </div>
       <Segments label="Choice" value={choice} options={options} onChange={setChoice} />
@@ -164,7 +166,7 @@ function Controls(): JSX.Element {
         label="Job file"
         value={file}
         onChange={setFile}
-        marks={[{ line: 2, column: 11, message: 'A whole number is needed' }]}
+        marks={[{ line: 2, column: 11, message: 'Enter a whole number' }]}
         lines={3}
       />
       {asking && (
@@ -176,7 +178,7 @@ function Controls(): JSX.Element {
           run={() => Promise.resolve()}
           onClose={() => setAsking(false)}
         >
-          <p>3 allocations on 2 nodes end.</p>
+          <p>3 allocations on 2 nodes will stop.</p>
         </Confirm>
       )}
     </Section>
@@ -185,7 +187,7 @@ function Controls(): JSX.Element {
 
 function Pictures(): JSX.Element {
   return (
-    <Section title="Numbers and pictures">
+    <Section title="Statistics and charts">
       <div class="figures">
         <Figure value="10,342" name="jobs" href="#jobs" />
         <Figure value="99.8 %" name="healthy" />
@@ -201,7 +203,7 @@ function Pictures(): JSX.Element {
         facts={[
           ['Region', 'global'],
           ['Started', <Time key="t" at={Date.now() - 9_000_000} />],
-          ['Left out', ''],
+          ['Omitted', ''],
         ]}
       />
     </Section>

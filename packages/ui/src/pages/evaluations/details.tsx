@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// One evaluation: why it was made, what came of it, and what was in the way.
+// The details of one evaluation.
 
 import { type AllocMetric, type Evaluation, routes } from '@serai/api';
 import type { JSX } from 'preact';
@@ -8,6 +8,7 @@ import { Facts, Loading, Notice, nanosecondsOf, Section, Time, timeOf } from '..
 import { useLive } from '../../live/index.ts';
 import { listTexts, evaluationTexts as texts } from '../../strings/lists.ts';
 
+/** Shows an evaluation's trigger, status, related evaluations and placement failures. */
 export function EvaluationDetails({ id }: { readonly id: string }): JSX.Element {
   const { value, error, again } = useLive(routes.evaluations.get, {
     params: { id },
@@ -65,7 +66,7 @@ function Related({ evaluation }: { readonly evaluation: Evaluation }): JSX.Eleme
   );
 }
 
-/** Those that keep out most nodes first. */
+/** Lists the reasons for a placement failure, starting with those that exclude the most nodes. */
 function obstaclesOf(metric: AllocMetric): string[] {
   const most = (counts: Readonly<Record<string, number>> | null): [string, number][] =>
     Object.entries(counts ?? {}).sort(([, a], [, b]) => b - a);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What the scheduler was asked and found: all evaluations, and one of them as a whole.
+// The evaluation list.
 
 import { type Evaluation, routes } from '@serai/api';
 import type { JSX } from 'preact';
@@ -55,6 +55,7 @@ const columns: readonly Column<Evaluation>[] = [
   },
 ];
 
+/** The page that lists all evaluations, with the details of the one selected by `?id=`. */
 export function Page({ query }: PageProps): JSX.Element {
   const chosen = chosenOf(query, 'Status');
   const answer = useLive(routes.evaluations.list, {

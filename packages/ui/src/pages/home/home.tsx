@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Is the cluster well? One sentence, then what is not, worst first, each with the button that mends it.
+// The overview page.
 
 import { type Attention, jobStates, routes } from '@serai/api';
 import type { JSX } from 'preact';
@@ -23,9 +23,10 @@ import { homeTexts as texts } from '../../strings/home.ts';
 import { Item } from './item.tsx';
 
 const hourMs = 3_600_000;
-/** A page of its own has the rest. */
+/** Number of recent changes shown. The Changes page has the rest. */
 const maxChanges = 5;
 
+/** The overview page: cluster health in one sentence, then the issues by severity, each with its fix. */
 export function Page(): JSX.Element {
   const { value: attention, error, again, first } = useLive(routes.overview.attention, {});
   const total = Object.values(attention?.Totals ?? {}).reduce((sum, count) => sum + count, 0);
@@ -67,7 +68,7 @@ function Items({ attention, total }: { readonly attention: Attention; readonly t
   );
 }
 
-/** What runs, by its state; each state leads to its jobs. */
+/** Job counts by state, each linking to the filtered job list. */
 function Jobs(): JSX.Element | null {
   const { value } = useLive(routes.overview.jobs, { options: { namespace: '*', perPage: 1 } });
   if (!value) return null;
@@ -96,7 +97,7 @@ function Jobs(): JSX.Element | null {
   );
 }
 
-/** Trouble often begins with a change. */
+/** The changes of the last hour, which are often the cause of an issue. */
 function Changed(): JSX.Element | null {
   const since = useMemo(() => (nowMs() - hourMs) * 1e6, []);
   const { value } = useLive(routes.overview.changes, { query: { since } });

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// One thing that needs somebody: what, why, since when, and the next step as a button.
+// One issue on the overview page.
 
 import { type AttentionItem, routes } from '@serai/api';
 import type { JSX } from 'preact';
@@ -13,6 +13,7 @@ import { actionTexts } from '../../strings/objects.ts';
 
 const tones: Readonly<Record<string, Tone>> = { high: 'bad', medium: 'warn', low: 'busy' };
 
+/** Shows an issue that needs attention: what is wrong, why, for how long, and a button for the next step. */
 export function Item({ item }: { readonly item: AttentionItem }): JSX.Element {
   const href = placeOf(item);
   const since = timeOf(item.Since);
@@ -68,7 +69,7 @@ function placeOf({ Object: kind, ID, Namespace }: AttentionItem): string | undef
   }
 }
 
-/** What can be done from here without looking further. */
+/** The button that fixes or investigates the issue directly. */
 function NextStep({ item }: { readonly item: AttentionItem }): JSX.Element | null {
   const [open, setOpen] = useState(false);
   const { act } = useActor();
@@ -92,7 +93,7 @@ function NextStep({ item }: { readonly item: AttentionItem }): JSX.Element | nul
     case 'deployment-unhealthy':
       return <Logs job={job} />;
     case 'deployment-failed':
-      // The command says what can be done: without an earlier version that ran well there is no way back.
+      // The server suggests `job revert` only if there is a stable version to roll back to.
       return !/ job revert /.test(item.Command) ? (
         <Logs job={job} />
       ) : (

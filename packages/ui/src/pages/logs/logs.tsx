@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The logs of all instances of a job in one stream.
+// The job logs page.
 
 import { routes } from '@serai/api';
 import type { JSX } from 'preact';
@@ -10,6 +10,7 @@ import { allocationPageTexts } from '../../strings/allocations.ts';
 import { logTexts as texts } from '../../strings/logs.ts';
 import { LogViewer } from '../../widgets/logs/index.ts';
 
+/** The page that streams the logs of all of a job's allocations in one view. */
 export function Page({ query }: PageProps): JSX.Element {
   const job = query.get('job') ?? '';
   const namespace = query.get('namespace') ?? 'default';

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Certificates of the cluster: who has one, and when it ends.
+// The certificates page.
 
 import { type PkiCertificate, routes } from '@serai/api';
 import type { JSX } from 'preact';
@@ -26,13 +26,14 @@ import { shortId } from '../../objects/index.ts';
 import { certificateTexts as texts } from '../../strings/security.ts';
 import { namesOf, newestOfEach } from './holders.ts';
 
-/** Agents renew long before: in the last quarter of its life a certificate was forgotten. */
+/** A certificate in this last fraction of its lifetime is overdue, because agents renew much earlier. */
 const lastPart = 0.25;
-/** Rows that are shown; whoever looks for another one types its name. */
+/** Maximum number of rows. Others are found with the search field. */
 const maxRows = 200;
-/** Fewer are found without typing. */
+/** The search field appears above this number of rows. */
 const manyRows = 15;
 
+/** The page that lists the built-in CA's certificates with their expiration, and revokes them. */
 export function Page(): JSX.Element {
   useTitle(texts.title);
   const status = useLive(routes.pki.status, {}, { everyMs: 30_000 });
@@ -78,7 +79,7 @@ interface Named {
   readonly name: string;
 }
 
-/** Read once: names hardly change. */
+/** Fetches node and server names once, because they rarely change. */
 function useNames(): ReadonlyMap<string, string> {
   const [names, setNames] = useState<ReadonlyMap<string, string>>(new Map());
   useEffect(() => {

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: MPL-2.0
-// Who has a certificate, out of the list of all that were issued. Pure.
+// Prepares the list of issued certificates for display. Pure.
 
 import type { AgentMember, NodeMap, PkiCertificate } from '@serai/api';
 
-/** The newest of each holder, which stands for those before. What ends first comes first. */
+/** Returns the newest certificate of each subject, sorted by expiration. */
 export function newestOfEach(certificates: readonly PkiCertificate[]): readonly PkiCertificate[] {
   const newest = new Map<string, PkiCertificate>();
   for (const certificate of certificates) {
@@ -14,7 +14,7 @@ export function newestOfEach(certificates: readonly PkiCertificate[]): readonly 
   return [...newest.values()].toSorted((a, b) => Date.parse(a.NotAfter) - Date.parse(b.NotAfter));
 }
 
-/** Names of nodes and servers by the ids that certificates hold. */
+/** Maps the node and server IDs in certificates to their names. */
 export function namesOf(
   nodes: Pick<NodeMap, 'ID' | 'Name'> | undefined,
   members: readonly Pick<AgentMember, 'Name' | 'Tags'>[],

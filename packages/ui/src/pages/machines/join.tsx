@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The command by which a new machine joins, with a token that was made for it.
+// The page for adding a machine.
 
 import { parseDuration, routes } from '@serai/api';
 import type { JSX } from 'preact';
@@ -25,6 +25,7 @@ import { joinTexts as texts } from '../../strings/security.ts';
 
 type Role = keyof typeof texts.roles;
 
+/** The page that creates a join token and shows the command to run on a new machine. */
 export function Page(): JSX.Element {
   useTitle(texts.title);
   const { value: status, error, again } = useLive(routes.pki.status, {});
@@ -115,7 +116,7 @@ function NewMachine({ onMade }: { readonly onMade: () => void }): JSX.Element {
 
 function JoinCommand({ token, role }: { readonly token: string; readonly role: Role }): JSX.Element {
   const leader = useLive(routes.status.leader, {}).value ?? '';
-  // The port is told only where it is another one than usual.
+  // Omit the default port.
   const server = leader.replace(/:4647$/, '');
   const command = `serai join ${role === 'server' ? '-server ' : ''}${token}@${server}`;
   return (

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// How safe the cluster is: weak places with what mends them, and what ends soon.
+// The security page.
 
 import { type AttentionItem, type PostureFinding, type PostureReport, routes } from '@serai/api';
 import type { JSX } from 'preact';
@@ -19,9 +19,10 @@ import { useLive } from '../../live/index.ts';
 import { postureTexts as texts } from '../../strings/security.ts';
 
 const tones: Readonly<Record<string, Tone>> = { high: 'bad', medium: 'warn', low: 'busy' };
-/** Places of one finding that are told at first. */
+/** Maximum number of locations listed per finding. */
 const maxPlaces = 5;
 
+/** The security page: the score, findings with their fixes, and credentials that expire soon. */
 export function Page(): JSX.Element {
   useTitle(texts.title);
   const { value: report, error, again } = useLive(routes.operator.posture, {}, { everyMs: 10 * 60_000 });
@@ -68,7 +69,7 @@ function Score({ report, count }: { readonly report: PostureReport; readonly cou
   );
 }
 
-/** What is weak in many places is one thing to know. */
+/** Groups findings of the same check and severity. */
 function byCheck(findings: readonly PostureFinding[]): (readonly PostureFinding[])[] {
   const groups = new Map<string, PostureFinding[]>();
   for (const finding of findings) {

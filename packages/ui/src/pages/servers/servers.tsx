@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The servers: who leads, who is well, how many may fail. Then regions, gossip keys and snapshots.
+// The servers page.
 
 import { ApiError, type ResponseOf, routes } from '@serai/api';
 import type { JSX } from 'preact';
@@ -21,9 +21,10 @@ import { serverTexts as texts } from '../../strings/nodes.ts';
 type Health = ResponseOf<typeof routes.operator.autopilotHealth>;
 type Server = NonNullable<Health['Servers']>[number];
 
-/** No event tells of servers. Milliseconds. */
+/** Polling interval in milliseconds. There are no events for servers. */
 const everyMs = 5_000;
 
+/** The servers page: leader, health and failure tolerance, then regions, gossip keys and snapshots. */
 export function Page(): JSX.Element {
   useTitle(texts.title);
   const { value, error, again } = useLive(routes.operator.autopilotHealth, {}, { everyMs });
@@ -79,7 +80,7 @@ export function Page(): JSX.Element {
   );
 }
 
-/** A region that is not well answers with 429, and with the same object. */
+/** Extracts the health report from an error. An unhealthy region returns it with status 429. */
 function unwell(error: unknown): Health | undefined {
   if (!(error instanceof ApiError) || error.status !== 429) return undefined;
   try {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The names under which tasks are found, and one of them with its addresses.
+// The services page.
 
 import { routes, type ServiceRegistration } from '@serai/api';
 import type { JSX } from 'preact';
@@ -20,6 +20,7 @@ const columns: readonly Column<Service>[] = [
   { key: 'namespace', title: listTexts.namespace, cell: ({ namespace }) => namespace, wide: true },
 ];
 
+/** The page that lists registered services, or the instances of the one selected by `?name=`. */
 export function Page({ query }: PageProps): JSX.Element {
   const name = query.get('name') ?? '';
   return name === '' ? <All /> : <One name={name} namespace={query.get('namespace') ?? 'default'} />;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Names and values. It is stored only when nobody else has changed it meanwhile.
+// The variable form.
 
 import { ApiError, make, routes, Variable, type VariableAnswer } from '@serai/api';
 import type { JSX } from 'preact';
@@ -9,13 +9,14 @@ import { Button, Field, Notice } from '../../design/index.ts';
 import { variableTexts as texts } from '../../strings/security.ts';
 
 interface EditProps {
-  /** undefined: a new one */
+  /** Undefined creates a new variable. */
   readonly variable: VariableAnswer | undefined;
   readonly onSaved: (variable: VariableAnswer) => void;
 }
 
 type Pair = readonly [key: string, value: string];
 
+/** Form to create or edit a variable. It saves with check-and-set, so concurrent changes aren't overwritten. */
 export function EditVariable({ variable, onSaved }: EditProps): JSX.Element {
   const [path, setPath] = useState(variable?.Path ?? '');
   const [namespace, setNamespace] = useState(variable?.Namespace ?? 'default');
@@ -58,7 +59,7 @@ export function EditVariable({ variable, onSaved }: EditProps): JSX.Element {
         </div>
       )}
       {pairs.map(([key, value], at) => (
-        // Rows have no other name than their place.
+        // Rows have no stable ID, so the index is the key.
         <div class="pair" key={at}>
           <Field label={texts.key} bare={at > 0} value={key} onChange={(next) => set(at, [next, value])} />
           <Field

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// One variable. Its values come only when somebody asks for them, which the audit log then says.
+// The variable page.
 
 import { routes, type VariableAnswer } from '@serai/api';
 import type { JSX } from 'preact';
@@ -14,6 +14,7 @@ interface Place {
   readonly namespace: string;
 }
 
+/** The page to view, create or edit a variable. Values are fetched only on request, because reads are audited. */
 export function Page({ params }: PageProps): JSX.Element {
   const { path = '', namespace = 'default' } = params;
   const isNew = path === '';
@@ -84,7 +85,7 @@ function Variable({ place }: { readonly place: Place }): JSX.Element {
   );
 }
 
-/** Tasks may read what lies where their job has its place. */
+/** Describes which tasks can read a variable implicitly, based on its path below `nomad/jobs`. */
 function readersOf(path: string): string {
   const { readers } = texts;
   const parts = path.split('/');

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Variables by their paths. Values stay on the server until somebody asks for them.
+// The variable list.
 
 import { routes } from '@serai/api';
 import type { JSX } from 'preact';
@@ -20,6 +20,7 @@ import { variableTexts as texts } from '../../strings/security.ts';
 
 const rowsPerPage = 50;
 
+/** The page that lists variables by path, without fetching their values. */
 export function Page({ query }: PageProps): JSX.Element {
   useTitle(texts.title);
   const prefix = query.get('prefix') ?? '';

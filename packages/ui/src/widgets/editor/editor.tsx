@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// CodeMirror as a part of a page: its text comes from outside, what is wrong with it stands below and at its lines.
+// A controlled CodeMirror component.
 
 import {
   Annotation,
@@ -16,22 +16,24 @@ import { withStyleSheets } from '../own-styles.ts';
 import { type Mark, placeOf, setMarks } from './marks.ts';
 import { setup } from './setup.ts';
 
+/** Props of the HCL editor. */
 export interface EditorProps {
   readonly label: string;
   readonly value: string;
-  /** undefined: only to read */
+  /** Undefined makes the editor read-only. */
   readonly onChange?: ((value: string) => void) | undefined;
   readonly marks?: readonly Mark[];
-  /** Ctrl-Enter */
+  /** Called on Ctrl-Enter. */
   readonly onSubmit?: (() => void) | undefined;
-  /** lines that are visible at least */
+  /** Minimum number of visible lines. */
   readonly lines?: number;
 }
 
-/** Text that the page has set: nobody typed it. */
+/** Marks changes that come from the `value` prop rather than from typing. */
 const fromPage = Annotation.define<boolean>();
 const noMarks: readonly Mark[] = [];
 
+/** An HCL editor that highlights lines with errors and lists the messages below. */
 export function Editor(props: EditorProps): JSX.Element {
   const { value, marks = noMarks, lines = 12 } = props;
   const room = useRef<HTMLDivElement>(null);
@@ -54,7 +56,7 @@ export function Editor(props: EditorProps): JSX.Element {
     const of = attributesOf(props, isWrong ? described : undefined);
     const effects: StateEffect<unknown>[] = [attributes.current.reconfigure(of), setMarks.of(marks)];
     const [first] = marks;
-    // Who writes stays where he writes.
+    // Don't scroll while the user is typing.
     if (view.current && first && !view.current.hasFocus)
       effects.push(EditorView.scrollIntoView(placeOf(view.current.state, first), { y: 'center' }));
     view.current?.dispatch({ effects });
@@ -85,7 +87,7 @@ export function Editor(props: EditorProps): JSX.Element {
   );
 }
 
-/** What the page wants to hear, always by its newest functions. */
+/** Forwards edits and Ctrl-Enter to the latest callbacks in the props. */
 function ofPage(latest: { readonly current: EditorProps }): Extension {
   const submit = (): boolean => {
     latest.current.onSubmit?.();

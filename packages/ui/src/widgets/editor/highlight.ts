@@ -1,20 +1,23 @@
 // SPDX-License-Identifier: MPL-2.0
-// Splits HCL into pieces that get a colour. Pure; broken text gets some colour, too.
+// HCL syntax highlighting. Pure, and tolerant of invalid input.
 
+/** The syntax category of a highlighted HCL token. */
 export type PieceKind = 'text' | 'comment' | 'string' | 'number' | 'block' | 'key' | 'value';
 
+/** A run of HCL source with one syntax category. */
 export interface Piece {
   readonly kind: PieceKind;
   readonly text: string;
 }
 
-/** Characters that are coloured; longer texts stay plain, so that typing stays quick. */
+/** Maximum length of highlighted source, in characters. Longer files stay plain to keep typing fast. */
 export const maxHighlighted = 200_000;
 
 const pattern =
   /(#[^\n]*|\/\/[^\n]*|\/\*[\s\S]*?(?:\*\/|$))|(<<-?([A-Za-z_]\w*)\n[\s\S]*?(?:\n[ \t]*\3(?=\n|$)|$)|"(?:[^"\\\n]|\\.)*"?)|\b(\d+(?:\.\d+)?)\b|\b(true|false|null)\b|([A-Za-z_][\w-]*)(?=[ \t]*=(?!=))|([A-Za-z_][\w-]*)(?=[ \t]+(?:"[^"\n]*"[ \t]*)*\{)/g;
 const kinds = ['comment', 'string', undefined, 'number', 'value', 'key', 'block'] as const;
 
+/** Splits HCL source into tokens for syntax highlighting. */
 export function highlight(text: string): Piece[] {
   if (text.length > maxHighlighted) return [{ kind: 'text', text }];
   const pieces: Piece[] = [];

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Where text is written that a program reads. Only pages that show it load it: CodeMirror is as large as all the rest.
+// The editor for job files and policies. Only pages that use it load it, because CodeMirror is as large as the rest of the UI.
 
 export { Editor } from './editor.tsx';
 export type { Mark } from './marks.ts';

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Lines that something is wrong with, and the colours of all others, as CodeMirror wants them.
+// CodeMirror decorations for syntax highlighting and error lines.
 
 import {
   type EditorState,
@@ -11,19 +11,20 @@ import {
 import { Decoration, type DecorationSet, EditorView, GutterMarker, gutterLineClass } from '@codemirror/view';
 import { highlight } from './highlight.ts';
 
-/** Something to say about a place. Lines and columns count from 1. */
+/** An error or warning at a position in the editor. Lines and columns start at 1. */
 export interface Mark {
   readonly line: number;
   readonly column?: number | undefined;
   readonly message: string;
 }
 
-/** Where it is in the text; what lies behind its end is at the end. */
+/** Returns the document offset of a diagnostic, clamped to its line and the document. */
 export function placeOf({ doc }: EditorState, { line, column = 1 }: Mark): number {
   const { from, to } = doc.line(Math.min(Math.max(line, 1), doc.lines));
   return Math.min(from + column - 1, to);
 }
 
+/** CodeMirror effect that replaces the editor's diagnostics. */
 export const setMarks = StateEffect.define<readonly Mark[]>();
 
 const wrongLine = Decoration.line({ class: 'cm-wrong' });
@@ -35,7 +36,7 @@ const markedLines = StateField.define<readonly number[]>({
   create: () => [],
   update: (places, { effects, changes, state }) => {
     const set = effects.find((effect) => effect.is(setMarks));
-    // They go with their lines while somebody writes above them.
+    // Markers move with their lines when text above them is edited.
     const now = set ? set.value.map((mark) => placeOf(state, mark)) : places.map((at) => changes.mapPos(at));
     return [...new Set(now.map((at) => state.doc.lineAt(at).from))].sort((a, b) => a - b);
   },
@@ -65,4 +66,5 @@ const colors = StateField.define<DecorationSet>({
   provide: (field) => EditorView.decorations.from(field),
 });
 
+/** CodeMirror extension that highlights HCL syntax and lines with diagnostics. */
 export const marks: Extension = [colors, markedLines];

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What the editor can do. Tab stays a way out, as everywhere in the browser: Enter knows how far to indent.
+// The editor's CodeMirror extensions. Tab moves the focus as elsewhere in the browser, and Enter indents automatically.
 
 import { defaultKeymap, history, historyKeymap } from '@codemirror/commands';
 import { bracketMatching, indentOnInput, indentService, indentUnit } from '@codemirror/language';
@@ -9,10 +9,10 @@ import { drawSelection, EditorView, keymap, lineNumbers } from '@codemirror/view
 import { editorTexts as texts } from '../../strings/editor.ts';
 import { marks } from './marks.ts';
 
-/** Spaces that a block's lines stand further to the right. */
+/** Spaces per indentation level. */
 const step = 2;
 
-/** Spaces before a line: as the one above has, more after an opening bracket, fewer before a closing one. */
+/** Returns a line's indentation in spaces: that of the line above, adjusted for opening and closing brackets. */
 export function depthOf(above: string, line: string): number {
   const before = /^\s*/.exec(above)?.[0].replaceAll('\t', ' '.repeat(step)).length ?? 0;
   const opens = /[{([]\s*(?:#.*|\/\/.*)?$/.test(above) ? step : 0;
@@ -35,7 +35,7 @@ const hcl = EditorState.languageData.of(() => [
   { indentOnInput: /^\s*[})\]]$/, commentTokens: { line: '#', block: { open: '/*', close: '*/' } } },
 ]);
 
-/** Left to the browser, text that replaces coloured text gets its look by inline style, which the content policy forbids. */
+/** Replaces selected text manually. The browser would add inline styles, which the Content Security Policy forbids. */
 const replacing = EditorView.domEventHandlers({
   beforeinput: (event, view) => {
     const chosen = document.getSelection();
@@ -57,6 +57,7 @@ const replacing = EditorView.domEventHandlers({
   },
 });
 
+/** The CodeMirror extensions of every editor: line numbers, history, indentation, search and highlighting. */
 export const setup: Extension = [
   lineNumbers(),
   history(),

@@ -1,4 +1,4 @@
 // SPDX-License-Identifier: MPL-2.0
-// Lists over the whole region, all with the same tools.
+// The shared layout of region-wide list pages.
 
 export { type Chosen, chosenOf, ListPage } from './list-page.tsx';

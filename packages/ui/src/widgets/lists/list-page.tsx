@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// A list over the whole region. Order, filter and page stand in the address, and are the server's work.
+// A region-wide list. Its sort order, filter and page are in the URL, and the server applies them.
 
 import type { ComponentChildren, JSX } from 'preact';
 import { ProblemNotice, setQuery } from '../../app/index.ts';
@@ -19,6 +19,7 @@ import { listTexts as texts } from '../../strings/lists.ts';
 
 const rowsPerPage = 50;
 
+/** The filter, sort order and page of a list, with the matching API request options. */
 export interface Chosen {
   readonly job: string;
   readonly state: string;
@@ -32,10 +33,10 @@ export interface Chosen {
   };
 }
 
-/** Another filter or order starts on the first page. */
+/** Changes the filter or sort order and returns to the first page. */
 const choose = (changes: Readonly<Record<string, string>>): void => setQuery({ ...changes, after: '' });
 
-/** What the address asks for. `state`: the field that the choice of states is about. */
+/** Reads a list's filter, sort order and page from the URL. `state` is the API field that the state filter compares. */
 export function chosenOf(query: URLSearchParams, state: string): Chosen {
   const asked = (name: string): string => query.get(name) ?? '';
   const reverse = query.get('reverse') !== 'no';
@@ -65,13 +66,14 @@ interface ListPageProps<T> {
   readonly columns: readonly Column<T>[];
   readonly keyOf: (row: T) => string;
   readonly href: (row: T) => string;
-  /** false: the list comes in the server's order only */
+  /** False if the route doesn't support sorting. */
   readonly sortable?: boolean;
   readonly none: { readonly title: string; readonly hint: string };
-  /** above the list */
+  /** Rendered above the list. */
   readonly children?: ComponentChildren;
 }
 
+/** A list page with a job filter, a state filter, a sortable table and pagination. */
 export function ListPage<T>(props: ListPageProps<T>): JSX.Element {
   const { title, chosen, answer, columns, none, children } = props;
   const { value, error, again, nextToken } = answer;

@@ -1,16 +1,17 @@
 // SPDX-License-Identifier: MPL-2.0
-// A log line as it would look in a terminal: colours are read, every other code is dropped. Pure.
+// Parses ANSI escape sequences in log lines. Colors and text styles are kept; other sequences are dropped. Pure.
 
+/** A run of log text with one ANSI style. */
 export interface Span {
   readonly text: string;
-  /** classes of the style; '' for plain text */
+  /** CSS classes, or '' for plain text. */
   readonly look: string;
 }
 
 const esc = '\u001b';
 const bell = '\u0007';
 
-/** The line without codes: what people read and search. */
+/** Removes escape sequences and control characters from a log line. */
 export function plainText(line: string): string {
   if (!hasControls(line)) return line;
   let text = '';
@@ -18,7 +19,7 @@ export function plainText(line: string): string {
   return text;
 }
 
-/** Space and tab are the only signs below it that stand for themselves. */
+/** Whether the line contains a control character other than tab. */
 function hasControls(line: string): boolean {
   for (let i = 0; i < line.length; i++) {
     const code = line.charCodeAt(i);
@@ -27,6 +28,7 @@ function hasControls(line: string): boolean {
   return false;
 }
 
+/** Splits a log line into styled spans according to its ANSI escape sequences. */
 export function spansOf(line: string): readonly Span[] {
   if (!hasControls(line)) return [{ text: line, look: '' }];
   const spans: Span[] = [];
@@ -47,7 +49,7 @@ export function spansOf(line: string): readonly Span[] {
       at = end;
       continue;
     }
-    // A progress bar goes back and writes anew: its last state counts.
+    // Progress bars overwrite the line after a carriage return, so keep only the last state.
     if (sign === '\r' && at < line.length - 1) {
       text = '';
       spans.length = 0;
@@ -61,7 +63,7 @@ export function spansOf(line: string): readonly Span[] {
 
 const isHidden = (sign: string): boolean => sign >= '\u007f' && sign < '\u00a0';
 
-/** Position after the sequence that begins at `at`. One without an end takes the rest of the line. */
+/** Returns the offset after the escape sequence at `at`. An unterminated one extends to the end of the line. */
 function endOfSequence(line: string, at: number): number {
   const kind = line.charAt(at + 1);
   if (kind === '[') {
@@ -69,7 +71,7 @@ function endOfSequence(line: string, at: number): number {
     while (end < line.length && !isWithin(line.charAt(end), '@', '~')) end += 1;
     return Math.min(line.length, end + 1);
   }
-  // Titles of windows, links, pictures: up to a bell or ESC \.
+  // Window titles, links and images end with BEL or ESC \.
   if (kind !== '' && ']PX^_'.includes(kind)) {
     const ends = [line.indexOf(bell, at) + 1, line.indexOf(`${esc}\\`, at) + 2].filter((end) => end > 2);
     return ends.length === 0 ? line.length : Math.min(...ends);
@@ -137,7 +139,7 @@ function withCode(look: Look, code: number): Look {
   return look;
 }
 
-/** 256 colours and true ones become the nearest of the eight that can be read on both grounds. */
+/** Maps 256-color and 24-bit codes to the nearest of eight colors that are readable in both themes. */
 function wideColor(rest: readonly number[]): { readonly name: string; readonly length: number } {
   const [kind, a = 0, b = 0, c = 0] = rest;
   if (kind === 2) return { name: nearest(a, b, c), length: 4 };
@@ -156,11 +158,12 @@ function nearest(red: number, green: number, blue: number): string {
   return names[(bits[0] ?? 0) + (bits[1] ?? 0) * 2 + (bits[2] ?? 0) * 4] ?? '';
 }
 
+/** A styled span of log text that is either inside or outside a search match. */
 export interface MarkedSpan extends Span {
   readonly hit: boolean;
 }
 
-/** The same, cut where a match of the pattern begins and ends. */
+/** Splits styled spans at the boundaries of the pattern's matches and flags the matching parts. */
 export function marked(spans: readonly Span[], pattern: RegExp): readonly MarkedSpan[] {
   const text = spans.map((span) => span.text).join('');
   const all = new RegExp(pattern.source, `${pattern.flags}g`);

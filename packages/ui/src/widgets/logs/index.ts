@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Logs of one or many tasks, as they are written.
+// Components that stream the logs of one or more tasks.
 
 export { LastLines } from './last-lines.tsx';
 export { LogViewer } from './log-viewer.tsx';

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What an allocation wrote last: mostly the reason of its end.
+// The tail of an allocation's logs, which usually explains a failure.
 
 import type { JSX } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
@@ -10,7 +10,7 @@ import { LogBook } from './log-book.ts';
 import { LogFeed } from './log-feed.ts';
 
 const maxShown = 12;
-/** Bytes that are read of each log for them. */
+/** Bytes read from the end of each log. */
 const back = 4096;
 
 interface LastLinesProps {
@@ -19,7 +19,7 @@ interface LastLinesProps {
   readonly allocation: string;
 }
 
-/** Nothing where nothing was written, or may be read. */
+/** Shows the last log lines of an allocation. Renders nothing if the logs are empty or unreadable. */
 export function LastLines({ job, namespace, allocation }: LastLinesProps): JSX.Element | null {
   const [book, setBook] = useState<LogBook>();
   useEffect(() => {

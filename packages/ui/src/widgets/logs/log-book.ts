@@ -1,43 +1,47 @@
 // SPDX-License-Identifier: MPL-2.0
-// The lines of one or several logs in the order they came, and those of them that are wanted. Pure but for what it keeps.
+// The in-memory buffer of the log viewer.
 
 import { plainText } from './ansi.ts';
 
-/** Lines that are kept. More: the oldest tenth goes. */
+/** Maximum number of buffered log lines. Beyond it, the oldest tenth is dropped. */
 export const maxLines = 1_000_000;
-/** Characters of one line; the rest is counted. */
+/** Maximum characters kept of one log line. The rest is replaced by a count. */
 export const maxLineLength = 10_000;
 
+/** One buffered log line with its source and time. */
 export interface LogLine {
-  /** position in the list of sources */
+  /** Index into the list of log sources. */
   readonly source: number;
   readonly text: string;
-  /** Unix milliseconds; undefined: not known */
+  /** Unix milliseconds, if known. */
   readonly at: number | undefined;
 }
 
+/** Selects the log lines to show, by search pattern and source. */
 export interface Wanted {
-  /** undefined: all lines */
+  /** Undefined matches all lines. */
   readonly pattern: RegExp | undefined;
-  /** mark: show all lines. with, without: only those. */
+  /** `mark` highlights matches, `with` shows only matching lines, and `without` hides them. */
   readonly mode: 'mark' | 'with' | 'without';
   readonly hidden: ReadonlySet<number>;
 }
 
+/** The log filter that shows every line. */
 export const everything: Wanted = { pattern: undefined, mode: 'mark', hidden: new Set() };
 
+/** A bounded buffer of log lines in arrival order, with a filtered view. */
 export class LogBook {
   #lines: LogLine[] = [];
   #shown: number[] = [];
   #wanted: Wanted = everything;
-  /** lines that were dropped for the limit */
+  /** Number of lines dropped because the buffer was full. */
   dropped = 0;
 
   get length(): number {
     return this.#lines.length;
   }
 
-  /** Positions of the lines that are wanted. */
+  /** Indexes of the lines that pass the filter. */
   get shown(): readonly number[] {
     return this.#shown;
   }
@@ -66,7 +70,7 @@ export class LogBook {
     this.dropped = 0;
   }
 
-  /** The next row after `from` with the pattern in it, round the end; -1: there is none. */
+  /** Returns the next or previous visible row that matches the pattern, wrapping around, or -1. */
   find(from: number, step: 1 | -1): number {
     const { pattern } = this.#wanted;
     const count = this.#shown.length;
@@ -103,7 +107,7 @@ export class LogBook {
   }
 }
 
-/** What people type: `/text/` is a pattern, anything else stands for itself. undefined: nothing, or no valid pattern. */
+/** Parses a log search: `/text/` is a regular expression and anything else is literal. Undefined if empty or invalid. */
 export function patternOf(text: string): RegExp | undefined {
   const typed = /^\/(.+)\/$/.exec(text)?.[1];
   if (text.trim() === '') return undefined;

@@ -1,39 +1,43 @@
 // SPDX-License-Identifier: MPL-2.0
-// Reads the logs of a job into a book: one connection for all of its instances.
+// Streams a job's logs from the API.
 
 import { type ApiClient, type JobLogLine, routes } from '@serai/api';
 import type { LogBook } from './log-book.ts';
 
+/** One log stream: the stdout or stderr of a task in an allocation. */
 export interface LogSource {
   readonly allocation: string;
   readonly task: string;
   readonly type: string;
 }
 
+/** Selects which logs of a job to stream, and from where. */
 export interface LogQuestion {
   readonly job: string;
   readonly namespace: string;
-  /** '' for all of them */
+  /** '' selects all allocations. */
   readonly allocation: string;
   readonly group: string;
   readonly task: string;
-  /** bytes before the end of each log */
+  /** Bytes to read from the end of each log. */
   readonly back: number;
-  /** goes on with what is written from now on; default: true */
+  /** Keeps streaming new output. Defaults to true. */
   readonly follow?: boolean;
 }
 
-/** Milliseconds of work on a long log before the page gets its turn: what has arrived comes without a pause. */
+/** Maximum parsing time before yielding to the browser, in milliseconds. Buffered chunks would otherwise block rendering. */
 const workMs = 8;
 
+/** Dependencies of a log feed. */
 export interface FeedParts {
   readonly client: ApiClient;
   readonly book: LogBook;
   readonly signal: AbortSignal;
-  /** There are new lines, sources or failures. */
+  /** Called when there are new lines, sources or failures. */
   readonly changed: () => void;
 }
 
+/** Streams the logs of all of a job's allocations into a buffer, over one connection. */
 export class LogFeed {
   readonly #parts: FeedParts;
   readonly #known = new Map<string, number>();
@@ -70,7 +74,7 @@ export class LogFeed {
   }
 
   #take({ Alloc, Task = '', Stream = '', Time = '', Text = '', Error: failure }: Partial<JobLogLine>): void {
-    // A sign of life.
+    // A heartbeat.
     if (Alloc === undefined) return;
     const source = this.#indexOf({ allocation: Alloc, task: Task, type: Stream });
     if (failure) this.failures.push(failure);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The lines as a window on a long list: only what is visible exists. It stays at the end while one looks at the end.
+// The virtualized list of log lines.
 
 import type { JSX } from 'preact';
 import { useEffect, useLayoutEffect, useReducer, useRef, useState } from 'preact/hooks';
@@ -9,11 +9,11 @@ import { marked, plainText, spansOf } from './ansi.ts';
 import type { LogBook, LogLine } from './log-book.ts';
 import { Rows } from './rows.ts';
 
-/** Pixels of one row; the style sheet has the same. */
+/** Row height in pixels. Must match the style sheet. */
 const rowPx = 18;
-/** Rows above and below the window that are drawn as well. */
+/** Extra rows rendered above and below the viewport. */
 const marginRows = 20;
-/** Characters of a time, and of the space beside a name. */
+/** Width of the timestamp column, in characters. */
 const timeColumns = 9;
 
 interface LinesProps {
@@ -22,12 +22,13 @@ interface LinesProps {
   readonly pattern: RegExp | undefined;
   readonly wrap: boolean;
   readonly times: Zone | undefined;
-  /** name of a source before its lines; '' for none */
+  /** The label shown before a source's lines, or ''. */
   readonly nameOf: (source: number) => string;
-  /** row to go to */
+  /** The row to scroll to. */
   readonly target: { readonly row: number } | undefined;
 }
 
+/** Renders only the visible log lines, and follows new output while scrolled to the end. */
 export function LogLines(props: LinesProps): JSX.Element {
   const { book, wrap, target, label } = props;
   const room = useRef<HTMLDivElement>(null);
@@ -144,13 +145,13 @@ function Line({ line, rows, names, aimed, pattern, times, nameOf }: LineProps): 
   );
 }
 
-/** As wide as the longest name that is to be seen. */
+/** Width of the longest source label among the recent lines, in characters. */
 function nameColumns({ book, nameOf }: LinesProps): number {
   const sources = new Set(book.shown.slice(-2000).map((at) => book.line(at)?.source ?? 0));
   return Math.min(28, Math.max(0, ...[...sources].map((source) => nameOf(source).length + 1)) || 0);
 }
 
-/** Characters that fit side by side. */
+/** Returns how many characters fit in one row. */
 function useColumns(room: { readonly current: HTMLDivElement | null }, redraw: () => void): number {
   const [columns, setColumns] = useState(120);
   useEffect(() => {
@@ -170,7 +171,7 @@ function useColumns(room: { readonly current: HTMLDivElement | null }, redraw: (
   return columns;
 }
 
-/** `columns` 0: nothing is wrapped. Only new lines are counted while the list stays the same one. */
+/** Computes the wrapped rows of each line, incrementally while the list is unchanged. `columns` of 0 disables wrapping. */
 function useRows(book: LogBook, columns: number): Rows {
   const rows = useRef(new Rows()).current;
   const known = useRef<{ list: readonly number[]; columns: number }>({ list: [], columns: -1 });

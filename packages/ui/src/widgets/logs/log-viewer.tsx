@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Logs with their tools: find, filter, hide, wrap, save. What is chosen stands in the address, for colleagues.
+// The log viewer. Its search, filter and range are in the URL, so that a view can be shared.
 
 import type { JSX } from 'preact';
 import { useEffect, useMemo, useState } from 'preact/hooks';
@@ -11,18 +11,19 @@ import type { LogQuestion, LogSource } from './log-feed.ts';
 import { LogLines } from './log-lines.tsx';
 import { useLogs } from './use-logs.ts';
 
-/** Bytes that are more than any log has. */
+/** A byte count larger than any log, used to read from the start. */
 const allBytes = 2 ** 40;
 
 interface ViewerProps {
   readonly question: Omit<LogQuestion, 'back'>;
-  /** how an allocation is called here */
+  /** Returns the display name of an allocation. */
   readonly nameOf: (allocation: string) => string;
 }
 
 const modes = Object.entries(texts.modes).map(([value, text]) => ({ value, text }));
 const backs = Object.entries(texts.backs).map(([value, text]) => ({ value, text }));
 
+/** Streams a job's or allocation's logs, with search, filtering, line wrapping and download. */
 export function LogViewer({ question, nameOf }: ViewerProps): JSX.Element {
   const { query } = useAddress();
   const back = query.get('back') ?? '65536';
@@ -113,7 +114,7 @@ export function LogViewer({ question, nameOf }: ViewerProps): JSX.Element {
   );
 }
 
-/** From the address: `find`, `lines`, `hide`. */
+/** Reads the log filter from the query parameters `find`, `lines` and `hide`. */
 function useWanted(query: URLSearchParams, sources: number): Wanted {
   const text = query.get('find') ?? '';
   const mode = query.get('lines') ?? 'mark';
@@ -193,7 +194,7 @@ function Sources({
   );
 }
 
-/** Only what differs: instance, task, and the log's kind where there are errors. */
+/** Labels a log source with only the parts that differ between sources: allocation, task and stream. */
 function sourceName(
   { allocation, task, type }: LogSource,
   all: readonly LogSource[],

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
-// Which rows of the screen a line takes when long ones are wrapped. Pure but for what it keeps.
+// Row positions of wrapped log lines.
 
-/** Rows before each line; wrapped lines take several. */
+/** Maps between log lines and screen rows, where a wrapped line takes several rows. */
 export class Rows {
   #ends: number[] = [];
 

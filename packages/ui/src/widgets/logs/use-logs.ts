@@ -1,25 +1,27 @@
 // SPDX-License-Identifier: MPL-2.0
-// The logs that a page shows, read as long as it does.
+// The hook that streams logs into a component.
 
 import { useEffect, useReducer, useRef, useState } from 'preact/hooks';
 import { client, problemText } from '../../app/index.ts';
 import { LogBook } from './log-book.ts';
 import { LogFeed, type LogQuestion } from './log-feed.ts';
 
-/** Milliseconds between two pictures of a log that grows. */
+/** Minimum time between renders of a growing log, in milliseconds. */
 const drawMs = 100;
 
+/** What `useLogs` returns: the buffered lines and the connection's state. */
 export interface Logs {
   readonly book: LogBook;
   readonly feed: LogFeed | undefined;
   readonly state: 'connecting' | 'open' | 'ended';
-  /** why it ended; '' when it just did */
+  /** The error that closed the stream, or ''. */
   readonly problem: string;
   readonly again: () => void;
-  /** Something about the lines has changed. */
+  /** Forces a render after the buffer has changed. */
   readonly redraw: () => void;
 }
 
+/** Streams logs into a buffer for as long as the component is mounted. */
 export function useLogs(question: LogQuestion): Logs {
   const [, draw] = useReducer((count: number) => count + 1, 0);
   const [attempt, setAttempt] = useState(0);

@@ -1,16 +1,18 @@
 // SPDX-License-Identifier: MPL-2.0
-// A program beside a task, over a WebSocket: bytes in both directions, sizes, signs of life.
+// The WebSocket client for running a command in a task.
 
-/** Milliseconds between signs of life, so that no proxy takes the connection for dead. */
+/** Heartbeat interval in milliseconds, which keeps proxies from closing an idle connection. */
 const heartbeatMs = 10_000;
 
+/** How an exec session ended. */
 export interface ExecEnd {
-  /** undefined: it ended without telling how */
+  /** Undefined if the connection closed before an exit code arrived. */
   readonly exitCode: number | undefined;
-  /** why the agent ended it; '' when the connection was cut */
+  /** The agent's reason for closing the session, or '' if the connection was lost. */
   readonly reason: string;
 }
 
+/** The WebSocket URL and callbacks of an exec session. */
 export interface ExecParts {
   readonly address: string;
   readonly onOpen: () => void;
@@ -25,6 +27,7 @@ interface Message {
   readonly result?: { readonly exit_code?: number };
 }
 
+/** A command running in a task, with its input, output and terminal size carried over a WebSocket. */
 export class ExecSession {
   readonly #socket: WebSocket;
   readonly #heartbeat: ReturnType<typeof setInterval>;
@@ -48,7 +51,7 @@ export class ExecSession {
 
   type(text: string): void {
     const bytes = new TextEncoder().encode(text);
-    // A long paste would be too many arguments at once.
+    // Spreading a long paste would exceed the argument limit.
     let binary = '';
     for (const byte of bytes) binary += String.fromCharCode(byte);
     this.#tell({ stdin: { data: btoa(binary) } });

@@ -1,17 +1,18 @@
 // SPDX-License-Identifier: MPL-2.0
-// xterm.js draws colours of 24 bits by styles in the page's text, which the content policy forbids. The nearest of its 256 do
-// as well. Pure but for a sequence that a piece has cut.
+// xterm.js renders 24-bit colors with inline styles, which the Content Security Policy forbids, so they are mapped to its 256-color
+// palette.
 
-/** Characters of an unfinished sequence that wait for the next piece. */
+/** Maximum length of an incomplete escape sequence that is buffered until the next chunk. */
 const maxWaiting = 64;
 const looks = /\u001b\[[\d;:]*m/g;
 const wide = /([34]8)[;:]2[;:](?::|-1[;:])?(\d{1,3})[;:](\d{1,3})[;:](\d{1,3})/g;
 
+/** Rewrites 24-bit color sequences in terminal output to the nearest of 256 colors. */
 export class FewerColors {
   #rest = '';
 
   push(bytes: Uint8Array): Uint8Array {
-    // One character for each byte: text of several bytes stays as it is.
+    // Decode one character per byte, so that multibyte text passes through unchanged.
     let text = this.#rest;
     for (const byte of bytes) text += String.fromCharCode(byte);
     const cut = /\u001b(?:\[[\d;:]*)?$/.exec(text);

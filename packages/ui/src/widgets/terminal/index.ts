@@ -1,4 +1,4 @@
 // SPDX-License-Identifier: MPL-2.0
-// A terminal beside a task. Only pages that show one load it: xterm.js is larger than all the rest.
+// The task terminal. Only pages that use it load it, because xterm.js is larger than the rest of the UI.
 
 export { Terminal } from './terminal.tsx';

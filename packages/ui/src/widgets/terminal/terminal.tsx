@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// A terminal beside a task. It opens at once, and says what to do when it can't.
+// The task terminal, built on xterm.js.
 
 import { routes } from '@serai/api';
 import { FitAddon } from '@xterm/addon-fit';
@@ -21,15 +21,16 @@ interface TerminalProps {
   readonly allocation: string;
   readonly namespace: string;
   readonly task: string;
-  /** '' : a shell */
+  /** '' starts a shell. */
   readonly command: string;
 }
 
 interface End extends ExecEnd {
-  /** something was written before */
+  /** Whether the command produced any output. */
   readonly began: boolean;
 }
 
+/** An interactive terminal in a running task. Connects on mount and explains connection failures. */
 export function Terminal(props: TerminalProps): JSX.Element {
   const { allocation, namespace, task, command } = props;
   const room = useRef<HTMLDivElement>(null);
@@ -50,7 +51,7 @@ export function Terminal(props: TerminalProps): JSX.Element {
   );
 }
 
-/** Returns what ends it. */
+/** Opens the terminal and its exec session. Returns a cleanup function. */
 function connect(room: HTMLElement, address: string, onEnd: (end: End) => void): () => void {
   const { screen, fit } = open(room);
   const colors = new FewerColors();
@@ -68,7 +69,7 @@ function connect(room: HTMLElement, address: string, onEnd: (end: End) => void):
   screen.onResize((size) => session.resize(size));
   const measure = new ResizeObserver(() => fit.fit());
   measure.observe(room);
-  // Ctrl+W deletes a word here, and would close the tab.
+  // Ctrl+W deletes a word in a shell, but would also close the tab.
   const stay = (event: BeforeUnloadEvent): void => event.preventDefault();
   addEventListener('beforeunload', stay);
   return () => {
@@ -88,7 +89,7 @@ function open(room: HTMLElement): { readonly screen: Screen; readonly fit: FitAd
     screenReaderMode: true,
     theme: { background: '#14151a' },
   });
-  // The shell gets every key but the one that leads out.
+  // The shell receives every key except Shift-Tab, which moves the focus out.
   screen.attachCustomKeyEventHandler(({ key, shiftKey }) => key !== 'Tab' || !shiftKey);
   const fit = new FitAddon();
   screen.loadAddon(fit);

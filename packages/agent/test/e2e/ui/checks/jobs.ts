@@ -19,7 +19,7 @@ const stops: readonly Stop[] = [
   ['jobs/calendar', /nightly-backup/, 'calendar'],
   ['jobs/resize-image@default/dispatch', 'width'],
   ['jobs/run', 'Start with an example'],
-  ['design', 'Numbers and pictures', 'all parts of the design'],
+  ['design', 'Statistics and charts', 'all parts of the design'],
   ['nowhere', 'Page not found'],
 ];
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What a policy's text means.
+// Validates a policy and explains what it allows.
 
 import { type ACLExplanation, type ACLPolicyCheck, routes } from '@serai/api';
 import type { JSX } from 'preact';
@@ -9,9 +9,10 @@ import { useLive } from '../../../live/index.ts';
 import { policyTexts as texts } from '../../../strings/security.ts';
 import type { Mark } from '../../../widgets/editor/index.ts';
 
-/** After the last key. Milliseconds. */
+/** Delay between the last keystroke and the check, in milliseconds. */
 const restMs = 300;
 
+/** Has the server validate unsaved policy rules and test an action against them. Debounced. */
 export function useCheck(rules: string, action: string): ACLPolicyCheck | undefined {
   const [asked, ask] = useState({ rules, action });
   useEffect(() => {
@@ -20,7 +21,7 @@ export function useCheck(rules: string, action: string): ACLPolicyCheck | undefi
   }, [rules, action]);
   const Actions = asked.action.trim() === '' ? [] : [asked.action.trim()];
   const { value, error } = useLive(routes.aclExplain.check, { body: { Rules: asked.rules, Actions } });
-  // An action that is none: the rest of the answer is still wanted.
+  // If the action is invalid, check the rules without it.
   const plain = useLive(
     routes.aclExplain.check,
     error === undefined ? undefined : { body: { Rules: asked.rules, Actions: [] } },
@@ -28,7 +29,7 @@ export function useCheck(rules: string, action: string): ACLPolicyCheck | undefi
   return error === undefined ? value : plain.value;
 }
 
-/** `policy:3,5-8: …` or `3:5: …`: the place that the message names. */
+/** Converts a policy's error and warnings to editor diagnostics. Positions look like `policy:3,5-8: …` or `3:5: …`. */
 export function marksOf(check: ACLPolicyCheck | undefined): readonly Mark[] {
   const messages = check ? [check.Problem, ...(check.Warnings ?? [])].filter((text) => text !== '') : [];
   return messages.map((message) => {
@@ -43,6 +44,7 @@ interface ExplainedProps {
   readonly onAction: (action: string) => void;
 }
 
+/** Lists what each rule of a policy grants, with a field to test an action. */
 export function Explained({ check, action, onAction }: ExplainedProps): JSX.Element {
   const rules = check?.Rules ?? [];
   const answer = action.trim() === '' ? undefined : check?.Answers?.[0];

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// All policies.
+// The Policies tab of the access control page.
 
 import { routes } from '@serai/api';
 import type { JSX } from 'preact';
@@ -8,6 +8,7 @@ import { Empty, LinkButton, Loading, Table } from '../../../design/index.ts';
 import { useLive } from '../../../live/index.ts';
 import { accessTexts as texts } from '../../../strings/security.ts';
 
+/** Lists all ACL policies. */
 export function Policies(): JSX.Element {
   const { value, error, again } = useLive(routes.aclPolicies.list, {});
   const manages = useMay(['management']).refused('management') === undefined;

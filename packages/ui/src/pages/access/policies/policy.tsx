@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// One policy as text, and beside it what the text allows: worked out by the server while one writes, before anything is stored.
+// The policy editor.
 
 import { ACLPolicy, ACLToken, make, routes } from '@serai/api';
 import type { JSX } from 'preact';
@@ -20,6 +20,7 @@ import { accessTexts, policyTexts as texts } from '../../../strings/security.ts'
 import { Editor } from '../../../widgets/editor/index.ts';
 import { Explained, marksOf, useCheck } from './explained.tsx';
 
+/** The page to create or edit an ACL policy. It shows what the rules allow before they are saved. */
 export function Page({ params }: PageProps): JSX.Element {
   const name = params['name'] ?? 'new';
   const isNew = name === 'new';

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// A new token: what it may do and how long, then its secret, once.
+// Creating an ACL token.
 
 import { ACLToken, make, parseDuration, routes } from '@serai/api';
 import type { JSX } from 'preact';
@@ -14,6 +14,7 @@ interface NewTokenProps {
   readonly onMade: () => void;
 }
 
+/** Dialog that creates an ACL token and shows its secret ID once. */
 export function NewToken({ onClose, onMade }: NewTokenProps): JSX.Element {
   const [secret, setSecret] = useState('');
   return (

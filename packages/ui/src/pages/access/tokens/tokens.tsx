@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// All tokens: what each may do, and when it ends.
+// The Tokens tab of the access control page.
 
 import { type ACLTokenListStub, routes } from '@serai/api';
 import type { JSX } from 'preact';
@@ -11,6 +11,7 @@ import { shortId } from '../../../objects/index.ts';
 import { accessTexts as texts } from '../../../strings/security.ts';
 import { NewToken } from './new-token.tsx';
 
+/** Lists ACL tokens with their permissions and expiration. */
 export function Tokens(): JSX.Element {
   const { value, error, again } = useLive(routes.aclTokens.list, {});
   const refused = useMay(['management']).refused('management');

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What can be done with a job, the most likely first.
+// The action buttons of the job page.
 
 import { type Job, type JobOverview, routes } from '@serai/api';
 import type { JSX } from 'preact';
@@ -13,6 +13,7 @@ import { ofJob } from './view.ts';
 
 type Open = 'stop' | 'restart' | 'revert' | undefined;
 
+/** The buttons in a job's header, such as roll back, restart, edit and stop, with the most relevant first. */
 export function JobActions({
   job,
   overview,

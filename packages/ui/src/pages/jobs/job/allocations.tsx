@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// All allocations of a job, newest first, in pages.
+// The Allocations tab of a job.
 
 import { routes } from '@serai/api';
 import type { JSX } from 'preact';
@@ -14,6 +14,7 @@ import type { ViewProps } from './view.ts';
 const rowsPerPage = 50;
 const states = ['running', 'pending', 'failed', 'complete', 'lost'] as const;
 
+/** Lists a job's allocations, newest first, with a status filter and pagination. */
 export function Allocations({ job, query }: ViewProps): JSX.Element {
   const status = query.get('status') ?? '';
   const after = query.get('after') ?? '';

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The text of the current version, or what the servers made of it.
+// The Definition tab of a job.
 
 import { ApiError, routes } from '@serai/api';
 import type { JSX } from 'preact';
@@ -10,6 +10,7 @@ import { jobTexts, definitionTexts as texts } from '../../../strings/jobs.ts';
 import { Editor } from '../../../widgets/editor/index.ts';
 import { ofJob, type ViewProps } from './view.ts';
 
+/** Shows the current version's job file, or the parsed job as JSON. */
 export function Definition({ job, query }: ViewProps): JSX.Element {
   const source = useLive(routes.jobs.submission, { ...ofJob(job), query: { version: job.Version } });
   const isMissing = source.error instanceof ApiError && source.error.status === 404;

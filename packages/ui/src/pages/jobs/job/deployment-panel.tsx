@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The deployment that is under way, and what can be decided about it.
+// The active deployment of a job.
 
 import { type Deployment, type DeploymentState, type Job, routes } from '@serai/api';
 import type { JSX } from 'preact';
@@ -12,10 +12,11 @@ import { overviewTexts as texts } from '../../../strings/jobs.ts';
 import { actionTexts } from '../../../strings/objects.ts';
 import { ofJob } from './view.ts';
 
-/** Says no more than the badge. */
+/** This status description is hidden, because it repeats the badge. */
 const plain = 'Deployment is running';
 const underWay = ['running', 'paused', 'pending', 'blocked', 'initializing', 'unblocking'];
 
+/** Shows the progress of a job's active deployment, with buttons to promote, pause or fail it. */
 export function DeploymentPanel({ job }: { readonly job: Job }): JSX.Element | null {
   const { value } = useLive(routes.jobs.deployment, ofJob(job));
   if (!value || !underWay.includes(value.Status)) return null;
@@ -68,7 +69,7 @@ function Progress({ name, group }: { readonly name: string; readonly group: Depl
   );
 }
 
-export const needsPromotion = ({ TaskGroups }: Deployment): boolean =>
+const needsPromotion = ({ TaskGroups }: Deployment): boolean =>
   Object.values(TaskGroups ?? {}).some(
     ({ DesiredCanaries, Promoted, AutoPromote }) => DesiredCanaries > 0 && !Promoted && !AutoPromote,
   );

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// All deployments of a job that are kept.
+// The Deployments tab of a job.
 
 import { type Deployment, routes } from '@serai/api';
 import type { JSX } from 'preact';
@@ -30,6 +30,7 @@ function progressOf({ TaskGroups }: Deployment): string {
   return overviewTexts.healthy(healthy, desired);
 }
 
+/** Lists a job's stored deployments, newest first. */
 export function Deployments({ job }: ViewProps): JSX.Element {
   const { value, error, again } = useLive(routes.jobs.deployments, ofJob(job));
   if (error !== undefined && !value) return <ProblemNotice error={error} again={again} whole />;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The groups of a job: what runs in them, what each allocation asks for, and how many there should be.
+// The task groups section of the job page.
 
 import type { Job, Task, TaskGroup } from '@serai/api';
 import type { JSX } from 'preact';
@@ -9,6 +9,7 @@ import { type Column, mebibytesText, Section, Table } from '../../../design/inde
 import { overviewTexts as texts } from '../../../strings/jobs.ts';
 import { ScaleGroup } from './scale.tsx';
 
+/** Lists a job's task groups with their count, tasks, resources and ports. */
 export function Groups({ job }: { readonly job: Job }): JSX.Element {
   const [scaling, setScaling] = useState<TaskGroup>();
   const canScale = !job.Stop && job.Type === 'service' && !job.Periodic;

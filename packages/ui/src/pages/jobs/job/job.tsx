@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// One job: its head with what can be done, and its parts under addresses of their own.
+// The job page.
 
 import { ApiError, type Job, type JobOverview, routes } from '@serai/api';
 import type { ComponentType, JSX } from 'preact';
@@ -36,6 +36,7 @@ const views: Readonly<Record<string, ComponentType<ViewProps>>> = {
   definition: Definition,
 };
 
+/** The job page: a header with actions, and tabs that each have their own URL. */
 export function Page({ params, query }: PageProps): JSX.Element {
   const { job: id = '', namespace = 'default', view = 'overview' } = params;
   const target = { params: { id }, options: { namespace } };

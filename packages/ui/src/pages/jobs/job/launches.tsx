@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Launches of a periodic or parameterized job: those to come, and those that were.
+// The Launches tab of a job.
 
 import { type JobOverview, routes } from '@serai/api';
 import type { JSX } from 'preact';
@@ -35,6 +35,7 @@ const columns: readonly Column<JobOverview>[] = [
   },
 ];
 
+/** Lists the upcoming and past launches of a periodic or parameterized job. */
 export function Launches({ job, query }: ViewProps): JSX.Element {
   const after = query.get('after') ?? '';
   const { value, error, again, nextToken } = useLive(routes.overview.jobs, {

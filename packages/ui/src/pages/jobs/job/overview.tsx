@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// How a job is: what it waits for, how its deployment goes, its groups, its newest allocations, what changed.
+// The Overview tab of a job.
 
 import { routes } from '@serai/api';
 import type { JSX } from 'preact';
@@ -17,6 +17,7 @@ import { Waiting } from './waiting.tsx';
 
 const newest = 5;
 
+/** Shows a job's placement failures, active deployment, groups, recent allocations and changes. */
 export function Overview({ job, overview }: ViewProps): JSX.Element {
   const hasLaunches = overview?.Launches != null;
   return (

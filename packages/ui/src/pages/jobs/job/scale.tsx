@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Another number of allocations: whether there is room, or what ends.
+// Scaling a task group.
 
 import { type Job, routes, type TaskGroup } from '@serai/api';
 import type { JSX } from 'preact';
@@ -10,7 +10,7 @@ import { useLive } from '../../../live/index.ts';
 import { overviewTexts as texts } from '../../../strings/jobs.ts';
 import { ofJob } from './view.ts';
 
-/** Further ones that the servers look for room for. */
+/** Maximum number of additional allocations for which capacity is checked. */
 const mostMore = 1000;
 
 interface ScaleProps {
@@ -19,6 +19,7 @@ interface ScaleProps {
   readonly onClose: () => void;
 }
 
+/** Dialog that changes a task group's count, and shows whether there is capacity or how many allocations stop. */
 export function ScaleGroup({ job, group, onClose }: ScaleProps): JSX.Element {
   const [text, setText] = useState(String(group.Count));
   const [reason, setReason] = useState('');

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Who changed what, when and why, newest first, with the way back.
+// The change history section of the job page.
 
 import { type Change, type Job, routes } from '@serai/api';
 import type { JSX } from 'preact';
@@ -12,13 +12,14 @@ import { overviewTexts as texts } from '../../../strings/jobs.ts';
 import { actionTexts } from '../../../strings/objects.ts';
 
 const shown = 12;
-/** How far back one may want to know it. Milliseconds. */
+/** How far back changes are listed, in milliseconds. */
 const backMs = 90 * 86_400_000;
-/** The same question for an hour, so that its answer is kept. */
+/** The start time is rounded to this many milliseconds, so that the query stays cached. */
 const stepMs = 3_600_000;
 
 const toneOf = ({ Operation }: Change): Tone => (/deregister|fail|stop/.test(Operation) ? 'off' : 'busy');
 
+/** Lists a job's recent changes, newest first, with a rollback button. */
 export function Timeline({ job }: { readonly job: Job }): JSX.Element | null {
   const [reverting, setReverting] = useState(false);
   const since = Math.floor((nowMs() - backMs) / stepMs) * stepMs * 1e6;

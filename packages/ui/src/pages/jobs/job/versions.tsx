@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The versions of a job that are kept: what each changed, any two compared, and the way back.
+// The Versions tab of a job.
 
 import { type Job, type JobDiff, routes } from '@serai/api';
 import type { JSX } from 'preact';
@@ -12,6 +12,7 @@ import { jobTexts, versionTexts as texts } from '../../../strings/jobs.ts';
 import { actionTexts } from '../../../strings/objects.ts';
 import { ofJob, type ViewProps } from './view.ts';
 
+/** Lists a job's stored versions with their diffs, and buttons to edit or roll back. */
 export function Versions({ job, query }: ViewProps): JSX.Element {
   const against = query.get('against') ?? '';
   const { value, error, again } = useLive(routes.jobs.versions, {

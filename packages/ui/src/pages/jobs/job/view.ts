@@ -1,15 +1,17 @@
 // SPDX-License-Identifier: MPL-2.0
-// What each part of a job's page gets.
+// What the tabs of the job page share.
 
 import type { Job, JobOverview } from '@serai/api';
 
+/** Props of every tab of the job page. */
 export interface ViewProps {
   readonly job: Job;
-  /** undefined until it is known */
+  /** Undefined while loading. */
   readonly overview: JobOverview | undefined;
   readonly query: URLSearchParams;
 }
 
+/** Builds the path parameter and namespace option for a route below `/v1/job/:id`. */
 export const ofJob = ({
   ID,
   Namespace,

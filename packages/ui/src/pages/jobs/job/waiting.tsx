@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Why allocations have no place: what is missing in numbers, the smallest changes, and which nodes are kept out by what.
+// The placement failures section of the job page.
 
 import { type GroupPlacement, type Job, type PlacementObstacle, routes } from '@serai/api';
 import type { JSX } from 'preact';
@@ -8,6 +8,7 @@ import { useLive } from '../../../live/index.ts';
 import { overviewTexts as texts } from '../../../strings/jobs.ts';
 import { ofJob } from './view.ts';
 
+/** Explains why a job's allocations can't be placed, and which changes would allow placement. */
 export function Waiting({ job }: { readonly job: Job }): JSX.Element {
   const groups = useLive(routes.overview.placement, ofJob(job)).value ?? [];
   return (

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// When periodic jobs are launched, as a month.
+// The launch calendar.
 
 import { type JobLaunchTimes, routes } from '@serai/api';
 import type { JSX } from 'preact';
@@ -19,16 +19,17 @@ import { useLive } from '../../../live/index.ts';
 import { jobTexts, launchTexts as texts } from '../../../strings/jobs.ts';
 import { type Day, monthText, readMonth, weeksOf, withLaunches } from './month.ts';
 
-/** Launches that are named on a day. */
+/** Maximum number of launches listed per day. */
 const named = 4;
 
+/** The page that shows the upcoming launches of all periodic jobs in a monthly calendar. */
 export function Page({ query }: PageProps): JSX.Element {
   const zone = usePreference('zone');
   const now = nowMs();
   const month = readMonth(query.get('month'), now, zone);
   const weeks = weeksOf(month, zone);
   const [from = 0, until = 0] = [weeks[0]?.[0]?.startMs, weeks.at(-1)?.at(-1)?.endMs];
-  // What should have been launched before is history: each job's page has it.
+  // Past launches are on each job's page.
   const start = Math.max(from, Math.floor(now / 60_000) * 60_000);
   const { value, error, again } = useLive(
     routes.overview.launchTimes,
@@ -121,7 +122,7 @@ function DayCell({
   );
 }
 
-/** These would fill every day. */
+/** Lists the jobs that launch too often to fit in the calendar. */
 function Often({ jobs }: { readonly jobs: readonly JobLaunchTimes[] }): JSX.Element {
   return (
     <Section title={texts.often}>

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Launching a parameterized job: a field for each value that it takes.
+// Dispatching a parameterized job.
 
 import { type Job, routes } from '@serai/api';
 import type { JSX } from 'preact';
@@ -18,6 +18,7 @@ import { Button, Empty, Field, Loading, Notice, PageHead } from '../../../design
 import { useLive } from '../../../live/index.ts';
 import { jobTexts, dispatchTexts as texts } from '../../../strings/jobs.ts';
 
+/** The page that dispatches a parameterized job, with fields for its metadata and payload. */
 export function Page({ params }: PageProps): JSX.Element {
   const { job: id = '', namespace = 'default' } = params;
   const { value: job, error, again } = useLive(routes.jobs.get, { params: { id }, options: { namespace } });

@@ -1,20 +1,23 @@
 // SPDX-License-Identifier: MPL-2.0
-// A month as weeks of days, in the reader's zone. Pure.
+// Date calculations for the launch calendar, in the user's time zone. Pure.
 
 import type { JobLaunchTimes } from '@serai/api';
 import type { Zone } from '../../../design/format.ts';
 
+/** A calendar month of a specific year. */
 export interface Month {
   readonly year: number;
   /** 0 is January */
   readonly month: number;
 }
 
+/** One scheduled launch of a periodic job. */
 export interface Launch {
   readonly atMs: number;
   readonly job: Pick<JobLaunchTimes, 'ID' | 'Namespace' | 'Name'>;
 }
 
+/** One cell of the launch calendar. `isInside` is false for days of adjacent months. */
 export interface Day {
   readonly date: number;
   readonly startMs: number;
@@ -23,6 +26,7 @@ export interface Day {
   readonly launches: readonly Launch[];
 }
 
+/** Parses `YYYY-MM`, falling back to the current month. */
 export function readMonth(text: string | null, nowMs: number, zone: Zone): Month {
   const [, year, month] = /^(\d{4})-(0[1-9]|1[0-2])$/.exec(text ?? '') ?? [];
   if (year) return { year: Number(year), month: Number(month) - 1 };
@@ -32,12 +36,13 @@ export function readMonth(text: string | null, nowMs: number, zone: Zone): Month
     : { year: now.getFullYear(), month: now.getMonth() };
 }
 
+/** Formats a month as `YYYY-MM`, after adding `step` months. */
 export function monthText({ year, month }: Month, step = 0): string {
   const moved = new Date(Date.UTC(year, month + step, 1));
   return moved.toISOString().slice(0, 7);
 }
 
-/** Weeks begin on Monday. Days of neighbouring months fill the first and the last one. */
+/** Returns a month's weeks, starting on Monday and padded with days of the adjacent months. */
 export function weeksOf({ year, month }: Month, zone: Zone): readonly (readonly Omit<Day, 'launches'>[])[] {
   const at = (day: number): number =>
     zone === 'utc' ? Date.UTC(year, month, day) : new Date(year, month, day).getTime();
@@ -57,6 +62,7 @@ export function weeksOf({ year, month }: Month, zone: Zone): readonly (readonly 
   );
 }
 
+/** Adds each day's launches to the calendar. Skips jobs that launch too often to list. */
 export function withLaunches(
   weeks: ReturnType<typeof weeksOf>,
   jobs: readonly JobLaunchTimes[],

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// All jobs, with their health at a glance. The address holds filter, order and page, so that it can be sent to somebody.
+// The job list. Its filter, sort order and page are in the URL, so that a view can be shared.
 
 import { type JobOverview, type JobOverviewPage, jobStates, routes } from '@serai/api';
 import type { JSX } from 'preact';
@@ -72,9 +72,10 @@ const columns: readonly Column<JobOverview>[] = [
   },
 ];
 
-/** Another filter or order starts on the first page. */
+/** Changes the filter or sort order and returns to the first page. */
 const choose = (changes: Readonly<Record<string, string>>): void => setQuery({ ...changes, after: '' });
 
+/** The page that lists all jobs with their health. */
 export function Page({ query }: PageProps): JSX.Element {
   const asked = (name: string): string => query.get(name) ?? '';
   const [search, state, type, namespace, after] = ['search', 'state', 'type', 'namespace', 'after'].map(

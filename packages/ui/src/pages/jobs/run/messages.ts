@@ -1,20 +1,21 @@
 // SPDX-License-Identifier: MPL-2.0
-// What the agent says of a job file, at its place; and what a plan would do, in words. Pure.
+// Turns job file errors into editor diagnostics, and plans into summaries. Pure.
 
 import type { AllocMetric, JobPlanResult } from '@serai/api';
 import { runTexts as texts } from '../../../strings/jobs.ts';
 import type { Mark } from '../../../widgets/editor/index.ts';
 
+/** Errors in a submitted job, grouped by the editor that shows them. */
 export interface Complaints {
   readonly source: readonly Mark[];
   readonly variables: readonly Mark[];
-  /** what has no place */
+  /** An error without a position. */
   readonly other: string;
 }
 
 const none: Complaints = { source: [], variables: [], other: '' };
 
-/** `Failed to parse job: job:4,5-10: Invalid expression; …` and the line that it quotes. */
+/** Extracts diagnostics from a parse error such as `Failed to parse job: job:4,5-10: Invalid expression; …`. */
 export function complaintsOf(text: string): Complaints {
   const found = [...text.matchAll(/\b(job|variables):(\d+),(\d+)(?:-[\d,]+)?: ([^\n]+)/g)].map(
     ([, where, line, column, message = '']) => ({
@@ -27,7 +28,7 @@ export function complaintsOf(text: string): Complaints {
   return { source: of('job'), variables: of('variables'), other: '' };
 }
 
-/** Where JSON breaks off: browsers say a position or a line. */
+/** Converts a JSON syntax error into a diagnostic. Browsers report either an offset or a line and column. */
 export function jsonComplaint(source: string, message: string): Complaints {
   const [, line, column] = /line (\d+) column (\d+)/.exec(message) ?? [];
   if (line) return { ...none, source: [{ line: Number(line), column: Number(column), message }] };
@@ -39,7 +40,7 @@ export function jsonComplaint(source: string, message: string): Complaints {
   };
 }
 
-/** `3 start, 2 are replaced` for each group. */
+/** Summarizes a plan for each task group, such as `3 to create, 2 to replace`. */
 export function effectsOf(plan: JobPlanResult): readonly (readonly [group: string, text: string])[] {
   return Object.entries(plan.Annotations?.DesiredTGUpdates ?? {}).map(([group, updates]) => {
     const said = Object.entries(texts.effects).flatMap(([name, say]) => {
@@ -50,7 +51,7 @@ export function effectsOf(plan: JobPlanResult): readonly (readonly [group: strin
   });
 }
 
-/** Why nodes are no good, largest number first: `memory is used up on 12 nodes, 9 are ruled out by ${node.class} = gpu`. */
+/** Explains a placement failure, most common reason first: `12 nodes: memory exhausted; 9 nodes: excluded by …`. */
 export function metricText(metric: AllocMetric): string {
   const counted = (counts: Readonly<Record<string, number>> | null, say: (name: string) => string): Said[] =>
     Object.entries(counts ?? {}).map(([name, count]) => ({ count, text: say(name) }));
@@ -71,4 +72,5 @@ interface Said {
 const secrets =
   /AKIA[0-9A-Z]{16}|-----BEGIN [A-Z ]*PRIVATE KEY-----|\bgh[pousr]_[A-Za-z0-9]{30,}|(?:password|passwd|secret|token|api_?key)"?\s*=\s*"(?!\$\{)[^"\s{}]{8,}"/i;
 
+/** Whether a job file appears to contain a password, private key or access token. */
 export const looksSecret = (text: string): boolean => secrets.test(text);

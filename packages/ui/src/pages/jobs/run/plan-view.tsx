@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What running a job would do.
+// The plan section of the job editor.
 
 import type { JobPlanResult } from '@serai/api';
 import type { JSX } from 'preact';
@@ -8,6 +8,7 @@ import { AllocationTable, JobDiffView } from '../../../objects/index.ts';
 import { runTexts as texts } from '../../../strings/jobs.ts';
 import { effectsOf, metricText } from './messages.ts';
 
+/** Shows a job plan: placement failures, warnings, scheduler actions, the diff and preemptions. */
 export function PlanView({ result }: { readonly result: JobPlanResult }): JSX.Element {
   const next = timeOf(result.NextPeriodicLaunch);
   const pushed = result.Annotations?.PreemptedAllocs ?? [];

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Running a job from its text, new or changed: errors at their line, then what it would do, then the button.
+// The job editor: edit a job file, review the plan, then run it.
 
 import { ApiError } from '@serai/api';
 import type { JSX } from 'preact';
@@ -21,7 +21,7 @@ import { type Complaints, complaintsOf, jsonComplaint, looksSecret } from './mes
 import { PlanView } from './plan-view.tsx';
 import { type Draft, draftOf, type Planned, plan, submit } from './submit.ts';
 
-/** New, or with a job in the address that one: its newest version or that of `?version=`. */
+/** The page to run a new job, or to edit the job in the URL at its newest version or at `?version=`. */
 export function Page({ params, query }: PageProps): JSX.Element {
   const { job: id, namespace = 'default' } = params;
   useTitle(id === undefined ? texts.title : texts.editTitle(id));
@@ -30,7 +30,7 @@ export function Page({ params, query }: PageProps): JSX.Element {
   return <Edit id={id} namespace={namespace} version={query.get('version')} />;
 }
 
-/** The text is read once: what others do meanwhile must not take away what is being written. */
+/** Loads the job file once, so that changes by others don't overwrite the user's edits. */
 function Edit(props: {
   readonly id: string;
   readonly namespace: string;
@@ -177,7 +177,7 @@ function FileButton({ onText }: { readonly onText: (text: string) => void }): JS
   );
 }
 
-/** The browser asks before text is lost. */
+/** Makes the browser ask for confirmation before discarding unsaved edits. */
 function useUnsaved(changed: boolean): void {
   useEffect(() => {
     if (!changed) return;

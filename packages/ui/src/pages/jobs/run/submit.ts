@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// From text to a running job: parse, plan, register.
+// The API calls of the job editor: parse, plan and register.
 
 import {
   ApiError,
@@ -11,20 +11,22 @@ import {
 } from '@serai/api';
 import { client } from '../../../app/index.ts';
 
+/** The contents of the job editor: the job file and its variable values. */
 export interface Draft {
   readonly source: string;
   readonly variables: string;
-  /** as they were given to the version that is edited */
+  /** The `-var` flags that the edited version was submitted with. */
   readonly flags: Readonly<Record<string, string>> | null;
 }
 
+/** A draft together with its parsed job and plan result. */
 export interface Planned {
   readonly draft: Draft;
   readonly job: Input<JobSpec>;
   readonly result: JobPlanResult;
 }
 
-/** What a version was submitted with; where that is not kept, what the servers made of it. `version` null: the newest one. */
+/** Loads a version's job file, or the job as JSON if the file isn't stored. A null `version` selects the newest. */
 export async function draftOf(
   job: { readonly ID: string; readonly Namespace: string },
   version: string | null,
@@ -45,8 +47,8 @@ export async function draftOf(
   }
 }
 
-/** A file as `job inspect` prints it. */
-export const isJson = (source: string): boolean => source.trimStart().startsWith('{');
+/** Whether the source is JSON, as `job inspect` prints it, rather than HCL. */
+const isJson = (source: string): boolean => source.trimStart().startsWith('{');
 
 /** @throws SyntaxError for JSON, ApiError for HCL */
 async function parse({ source, variables, flags }: Draft): Promise<Input<JobSpec>> {
@@ -67,6 +69,7 @@ async function parse({ source, variables, flags }: Draft): Promise<Input<JobSpec
 
 const namespaceOf = (job: Input<JobSpec>): string => job?.Namespace || 'default';
 
+/** Parses a draft and requests its plan, with a diff. */
 export async function plan(draft: Draft): Promise<Planned> {
   const job = await parse(draft);
   const result = await client().value(routes.jobs.plan, {
@@ -77,7 +80,7 @@ export async function plan(draft: Draft): Promise<Planned> {
   return { draft, job, result };
 }
 
-/** Only what was planned: when somebody changed the job since, it is refused. */
+/** Registers a planned job. The server rejects it if the job has changed since the plan. */
 export async function submit({ draft, job, result }: Planned): Promise<void> {
   const Submission: Input<JobSubmission> = {
     Source: draft.source,

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Nodes as rows: sorted, filtered and cut into pages by the server.
+// The list view of the nodes page.
 
 import { type NodeListStub, routes } from '@serai/api';
 import type { JSX } from 'preact';
@@ -69,7 +69,7 @@ function cpuText({ Allocated, NodeResources, ReservedResources }: NodeListStub):
   return all > 0 ? percentText((Allocated?.CPU ?? 0) / all) : '';
 }
 
-/** What each word of the filter is in the words of the server's. */
+/** The API filter expression for each state. */
 const filters: Readonly<Record<string, string>> = {
   ready: 'Status == ready and SchedulingEligibility == eligible',
   ineligible: 'Status == ready and SchedulingEligibility == ineligible and DrainStrategy is empty',
@@ -79,6 +79,7 @@ const filters: Readonly<Record<string, string>> = {
   down: 'Status == down',
 };
 
+/** A table of nodes that the server sorts, filters and paginates. */
 export function NodeList({ query }: { readonly query: URLSearchParams }): JSX.Element {
   const [name, state, after] = ['name', 'state', 'after'].map((key) => query.get(key) ?? '') as [
     string,

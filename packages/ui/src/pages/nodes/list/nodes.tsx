@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// All nodes: as a picture of who is full, gone or busy, or as a list.
+// The nodes page.
 
 import type { JSX } from 'preact';
 import { useMemo } from 'preact/hooks';
@@ -34,6 +34,7 @@ import { NodeList } from './node-list.tsx';
 const options = <K extends string>(names: Readonly<Record<K, string>>): { value: K; text: string }[] =>
   (Object.keys(names) as K[]).map((value) => ({ value, text: names[value] }));
 
+/** The page that shows all nodes, as a utilization map or as a list. */
 export function Page({ query }: PageProps): JSX.Element {
   useTitle(texts.title);
   const { nodes, error } = useNodeSet();

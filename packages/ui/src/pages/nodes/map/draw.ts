@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: MPL-2.0
-// Paints the picture. Full nodes are seen by height and colour, those that take no work by their own signs.
+// Draws the node map on a canvas. Fill level and color show utilization, and symbols mark nodes that aren't ready.
 
 import type { Tone } from '../../../design/index.ts';
 import type { Cell, Layout } from './layout.ts';
 import type { MapNode, MapState, Measure } from './node-set.ts';
 
+/** The theme's colors and font, resolved for drawing the node map. */
 export interface Colors {
   readonly text: string;
   readonly muted: string;
@@ -14,7 +15,7 @@ export interface Colors {
   readonly font: string;
 }
 
-/** Colours are pairs that the browser resolves: read from an element that wears them. */
+/** Resolves the theme's CSS color variables through a temporary element, because a canvas can't use them. */
 export function colorsOf(element: HTMLElement): Colors {
   const probe = document.createElement('span');
   element.append(probe);
@@ -35,6 +36,7 @@ export function colorsOf(element: HTMLElement): Colors {
   return colors;
 }
 
+/** The tone of each node state on the map. */
 export const toneOf: Readonly<Record<MapState, Tone>> = {
   ready: 'good',
   ineligible: 'off',
@@ -44,21 +46,22 @@ export const toneOf: Readonly<Record<MapState, Tone>> = {
   down: 'bad',
 };
 
-/** As the meters of a node's page. */
+/** The tone of a utilization, with the same thresholds as `Meter`. */
 function fullness(share: number): Tone {
   return share >= 0.95 ? 'bad' : share >= 0.8 ? 'warn' : 'busy';
 }
 
+/** Everything needed to draw the node map. */
 export interface Scene {
   readonly layout: Layout;
   readonly colors: Colors;
   readonly measure: Measure;
   readonly heading: (name: string, count: number) => string;
-  /** below the name, where there is room */
+  /** The text below a node's name on large cells. */
   readonly line: (node: MapNode) => string;
 }
 
-/** `before` is what the canvas shows: then only what differs is painted, which is what thousands of nodes need. */
+/** Draws the node map. Given the layout already on the canvas as `before`, it redraws only changed cells. */
 export function draw(context: CanvasRenderingContext2D, scene: Scene, before?: Layout): void {
   const { layout, colors, heading } = scene;
   context.textBaseline = 'middle';
@@ -138,7 +141,7 @@ function drawCard(context: CanvasRenderingContext2D, cell: Cell, scene: Scene): 
   context.restore();
 }
 
-/** A cross: gone. A stroke: takes nothing. A wedge: on its way. */
+/** Draws a cross (down), slash (disconnected), dash (ineligible) or wedge (draining, initializing). */
 function drawSign(
   context: CanvasRenderingContext2D,
   { x, y }: Cell,

@@ -1,29 +1,32 @@
 // SPDX-License-Identifier: MPL-2.0
-// Where each node stands in the picture. Pure: sizes in CSS pixels.
+// Computes the layout of the node map, in CSS pixels. Pure.
 
 import type { MapNode, NodeGroup } from './node-set.ts';
 
+/** A node and its position on the map, in CSS pixels. */
 export interface Cell {
   readonly node: MapNode;
   readonly x: number;
   readonly y: number;
 }
 
+/** A group's heading on the node map. */
 export interface Heading {
   readonly text: string;
   readonly count: number;
   readonly y: number;
 }
 
+/** Positions and sizes of everything on the node map, in CSS pixels. */
 export interface Layout {
   readonly cells: readonly Cell[];
   readonly headings: readonly Heading[];
-  /** of each cell */
+  /** Size of each cell. */
   readonly width: number;
   readonly height: number;
-  /** of the whole picture */
+  /** Height of the whole map. */
   readonly total: number;
-  /** cells have room for the name */
+  /** Whether cells are large enough to show the node's name. */
   readonly named: boolean;
 }
 
@@ -37,7 +40,7 @@ interface CellSize {
   readonly gap: number;
 }
 
-/** Few nodes have room for their names, thousands are squares. */
+/** Cell sizes by node count: labeled cards for a few nodes, small squares for thousands. */
 const sizes: readonly CellSize[] = [
   { most: 60, width: 164, height: 72, gap: 8 },
   { most: 400, width: 36, height: 36, gap: 4 },
@@ -45,6 +48,7 @@ const sizes: readonly CellSize[] = [
   { most: Infinity, width: 12, height: 12, gap: 2 },
 ];
 
+/** Arranges groups of nodes in a grid of the given width. */
 export function layOut(groups: readonly NodeGroup[], room: number): Layout {
   const count = groups.reduce((sum, { nodes }) => sum + nodes.length, 0);
   const size = sizes.find(({ most }) => count <= most) ?? (sizes.at(-1) as CellSize);
@@ -69,7 +73,7 @@ export function layOut(groups: readonly NodeGroup[], room: number): Layout {
   return { cells, headings, width, height: size.height, total: Math.max(0, y - gapBelow), named };
 }
 
-/** Every place is where it was, whoever stands there now. */
+/** Whether two layouts have the same positions and headings, regardless of which node is in each cell. */
 export function isSameShape(a: Layout, b: Layout): boolean {
   return (
     a.cells.length === b.cells.length &&
@@ -82,7 +86,7 @@ export function isSameShape(a: Layout, b: Layout): boolean {
   );
 }
 
-/** Position of the cell at this point; -1: there is none. Cells lie in rows, so the row is found first. */
+/** Returns the index of the cell at a point, or -1. Uses binary search. */
 export function cellAt({ cells, width, height }: Layout, x: number, y: number): number {
   let [low, high] = [0, cells.length - 1];
   while (low <= high) {
@@ -96,7 +100,7 @@ export function cellAt({ cells, width, height }: Layout, x: number, y: number): 
   return -1;
 }
 
-/** The next cell in a direction of the arrow keys. */
+/** Returns the index of the adjacent cell in the direction of an arrow key. */
 export function neighbour({ cells }: Layout, from: number, key: string): number {
   const here = cells[from];
   if (!here) return cells.length > 0 ? 0 : -1;

@@ -1,12 +1,16 @@
 // SPDX-License-Identifier: MPL-2.0
-// All nodes as the picture needs them, brought up to date by columns of what changed. Pure.
+// The node map's data, updated from columnar deltas. Pure.
 
 import { type NodeMap, nodeMapStates } from '@serai/api';
 
+/** A node's state on the map, such as ready, draining or down. */
 export type MapState = (typeof nodeMapStates)[number];
+/** The resource whose utilization the node map shows. */
 export type Measure = 'memory' | 'cpu' | 'disk';
+/** The attribute by which the node map groups nodes. */
 export type Grouping = 'datacenter' | 'pool' | 'class' | 'state';
 
+/** One node as the map shows it. */
 export interface MapNode {
   readonly id: string;
   readonly name: string;
@@ -14,7 +18,7 @@ export interface MapNode {
   readonly pool: string;
   readonly class: string;
   readonly state: MapState;
-  /** parts that are promised, 0 to 1 */
+  /** Allocated fractions of each resource, from 0 to 1. */
   readonly memory: number;
   readonly cpu: number;
   readonly disk: number;
@@ -22,12 +26,12 @@ export interface MapNode {
   readonly allocations: number;
 }
 
-/** By id, in the order of their names. */
+/** All nodes of the map by ID, sorted by name. */
 export type NodeSet = ReadonlyMap<string, MapNode>;
 
 const order = new Intl.Collator('en', { numeric: true });
 
-/** The same set when nothing changed. Sorted only when nodes came: with thousands that takes longer than a frame. */
+/** Applies a delta, returning the same set if it is empty. Sorts only after additions or renames, because that can take over a frame. */
 export function withChanges(before: NodeSet, map: NodeMap): NodeSet {
   const ids = map.ID ?? [];
   const gone = map.Gone ?? [];
@@ -62,12 +66,13 @@ function nodeAt(map: NodeMap, at: number, id: string): MapNode {
   };
 }
 
+/** The nodes under one heading of the map. */
 export interface NodeGroup {
   readonly name: string;
   readonly nodes: readonly MapNode[];
 }
 
-/** Groups by name, nodes as they come: nobody moves because it got fuller. */
+/** Groups nodes by an attribute and sorts the groups by name. Nodes keep their order, so utilization never moves them. */
 export function grouped(nodes: Iterable<MapNode>, by: Grouping): readonly NodeGroup[] {
   const groups = new Map<string, MapNode[]>();
   for (const node of nodes) {
@@ -80,7 +85,7 @@ export function grouped(nodes: Iterable<MapNode>, by: Grouping): readonly NodeGr
     .sort((a, b) => order.compare(a.name, b.name));
 }
 
-/** What is promised of all that the ready ones have: large nodes count more. */
+/** Returns the allocated fraction of a resource across all ready nodes. Memory is weighted by node size. */
 export function shareOf(nodes: Iterable<MapNode>, measure: Measure): number {
   let [used, all] = [0, 0];
   for (const node of nodes) {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The picture as an element: it is painted when something changed, and leads to the node that is clicked.
+// The node map component.
 
 import type { JSX, TargetedMouseEvent } from 'preact';
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
@@ -14,10 +14,11 @@ import type { MapNode, Measure, NodeGroup } from './node-set.ts';
 interface PictureProps {
   readonly groups: readonly NodeGroup[];
   readonly measure: Measure;
-  /** for who can't see it */
+  /** Description for screen readers. */
   readonly label: string;
 }
 
+/** A canvas that shows the utilization and state of every node. Click or Enter opens a node. */
 export function Picture({ groups, measure, label }: PictureProps): JSX.Element {
   const room = useRef<HTMLDivElement>(null);
   const canvas = useRef<HTMLCanvasElement>(null);
@@ -112,12 +113,12 @@ interface Shown {
 }
 
 interface Painted extends Shown {
-  /** how much the canvas holds, and in which colours */
+  /** Identifies the scale, width, resource and theme. A change forces a full redraw. */
   readonly look: string;
   readonly colors: Colors;
 }
 
-/** Returns what the canvas shows now. */
+/** Draws the map and returns what the canvas now shows. */
 function paint(canvas: HTMLCanvasElement, shown: Shown, before: Painted | undefined): Painted | undefined {
   const context = canvas.getContext('2d');
   const place = canvas.parentElement;

@@ -1,20 +1,22 @@
 // SPDX-License-Identifier: MPL-2.0
-// The set of all nodes, kept fresh by what changed: a small question each second, none while the page is hidden.
+// Keeps the node map's data current.
 
 import { routes } from '@serai/api';
 import { useEffect, useState } from 'preact/hooks';
 import { client } from '../../../app/index.ts';
 import { type NodeSet, withChanges } from './node-set.ts';
 
-/** Between two questions. Milliseconds. */
+/** Polling interval in milliseconds. */
 const everyMs = 1_000;
 
+/** What `useNodeSet` returns: the nodes and the latest error. */
 export interface Nodes {
-  /** undefined: not there yet */
+  /** Undefined while loading. */
   readonly nodes: NodeSet | undefined;
   readonly error: unknown;
 }
 
+/** Returns all nodes for the map, polling for deltas every second while the tab is visible. */
 export function useNodeSet(): Nodes {
   const [found, set] = useState<Nodes>({ nodes: undefined, error: undefined });
   useEffect(() => {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Emptying a node, and whether it takes new work. Before a drain the page says what it will hit.
+// The action buttons of the node page.
 
 import { type ResponseOf, routes } from '@serai/api';
 import type { JSX } from 'preact';
@@ -16,6 +16,7 @@ interface ActionsProps {
   readonly refused: string | undefined;
 }
 
+/** Buttons to drain a node or change its eligibility. A drain shows its impact first. */
 export function NodeActions({ node, refused }: ActionsProps): JSX.Element {
   const [open, setOpen] = useState<'drain' | 'stop' | undefined>();
   const { act } = useActor();
@@ -53,7 +54,7 @@ export function NodeActions({ node, refused }: ActionsProps): JSX.Element {
 }
 
 const hourNs = 3_600_000_000_000;
-/** Nanoseconds; 0: none, below: at once. */
+/** Drain deadlines in nanoseconds. 0 means no deadline, and a negative value forces the drain immediately. */
 const deadlines: Readonly<Record<keyof typeof texts.deadlines, number>> = {
   '1h': hourNs,
   '4h': 4 * hourNs,

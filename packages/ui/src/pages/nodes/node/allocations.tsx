@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What runs on the node, and ran there lately.
+// The Allocations tab of a node.
 
 import { type ResponseOf, routes } from '@serai/api';
 import type { JSX } from 'preact';
@@ -12,6 +12,7 @@ import { oneNodeTexts as texts } from '../../../strings/nodes.ts';
 const rowsPerPage = 50;
 const live = 'DesiredStatus == run and (ClientStatus == running or ClientStatus == pending)';
 
+/** Lists a node's current and recent allocations, with the progress of a drain. */
 export function Allocations(props: {
   readonly node: ResponseOf<typeof routes.nodes.get>;
   readonly query: URLSearchParams;

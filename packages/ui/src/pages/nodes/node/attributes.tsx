@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: MPL-2.0
-// All that was found out about the machine: what constraints of jobs can ask for.
+// The Attributes tab of a node.
 
 import type { JSX } from 'preact';
 import { setQuery } from '../../../app/index.ts';
 import { CopyButton, Empty, Field, Table } from '../../../design/index.ts';
 import { oneNodeTexts as texts } from '../../../strings/nodes.ts';
 
+/** A searchable table of a node's fingerprinted attributes, which job constraints can use. */
 export function Attributes(props: {
   readonly attributes: Readonly<Record<string, string>> | null;
   readonly query: URLSearchParams;

@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: MPL-2.0
-// What happened to the node, newest first.
+// The Events tab of a node.
 
 import type { NodeEvent } from '@serai/api';
 import type { JSX } from 'preact';
 import { Empty, Table, Time, timeOf } from '../../../design/index.ts';
 import { oneNodeTexts as texts } from '../../../strings/nodes.ts';
 
+/** Lists a node's events, newest first. */
 export function Events({ events }: { readonly events: readonly NodeEvent[] | null }): JSX.Element {
   return (
     <Table

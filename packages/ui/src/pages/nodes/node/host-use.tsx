@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What the machine itself uses, since the page is open.
+// The usage charts of the node page.
 
 import { routes } from '@serai/api';
 import type { JSX } from 'preact';
@@ -9,7 +9,7 @@ import { useLive } from '../../../live/index.ts';
 import { oneNodeTexts as texts } from '../../../strings/nodes.ts';
 
 const everyMs = 3_000;
-/** Points that are kept: ten minutes. */
+/** Samples kept per chart: ten minutes. */
 const maxPoints = 200;
 
 interface Moment {
@@ -18,6 +18,7 @@ interface Moment {
   readonly cpu: number;
 }
 
+/** Charts a node's actual memory and CPU usage since the page was opened. */
 export function HostUse({ id }: { readonly id: string }): JSX.Element {
   const { value, error } = useLive(routes.client.stats, { query: { node_id: id } }, { everyMs });
   const [moments, set] = useState<readonly Moment[]>([]);
@@ -30,7 +31,7 @@ export function HostUse({ id }: { readonly id: string }): JSX.Element {
     set((before) => (before.at(-1)?.at === at ? before : [...before.slice(1 - maxPoints), now]));
   }, [value]);
   if (value === undefined && error !== undefined) return <p class="muted">{texts.unreachable}</p>;
-  // One moment is a line as well.
+  // Duplicate a single sample, so that it draws a line.
   const [first] = moments;
   const shown = first && moments.length === 1 ? [{ ...first, at: first.at - everyMs }, first] : moments;
   const points = (field: 'memory' | 'cpu'): Point[] =>

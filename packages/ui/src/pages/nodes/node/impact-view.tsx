@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What an action would hit, as the server works it out now.
+// The impact preview of the drain dialog.
 
 import { type Impact, type RouteInput, routes } from '@serai/api';
 import type { JSX } from 'preact';
@@ -8,9 +8,10 @@ import { Notice, Shape, type Tone } from '../../../design/index.ts';
 import { useLive } from '../../../live/index.ts';
 import { impactTexts as texts } from '../../../strings/nodes.ts';
 
-/** Allocations without a place that are named. */
+/** Maximum number of unplaceable allocations that are listed. */
 const maxNamed = 8;
 
+/** Shows which allocations and services an action would affect, as computed by the server. */
 export function ImpactView({
   query,
 }: {

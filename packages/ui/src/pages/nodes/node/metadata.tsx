@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Metadata by which jobs choose nodes: from the configuration, and what was set since.
+// The Metadata tab of a node.
 
 import { type ResponseOf, routes } from '@serai/api';
 import type { JSX } from 'preact';
@@ -9,6 +9,7 @@ import { Button, Empty, Field, Loading, Table } from '../../../design/index.ts';
 import { useLive } from '../../../live/index.ts';
 import { oneNodeTexts as texts } from '../../../strings/nodes.ts';
 
+/** Lists a node's static and dynamic metadata, with a form to change it. */
 export function Metadata({ node }: { readonly node: ResponseOf<typeof routes.nodes.get> }): JSX.Element {
   const query = { node_id: node.ID };
   const { value: meta, error, again } = useLive(routes.client.readMeta, { query });

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// One node: how it is, what runs there, what it has, and the ways to empty it.
+// The node page.
 
 import { type Node, type ResponseOf, routes } from '@serai/api';
 import type { JSX } from 'preact';
@@ -32,6 +32,7 @@ type Shown = ResponseOf<typeof routes.nodes.get>;
 const views = ['allocations', 'attributes', 'meta', 'events'] as const;
 type View = (typeof views)[number];
 
+/** The node page: status, resources, allocations, attributes, metadata and events. */
 export function Page({ params, query }: PageProps): JSX.Element {
   const { node: id = '', view: named = '' } = params;
   const view = views.find((each) => each === named) ?? 'allocations';
@@ -102,7 +103,7 @@ function Head({ node }: { readonly node: Shown }): JSX.Element {
   );
 }
 
-/** Drivers that are there and fail, and why the node itself does. */
+/** Shows why the node isn't ready, and which detected drivers are unhealthy. */
 function Trouble({ node }: { readonly node: Shown }): JSX.Element {
   const broken = Object.entries(node.Drivers ?? {}).filter(
     ([, { Detected, Healthy }]) => Detected && !Healthy,

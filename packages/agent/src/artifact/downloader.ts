@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The agent's side: starts a fetcher for each artifact, and ends it when it takes too long.
+// The agent's side of a download: starts a fetcher process for each artifact, and kills it on timeout.
 
 import { mkdir, readFile } from 'node:fs/promises';
 import { homedir } from 'node:os';
@@ -13,15 +13,16 @@ import { unwalled, type WallOptions, walled } from './sandbox.ts';
 import { parseSource } from './source/artifact-source.ts';
 import { shown } from './source/detect.ts';
 
+/** Settings from the client's `artifact` block. */
 export interface DownloaderOptions {
-  /** the agent's own */
+  /** The agent's private state directory. */
   readonly stateDir: string;
   readonly limits: FetchLimits;
   readonly timeouts: { readonly httpMs: number; readonly gitMs: number; readonly s3Ms: number };
-  /** false: fetchers see what the agent sees */
+  /** If false, fetchers run without a sandbox. */
   readonly isolated: boolean;
   readonly extraPaths: readonly string[];
-  /** variables that fetchers get: proxies, keys for stores */
+  /** Environment variables for fetchers, such as proxies and S3 credentials. */
   readonly env: Readonly<Record<string, string>>;
 }
 
@@ -31,23 +32,26 @@ export interface DownloaderDependencies {
   readonly random: Random;
 }
 
+/** The source and options of one artifact to download. */
 export type ArtifactOrder = Omit<FetchOrder, 'limits' | 'knownHosts'>;
 
+/** The directory that an artifact is downloaded to, with its owner, cancellation and progress callback. */
 export interface DownloadPlace {
-  /** exists and is empty; what was wanted is in it as `content` */
+  /** An existing empty directory. The result is placed in its `content` entry. */
   readonly directory: string;
-  /** undefined: the agent's user */
+  /** Owner of the downloaded files. Undefined for the agent's user. */
   readonly owner: { readonly uid: number; readonly gid: number } | undefined;
   readonly signal: AbortSignal;
   readonly onProgress: (progress: { readonly bytes: number; readonly totalBytes: number | null }) => void;
 }
 
-/** Users that systemd keeps free for processes without one, all below 65,536: containers have no others. */
+/** systemd's range for dynamic users. It is below 65,536, the highest ID that containers usually map. */
 const uids = { first: 61_184, count: 4_336 };
 /** Approximate number of characters kept of an artifact fetcher's error output. The rest is dropped. */
 const maxComplaint = 2_000;
 const timeoutKeys = { http: 'http_read_timeout', git: 'git_timeout', s3: 's3_timeout' } as const;
 
+/** Downloads artifacts, each in its own sandboxed process. */
 export class Downloader {
   readonly #options: DownloaderOptions;
   readonly #deps: DownloaderDependencies;
@@ -57,7 +61,7 @@ export class Downloader {
     this.#deps = dependencies;
   }
 
-  /** @throws AppError that says what to change; `unavailable` and `timeout`: another try may succeed. */
+  /** Downloads one artifact. @throws AppError; a retry may succeed after `unavailable` or `timeout` */
   async get(order: ArtifactOrder, place: DownloadPlace): Promise<void> {
     const { getter, url } = parseSource(order.source, order.options);
     const { limits, timeouts, stateDir } = this.#options;
@@ -68,12 +72,12 @@ export class Downloader {
     const session = await this.#deps.supervisor.open(this.#spec(place, mountPoint));
     const timeoutMs = timeouts[`${getter}Ms`];
     const ends = Promise.withResolvers<never>();
-    const onAbort = (): void => ends.reject(new AppError('canceled', 'the download was ended'));
+    const onAbort = (): void => ends.reject(new AppError('canceled', 'the download was canceled'));
     const timer = this.#deps.clock.after(timeoutMs, () =>
       ends.reject(
         new AppError(
           'timeout',
-          `${shown(url.href)} did not come within ${timeoutMs / 1000} s (client.artifact.${timeoutKeys[getter]})`,
+          `${shown(url.href)} was not downloaded within ${timeoutMs / 1000} s (client.artifact.${timeoutKeys[getter]})`,
         ),
       ),
     );
@@ -122,12 +126,12 @@ export class Downloader {
     if (last?.kind === 'failed') throw new AppError(last.code, last.message);
     if (last?.kind === 'done' && exitCode === 0) return;
     const said = complaint.trim().split('\n').at(-1) ?? '';
-    const why = said === '' ? `its process ended with ${exitCode}` : said;
+    const why = said === '' ? `its process exited with code ${exitCode}` : said;
     if (last !== undefined || !this.#options.isolated)
-      throw new AppError('unavailable', `the download broke off: ${why}`);
+      throw new AppError('unavailable', `the download was interrupted: ${why}`);
     throw new AppError(
       'unavailable',
-      `the download could not be shut off from the node's files: ${why}. It needs unshare, mount and setpriv (util-linux), and a kernel that allows them; client { artifact { disable_filesystem_isolation = true } } does without`,
+      `the download could not be sandboxed: ${why}. It needs unshare, mount and setpriv (util-linux), and a kernel that allows them; client { artifact { disable_filesystem_isolation = true } } disables the sandbox`,
     );
   }
 }
@@ -136,7 +140,7 @@ function parseReport(line: string): FetchReport | undefined {
   try {
     return JSON.parse(line) as FetchReport;
   } catch {
-    // not from the fetcher itself
+    // The line came from a child process, not from the fetcher.
     return undefined;
   }
 }

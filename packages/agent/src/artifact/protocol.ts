@@ -1,40 +1,44 @@
 // SPDX-License-Identifier: MPL-2.0
-// What agent and fetcher say to each other: one JSON document to its input, JSON lines from its output.
+// The protocol between agent and fetcher: one JSON request on standard input, and JSON lines on standard output.
 
 import type { ErrorCode } from '#base';
 
+/** The request that the agent sends to an artifact fetcher. */
 export interface FetchOrder {
-  /** as in the job, interpolated */
+  /** The job's `source`, interpolated. */
   readonly source: string;
   readonly options: Readonly<Record<string, string>>;
-  /** for http and https */
+  /** Headers for HTTP and HTTPS sources. */
   readonly headers: Readonly<Record<string, string>>;
   readonly mode: 'any' | 'file' | 'dir';
-  /** how a single file is called in the end; '': as it is called there */
+  /** The name for a single file. Empty to keep the source's name. */
   readonly fileName: string;
-  /** certificates are not checked */
+  /** Skips certificate verification. */
   readonly insecure: boolean;
   readonly limits: FetchLimits;
-  /** keys of SSH hosts that the agent's user knows, besides the machine's */
+  /** The known_hosts file of the agent's user, used in addition to the system's. */
   readonly knownHosts: string;
 }
 
+/** Size limits for one artifact. 0 is unlimited. */
 export interface FetchLimits {
   readonly downloadBytes: number;
   readonly unpackedBytes: number;
   readonly files: number;
 }
 
+/** A progress or result message from an artifact fetcher to the agent. */
 export type FetchReport =
   | { readonly kind: 'progress'; readonly bytes: number; readonly totalBytes: number | null }
   | { readonly kind: 'done' }
   | { readonly kind: 'failed'; readonly code: ErrorCode; readonly message: string };
 
-/** Names in the directory that the fetcher is given. */
+/** Name of the result in a fetcher's working directory. */
 export const fetchedName = 'content';
+/** Name of the temporary directory in a fetcher's working directory. */
 export const scratchName = 'scratch';
 
-/** The keys of the agent's configuration, for messages. */
+/** The agent configuration key of each artifact limit, for error messages. */
 export const limitKeys: Readonly<Record<keyof FetchLimits, string>> = {
   downloadBytes: 'client.artifact.http_max_size',
   unpackedBytes: 'client.artifact.decompression_size_limit',

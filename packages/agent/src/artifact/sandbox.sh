@@ -1,6 +1,6 @@
 #!/bin/sh
 # SPDX-License-Identifier: MPL-2.0
-# Builds the sandbox of an artifact fetcher and runs the fetcher in it. Started by wall.ts as the first process of new mount
+# Builds the sandbox of an artifact fetcher and runs the fetcher in it. Started by sandbox.ts as the first process of new mount
 # and PID namespaces.
 #
 # usage: sandbox.sh root work program entry node uid owner node-flags [extra path ...]

@@ -6,29 +6,31 @@
 import { installPaths } from '#base';
 import type { SessionSpec } from '#supervisor';
 
+/** The paths, user and environment of an artifact fetcher's sandbox. */
 export interface WallOptions {
-  /** empty, the agent's own: the new root is mounted there, for the fetcher alone */
+  /** An empty directory on which the new root is mounted, in the fetcher's own mount namespace. */
   readonly mountPoint: string;
-  /** the folder that it is given */
+  /** The fetcher's working directory. */
   readonly directory: string;
-  /** the folder of this program, and the fetcher in it */
+  /** Serai's installation directory. `entry` is the fetcher's path in it. */
   readonly program: string;
   readonly entry: string;
   readonly node: string;
-  /** a number that no user of the machine has */
+  /** A user ID that no account on the host has. */
   readonly uid: number;
-  /** whom the files belong to in the end; undefined: the agent's user */
+  /** Final owner of the files. Undefined for the agent's user. */
   readonly owner: { readonly uid: number; readonly gid: number } | undefined;
   readonly isRoot: boolean;
-  /** folders and files that are shown besides, read-only */
+  /** Additional host paths to mount read-only. */
   readonly extraPaths: readonly string[];
   readonly env: Readonly<Record<string, string>>;
 }
 
-/** Certificates are those of the machine as well. */
+/** The fetcher also trusts the host's CA certificates. */
 const nodeFlags = ['--use-system-ca', '--disable-warning=ExperimentalWarning'];
 export const wallPath = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
 
+/** Returns the command that runs an artifact fetcher in its sandbox. */
 export function walled(options: WallOptions): SessionSpec {
   const { isRoot, owner, uid } = options;
   const own = isRoot ? { uid: 0, gid: 0 } : undefined;

@@ -4,6 +4,7 @@
 import type { Stats } from 'node:fs';
 import { lstat, opendir } from 'node:fs/promises';
 
+/** A file, directory or link that `walkTree` found. */
 export interface TreeEntry {
   /** The absolute path. */
   readonly path: Buffer;

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
-// What a task driver is. One conformance suite (test/conformance/driver-suite.ts) runs against every driver.
+// The task driver interface. One conformance suite (test/conformance/driver-suite.ts) runs against every driver.
 //
-// A driver never keeps what it can't find again: everything needed to re-attach after the agent was killed is in the
-// handle that `start` returns, which the client stores before it reports the task as running.
+// Everything needed to reattach after the agent was killed is in the handle that `start` returns, which the client stores
+// before it reports the task as running.
 
 import type { Readable, Writable } from 'node:stream';
 import type {
@@ -14,30 +14,32 @@ import type {
 } from '@serai/api';
 import type { Identity } from '#supervisor';
 
+/** The optional features that a task driver supports. */
 export interface DriverCapabilities {
   readonly sendSignals: boolean;
   readonly exec: boolean;
-  /** what of the host's file system a task sees */
+  /** How tasks are isolated from the host's file system. */
   readonly fsIsolation: 'none' | 'chroot' | 'image';
-  /** tasks see what `TaskSetup.mounts` lists; without it a task that needs a mount fails */
+  /** Whether `TaskSetup.mounts` is supported. If not, a task that needs a mount fails. */
   readonly mounts: boolean;
-  /** tasks join `TaskSetup.network`; without it a group that has a network of its own fails */
+  /** Whether `TaskSetup.network` is supported. If not, a group with its own network fails. */
   readonly networks: boolean;
 }
 
+/** A driver's health and node attributes. */
 export interface DriverFingerprint {
-  /** undetected: not on this machine; the driver's attributes disappear from the node */
+  /** `undetected` means not installed or disabled, and removes the driver's attributes from the node. */
   readonly health: 'healthy' | 'unhealthy' | 'undetected';
   readonly description: string;
-  /** e.g. `driver.raw_exec: "1"`, `driver.java.version: "17"` */
+  /** For example `driver.raw_exec: "1"` or `driver.java.version: "17"`. */
   readonly attributes: Readonly<Record<string, string>>;
 }
 
 /** The absolute paths of a task's directories. */
 export interface TaskPaths {
-  /** shared between the tasks of the allocation: `<alloc>/alloc` */
+  /** `<alloc>/alloc`, which the allocation's tasks share. */
   readonly sharedDir: string;
-  /** root of the task: `<alloc>/<task>` */
+  /** `<alloc>/<task>`, the task's root. */
   readonly taskDir: string;
   /** `<alloc>/<task>/local` */
   readonly localDir: string;
@@ -46,8 +48,8 @@ export interface TaskPaths {
   /** `<alloc>/alloc/logs`: `<task>.stdout.0`, `<task>.stderr.0`, …; the highest number is the newest file */
   readonly logDir: string;
   /**
-   * Private to driver and supervisor, never writable for the task: pipes, pid and exit files. Of this task alone; the
-   * next start of the same task may use it again. What still runs out of it at a start is killed first.
+   * The task's private directory for driver and supervisor files (pipes, pid, exit status), which the task can't write to.
+   * It is reused across restarts, and a start first kills any process that still runs from it.
    */
   readonly stateDir: string;
 }
@@ -57,54 +59,55 @@ export interface TaskPaths {
  * and stored with the task's handle, so it may hold only JSON values.
  */
 export interface TaskSetup {
-  /** complete environment, nothing is inherited from the agent */
+  /** The complete environment. Nothing is inherited from the agent. */
   readonly env: Readonly<Record<string, string>>;
-  /** whom it runs as; null: the agent's own user, or a user of the image's (`TaskStart.userName`) */
+  /** The user to run as. Null for the agent's user, or for a user of the image (`TaskStart.userName`). */
   readonly user: Identity | null;
-  /** files and folders of the host that it sees, besides its own; only with `capabilities.mounts` */
+  /** Additional host paths to mount. Requires `capabilities.mounts`. */
   readonly mounts: readonly Mount[];
-  /** files below /dev of what the scheduler has given it; drivers that isolate nothing leave all of them open */
+  /** Device nodes that the scheduler assigned. Drivers without isolation expose all devices anyway. */
   readonly devices: readonly string[];
-  /** what it shares with the tasks of its group; null: it is on the network of the host */
+  /** The group's network namespace. Null for the host network. */
   readonly network: NetworkNamespace | null;
 }
 
+/** A host path that is mounted into a task. */
 export interface Mount {
-  /** absolute, on the host; what it leads to was checked by whoever asks for it */
+  /** Absolute host path. The caller has already validated it. */
   readonly source: string;
-  /** absolute, as the task sees it */
+  /** Absolute path inside the task. */
   readonly target: string;
   readonly readOnly: boolean;
-  /** whether later mounts below it are seen on the other side */
+  /** The direction in which later mounts below it propagate. */
   readonly propagation: 'private' | 'host-to-task' | 'bidirectional';
 }
 
 /** A network namespace that outlives the agent. */
 export interface NetworkNamespace {
-  /** a file by which it is joined */
+  /** The namespace file to join. */
   readonly path: string;
-  /** what the driver that made it holds it with (docker: a container's id); null: the client made it */
+  /** The driver's reference to what keeps it alive, such as Docker's pause container. Null if only the client does. */
   readonly holder: string | null;
-  /** what its tasks call their machine, where they can have a name of their own; `/etc/hosts` has it as well */
+  /** The host name of its tasks, which is also listed in `/etc/hosts`. */
   readonly hostname: string;
 }
 
-/** Where a task is reached in a network that its driver has put it into. */
+/** A task's address and ports in a network that its driver manages. */
 export interface DriverNetwork {
   readonly address: string;
-  /** others are told of it unless the job says something else */
+  /** Whether services advertise this address by default. */
   readonly advertised: boolean;
-  /** where the task listens, by label, for ports that the driver's own configuration names */
+  /** Port numbers by label, for ports from the driver's own configuration. */
   readonly ports: Readonly<Record<string, number>>;
 }
 
-/** Gets the tasks of a group into one network namespace, for a driver whose runtime can't join one by its path. */
+/** Creates or joins a group's network namespace, for a driver whose runtime can't join one by path. */
 export interface NamespaceMaker {
-  /** It may get them into one that exists: then `adopt` is asked before `create`. */
+  /** Whether to try `adopt` before `create`. */
   readonly mayAdopt: boolean;
   /**
-   * Resolves when tasks can join the namespace at `path`, which the client has made and goes on making while this runs; null: they
-   * can't, and `create` has to make one. Nothing is left then.
+   * Lets tasks join the namespace at `path`, which the client is still configuring. Returns null, leaving nothing behind,
+   * if that is impossible and `create` must be used.
    */
   adopt(request: {
     readonly allocId: string;
@@ -112,13 +115,13 @@ export interface NamespaceMaker {
     readonly path: string;
   }): Promise<NetworkNamespace | null>;
   /**
-   * Resolves when the namespace exists: with a loopback that is up and nothing else; the client adds the rest. It lasts
-   * until `destroy`, whatever happens to the agent, and what an earlier call left of the same allocation is replaced.
+   * Creates a namespace with only a loopback interface, replacing an earlier one of the allocation. It outlives the agent
+   * and lasts until `destroy`.
    */
   create(request: { readonly allocId: string; readonly hostname: string }): Promise<NetworkNamespace>;
   /**
-   * Resolves when it is gone, and at once when it had gone before. null: the agent was killed before it could note what
-   * `create` had made.
+   * Removes a namespace, and succeeds if it is already gone. `namespace` is null if the agent was killed before it
+   * recorded the result of `create`.
    */
   destroy(allocId: string, namespace: NetworkNamespace | null): Promise<void>;
 }
@@ -126,29 +129,31 @@ export interface NamespaceMaker {
 /** The empty task setup, to which hooks add. */
 export const bareSetup: TaskSetup = { env: {}, user: null, mounts: [], devices: [], network: null };
 
+/** Everything that a driver needs to start a task. */
 export interface TaskStart extends TaskSetup {
-  /** unique for each start: `<allocId>/<task>/<8 hex>` */
+  /** Unique for each start: `<allocId>/<task>/<8 hex>`. */
   readonly id: string;
   readonly allocId: string;
   readonly taskName: string;
   readonly jobName: string;
-  /** what else people know it by */
+  /** The task's job, group and node, for labels. */
   readonly owner: TaskOwner;
-  /** other tasks of its group: they can change what is in the shared directory while this one starts */
+  /** Number of other tasks in the group. They can modify the shared directory while this one starts. */
   readonly siblings: number;
-  /** as the job has it, for tasks whose users are those of an image; empty: the image says */
+  /** The job's `user`, for drivers that resolve it in an image. Empty for the image's default. */
   readonly userName: string;
-  /** of the group's network: where the host listens for it, and where it listens itself */
+  /** The group's port mappings. */
   readonly ports: readonly AllocatedPortMapping[];
-  /** of the group's network; null: as the host resolves names */
+  /** The group's DNS settings. Null for the host's. */
   readonly dns: DNSConfig | null;
-  /** what `parseConfig` returned */
+  /** The result of `parseConfig`. */
   readonly config: unknown;
   readonly paths: TaskPaths;
   readonly resources: AllocatedTaskResources;
   readonly logs: LogConfig;
 }
 
+/** The job, group and node that a task belongs to. */
 export interface TaskOwner {
   readonly jobId: string;
   readonly namespace: string;
@@ -159,24 +164,26 @@ export interface TaskOwner {
 
 /** Cancellation and progress reporting for a task start, which may take minutes if something must be downloaded. */
 export interface StartContext {
-  /** aborted when nobody wants the task any more; what can't be undone at once may go on */
+  /** Aborted when the task is no longer wanted. Work that can't be interrupted may continue. */
   readonly signal: AbortSignal;
-  /** tells users what is being done, among the task's events */
+  /** Reports progress as a task event. */
   readonly tell: (message: string, details?: Readonly<Record<string, string>>) => void;
 }
 
+/** The result of starting a task: the handle with which to recover it. */
 export interface StartedTask {
   /** JSON value, stored by the client; `recover` gets it back. Small (< 4 KiB), no secrets. */
   readonly handle: unknown;
 }
 
+/** How a task or an exec command exited. */
 export interface ExitResult {
-  /** 128 + signal when a signal ended it; -1 when nobody knows (`error` says why) */
+  /** 128 + signal if a signal killed it, or -1 if unknown (see `error`). */
   readonly exitCode: number;
-  /** number of the signal that ended it, or 0 */
+  /** The signal that killed it, or 0. */
   readonly signal: number;
   readonly oomKilled: boolean;
-  /** why the result could not be told; the task then counts as failed */
+  /** Why the exit status is unknown. The task then counts as failed. */
   readonly error?: string;
   /** Why some of the task's output is missing from its log files. It does not make the task fail. */
   readonly logError?: string;
@@ -189,37 +196,38 @@ export interface TerminalSize {
 
 /** A command to run in a task's environment. */
 export interface TaskExec extends TaskSetup {
-  /** program and arguments; the program is looked for as the task's own command is */
+  /** The command and its arguments. It is resolved like the task's own command. */
   readonly command: readonly string[];
-  /** it gets a terminal of this size; undefined: pipes */
+  /** Allocates a terminal of this size. Undefined for pipes. */
   readonly terminal?: TerminalSize | undefined;
   readonly paths: Pick<TaskPaths, 'taskDir' | 'localDir'>;
 }
 
 /** A running command in a task. The caller must `kill` it or wait for it to exit. */
 export interface ExecSession {
-  /** Errors are swallowed: a program may close its input. Ending it is the end of input, in a terminal as well. */
+  /** Ending it sends end of input, even to a terminal. Write errors are ignored, since the process may close its input. */
   readonly stdin: Writable;
-  /** Paused at first. What nobody reads holds the program up: both have to be read. */
+  /** Initially paused. Both output streams must be read, or the process blocks. */
   readonly stdout: Readable;
   /** Empty with a terminal. */
   readonly stderr: Readable;
-  /** Without a terminal nothing happens. */
+  /** Resizes the terminal, if there is one. */
   resize(size: TerminalSize): void;
-  /** SIGKILL for the program and all it left behind; `wait` resolves soon. May be called again. */
+  /** Sends SIGKILL to the process and its descendants. It is idempotent. */
   kill(): void;
-  /** Resolves when nothing of it runs any more; what it wrote may still be read. Never rejects. */
+  /** Resolves when all its processes have exited. Output may remain to be read. Never rejects. */
   wait(): Promise<ExitResult>;
 }
 
+/** A task driver: starts, signals, stops and recovers tasks of one kind, such as Docker containers. */
 export interface TaskDriver {
   readonly name: string;
   readonly capabilities: DriverCapabilities;
-  /** whom tasks run as that name nobody; left out: the agent's own user, or that of the image; empty: always the agent's */
+  /** The user for tasks that name none. Undefined for the agent's or the image's user, and empty for always the agent's. */
   readonly defaultUser?: string;
   /**
-   * Left out: its tasks join any namespace by path. One driver of a group makes the namespace for all its tasks; those of
-   * other drivers join it by path.
+   * Set if the driver's tasks can't join a network namespace by path. It then creates the namespace for the whole group,
+   * and tasks of other drivers join that.
    */
   readonly namespaces?: NamespaceMaker;
   /**
@@ -234,43 +242,42 @@ export interface TaskDriver {
   prepareConfig?(config: Readonly<Record<string, unknown>>): () => void;
   fingerprint(signal: AbortSignal): Promise<DriverFingerprint>;
   /**
-   * Resolves when the process exists; without a context nobody gives up or listens. @throws AppError when it can't be started (command not found);
-   * the codes `unavailable`, `timeout` and `limit` say that another try may succeed.
+   * Starts a task, and resolves when its process exists. @throws AppError if it can't be started; a retry may succeed
+   * after `unavailable`, `timeout` or `limit`
    */
   start(task: TaskStart, context?: StartContext): Promise<StartedTask>;
   /**
-   * Re-attach after an agent restart: true when the task runs here, false when all there is of it is how it ended. The
-   * paths are those of now: a directory that was copied leads to nothing of the original's.
-   * @throws AppError `not-found` when nothing of the task is left, and when nobody saw it end.
+   * Reattaches to a task after an agent restart. Returns true if it is running, and false if only its exit status remains.
+   * `paths` are the current ones, so a copied directory never attaches to the original's task.
+   * @throws AppError `not-found` if the task is gone and its exit was not recorded
    */
   recover(task: Pick<TaskStart, 'id' | 'paths'>, handle: unknown): Promise<boolean>;
-  /** Resolves when the task has ended, also if that happened while no agent ran. Rejects only when aborted. */
+  /** Resolves when the task has exited, even if that happened while no agent ran. Rejects only when aborted. */
   wait(taskId: string, signal: AbortSignal): Promise<ExitResult>;
   /**
-   * Sends the signal (empty: the driver's own choice) to the main process, waits, then kills everything that is left
-   * of the task. Resolves when it is gone; at once when it had ended.
+   * Sends the signal (empty for the driver's default) to the main process, and kills all remaining processes after the
+   * timeout. Resolves when the task is gone.
    */
   stop(taskId: string, options: { signal: string; timeoutMs: number }): Promise<void>;
-  /** @throws AppError `not-found` when it has ended, `invalid` for an unknown signal. */
+  /** Signals the main process. @throws AppError `not-found` if it has exited, `invalid` for an unknown signal */
   signal(taskId: string, signal: string): Promise<void>;
   stats(taskId: string): Promise<TaskResourceUsage>;
   /** Bytes that a task has written outside its allocation's directory, on the file system with this device number. */
   layerBytes?(taskId: string, device: number): Promise<number>;
-  /** Where a running task is reached, or why it is in no network of the driver's. Left out: none of its tasks is. */
+  /** Returns a running task's address in the driver's network, or a string that says why it has none. */
   network?(taskId: string): Promise<DriverNetwork | string>;
   /**
-   * Runs a program in the task's directory, environment and cgroup and as its user. It ends with the task at the
-   * latest. Resolves when the process exists.
-   * @throws AppError `not-found` when the task has ended, `unsupported` without `capabilities.exec`, and as `start`.
+   * Starts a command with the task's directory, environment, cgroup and user. It is killed when the task exits.
+   * @throws AppError `not-found` if the task has exited, `unsupported` without `capabilities.exec`, or as `start` does
    */
   exec(taskId: string, request: TaskExec): Promise<ExecSession>;
   /** Forgets the task and removes what the driver made for it. Kills it first when it still runs. */
   destroy(taskId: string): Promise<void>;
   /**
-   * Called once the servers have said what belongs to this node: removes what this node has made before for others, and
-   * may ask again as long as the agent runs. Returns how many tasks that were. Left out: the supervisor finds all that
-   * this driver starts. Recovery may still be under way: a task for which `isRecorded` is true must be kept, even if
-   * `recover` has not been called for it yet.
+   * Removes this node's leftover tasks and returns their number. It is called once the servers have listed the node's
+   * allocations, and may keep using the callbacks afterwards. Drivers whose tasks all have a supervisor don't need it.
+   * Recovery may still be under way: a task for which `isRecorded` is true must be kept, even if `recover` has not been
+   * called for it yet.
    */
   sweep?(isKnown: (allocId: string) => boolean, isRecorded?: IsRecorded): Promise<number>;
 }

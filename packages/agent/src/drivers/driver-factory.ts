@@ -8,17 +8,18 @@ import type { TaskDriver } from './contract.ts';
 /** The `config` of a driver's `plugin` block in the agent configuration. */
 export type PluginConfig = Readonly<Record<string, unknown>>;
 
+/** The services and client settings that task drivers are created with. */
 export interface DriverDependencies {
   readonly supervisor: Supervisor;
   readonly clock: Clock;
   readonly log: Logger;
-  /** MHz of one core, to tell CPU use in the unit that jobs ask for */
+  /** Speed of one core, for reporting CPU usage in MHz. */
   readonly coreMhz: number;
-  /** marks what a driver makes outside of this machine's processes as this node's; left out: it is nobody's */
+  /** Returns the node's ID, with which drivers label external resources such as containers. */
   readonly nodeId?: () => Promise<string>;
   /** Directory for what a driver must remember across restarts; if absent, it is kept in memory only. */
   readonly stateDir?: string;
-  /** the client's `chroot_env`: what tasks with a root of their own see of the machine; empty: the usual folders */
+  /** The client's `chroot_env`: host directories to mount in sandboxes. Empty for the defaults. */
   readonly chroot?: Readonly<Record<string, string>>;
   /** The client's `options`, which say which users tasks may run as. */
   readonly clientOptions?: Readonly<Record<string, string>>;

@@ -13,7 +13,7 @@ import { mockDriver } from './mock/mock-driver.ts';
 import { qemuDriver } from './qemu/qemu-driver.ts';
 import { rawExecDriver } from './raw-exec/raw-exec-driver.ts';
 
-/** Every driver there is, in the order in which they are listed to users. */
+/** All drivers, in the order in which they are listed to users. */
 const factories: Readonly<Record<string, DriverFactory>> = {
   docker: dockerDriver,
   exec: execDriver,
@@ -25,10 +25,11 @@ const factories: Readonly<Record<string, DriverFactory>> = {
 
 export interface DriverRegistryOptions
   extends Pick<DriverDependencies, 'chroot' | 'clientOptions' | 'privatePaths'> {
-  /** by the plugin's name; names of other drivers are no error */
+  /** Plugin configuration by driver name. Unknown names are ignored. */
   readonly plugins: Readonly<Record<string, PluginConfig>>;
 }
 
+/** The names of all built-in task drivers. */
 export const driverNames: readonly string[] = Object.keys(factories);
 
 /** The plugin configuration in effect after a reload. Keys that need a restart keep their running value. */
@@ -41,12 +42,13 @@ export function reloadedPluginConfig<T extends PluginConfig>(name: string, runni
   ]) as T;
 }
 
+/** A client's task drivers by name, created from its `plugin` blocks. */
 export class DriverRegistry {
   readonly #drivers = new Map<string, TaskDriver>();
   readonly #deps: DriverDependencies;
   #plugins: DriverRegistryOptions['plugins'];
 
-  /** @throws AppError `invalid` for a plugin block that the driver does not understand. */
+  /** @throws AppError `invalid` for an invalid plugin block */
   constructor(options: DriverRegistryOptions, deps: DriverDependencies) {
     const { plugins, ...shared } = options;
     this.#deps = { ...deps, ...shared };
@@ -83,7 +85,7 @@ export class DriverRegistry {
     return [...this.#drivers.keys()];
   }
 
-  /** @throws AppError `not-found` that lists the drivers there are. */
+  /** Returns a driver. @throws AppError `not-found` that lists the available drivers */
   get(name: string): TaskDriver {
     const driver = this.#drivers.get(name);
     if (driver) return driver;

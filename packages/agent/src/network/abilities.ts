@@ -1,17 +1,18 @@
 // SPDX-License-Identifier: MPL-2.0
-// Which networks this machine can give to allocations, and what keeps it from more.
+// Detects which network modes this host supports, and why others are unavailable.
 
 import { bridgePlugins } from './bridge-network.ts';
 import { readNetworks } from './cni/network-files.ts';
 import { listPlugins, missingPlugins, pluginFolders } from './cni/plugin-folders.ts';
 import type { NetworkMachine } from './machine.ts';
 
+/** The network modes that this host can provide to allocations. */
 export interface NetworkAbilities {
-  /** why groups can't have the network "bridge" here; empty: they can */
+  /** Why bridge mode is unavailable. Empty if it works. */
   readonly bridgeProblem: string;
-  /** CNI networks of the operator, by name */
+  /** Names of the operator's CNI networks. */
   readonly cniNetworks: readonly string[];
-  /** descriptions of networks that can't be used */
+  /** Errors in CNI configuration files. */
   readonly problems: readonly string[];
 }
 
@@ -20,7 +21,7 @@ export interface AbilityOptions {
   readonly cniConfigDir: string;
 }
 
-/** Looks as often as it is asked to: plugins are often installed after the agent. */
+/** Detects the host's CNI plugins and networks. It checks again on each call, since plugins are often installed later. */
 export class NetworkScout {
   readonly #options: AbilityOptions;
   readonly #machine: NetworkMachine;
@@ -39,13 +40,13 @@ export class NetworkScout {
     const problem = await machineProblem(this.#machine);
     return {
       bridgeProblem: problem ?? (missing.length > 0 ? missingPlugins(missing, folders) : ''),
-      // without them nothing can be joined to any network
+      // Without the host's networking tools, no network can be joined.
       cniNetworks: problem === undefined ? [...networks.keys()] : [],
       problems,
     };
   }
 
-  /** Versions of the CNI plugins, by name. Each is run for it, once. */
+  /** Returns the CNI plugins' versions by name. Each plugin is run once. */
   async versions(): Promise<Readonly<Record<string, string>>> {
     const plugins = await listPlugins(pluginFolders(this.#options.cniPath));
     const versions = await Promise.all(
@@ -67,8 +68,8 @@ export class NetworkScout {
 }
 
 /**
- * Without anything to do a plugin tells its version, `CNI bridge plugin v1.1.1`. Where a distribution has left that out, the
- * newest version of the protocol stands for it. Empty: it is no plugin.
+ * Parses the version that a CNI plugin prints without arguments, such as `CNI bridge plugin v1.1.1`. Falls back to the
+ * newest protocol version, since some distributions omit it. Returns '' if the binary is not a plugin.
  */
 export function pluginVersion(said: string): string {
   const own = /plugin (v?\d+\.\d+\.\d+\S*)/.exec(said)?.[1];
@@ -78,15 +79,15 @@ export function pluginVersion(said: string): string {
 
 async function machineProblem(machine: NetworkMachine): Promise<string | undefined> {
   if (!machine.isRoot) return 'the agent does not run as root';
-  if (!(await machine.hasProgram('ip'))) return 'the program "ip" is missing: install the package iproute2';
+  if (!(await machine.hasProgram('ip'))) return 'the "ip" command is missing: install the package iproute2';
   if (!(await machine.hasProgram('nsenter')))
-    return 'the program "nsenter" is missing: install the package util-linux';
+    return 'the "nsenter" command is missing: install the package util-linux';
   if (!(await machine.hasProgram('iptables-restore')) && !(await machine.hasProgram('nft')))
     return 'iptables and nft are missing: install the package iptables or nftables';
   return (await lacksBridges(machine)) ? 'the kernel has no module "bridge"' : undefined;
 }
 
-/** Not loaded yet is no lack. Where no list of modules can be read, the plugin will tell. */
+/** Whether the kernel lacks the bridge module. If no module list is readable, the plugin reports it later. */
 async function lacksBridges({ exists, read }: NetworkMachine): Promise<boolean> {
   if (await exists('/sys/module/bridge')) return false;
   const release = (await read('/proc/sys/kernel/osrelease'))?.trim();

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// The networks of this machine's allocations: made before their tasks start, found again after a restart of the agent,
-// taken down after their end, and swept up when nobody was there to do that.
+// The networks of this node's allocations: created before their tasks start, restored after an agent restart, and torn
+// down when they stop or are found orphaned.
 
 import { createHash } from 'node:crypto';
 import { join } from 'node:path';
@@ -35,15 +35,16 @@ const containerParameters = {
 /** Without an IPv6 subnet there are no IPv6 rules, so link-local addresses would bypass the firewall. */
 const withoutIpv6 = { [`ipv6/conf/${interfaceName}/disable_ipv6`]: '1' };
 
+/** A client's settings for bridge and CNI networking. */
 export interface NetworkOptions {
-  /** absolute; what is needed to take networks down is kept below it */
+  /** Absolute path under which network records are stored. */
   readonly stateDir: string;
-  /** folders of CNI plugins, as in PATH */
+  /** CNI plugin directories, separated by colons. */
   readonly cniPath: string;
-  /** descriptions of CNI networks */
+  /** Directory of CNI network configurations. */
   readonly cniConfigDir: string;
   readonly bridge: BridgeOptions;
-  /** published ports answer on all addresses of the host, not only on the one that the servers chose */
+  /** Publishes ports on all host addresses, not just the one that the scheduler assigned. */
   readonly publishEverywhere: boolean;
 }
 
@@ -51,33 +52,36 @@ export interface NetworkDependencies {
   readonly machine: NetworkMachine;
   readonly random: Random;
   readonly log: Logger;
-  /** of a driver that makes namespaces itself */
+  /** Returns a driver's namespace manager, if it creates namespaces itself. */
   readonly makerOf: (driver: string) => NamespaceMaker | undefined;
 }
 
+/** The network that an allocation needs: its mode, host name, DNS settings and ports. */
 export interface NetworkRequest {
   readonly allocId: string;
-  /** none, bridge, cni/<name>, or host for a resolver of its own */
+  /** `none`, `bridge`, `cni/<name>`, or `host` when only custom DNS is needed. */
   readonly mode: string;
-  /** the driver that has to make the namespace; null: any can join ours */
+  /** The driver that must create the namespace. Null if the client can. */
   readonly driver: string | null;
   readonly hostname: string;
   readonly dns: DNSConfig | null;
-  /** more lines for /etc/hosts, `<address> <name>` */
+  /** Additional `<address> <name>` lines for /etc/hosts. */
   readonly hosts: readonly string[];
   readonly ports: readonly AllocatedPortMapping[];
-  /** ports by number that services name with the allocation's own address */
+  /** Numeric ports that services advertise on the allocation's own address. */
   readonly servicePorts: readonly number[];
   /** `cni { args }` */
   readonly args: Readonly<Record<string, string>>;
 }
 
+/** An allocation's network once it is set up: namespace, address, and hosts and resolver files. */
 export interface GroupNetwork {
   readonly namespace: NetworkNamespace | null;
   readonly status: AllocNetworkStatus | null;
   readonly files: TaskFiles;
 }
 
+/** Sets up, restores and tears down the networks of this node's allocations. */
 export class AllocNetworks {
   readonly #options: NetworkOptions;
   readonly #deps: NetworkDependencies;
@@ -87,7 +91,7 @@ export class AllocNetworks {
   readonly #flows: UdpFlows;
   readonly #families: readonly Family[];
   readonly #owner: string;
-  /** all that was begun and is not gone */
+  /** All networks whose setup has started and that are not yet torn down. */
   readonly #records = new Map<string, NetworkRecord>();
   #lookedForFirewalld = false;
   readonly #turns = new Turns();
@@ -108,7 +112,7 @@ export class AllocNetworks {
     );
   }
 
-  /** What a former life of this agent has made. Comes before everything else. */
+  /** Loads the records from before an agent restart. Call it first. */
   async load(): Promise<void> {
     const { records, torn } = await this.#store.load();
     for (const record of records) this.#records.set(record.allocId, record);
@@ -116,15 +120,15 @@ export class AllocNetworks {
     for (const allocId of torn) this.#note(tornRecord(allocId, network));
   }
 
-  /** undefined: its tasks are on the network of the host. */
+  /** Returns an allocation's network, or undefined if it uses the host's. */
   find(allocId: string): GroupNetwork | undefined {
     const record = this.#records.get(allocId);
     return record?.ready ? record : undefined;
   }
 
   /**
-   * Resolves when tasks can be started in it; with what there is when it was made before and still works.
-   * @throws AppError that says what is missing. Nothing is left then.
+   * Sets up an allocation's network, or returns the existing one if it is intact.
+   * @throws AppError after undoing any partial setup
    */
   async setUp(request: NetworkRequest): Promise<GroupNetwork> {
     return await this.#turns.take(request.allocId, async () => {
@@ -144,16 +148,16 @@ export class AllocNetworks {
     });
   }
 
-  /** To be called now and then: other programs remove rules that are not theirs. */
+  /** Restores the firewall rules if another program has removed them. Call it periodically. */
   async mend(): Promise<void> {
     if (await this.#firewall.isIntact()) return;
     this.#deps.log.warn(
-      'the rules for the traffic of allocations were removed by another program, and are put back',
+      'restoring firewall rules for allocations that another program removed',
     );
     await this.#firewall.sync();
   }
 
-  /** Resolves when nothing of it is left, or the log says what is. */
+  /** Tears down an allocation's network. Failures are logged, not thrown. */
   async takeDown(allocId: string): Promise<void> {
     await this.#turns.take(allocId, async () => {
       const record = this.#records.get(allocId);
@@ -161,7 +165,7 @@ export class AllocNetworks {
     });
   }
 
-  /** Takes down the networks of allocations that don't run any more. */
+  /** Tears down the networks of allocations that no longer run. */
   async sweep(runs: (allocId: string) => boolean): Promise<void> {
     const left = [...this.#records.keys()].filter((allocId) => !runs(allocId));
     await Promise.all(left.map((allocId) => this.takeDown(allocId)));
@@ -203,7 +207,7 @@ export class AllocNetworks {
     return driver === null || this.#deps.makerOf(driver)?.mayAdopt === true;
   }
 
-  /** Connects it while the driver gets its tasks there. undefined: that is for the driver alone, and nothing is left. */
+  /** Creates and connects the namespace while the driver adopts it. Returns undefined, after cleaning up, if the driver must create it. */
   async #makeOurs(record: NetworkRecord, hostname: string): Promise<NetworkRecord | undefined> {
     const { allocId, driver, namespace } = record;
     if (!namespace) return undefined;
@@ -228,13 +232,13 @@ export class AllocNetworks {
   async #makeTheirs(record: NetworkRecord, hostname: string): Promise<NetworkRecord> {
     const { allocId, driver } = record;
     const maker = this.#deps.makerOf(driver ?? '');
-    if (!maker) throw new AppError('internal', `driver "${driver}" makes no network namespaces`);
+    if (!maker) throw new AppError('internal', `driver "${driver}" does not create network namespaces`);
     await this.#keep({ ...record, namespace: null });
     const namespace = await maker.create({ allocId, hostname });
     return await this.#connect(this.#note({ ...record, namespace }));
   }
 
-  /** Notes each step at once: the next one may fail, and then it has to be undone. */
+  /** Runs the CNI plugins and updates the firewall. Each step is recorded so that it can be undone if the next one fails. */
   async #connect(record: NetworkRecord): Promise<NetworkRecord> {
     const { attachment: before, namespace, mode } = record;
     if (!before || !namespace) return record;
@@ -255,14 +259,14 @@ export class AllocNetworks {
     return connected;
   }
 
-  /** Its rules are asked besides ours, and it refuses what it knows no zone for. */
+  /** Warns once if firewalld runs, since it rejects traffic on interfaces that are in no zone. */
   async #lookForFirewalld(): Promise<void> {
     if (this.#lookedForFirewalld) return;
     this.#lookedForFirewalld = true;
     const { name } = this.#options.bridge;
     if (await this.#deps.machine.isRunning('firewalld'))
       this.#deps.log.warn(
-        'firewalld runs here and may refuse traffic of allocations; let their bridge pass',
+        'firewalld is running and may block allocation traffic; add the bridge to a trusted zone',
         {
           command: `firewall-cmd --permanent --zone=trusted --add-interface=${name} && firewall-cmd --reload`,
         },
@@ -294,12 +298,12 @@ export class AllocNetworks {
     });
   }
 
-  /** Its namespace exists; on the bridge, so does its interface. What plugins of operators miss is only told. */
+  /** Whether the namespace exists and, in bridge mode, passes the CNI check. For other networks a failed check is only logged. */
   async #isIntact({ allocId, mode, namespace, attachment }: NetworkRecord): Promise<boolean> {
     if (!namespace) return mode === 'host';
     const { machine, log } = this.#deps;
     if (!(await machine.isNamespace(namespace.path))) {
-      log.warn('the network of an allocation is gone and is made anew', { alloc_id: allocId });
+      log.warn('the network namespace of an allocation is gone; recreating it', { alloc_id: allocId });
       return false;
     }
     if (!attachment) return true;
@@ -307,7 +311,7 @@ export class AllocNetworks {
       await this.#chain.check(attachment, namespace.path);
       return true;
     } catch (error) {
-      log.warn('the network of an allocation is not as it was made', { alloc_id: allocId, mode, error });
+      log.warn('the network of an allocation failed its CNI check', { alloc_id: allocId, mode, error });
       return mode !== 'bridge';
     }
   }
@@ -318,7 +322,7 @@ export class AllocNetworks {
     const path = namespace && (await machine.isNamespace(namespace.path)) ? namespace.path : '';
     const steps: (() => unknown)[] = [
       () => attachment && this.#chain.remove(attachment, path),
-      // with the namespace the bridge plugin loses sight of its rules
+      // Without the namespace, plugins can't find their own rules.
       () => attachment && mode !== 'bridge' && path === '' && this.#firewall.forget(allocId),
       () => driver !== null && makerOf(driver)?.destroy(allocId, namespace),
       () => namespace && isOurs(namespace.path) && removeNamespace(machine, namespace.path),
@@ -338,7 +342,7 @@ export class AllocNetworks {
         await step();
       } catch (error) {
         failed = true;
-        log.error('something is left of an allocation’s network; the next start of the agent tries again', {
+        log.error('failed to tear down an allocation network; retrying at the next agent start', {
           alloc_id: allocId,
           error,
         });
@@ -347,7 +351,7 @@ export class AllocNetworks {
     if (!failed) await this.#store.remove(allocId);
   }
 
-  /** In memory, until the whole of it is kept. */
+  /** Updates a record in memory only. */
   #note(record: NetworkRecord): NetworkRecord {
     this.#records.set(record.allocId, record);
     return record;

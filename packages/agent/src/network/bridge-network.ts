@@ -1,24 +1,25 @@
 // SPDX-License-Identifier: MPL-2.0
-// The network of groups with `mode = "bridge"`: a bridge of the machine, to which plugins connect allocations. Which
-// traffic passes it is said by our own rules (firewall/).
+// The network for groups with `mode = "bridge"`: a host bridge to which CNI plugins connect allocations. The rules in
+// firewall/ decide which traffic may pass.
 
 import { type CniNetwork, isObject } from './cni/network-config.ts';
 import type { Attachment } from './cni/plugin-chain.ts';
 import type { NetworkMachine } from './machine.ts';
 import { mustRun } from './program.ts';
 
+/** The name, subnets and hairpin mode of the bridge for allocations. */
 export interface BridgeOptions {
   readonly name: string;
   readonly subnet: string;
-  /** empty: allocations have no IPv6 address */
+  /** Empty to disable IPv6. */
   readonly subnetIpv6: string;
   readonly hairpinMode: boolean;
 }
 
-/** The plugins that it takes. */
+/** The CNI plugins that bridge mode needs. */
 export const bridgePlugins = ['bridge', 'host-local'];
 
-/** The name is the original's: both may run on one machine, and then they share the list of addresses in use. */
+/** Returns the CNI network for bridge mode. It has Nomad's name, so that both share address leases on one host. */
 export function bridgeNetwork({ name, subnet, subnetIpv6, hairpinMode }: BridgeOptions): CniNetwork {
   const subnets = [subnet, subnetIpv6].filter((each) => each !== '');
   return {
@@ -42,12 +43,12 @@ export function bridgeNetwork({ name, subnet, subnetIpv6, hairpinMode }: BridgeO
   };
 }
 
-/** Whether the kernel shows frames that pass a bridge to iptables; there only with the module. */
+/** Prefix of the sysctls that pass bridged frames to iptables. They exist only with br_netfilter. */
 const frameRules = '/proc/sys/net/bridge/bridge-nf-call';
 
 /**
- * What one allocation sends to another has to pass the rules. Where the kernel can't show them such frames, it goes
- * through the host. Published ports also answer on the host's loopback.
+ * Makes traffic between allocations pass the firewall: with br_netfilter if available, and otherwise by isolating the
+ * bridge ports and routing through the host. Also makes published ports reachable on the host's loopback.
  */
 export async function guardBridge(
   machine: NetworkMachine,
@@ -68,7 +69,7 @@ export async function guardBridge(
     await link(name, 'type', 'bridge_slave', 'isolated', 'on');
 }
 
-/** Loads the module when it has to be, without a change for other bridges. */
+/** Loads br_netfilter if needed, without enabling it for other bridges. */
 async function canFilterFrames({ exists, run, set }: NetworkMachine): Promise<boolean> {
   const families = ['iptables', 'ip6tables', 'arptables'];
   if (await exists(`${frameRules}-iptables`)) return true;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
-// Work that has to wait for other work.
+// Concurrency limits for network setup.
 
-/** One after another for each key; different keys don't wait for each other. */
+/** Runs asynchronous work one at a time per key. Different keys run concurrently. */
 export class Turns {
   readonly #last = new Map<string, Promise<unknown>>();
 
@@ -17,13 +17,13 @@ export class Turns {
   }
 }
 
-/** Both at once. When one fails, the other is waited for all the same: what it makes can be undone then. */
+/** Waits for all promises to settle, and then throws the first failure, so that all their effects can be undone. */
 export async function together(...work: readonly Promise<unknown>[]): Promise<void> {
   const failure = (await Promise.allSettled(work)).find(({ status }) => status === 'rejected');
   if (failure?.status === 'rejected') throw failure.reason;
 }
 
-/** The first alone until it has succeeded, since it makes what the others share; then several at a time. */
+/** A semaphore that admits one caller until the first succeeds, since that one creates shared state, and then `count`. */
 export class Lanes {
   readonly #count: number;
   readonly #waiting: (() => void)[] = [];

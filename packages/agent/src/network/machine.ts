@@ -1,26 +1,28 @@
 // SPDX-License-Identifier: MPL-2.0
-// What networks are made with: the machine's programs, and the files by which its kernel is told something.
+// The host access that networking needs: commands, and files under /proc and /sys.
 
 import { access, readdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { isNamespace } from './namespaces.ts';
 import { programPath, type RunProgram, runProgram } from './program.ts';
 
+/** The host commands and kernel files that allocation networking uses. */
 export interface NetworkMachine {
   readonly run: RunProgram;
-  /** undefined: there is no such file */
+  /** Returns undefined if the file is missing. */
   readonly read: (path: string) => Promise<string | undefined>;
-  /** a setting of the kernel, below /proc/sys or /sys */
+  /** Writes a kernel setting under /proc/sys or /sys. */
   readonly set: (path: string, value: string) => Promise<void>;
   readonly isNamespace: (path: string) => Promise<boolean>;
   readonly exists: (path: string) => Promise<boolean>;
   readonly hasProgram: (name: string) => Promise<boolean>;
-  /** a process of this name runs */
+  /** Whether a process with this name is running. */
   readonly isRunning: (name: string) => Promise<boolean>;
-  /** may make namespaces */
+  /** Whether the agent may create namespaces. */
   readonly isRoot: boolean;
 }
 
+/** The real host, for allocation networking. */
 export const networkMachine: NetworkMachine = {
   run: runProgram,
   read: (path) => readFile(path, 'utf8').catch(() => undefined),

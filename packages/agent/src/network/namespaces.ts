@@ -1,28 +1,27 @@
 // SPDX-License-Identifier: MPL-2.0
-// Network namespaces that exist without a process in them: bound to a file below /run/netns, where `ip netns` shows them.
+// Persistent network namespaces, which are bound to files under /run/netns and listed by `ip netns`.
 
 import { rm, statfs } from 'node:fs/promises';
 import { basename, join } from 'node:path';
-import type { NetworkMachine } from './machine.ts';
 import { mustRun, type RunProgram } from './program.ts';
 
 const namespaceFolder = '/run/netns';
-/** Shows in `ip netns` whose they are. */
+/** Identifies Serai's namespaces in `ip netns`. */
 const namePrefix = 'serai-';
-/** Type of the file system that a bound namespace is a file of (NSFS_MAGIC of the kernel). */
+/** The kernel's NSFS_MAGIC. */
 const namespaceFileSystem = 0x6e736673;
 
-/** A new name each time: what still runs in a namespace that was lost is never taken for a part of its successor. */
+/** Returns the path for a new network namespace. `unique` keeps it distinct from a lost predecessor that still has processes. */
 export function namespacePath(allocId: string, unique: string): string {
   return join(namespaceFolder, `${namePrefix}${allocId}-${unique}`);
 }
 
-/** Not one of a driver's. */
+/** Whether a network namespace was created by the client rather than by a driver. */
 export function isOurs(path: string): boolean {
   return path.startsWith(join(namespaceFolder, namePrefix));
 }
 
-/** With a loopback that is up. @throws AppError with what `ip` says. */
+/** Creates a network namespace with its loopback interface up. @throws AppError with the output of `ip` */
 export async function makeNamespace(run: RunProgram, path: string): Promise<void> {
   const name = basename(path);
   await mustRun(run, { file: 'ip', args: ['netns', 'add', name] });
@@ -44,16 +43,16 @@ export async function setParameters(
   await mustRun(run, { file: 'nsenter', args: [`--net=${path}`, 'sh', '-c', script, 'sh', ...pairs] });
 }
 
-/** What runs in it stays there; the namespace goes with the last process. */
+/** Unbinds a network namespace. The kernel frees it when its last process exits. */
 export async function removeNamespace(
-  { run, isNamespace: isThere }: Pick<NetworkMachine, 'run' | 'isNamespace'>,
+  { run, isNamespace: isThere }: { readonly run: RunProgram; readonly isNamespace: typeof isNamespace },
   path: string,
 ): Promise<void> {
   if (await isThere(path)) await mustRun(run, { file: 'ip', args: ['netns', 'delete', basename(path)] });
   else await rm(path, { force: true });
 }
 
-/** False for a file that is left without one: after a reboot, or when somebody unmounted it. */
+/** Whether a path is a bound namespace, rather than a plain file left by a reboot or an unmount. */
 export async function isNamespace(path: string): Promise<boolean> {
   return await statfs(path).then(
     ({ type }) => type === namespaceFileSystem,

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: MPL-2.0
-// What has to be known of an allocation's network to take it down, also after the agent was killed half-way or the
-// machine started anew: a folder for each allocation, with a file that is written before the first thing is made.
+// Persists what is needed to tear down an allocation's network, even after a crash or a reboot. Each allocation has a
+// directory with a record that is written before setup starts.
 
+import { AllocNetworkStatus,any,bool,decode,int,list,map,ptr,str,struct } from '@serai/api';
 import { readdir, readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { AllocNetworkStatus } from '@serai/api';
 import { type Logger, writeFileAtomic } from '#base';
 import type { NetworkNamespace } from '#drivers';
 import type { CniNetwork } from './cni/network-config.ts';
@@ -12,25 +12,46 @@ import type { Attachment } from './cni/plugin-chain.ts';
 import type { HostPort } from './ports.ts';
 import { noFiles, type TaskFiles } from './task-files.ts';
 
+const StoredNetwork = struct('network', {
+mode: str,
+driver: ptr(str),
+namespace: ptr(struct('namespace', { path: str, holder: ptr(str), hostname: str })),
+attachment: ptr(
+struct('attachment', {
+allocId: str,
+network: struct('network', { name: str, cniVersion: str, disableCheck: bool, plugins: list(map(any)) }),
+capabilities: map(any),
+args: map(str),
+result: any,
+}),
+),
+status: ptr(AllocNetworkStatus),
+files: struct('files', { hosts: ptr(str), resolvConf: ptr(str), lostServers: list(str) }),
+ports: list(struct('port', { hostAddress: str, hostPort: int, port: int })),
+servicePorts: list(int),
+ready: bool,
+});
+
+/** The stored state of an allocation's network. */
 export interface NetworkRecord {
   readonly allocId: string;
-  /** its group's: host, none, bridge or cni/<name> */
+  /** The group's network mode: host, none, bridge or cni/<name>. */
   readonly mode: string;
-  /** the driver that makes the namespace; null: we do */
+  /** The driver that creates the namespace. Null if the client does. */
   readonly driver: string | null;
-  /** null: there is none, or it was not made yet */
+  /** Null if there is none, or none yet. */
   readonly namespace: NetworkNamespace | null;
   readonly attachment: Attachment | null;
   readonly status: AllocNetworkStatus | null;
   readonly files: TaskFiles;
   readonly ports: readonly HostPort[];
-  /** ports by number that services name with the allocation's own address */
+  /** Numeric ports that services advertise on the allocation's own address. */
   readonly servicePorts: readonly number[];
-  /** all of it was made */
+  /** Whether setup has completed. */
   readonly ready: boolean;
 }
 
-/** Of which only the allocation is known: the bridge's plugins need no more to release its address. */
+/** Returns a stand-in for an unreadable network record. The allocation ID is enough to release a bridge address. */
 export function tornRecord(allocId: string, network: CniNetwork): NetworkRecord {
   return {
     allocId,
@@ -46,9 +67,31 @@ export function tornRecord(allocId: string, network: CniNetwork): NetworkRecord 
   };
 }
 
+function decodeRecord(allocId: string, text: string): NetworkRecord {
+const { attachment, files, ports, servicePorts, ...stored } = decode(StoredNetwork, JSON.parse(text));
+const plugins = (attachment?.network.plugins ?? []).map((plugin) => ({
+...plugin,
+type: decode(str, plugin?.['type'], 'plugin type'),
+}));
+return {
+...stored,
+allocId,
+attachment: attachment && {
+...attachment,
+network: { ...attachment.network, plugins },
+capabilities: attachment.capabilities ?? {},
+args: attachment.args ?? {},
+},
+files: { ...files, lostServers: files.lostServers ?? [] },
+ports: ports ?? [],
+servicePorts: servicePorts ?? [],
+};
+}
+
 const fileName = 'network.json';
 const allocId = /^[0-9a-f-]{36}$/;
 
+/** Stores the network records of allocations on disk. */
 export class NetworkRecords {
   readonly #dir: string;
   readonly #log: Logger;
@@ -58,21 +101,20 @@ export class NetworkRecords {
     this.#log = log;
   }
 
-  /** Where the files of an allocation's network are. */
+  /** Returns the directory for an allocation's network files. */
   folder(id: string): string {
     return join(this.#dir, id);
   }
 
-  /** Of one that can't be read the allocation is known all the same. */
+  /** Loads all records. `torn` has the IDs of allocations whose record is unreadable. */
   async load(): Promise<{ readonly records: readonly NetworkRecord[]; readonly torn: readonly string[] }> {
     const records: NetworkRecord[] = [];
     const torn: string[] = [];
     for (const id of (await readdir(this.#dir).catch(() => [])).filter((name) => allocId.test(name))) {
       try {
-        const record = JSON.parse(await readFile(join(this.folder(id), fileName), 'utf8')) as NetworkRecord;
-        records.push({ ...record, allocId: id });
+        records.push(decodeRecord(id, await readFile(join(this.folder(id), fileName), 'utf8')));
       } catch (error) {
-        this.#log.warn('the record of a network can not be read', { alloc_id: id, error });
+        this.#log.warn('failed to read a network record', { alloc_id: id, error });
         torn.push(id);
       }
     }

@@ -8,6 +8,7 @@ import { AppError, formatIp, unmapIp } from '#base';
 import type { NetworkMachine } from './machine.ts';
 import { type HostPort, hostPorts } from './ports.ts';
 
+/** A socket on the host that accepts TCP or UDP traffic. */
 export interface Listener {
   /** Empty: all addresses. */
   readonly address: string;
@@ -17,6 +18,7 @@ export interface Listener {
 /** The kernel's socket tables, and the state of a socket that accepts traffic: LISTEN for TCP, unconnected for UDP. */
 const tables = { tcp: '0A', tcp6: '0A', udp: '07', udp6: '07' };
 
+/** Lists the host's listening TCP and UDP sockets from /proc/net. */
 export async function readListeners({ read }: Pick<NetworkMachine, 'read'>): Promise<Listener[]> {
   const found = await Promise.all(
     Object.entries(tables).map(async ([name, state]) => {

@@ -1,27 +1,27 @@
 // SPDX-License-Identifier: MPL-2.0
-// Ports of the host and where they lead to. Pure.
+// Maps host ports to the ports of allocations. Pure.
 
 import { isIP } from 'node:net';
 import type { AllocatedPortMapping, AllocNetworkStatus } from '@serai/api';
 import { AppError } from '#base';
 import type { Family, OpenPort, PublishedPort } from './firewall/bridge-traffic.ts';
 
-/** A port of the host that leads to a port inside. */
+/** A mapping from a host port to a port in an allocation's network. */
 export interface HostPort {
-  /** empty: all addresses of the host */
+  /** Empty for all host addresses. */
   readonly hostAddress: string;
   readonly hostPort: number;
   readonly port: number;
 }
 
-/** `everywhere`: not only on the address that the servers chose. What was to stay on the loopback does so. */
+/** Converts allocated ports to host port mappings. `publishEverywhere` widens all but loopback ports to every address. */
 export function hostPorts(
   ports: readonly AllocatedPortMapping[],
   { publishEverywhere }: { readonly publishEverywhere: boolean },
 ): HostPort[] {
   return ports.map(({ Label, HostIP, Value, To }) => {
     if (HostIP !== '' && isIP(HostIP) === 0)
-      throw new AppError('invalid', `port "${Label}" has the host address "${HostIP}", which is none`);
+      throw new AppError('invalid', `port "${Label}" has the host address "${HostIP}", which is not an IP address`);
     return {
       hostAddress: publishEverywhere && !isLoopback(HostIP) ? '' : HostIP,
       hostPort: Value,
@@ -34,7 +34,7 @@ function isLoopback(address: string): boolean {
   return address.startsWith('127.') || address === '::1';
 }
 
-/** As plugins of operators' networks want to have them. */
+/** Converts host port mappings to CNI's `portMappings` capability argument. */
 export function portMappings(ports: readonly HostPort[]) {
   return ports.flatMap(({ hostAddress, hostPort, port }) =>
     ['tcp', 'udp'].map((protocol) => ({
@@ -54,6 +54,7 @@ interface BridgeUser {
   readonly servicePorts: readonly number[];
 }
 
+/** Returns the ports to forward to an allocation on the bridge, for one address family. */
 export function publishedPorts({ allocId, status, ports }: BridgeUser, family: Family): PublishedPort[] {
   const address = addressOf(status, family);
   if (address === undefined) return [];
@@ -62,7 +63,7 @@ export function publishedPorts({ allocId, status, ports }: BridgeUser, family: F
     .map((port) => ({ ...port, allocId, address }));
 }
 
-/** What other allocations may call: the ports that the group names. */
+/** Returns the ports of an allocation that others on the bridge may reach directly: those that its group declares. */
 export function openPorts({ status, ports, servicePorts }: BridgeUser, family: Family): OpenPort[] {
   const address = addressOf(status, family);
   if (address === undefined) return [];

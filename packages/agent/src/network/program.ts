@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Runs a program of the machine to its end: CNI plugins, ip, iptables, nft.
+// Runs host commands to completion: CNI plugins, ip, iptables and nft.
 
 import { spawn } from 'node:child_process';
 import { AppError } from '#base';
@@ -12,34 +12,37 @@ export const programTimeoutMs = 60_000;
  */
 export const maxProgramOutputBytes = 32 * 1024 * 1024;
 
+/** A host command with its arguments, environment and input. */
 export interface Program {
-  /** a path, or a name that is looked for in PATH */
+  /** A path, or a name to look up in PATH. */
   readonly file: string;
   readonly args?: readonly string[];
-  /** on top of PATH, which is all that it gets of the agent's environment */
+  /** Added to PATH, the only variable that is inherited from the agent. */
   readonly env?: Readonly<Record<string, string>>;
-  /** for its standard input */
+  /** Written to standard input. */
   readonly input?: string;
 }
 
+/** The exit code and output of a host command. */
 export interface ProgramEnd {
-  /** -1: killed */
+  /** -1 if it was killed. */
   readonly exitCode: number;
   readonly stdout: string;
   readonly stderr: string;
 }
 
-/** Resolves when it has ended, however it did. @throws AppError `not-found` when there is no such program. */
+/** Runs a host command and resolves when it exits, with any code. @throws AppError `not-found` if it is not installed */
 export type RunProgram = (program: Program) => Promise<ProgramEnd>;
 
-/** Where administrators' programs are, also when the agent's PATH is a user's. */
+/** System binary directories, which the agent's PATH may lack. */
 const adminFolders = ['/usr/local/sbin', '/usr/sbin', '/sbin', '/usr/local/bin', '/usr/bin', '/bin'];
 
-/** Folders in which programs are looked for. */
+/** Returns the directories in which networking commands are searched. */
 export function programPath(): string[] {
   return [...(process.env['PATH'] ?? '').split(':').filter((folder) => folder !== ''), ...adminFolders];
 }
 
+/** Runs a networking command on the host, with a timeout and bounded output. */
 export const runProgram: RunProgram = ({ file, args = [], env = {}, input = '' }) =>
   new Promise((resolve, reject) => {
     const child = spawn(file, args, {
@@ -52,11 +55,11 @@ export const runProgram: RunProgram = ({ file, args = [], env = {}, input = '' }
     const stderr = collect(child.stderr);
     child.once('error', (cause: NodeJS.ErrnoException) => {
       const missing = cause.code === 'ENOENT';
-      const reason = missing ? 'there is no such program on this machine' : cause.message;
+      const reason = missing ? 'the command is not installed on this host' : cause.message;
       reject(new AppError(missing ? 'not-found' : 'internal', `can't run ${file}: ${reason}`, { cause }));
     });
     child.once('close', (code) => resolve({ exitCode: code ?? -1, stdout: stdout(), stderr: stderr() }));
-    // it may end without having read it
+    // It may exit without reading its input.
     child.stdin.on('error', () => {});
     child.stdin.end(input);
   });
@@ -71,7 +74,7 @@ function collect(stream: NodeJS.ReadableStream): () => string {
   return () => Buffer.concat(chunks).toString('utf8');
 }
 
-/** @throws AppError `internal` with what the program said, when it failed. */
+/** Runs a host command and returns its standard output. @throws AppError `internal` with its output if it fails */
 export async function mustRun(run: RunProgram, program: Program): Promise<string> {
   const { exitCode, stdout, stderr } = await run(program);
   if (exitCode === 0) return stdout;
@@ -82,6 +85,7 @@ export async function mustRun(run: RunProgram, program: Program): Promise<string
 /** Maximum length in characters of a networking command's output when it is quoted in an error. The rest is cut off. */
 const maxQuotedLength = 600;
 
+/** Shortens a command's output to one line for an error message. */
 export function shortText(text: string): string {
   const line = text.trim().replace(/(?<!\s)\s*\n\s*/g, '; ');
   return line.length > maxQuotedLength ? `${line.slice(0, maxQuotedLength)}…` : line;

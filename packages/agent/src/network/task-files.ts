@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// /etc/hosts and /etc/resolv.conf for tasks that don't have those of the host.
+// Writes /etc/hosts and /etc/resolv.conf for tasks that don't use the host's.
 
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -8,29 +8,32 @@ import type { NetworkMachine } from './machine.ts';
 import { hostsFile } from './names/hosts-file.ts';
 import { resolvConf } from './names/resolv-conf.ts';
 
-/** The servers that systemd-resolved asks; /etc/resolv.conf may name itself only. */
+/** systemd-resolved's upstream servers. /etc/resolv.conf may list only its local stub. */
 const upstreamServers = '/run/systemd/resolve/resolv.conf';
 
+/** Paths of the hosts and resolver files that are mounted into an allocation's tasks. */
 export interface TaskFiles {
-  /** null: the host's own */
+  /** Null to use the host's. */
   readonly hosts: string | null;
   readonly resolvConf: string | null;
-  /** servers of the host that can't be asked from there, while no other is known: no name is resolved */
+  /** The host's resolvers, if they are unreachable from the allocation and no other is known. */
   readonly lostServers: readonly string[];
 }
 
+/** Leaves tasks with the host's own /etc/hosts and /etc/resolv.conf. */
 export const noFiles: TaskFiles = { hosts: null, resolvConf: null, lostServers: [] };
 
 export interface TaskFilesInput {
   readonly folder: string;
-  /** of their network namespace; undefined: they are on the host's network */
+  /** The network namespace's host name. Undefined on the host network. */
   readonly hostname: string | undefined;
   readonly status: AllocNetworkStatus | null;
   readonly dns: DNSConfig | null;
-  /** more lines for /etc/hosts */
+  /** Additional lines for /etc/hosts. */
   readonly hosts: readonly string[];
 }
 
+/** Writes an allocation's hosts and resolver files, and returns their paths. */
 export async function writeTaskFiles(
   machine: Pick<NetworkMachine, 'read'>,
   { folder, hostname, status, dns, hosts }: TaskFilesInput,
@@ -56,7 +59,7 @@ export async function writeTaskFiles(
   return files;
 }
 
-/** Part by part: the group's, else its network's. */
+/** Merges DNS settings field by field, preferring the group's to its network's. */
 function firstOf(group: DNSConfig | null, network: DNSConfig | null | undefined): DNSConfig {
   const part = (key: keyof DNSConfig): DNSConfig[typeof key] =>
     group?.[key]?.length ? group[key] : (network?.[key] ?? null);

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: MPL-2.0
-// What a helper says when it has started a program, or could not.
+// Parses a supervisor's reply to a start request.
 
 import { AppError } from '#base';
 import { type Started, startFailure } from './start-failure.ts';
 import type { ProcessRecord } from './state-files.ts';
 
-/** Name of helpers in the list of processes. */
+/** The process name of supervisor helpers, as `ps` shows it. */
 export const helperArgv0 = 'serai-supervisor';
 /**
  * Maximum size in bytes of a supervisor's reply. Further input is dropped, since a real supervisor never sends that
@@ -13,7 +13,7 @@ export const helperArgv0 = 'serai-supervisor';
  */
 export const maxAnswerBytes = 512;
 
-/** `ok <pid> <start> <supervisor> <its start>` or `error <step> <errno>` */
+/** Parses `ok <pid> <start> <supervisor pid> <supervisor start>`. @throws AppError for `error <step> <errno>` */
 export function parseAnswer(answer: string, spec: Started): Omit<ProcessRecord, 'bootId'> {
   const ok = /^ok (\d+) (\d+) (\d+) (\d+)\n$/.exec(answer);
   if (ok) {
@@ -22,10 +22,10 @@ export function parseAnswer(answer: string, spec: Started): Omit<ProcessRecord, 
   }
   const failed = /^error (.+) (\d+)\n$/.exec(answer);
   if (failed) throw startFailure({ step: failed[1] ?? '', errno: Number(failed[2]) }, spec);
-  throw new AppError('internal', 'the supervisor gave an answer that makes no sense');
+  throw new AppError('internal', 'the supervisor sent an invalid reply');
 }
 
-/** A program that hangs on its way to a start, e.g. on a dead network mount. */
+/** Returns the error for a process that hangs while starting, such as on a dead network mount. */
 export function notStarted({ command }: Started, timeoutMs: number): AppError {
   return new AppError(
     'timeout',

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Messages to a Unix datagram socket such as /dev/log. Node has no such sockets: the helper sends them
-// (native/datagrams.h) and says of each how it went.
+// Sends messages to a Unix datagram socket such as /dev/log. Node has no such sockets, so the native helper
+// (native/datagrams.h) sends them and reports each result.
 
 import { type ChildProcess, spawn } from 'node:child_process';
 import { AppError } from '#base';
@@ -8,7 +8,7 @@ import { helperArgv0 } from './answer.ts';
 import { type HelperBinaryOptions, locateHelper } from './helper-binary.ts';
 
 export interface DatagramSocketOptions extends HelperBinaryOptions {
-  /** absolute */
+  /** Absolute path of the socket. */
   readonly path: string;
 }
 
@@ -26,21 +26,22 @@ const reasons: Readonly<Record<number, string>> = {
   2: 'there is no such socket',
   13: 'permission denied',
   90: 'the message is too long',
-  91: 'it is no datagram socket',
-  111: 'nobody listens there',
+  91: 'it is not a datagram socket',
+  111: 'connection refused',
 };
 
+/** A client for a Unix datagram socket, such as /dev/log. */
 export class DatagramSocket {
   readonly #options: DatagramSocketOptions;
   #child: ChildProcess | undefined;
-  /** one for each message that has no answer yet */
+  /** One for each unacknowledged message. */
   #waiters: Waiter[] = [];
 
   constructor(options: DatagramSocketOptions) {
     this.#options = options;
   }
 
-  /** Finds the helper and starts it; the socket itself is opened by the first message. */
+  /** Starts the helper. The socket itself is opened by the first message. */
   async open(): Promise<void> {
     const { path } = this.#options;
     if (Buffer.byteLength(path) > maxPathBytes)
@@ -51,14 +52,14 @@ export class DatagramSocket {
       argv0: helperArgv0,
       cwd: '/',
       env: {},
-      // Ctrl-C at the terminal is for the agent, which has something to say until its end.
+      // Ctrl-C must not kill the helper, since the agent sends messages until it exits.
       detached: true,
       stdio: ['pipe', 'pipe', 'ignore'],
     });
     this.#child = child;
     const gone = (): void => {
       if (this.#child === child) this.#child = undefined;
-      for (const waiter of this.#waiters.splice(0)) waiter.reject(this.#failure('its helper has ended'));
+      for (const waiter of this.#waiters.splice(0)) waiter.reject(this.#failure('its helper process has exited'));
     };
     child.on('error', gone).on('exit', gone);
     child.stdin.on('error', () => {});
@@ -67,7 +68,7 @@ export class DatagramSocket {
     child.stdin.write(Buffer.concat([Buffer.from(String(field.length).padStart(8, '0')), field]));
   }
 
-  /** Resolves when the socket has taken the message. */
+  /** Resolves when the socket has accepted the message. */
   async send(message: Uint8Array): Promise<void> {
     if (message.length > maxDatagramBytes) throw this.#failure(reasons[90] ?? '');
     await this.open();

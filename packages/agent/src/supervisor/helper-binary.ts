@@ -9,7 +9,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { AppError, installPaths, writeFileAtomic } from '#base';
 
-/** What a helper is made of; the first is compiled and takes in the others. */
+/** The helper's sources. The first is compiled and includes the others. */
 const sources = ['supervisor.c', 'session.h', 'container.h', 'datagrams.h', 'launcher.h', 'sys.h'] as const;
 /** For a build against the machine's C library, with the hardening options that are not specific to a processor. */
 const compileFlags = [
@@ -19,17 +19,18 @@ const compileFlags = [
 /** Timeout in milliseconds for compiling the supervisor, which takes about 0.2 s. After it, the compiler is killed. */
 const compileTimeoutMs = 60_000;
 
+/** Where to find or build the native supervisor binary. */
 export interface HelperBinaryOptions {
-  /** directory of the agent's own where a helper may be put; must allow execution */
+  /** A private directory for a copied or compiled helper. It must allow execution. */
   readonly cacheDir: string;
-  /** where `prebuilt/` and the sources are; the program's own when not given */
+  /** The directory with `prebuilt/` and the sources. Defaults to the installation's. */
   readonly nativeDir?: string;
-  /** as process.platform and process.arch name them */
+  /** Defaults to `process.platform`, and `arch` to `process.arch`. */
   readonly platform?: string;
   readonly arch?: string;
 }
 
-/** Path of a helper that can be executed. @throws AppError `unsupported` when there is none for this machine. */
+/** Returns the path of the supervisor binary, compiling it if needed. @throws AppError `unsupported` if that is impossible */
 export async function locateHelper(options: HelperBinaryOptions): Promise<string> {
   const platform = options.platform ?? process.platform;
   const arch = options.arch ?? process.arch;
@@ -38,7 +39,7 @@ export async function locateHelper(options: HelperBinaryOptions): Promise<string
   const nativeDir = options.nativeDir ?? installPaths.native;
   const prebuilt = join(nativeDir, 'prebuilt', `serai-supervisor-${arch}`);
   if (await can(prebuilt, constants.X_OK)) return prebuilt;
-  // an archive or a copy may have lost the permission
+  // An archive or a copy may have lost the execute permission.
   if (await can(prebuilt, constants.R_OK)) return await copyHelper(prebuilt, options.cacheDir, arch);
   return await compileHelper(nativeDir, options.cacheDir, arch);
 }

@@ -1,14 +1,15 @@
 // SPDX-License-Identifier: MPL-2.0
-// Whom a task runs as: a user's name turned into numbers, from /etc/passwd and /etc/group.
+// Resolves a task's user to numeric IDs from /etc/passwd and /etc/group.
 
 import { readFileSync } from 'node:fs';
 import { AppError } from '#base';
 
+/** A Unix account with its numeric IDs and home directory. */
 export interface Identity {
   readonly name: string;
   readonly uid: number;
   readonly gid: number;
-  /** supplementary groups, the primary one among them */
+  /** Supplementary groups, including the primary one. */
   readonly groups: readonly number[];
   readonly home: string;
 }
@@ -17,7 +18,7 @@ export interface Identity {
 const maxGroups = 1024;
 
 /**
- * The identity of a user given by name or number.
+ * Resolves a user name or ID from the contents of /etc/passwd and /etc/group.
  * @throws AppError `invalid` when there is no such user.
  */
 export function resolveIdentity(user: string, passwd: string, group: string): Identity {
@@ -43,7 +44,7 @@ export function resolveIdentity(user: string, passwd: string, group: string): Id
   return { name, uid, gid, groups: [...groups], home: home === '' ? '/' : home };
 }
 
-/** As `resolveIdentity`, from this machine's files: small ones that are always in memory. */
+/** Resolves a user name or ID on this host. @throws AppError `invalid` if there is no such user */
 export async function lookUpIdentity(user: string): Promise<Identity> {
   return resolveIdentity(user, readFileSync('/etc/passwd', 'utf8'), groupsText());
 }

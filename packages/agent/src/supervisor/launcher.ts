@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Starts helpers without a fork of the agent, which would copy the page tables of all its memory: a small process does
-// it (native/launcher.h). It ends with the agent, and is started anew when it has ended before.
+// Starts supervisors from a small launcher process (native/launcher.h), because forking the agent would copy the page
+// tables of all its memory. The launcher exits with the agent, and is restarted if it dies earlier.
 
 import { type ChildProcess, spawn } from 'node:child_process';
 import { closeSync, constants, openSync, unlinkSync } from 'node:fs';
@@ -13,19 +13,19 @@ import { helperArgv0, parseAnswer } from './answer.ts';
 import type { ProcessSpec } from './spec.ts';
 
 export interface LauncherOptions {
-  /** the program that starts others */
+  /** Path of the launcher binary. */
   readonly path: string;
-  /** the agent's own; sockets are there for the moment until the agent has opened them */
+  /** A private directory in which sockets exist briefly, until the agent has opened them. */
   readonly directory: string;
 }
 
-/** What is started, and for which program. */
+/** The helper binary to start, and the process that it will supervise. */
 export interface HelperStart {
   readonly helper: string;
   readonly spec: ProcessSpec;
 }
 
-/** The lines to a helper that runs a session. */
+/** The connections to a helper that runs a session. */
 export interface SessionLines {
   readonly control: Duplex;
   readonly stdin: Socket;
@@ -35,16 +35,17 @@ export interface SessionLines {
 
 interface Running {
   readonly child: ChildProcess;
-  /** of the socket that it listens on, which has no name any more */
+  /** Refers to the launcher's listening socket, whose name was removed. */
   readonly fd: number;
 }
 
 /** O_PATH of Linux, which Node does not name: opens a socket's name without connecting. */
 const openPath = 0o10000000;
-/** Attempts to reach the launcher, and the pause between them: it may just have ended, or have its hands full. */
+/** Number of attempts to connect to the launcher, and the delay between them. It may be busy or restarting. */
 const connectAttempts = 100;
 const connectPauseMs = 10;
 
+/** Starts supervisor processes without forking the agent. */
 export class Launcher {
   readonly #options: LauncherOptions;
   readonly #clock: Clock;
@@ -55,12 +56,12 @@ export class Launcher {
     this.#clock = clock;
   }
 
-  /** Starts the process that starts others, unless it runs. */
+  /** Starts the launcher process if it is not running. */
   async prepare(): Promise<void> {
     await this.#ready();
   }
 
-  /** A line to a new helper: its input and its answer. The helper gives up when the line is closed before it answers. */
+  /** Starts a helper and returns its connection. The helper gives up if that is closed before it replies. */
   async start(start: HelperStart): Promise<Socket> {
     return await this.#open('t', start);
   }
@@ -74,7 +75,7 @@ export class Launcher {
       if (pid === undefined) parseAnswer(line, start.spec);
       const fd = takeSocket(join(this.#options.directory, `session-${pid}`));
       try {
-        // it takes them in this order
+        // The helper accepts them in this order.
         const streams = [0, 1, 2].map(() => connectTo(fd));
         for (const { socket } of streams) opened.push(socket);
         await Promise.all(streams.map(({ ready }) => ready));
@@ -127,7 +128,7 @@ export class Launcher {
       argv0: helperArgv0,
       cwd: '/',
       env: {},
-      // Ctrl-C at the terminal is for the agent
+      // Ctrl-C must reach only the agent.
       detached: true,
       stdio: ['pipe', 'pipe', 'ignore'],
     });
@@ -142,7 +143,7 @@ export class Launcher {
     child.stdin.write(Buffer.concat([Buffer.from(String(field.length).padStart(8, '0')), field]));
     const answer = await Promise.race([firstLine(child.stdout), failed]);
     if (answer !== 'ok\n')
-      throw new AppError('unavailable', `the helper ${path} does not start others: ${answer.trim()}`);
+      throw new AppError('unavailable', `the helper ${path} failed to start as a launcher: ${answer.trim()}`);
     const running = { child, fd: takeSocket(join(directory, `launcher-${child.pid}`)) };
     child.on('exit', () => {
       closeSync(running.fd);
@@ -152,14 +153,14 @@ export class Launcher {
     // Tasks inherit this from the launcher, and must not share the agent's protection from the OOM killer. It fails only
     // where the agent may not lower its own score, and then the score is above 0.
     await writeFile(`/proc/${child.pid}/oom_score_adj`, '0').catch(() => {});
-    // it must not keep an agent that has nothing more to do
+    // The launcher must not keep an idle agent alive.
     child.unref();
     (child.stdin as Socket).unref();
     return running;
   }
 }
 
-/** Opens a listening socket by its name and removes the name: from now on nobody else gets to it. */
+/** Opens a listening socket's path and removes it, so that no other process can connect. */
 function takeSocket(path: string): number {
   const fd = openSync(path, openPath | constants.O_NOFOLLOW);
   unlinkSync(path);
@@ -172,7 +173,7 @@ function connectTo(fd: number): { readonly socket: Socket; readonly ready: Promi
   return { socket, ready };
 }
 
-/** What comes first, up to the end of its line; all there is when the stream ends before. */
+/** Reads until a line break or the end of the stream. */
 async function firstLine(stream: NodeJS.ReadableStream): Promise<string> {
   return await new Promise<string>((resolve) => {
     let text = '';

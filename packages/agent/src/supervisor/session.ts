@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// A program that somebody looks at, through a helper of its own (native/session.h): input, output, terminal size, end.
+// An interactive process under its own helper (native/session.h), with input, output, terminal size and exit status.
 
 import type { Duplex, Readable, Writable } from 'node:stream';
 import { AppError, type Clock } from '#base';
@@ -8,24 +8,26 @@ import type { Launcher } from './launcher.ts';
 import { type SessionSpec, type TerminalSize, terminalSide } from './spec.ts';
 import { decodeStatus } from './state-files.ts';
 
-/** How the program of a session ended. */
+/** How the process of a supervisor session exited. */
 export interface SessionEnd {
-  /** 128 + signal when a signal ended it; -1 when nobody knows (`error` says why) */
+  /** 128 + signal if a signal killed it, or -1 if unknown (see `error`). */
   readonly exitCode: number;
-  /** or 0 */
+  /** The signal that killed it, or 0. */
   readonly signal: number;
   readonly error?: string;
 }
 
+/** The error of a session whose helper died before it reported an exit status. */
 export const sessionLostMessage = 'the helper of the session was killed; exit status unknown';
 
+/** A supervised process whose input and output the agent is attached to. It dies with the agent. */
 export class Session {
   readonly pid: number;
-  /** Errors are swallowed: a program may close its input. */
+  /** Write errors are ignored, since the process may close its input. */
   readonly stdin: Writable;
-  /** Paused at first. What nobody reads holds the program up. */
+  /** Initially paused. The process blocks if it is not read. */
   readonly stdout: Readable;
-  /** Empty with a terminal, which has one output only. */
+  /** Empty with a terminal, which has only one output. */
   readonly stderr: Readable;
   readonly #control: Duplex;
   readonly #end: Promise<SessionEnd>;
@@ -39,7 +41,7 @@ export class Session {
     this.#end = end;
   }
 
-  /** Of the terminal; the program gets SIGWINCH. Nothing happens without one. */
+  /** Resizes the terminal, if there is one. The process receives SIGWINCH. */
   resize(size: TerminalSize): void {
     const rows = terminalSide(size.rows);
     const columns = terminalSide(size.columns);
@@ -50,12 +52,12 @@ export class Session {
     this.#control.write(message);
   }
 
-  /** SIGKILL for the program and all it left behind. */
+  /** Sends SIGKILL to the process and its descendants. */
   kill(): void {
     if (this.#control.writable) this.#control.write('K');
   }
 
-  /** Resolves when nothing of the program runs any more and all its output can be read. */
+  /** Resolves when all its processes have exited and all output is available. */
   wait(): Promise<SessionEnd> {
     return this.#end;
   }
@@ -72,12 +74,12 @@ interface Opening {
   readonly launcher: Launcher;
   readonly helper: string;
   readonly spec: SessionSpec;
-  /** the encoded specification */
+  /** The encoded specification. */
   readonly input: Buffer;
   readonly timeoutMs: number;
 }
 
-/** @throws AppError that says why the program could not be started. */
+/** Starts a process in a supervisor session. @throws AppError that says why it could not be started */
 export async function openSession(opening: Opening, clock: Clock): Promise<Session> {
   const { launcher, helper, spec, input, timeoutMs } = opening;
   const streams = await launcher.startSession({ helper, spec });
@@ -93,7 +95,7 @@ export async function openSession(opening: Opening, clock: Clock): Promise<Sessi
     const { pid } = parseAnswer(answer, spec);
     return new Session(pid, streams, lines.ended);
   } catch (error) {
-    // a helper that has answered is on its way out: then nothing is left of it
+    // A helper that has replied with an error is exiting. Wait, so that nothing is left.
     if (lines.hasAnswered()) await lines.ended;
     for (const stream of all) stream.destroy();
     throw error;
@@ -102,7 +104,7 @@ export async function openSession(opening: Opening, clock: Clock): Promise<Sessi
   }
 }
 
-/** The two lines of a helper: how it began, how the program ended. */
+/** Reads the helper's two lines: the start result and the exit status. */
 function readLines(control: Duplex): {
   readonly started: Promise<string>;
   readonly ended: Promise<SessionEnd>;
@@ -117,7 +119,7 @@ function readLines(control: Duplex): {
     if (end >= 0) started.resolve(text.slice(0, end + 1));
   });
   const onClose = (): void => {
-    started.reject(new AppError('internal', 'the helper of the session ended without an answer'));
+    started.reject(new AppError('internal', 'the helper of the session exited without a reply'));
     const exit = /\nexit (\d+)\n$/.exec(text);
     const lost = { exitCode: -1, signal: 0, error: sessionLostMessage };
     ended.resolve(exit ? decodeStatus(Number(exit[1])) : lost);

@@ -1,58 +1,60 @@
 // SPDX-License-Identifier: MPL-2.0
-// What a supervisor is told, and how: eight digits with the length, then fields that end with NUL, each with a letter
-// in front that says what it is (native/supervisor.c, takeField). It goes through a socket: arguments and environment
-// are never on a command line or in a file.
+// The specification that a supervisor receives, and its encoding: an eight-digit length, then NUL-terminated fields that
+// each start with a type letter (takeField in native/supervisor.c). It is sent over a socket, so arguments and environment
+// never appear on a command line or in a file.
 
 import { AppError } from '#base';
 import type { Identity } from './identity.ts';
 import type { RuntimeCgroup } from './system/cgroup.ts';
 
+/** Where and how a supervisor writes a task's rotated log files. */
 export interface LogFiles {
-  /** directory that tasks can't replace; below it no link is followed */
+  /** A directory that tasks can't replace. No symbolic link below it is followed. */
   readonly root: string;
-  /** the log directory, relative to `root` */
+  /** The log directory, relative to `root`. */
   readonly path: string;
-  /** files are `<name>.stdout.<n>` and `<name>.stderr.<n>` */
+  /** Files are named `<name>.stdout.<n>` and `<name>.stderr.<n>`. */
   readonly name: string;
-  /** for each of the two streams; the oldest goes when one more is needed */
+  /** Per stream. The oldest file is deleted when another is needed. */
   readonly maxFiles: number;
   readonly maxFileBytes: number;
 }
 
-/** A program and what it is started with. */
+/** The command, environment, user and isolation of a supervised process. */
 export interface ProcessSpec {
-  /** shown by ps behind the supervisor's name; nothing secret */
+  /** Shown by `ps` after the supervisor's name, so it must not be secret. */
   readonly label: string;
-  /** absolute path of the program; of several, the first that there is */
+  /** Absolute path of the binary, or candidates of which the first existing one is used. */
   readonly command: string | readonly [string, ...string[]];
-  /** all arguments, the first one is the program's name */
+  /** All arguments, including argv[0]. */
   readonly args: readonly string[];
-  /** complete */
+  /** The complete environment. */
   readonly env: Readonly<Record<string, string>>;
-  /** absolute */
+  /** Absolute path. */
   readonly workDir: string;
-  /** undefined: the agent's own */
+  /** Defaults to the agent's user. */
   readonly identity?: Pick<Identity, 'uid' | 'gid' | 'groups'> | undefined;
-  /** a file by which the network namespace is joined; undefined: the agent's own */
+  /** The network namespace file to join. Defaults to the agent's namespace. */
   readonly network?: string | undefined;
-  /** in a container: the system calls that it may make, as a filter for the kernel in hex; undefined: all */
+  /** In a container, the seccomp filter as hex-encoded BPF. Undefined allows all system calls. */
   readonly callRules?: string | undefined;
 }
 
 /**
- * Program and arguments of what makes a container, or joins one, and starts the helper there, detached: it has the user,
- * the root and the rights of the program, which it starts then. Paths of the program are those that it sees.
+ * The OCI runtime command that creates or joins a container and starts the helper in it, detached. The helper then starts
+ * the process, whose paths are those inside the container.
  */
 export type ContainerRuntime = readonly [string, ...string[]];
 
+/** The specification of a task process, which outlives the agent. */
 export interface LaunchSpec extends ProcessSpec {
-  /** private to agent and supervisor; exists; nothing else in it */
+  /** A directory that only the agent and the supervisor use. */
   readonly stateDir: string;
-  /** undefined: output is discarded */
+  /** If undefined, output is discarded. */
   readonly logs?: LogFiles | undefined;
-  /** name of a cgroup made for this task alone; undefined: none */
+  /** Name of a cgroup to create for this task, if any. */
   readonly cgroup?: string | undefined;
-  /** makes the task's container and cgroups, and writes the first pid to `init.pid` in the state directory; undefined: none */
+  /** Creates the task's container and cgroups, and writes the first PID to `init.pid` in the state directory. */
   readonly container?: ContainerRuntime | undefined;
 }
 
@@ -61,13 +63,13 @@ export interface TerminalSize {
   readonly columns: number;
 }
 
-/** A program that the agent looks at, for as long as it does. */
+/** The specification of a process that the agent stays attached to, such as an exec session. */
 export interface SessionSpec extends ProcessSpec {
-  /** path of the cgroup it joins; undefined: the agent's own */
+  /** Path of the cgroup to join. Defaults to the agent's. */
   readonly cgroupPath?: string | undefined;
-  /** puts it into a container, with the container's cgroup and user; undefined: the program is started as it is */
+  /** If set, runs the process in an existing container, with its cgroup and user. */
   readonly runtime?: ContainerRuntime | undefined;
-  /** it gets a terminal of this size; undefined: pipes */
+  /** Allocates a terminal of this size. Undefined for pipes. */
   readonly terminal?: TerminalSize | undefined;
 }
 
@@ -88,7 +90,7 @@ export const maxLogNameBytes = 200;
  */
 export const maxTerminalSide = 65_535;
 
-/** @throws AppError `invalid` for what can't be said to a process: NUL bytes, relative paths, too much of it. */
+/** Encodes a task specification for a supervisor. @throws AppError `invalid` for NUL bytes, relative paths or excessive size */
 export function encodeSpec(
   spec: LaunchSpec,
   resolved: { bootId: string; cgroupPath?: string | undefined; runtimeCgroup?: RuntimeCgroup | undefined },
@@ -112,11 +114,11 @@ export function encodeSpec(
   return fields.addProcess(spec, resolved.cgroupPath).encode();
 }
 
-/** As `encodeSpec`, for a session. With a runtime there are two: the first for who runs it, the second for the container. */
+/** Encodes a session specification. With a runtime there are two parts: one for the outer helper, and one for the inner. */
 export function encodeSession(spec: SessionSpec): Buffer {
   if (spec.runtime) {
     const outer = new Fields().addRuntime(spec.runtime).encode();
-    // user and cgroup are the container's
+    // The container sets the user and cgroup.
     const inside = { ...spec, runtime: undefined, identity: undefined, cgroupPath: undefined };
     return Buffer.concat([outer, encodeSession(inside)]);
   }
@@ -129,7 +131,7 @@ export function encodeSession(spec: SessionSpec): Buffer {
   return fields.addProcess(spec, spec.cgroupPath).encode();
 }
 
-/** What a terminal can have; 0 leaves it to the kernel. */
+/** Clamps a terminal's row or column count. An invalid value becomes 0, the kernel's default. */
 export function terminalSide(cells: number): number {
   return Number.isInteger(cells) && cells > 0 ? Math.min(cells, maxTerminalSide) : 0;
 }
@@ -155,7 +157,7 @@ class Fields {
   }
 
   addProcess(spec: ProcessSpec, cgroupPath: string | undefined): this {
-    // next to each other: native/supervisor.c, execute
+    // `execute` in native/supervisor.c needs these fields to be adjacent.
     for (const path of [spec.command].flat()) this.addPath('c', path, 'command');
     this.addPath('d', spec.workDir, 'working directory');
     if (cgroupPath !== undefined) this.addPath('C', cgroupPath, 'cgroup');
@@ -167,7 +169,7 @@ class Fields {
       for (const group of spec.identity.groups) this.add('G', String(group), 'group id');
     }
     if (spec.args.length === 0)
-      throw new AppError('invalid', 'args must hold the name of the program at least');
+      throw new AppError('invalid', 'args must contain at least the command name');
     for (const argument of spec.args) this.add('a', argument, 'argument');
     for (const [name, value] of Object.entries(spec.env)) {
       if (name === '' || name.includes('='))

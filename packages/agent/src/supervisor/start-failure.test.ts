@@ -41,7 +41,7 @@ test('each step is told in words, with what it was about', () => {
     ],
     ['cgroup', ENOENT, 'internal', /cgroup/],
     ['state', ENOENT, 'internal', /state directory "\/state"/],
-    ['fork', EAGAIN, 'limit', /^can't make another process: resource temporarily unavailable \(EAGAIN\)$/],
+    ['fork', EAGAIN, 'limit', /^can't create another process: resource temporarily unavailable \(EAGAIN\)$/],
     ['session', 9999, 'internal', /step "session": error 9999$/],
   ];
   for (const [step, errno, code, pattern] of cases) {

@@ -1,23 +1,24 @@
 // SPDX-License-Identifier: MPL-2.0
-// Why a task could not be started, in words, from the step and the error number that the supervisor reports.
+// Converts the step and errno that a supervisor reports into an error message.
 
 import { constants } from 'node:os';
 import { getSystemErrorMap } from 'node:util';
 import { AppError, type ErrorCode, isResourceExhaustion } from '#base';
 import type { LaunchSpec, ProcessSpec } from './spec.ts';
 
-/** Of a task, or of a session, which has neither log files nor a directory for its state. */
+/** The specification of a task or session that is being started. A session has no logs or state directory. */
 export type Started = ProcessSpec & Partial<Pick<LaunchSpec, 'logs' | 'stateDir'>>;
 
 export interface StartFailure {
-  /** as named in native/supervisor.c */
+  /** The step's name in native/supervisor.c. */
   readonly step: string;
-  /** positive */
+  /** A positive error number. */
   readonly errno: number;
 }
 
 const { errno } = constants;
 
+/** Returns the error for a process that a supervisor failed to start. */
 export function startFailure(failure: StartFailure, spec: Started): AppError {
   const [code, message] = explain(failure, spec);
   const short = isResourceExhaustion(
@@ -56,10 +57,10 @@ function explain({ step, errno: number }: StartFailure, spec: Started): [ErrorCo
     case 'state':
       return ['internal', `can't write to the state directory ${JSON.stringify(spec.stateDir)}: ${reason}`];
     case 'terminal':
-      return ['unavailable', `can't make a terminal: ${reason}`];
+      return ['unavailable', `can't allocate a terminal: ${reason}`];
     case 'fork':
     case 'memory':
-      return ['limit', `can't make another process: ${reason}`];
+      return ['limit', `can't create another process: ${reason}`];
     case 'helper':
       return ['internal', `can't run the task's supervisor: ${reason}`];
     default:
@@ -89,7 +90,7 @@ function explainExec(number: number, spec: Started): [ErrorCode, string] {
     case errno.ENOEXEC:
       return [
         'invalid',
-        `can't execute ${command}: it is not a program for this machine, nor a script that starts with "#!"`,
+        `can't execute ${command}: it is neither a binary for this host nor a script that starts with "#!"`,
       ];
     case errno.E2BIG:
       return ['invalid', `can't execute ${command}: its arguments and environment are too long`];

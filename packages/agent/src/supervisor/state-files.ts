@@ -1,34 +1,35 @@
 // SPDX-License-Identifier: MPL-2.0
-// The files a supervisor leaves in its state directory: lines of `key=number`.
+// Parses the `key=value` files in a supervisor's state directory.
 
-/** Who is who; with start times, since a pid alone may be somebody else's by now. */
+/** Identifies a task's process and its supervisor. Start times guard against PID reuse. */
 export interface ProcessRecord {
   readonly pid: number;
-  /** clock ticks since boot, field 22 of /proc/<pid>/stat */
+  /** Clock ticks since boot: field 22 of /proc/<pid>/stat. */
   readonly startTicks: number;
   readonly supervisorPid: number;
   readonly supervisorStartTicks: number;
-  /** of the boot in which all this is true */
+  /** The boot in which the PIDs are valid. */
   readonly bootId: string;
-  /** path of the cgroup that holds the task's processes, if it has one */
+  /** Path of the task's cgroup, if it has one. */
   readonly cgroup?: string;
-  /** Nomad has started it: `supervisorPid` is its executor, which does not hold `alive` */
+  /** Set if Nomad started the task. `supervisorPid` is then its executor, which does not hold `alive`. */
   readonly adopted?: true;
 }
 
+/** The exit status and resource usage that a supervisor records for its task. */
 export interface ExitRecord {
-  /** as wait4() gives it */
+  /** The status from wait4(). */
   readonly status: number;
   readonly maxRssBytes: number;
   readonly userMs: number;
   readonly systemMs: number;
-  /** processes killed for the task's memory limit */
+  /** Number of processes killed for exceeding the memory limit. */
   readonly oomKills: number;
-  /** output that no disk would take */
+  /** Output that could not be written to disk. */
   readonly droppedLogBytes: number;
 }
 
-/** Undefined when the text is not a whole record. */
+/** Parses a supervisor's `pid` file. Returns undefined if it is incomplete. */
 export function parseProcessRecord(text: string): ProcessRecord | undefined {
   const fields = parseLines(text);
   const bootId = fields.get('boot');
@@ -46,7 +47,7 @@ export function parseProcessRecord(text: string): ProcessRecord | undefined {
   return cgroup?.startsWith('/') ? { ...record, cgroup } : record;
 }
 
-/** Undefined when the text is not a whole record. */
+/** Parses a supervisor's `exit` file. Returns undefined if it is incomplete. */
 export function parseExitRecord(text: string): ExitRecord | undefined {
   const [status, maxRssKb, userUs, systemUs, dropped, oomKills] = numbersOf(parseLines(text), [
     'status',
@@ -67,7 +68,7 @@ export function parseExitRecord(text: string): ExitRecord | undefined {
   };
 }
 
-/** A wait status taken apart: the exit code of a task that a signal ended is 128 + signal, as shells and Nomad say it. */
+/** Decodes a wait status. As in shells and Nomad, death by a signal gives exit code 128 + signal. */
 export function decodeStatus(status: number): { exitCode: number; signal: number } {
   const signal = status & 0x7f;
   return signal === 0 ? { exitCode: (status >> 8) & 0xff, signal: 0 } : { exitCode: 128 + signal, signal };

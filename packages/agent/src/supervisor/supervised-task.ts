@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// A task as the agent sees it through its supervisor: wait for it, signal it, kill it, measure it.
+// The agent's handle on a supervised task: wait for it, signal it, kill it and measure it.
 
 import { closeSync, constants, openSync, readSync } from 'node:fs';
 import { open, readFile } from 'node:fs/promises';
@@ -12,33 +12,35 @@ import type { CgroupUsage } from './system/cgroup-usage.ts';
 import { isRunning, processesOfSession, readBootId, readStat } from './system/proc.ts';
 import { type TreeUsage, treeUsage } from './system/usage.ts';
 
-/** The end of a supervisor is told by the kernel; this look at /proc is for the case that nobody can think of. */
+/** Interval in milliseconds of a fallback check of /proc. Normally the kernel reports a supervisor's exit. */
 const livenessPollMs = 30_000;
 /** Tells the supervisor to kill everything (commandKillAll in native/supervisor.c). */
 const killAllCommand = 255;
 
-/** The kernel closes an ended supervisor's files before the process is gone: looks at it, and the pause between them. */
+/** Number of polls, and the delay between them, for an exiting supervisor, whose files close before it is gone. */
 const endingLooks = 50;
 const endingPauseMs = 20;
 
+/** The error of a task whose supervisor died before it recorded an exit status. */
 export const supervisorKilledMessage = 'supervisor was killed; exit status unknown';
 
-/** How a task ended. */
+/** How a supervised task exited. */
 export interface TaskEnd {
-  /** 128 + signal when a signal ended it */
+  /** 128 + signal if a signal killed it. */
   readonly exitCode: number;
-  /** or 0 */
+  /** The signal that killed it, or 0. */
   readonly signal: number;
-  /** the main process's largest memory use */
+  /** Peak memory usage of the main process. */
   readonly maxRssBytes: number;
-  /** processes of the task that were killed for its memory limit */
+  /** Number of processes killed for exceeding the memory limit. */
   readonly oomKills: number;
-  /** output that was lost since no disk would take it */
+  /** Output that could not be written to disk. */
   readonly droppedLogBytes: number;
-  /** why the rest of this is not known */
+  /** Why the exit status is unknown. */
   readonly error?: string;
 }
 
+/** The state directory and process record that identify a supervised task. */
 export interface TaskIdentity {
   readonly stateDir: string;
   readonly record: ProcessRecord;
@@ -48,10 +50,11 @@ export interface TaskDependencies {
   readonly clock: Clock;
   readonly cgroups: Cgroups;
   readonly pageBytes: number;
-  /** how long a killed task may take to be gone before its supervisor is killed, too */
+  /** How long a killed task may take to exit before its supervisor is killed too. */
   readonly killGraceMs: number;
 }
 
+/** The agent's handle on a task that runs under a supervisor. */
 export class SupervisedTask {
   readonly identity: TaskIdentity;
   readonly #deps: TaskDependencies;
@@ -70,14 +73,14 @@ export class SupervisedTask {
     return this.identity.record.pid;
   }
 
-  /** Starts to listen for the supervisor's end. */
+  /** Starts watching for the supervisor's exit. */
   watch(): void {
     const fd = openAlive(this.identity.stateDir);
     if (fd === undefined) {
       this.#setGone();
       return;
     }
-    // nothing is ever written there: the end of file is the message, and the kernel sends it even after kill -9
+    // Nothing is ever written to this pipe. End of file signals the exit, even after SIGKILL.
     const socket = new Socket({ fd, readable: true, writable: false });
     this.#socket = socket;
     socket.on('error', () => this.#setGone());
@@ -103,16 +106,16 @@ export class SupervisedTask {
     return await this.#end;
   }
 
-  /** It does not run here, and nobody saw it end: the machine went down, or its directory is a copy. */
+  /** Whether the task is gone without a recorded exit, because the host rebooted or the directory is a copy. */
   async isLost(): Promise<boolean> {
     if (!this.#isGone || parseExitRecord(await this.#readExit())) return false;
     await this.wait();
     return true;
   }
 
-  /** A supervisor holds `alive` for as long as it lives: one that runs without is that of another directory. */
+  /** Whether the supervisor runs without holding this `alive` pipe, which means that the directory is a copy. */
   async #isCopy(): Promise<boolean> {
-    // whoever held it for the executor was killed
+    // For an adopted task, another process held the pipe and was killed.
     if (this.identity.record.adopted) return false;
     for (let look = 0; look < endingLooks; look++) {
       if (!this.#isSupervised()) return false;
@@ -148,13 +151,13 @@ export class SupervisedTask {
     await this.#untilGone();
   }
 
-  /** What the task uses now; all zero when it is gone. */
+  /** Returns the task's current resource usage, or zeros if it is gone. */
   async usage(): Promise<TreeUsage> {
     if (!this.isRunning()) return { processes: [], rssBytes: 0, userMs: 0, systemMs: 0 };
     return await treeUsage(this.identity.record, this.#deps);
   }
 
-  /** What the task's cgroup says; undefined without one. */
+  /** Returns the statistics of the task's cgroup, if it has one. */
   async cgroupUsage(): Promise<CgroupUsage | undefined> {
     const { cgroup } = this.identity.record;
     return cgroup === undefined ? undefined : await this.#deps.cgroups.usage(cgroup);
@@ -175,11 +178,11 @@ export class SupervisedTask {
     const { record } = this.identity;
     if (record.bootId !== readBootId()) return;
     const { cgroups } = this.#deps;
-    // 0 stands for processes that this container does not see: the directory is a copy of theirs
+    // PID 0 is a process in another PID namespace, so the directory is a copy of another agent's.
     if (record.cgroup !== undefined && (await cgroups.pids(record.cgroup)).includes(0)) return;
     if (isRunning(record.supervisorPid, record.supervisorStartTicks)) sendKill(record.supervisorPid);
     if (record.cgroup !== undefined) await cgroups.kill(record.cgroup);
-    // a session keeps its number from being used again as long as it has members: but only then
+    // A session's ID is protected from reuse only while it has members.
     const leader = readStat(record.pid);
     if (leader && leader.startTicks !== record.startTicks) return;
     for (const stat of processesOfSession(record.pid))
@@ -191,7 +194,7 @@ export class SupervisedTask {
     if (!record && !(await this.#isCopy())) {
       await this.killLeftovers();
       const { cgroup } = this.identity.record;
-      // a supervisor that ends by itself has removed it
+      // A supervisor that exits normally removes the cgroup itself.
       if (cgroup !== undefined) await this.#deps.cgroups.remove(cgroup);
     }
     this.release();
@@ -202,12 +205,12 @@ export class SupervisedTask {
     return readFile(join(this.identity.stateDir, 'exit'), 'utf8').catch(() => '');
   }
 
-  /** False when nobody is there to take it. */
+  /** Sends a command byte. Returns false if the supervisor is gone. */
   async #command(byte: number): Promise<boolean> {
-    // the kernel closes an ended supervisor's files one by one: `ctl` may still be open when `alive` is not
+    // An exiting supervisor's files close one by one, so `ctl` may outlast `alive`.
     if (this.#isGone) return false;
     try {
-      // without a reader this fails at once (ENXIO): it can't block, and can't reach a process that took the pid over
+      // Without a reader this fails with ENXIO, so it can neither block nor reach a process that reused the PID.
       const flags = constants.O_WRONLY | constants.O_NONBLOCK | constants.O_NOFOLLOW;
       await using control = await open(join(this.identity.stateDir, 'ctl'), flags);
       await control.write(Uint8Array.of(byte));
@@ -254,7 +257,7 @@ export class SupervisedTask {
 }
 
 const unknownEnd: TaskEnd = {
-  // no code a task can have: nobody may take it for success
+  // No task can exit with this code, so it is never mistaken for success.
   exitCode: -1,
   signal: 0,
   maxRssBytes: 0,
@@ -269,8 +272,8 @@ function endOf(record: ExitRecord): TaskEnd {
 }
 
 /**
- * The reading end of `alive`; undefined when no supervisor holds the writing end any more. Never blocks: O_NONBLOCK.
- * @throws the system's error when this machine is short of files: that says nothing of the supervisor.
+ * Opens the read end of `alive` without blocking. Returns undefined if no supervisor holds the write end.
+ * @throws the system error if the host is out of file descriptors, which says nothing about the supervisor
  */
 function openAlive(stateDir: string): number | undefined {
   let fd: number;
@@ -281,7 +284,7 @@ function openAlive(stateDir: string): number | undefined {
     return undefined;
   }
   try {
-    // a FIFO opened after its last writer left tells a poll nothing: so ask once by reading
+    // Polling a FIFO that was opened after its last writer left reports nothing, so read once.
     readSync(fd, Buffer.alloc(1));
   } catch (error) {
     if (error instanceof Error && 'code' in error && error.code === 'EAGAIN') return fd;

@@ -46,7 +46,7 @@ async function failsWith(code: ErrorCode, work: Promise<unknown>, pattern: RegEx
 
 test('a helper that ends without a word is an error', async (t) => {
   const { supervisor, spec } = withHelper(t, 'exit 3');
-  await failsWith('unavailable', supervisor.launch(spec), /ended without an answer/);
+  await failsWith('unavailable', supervisor.launch(spec), /exited without a reply/);
 });
 
 test('a helper that is not there is an error', async (t) => {

@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: MPL-2.0
-// Starts supervisors and finds them again.
+// Starts supervisor processes and reattaches to them.
 
 import { existsSync } from 'node:fs';
 import { mkdir, readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { AppError, type Clock, isResourceExhaustion, type Logger, retryOnResourceExhaustion } from '#base';
-import { maxAnswerBytes, notStarted, parseAnswer } from './answer.ts';
+import { maxSupervisorReplyBytes, startTimeoutError, parseStartReply } from './answer.ts';
 import { locateHelper } from './helper-binary.ts';
 import { Launcher } from './launcher.ts';
-import { openSession, type Session } from './session.ts';
+import { openSession, type SupervisorSession } from './session.ts';
 import { encodeSession, encodeSpec, type LaunchSpec, type SessionSpec } from './spec.ts';
 import { type ProcessRecord, parseProcessRecord } from './state-files.ts';
 import { SupervisedTask, type TaskDependencies } from './supervised-task.ts';
@@ -22,23 +22,23 @@ import { readBootId, readPageBytes } from './system/proc.ts';
 const startTimeoutMs = 30_000;
 /** Default of `killGraceMs`; a supervisor itself gives processes 5 s to die of SIGKILL. */
 const defaultKillGraceMs = 10_000;
-/** How long it is tried to look at a task while the machine is short of files or memory. */
-const patience = { attempts: 300, pauseMs: 200 };
+/** Retries for reattaching to a task while the host is out of file descriptors or memory. */
+const shortageRetries = { attempts: 300, pauseMs: 200 };
 
 export interface SupervisorOptions {
-  /** the agent's own directory, for a helper that must be copied or compiled; must allow execution */
+  /** A private directory for a copied or compiled helper. It must allow execution. */
   readonly cacheDir: string;
-  /** a helper to use instead of the one for this machine */
+  /** Overrides the supervisor binary. */
   readonly helperPath?: string;
-  /** what starts the helpers, when it is not the one for this machine */
+  /** Overrides the launcher binary. */
   readonly launcherPath?: string;
-  /** directory of native sources and prebuilt helpers, when it is not beside this module (bundles) */
+  /** Overrides the directory of native sources and prebuilt helpers. */
   readonly nativeDir?: string;
-  /** `none`: never use cgroups; a path: make them there; undefined: where this machine has them */
+  /** The directory to create cgroups in, or `none` to disable them. Detected by default. */
   readonly cgroupRoot?: string;
-  /** parent of tasks' cgroups, below the top of each hierarchy */
+  /** The parent of task cgroups, relative to the root of each hierarchy. */
   readonly cgroupParent?: string;
-  /** how long a killed task may take to be gone before its supervisor is killed, too */
+  /** How long a killed task may take to exit before its supervisor is killed too. */
   readonly killGraceMs?: number;
 }
 
@@ -54,7 +54,7 @@ interface Ready {
   readonly task: TaskDependencies;
 }
 
-/** Holds nothing that must survive: everything about a task is in its state directory. */
+/** Starts tasks under supervisor processes and reattaches to them. All durable state is in each task's state directory. */
 export class Supervisor {
   readonly #options: SupervisorOptions;
   readonly #deps: SupervisorDependencies;
@@ -65,16 +65,16 @@ export class Supervisor {
     this.#deps = deps;
   }
 
-  /** Finds the helper for this machine and starts what starts others. Optional: else the first launch does it. */
+  /** Locates the helper and starts the launcher ahead of time. Otherwise the first launch does so. */
   async prepare(): Promise<void> {
     const { launcher } = await this.#prepared();
     await launcher.prepare();
   }
 
   /**
-   * Starts a task. What an agent that was killed in between may have started from the same state directory is killed
-   * first, so a task never runs twice.
-   * @throws AppError that says why the program could not be started; then nothing is left of it.
+   * Starts a task. A process left in the same state directory by a crashed agent is killed first, so a task never runs
+   * twice.
+   * @throws AppError that says why it could not be started, after cleaning up
    */
   async launch(spec: LaunchSpec): Promise<SupervisedTask> {
     const { bootId, task: deps } = await this.#prepared();
@@ -85,7 +85,7 @@ export class Supervisor {
       runtimeCgroup?.path ?? (spec.cgroup === undefined ? undefined : await deps.cgroups.create(spec.cgroup));
     try {
       const answer = await this.#run(spec, encodeSpec(spec, { bootId, cgroupPath, runtimeCgroup }));
-      const record: ProcessRecord = { ...parseAnswer(answer, spec), bootId };
+      const record: ProcessRecord = { ...parseStartReply(answer, spec), bootId };
       return await this.#watched(
         spec.stateDir,
         cgroupPath === undefined ? record : { ...record, cgroup: cgroupPath },
@@ -99,13 +99,13 @@ export class Supervisor {
     }
   }
 
-  /** The program that a container's runtime has to start, and the cgroup that it has to make for `LaunchSpec.cgroup`. */
+  /** Returns the helper that an OCI runtime must start, and the cgroup that it must create for `LaunchSpec.cgroup`. */
   async forRuntime(cgroup: string): Promise<{ helper: string; cgroup: RuntimeCgroup | undefined }> {
     const { helper, task } = await this.#prepared();
     return { helper, cgroup: task.cgroups.forRuntime(cgroup) };
   }
 
-  /** What a killed supervisor may have left of a cgroup of that name. */
+  /** Removes a cgroup that a killed supervisor may have left behind. */
   async removeCgroup(name: string): Promise<void> {
     const { task } = await this.#prepared();
     const cgroup = task.cgroups.forRuntime(name);
@@ -113,10 +113,10 @@ export class Supervisor {
   }
 
   /**
-   * Starts a program that lives as long as the session: it ends with the agent, and with `kill`.
-   * @throws AppError that says why the program could not be started; then nothing is left of it.
+   * Starts a process that the agent stays attached to. It is killed when the agent exits.
+   * @throws AppError that says why it could not be started, after cleaning up
    */
-  async open(spec: SessionSpec): Promise<Session> {
+  async open(spec: SessionSpec): Promise<SupervisorSession> {
     const { helper, launcher } = await this.#prepared();
     return await openSession(
       { launcher, helper, spec, input: encodeSession(spec), timeoutMs: startTimeoutMs },
@@ -125,21 +125,21 @@ export class Supervisor {
   }
 
   /**
-   * Finds a task again that this or another agent started, running or ended.
-   * @throws AppError `not-found` when the state directory does not tell of one.
+   * Reattaches to a running or exited task that this or an earlier agent started.
+   * @throws AppError `not-found` if the state directory has no process record
    */
   async attach(stateDir: string): Promise<SupervisedTask> {
     const { clock } = this.#deps;
-    // a machine that is short of files must not make a task that runs an unknown one
-    const text = await retryOnResourceExhaustion({ clock, ...patience }, () =>
+    // A shortage of file descriptors must not make a running task look lost.
+    const text = await retryOnResourceExhaustion({ clock, ...shortageRetries }, () =>
       readIfThere(join(stateDir, 'pid')),
     );
     const record = parseProcessRecord(text);
-    if (!record) throw new AppError('not-found', 'nothing is known of the task: its state directory is gone');
+    if (!record) throw new AppError('not-found', 'no record of the task exists: its state directory is gone');
     return await this.#watched(stateDir, record);
   }
 
-  /** Removes what the task's supervisor wrote, after the task is gone; not what a later one wrote in its place. */
+  /** Removes an exited task's state files, unless a later start has replaced them. */
   async forget(task: SupervisedTask): Promise<void> {
     const { stateDir, record } = task.identity;
     task.release();
@@ -154,7 +154,7 @@ export class Supervisor {
     try {
       return await this.#ready;
     } catch (error) {
-      // a compiler may be installed meanwhile
+      // Retry next time, since a compiler may have been installed.
       this.#ready = undefined;
       throw error;
     }
@@ -187,7 +187,7 @@ export class Supervisor {
   async #watched(stateDir: string, record: ProcessRecord): Promise<SupervisedTask> {
     const { task: deps } = await this.#prepared();
     const task = new SupervisedTask({ stateDir, record }, deps);
-    await retryOnResourceExhaustion({ clock: deps.clock, ...patience }, () => task.watch());
+    await retryOnResourceExhaustion({ clock: deps.clock, ...shortageRetries }, () => task.watch());
     return task;
   }
 
@@ -204,20 +204,20 @@ export class Supervisor {
     former.release();
   }
 
-  /** Runs a helper up to its answer. It goes on by itself after that: own session, no line to us, not waited for. */
+  /** Starts a supervisor and returns its reply. After that it runs detached, in its own session. */
   async #run(spec: LaunchSpec, input: Buffer): Promise<string> {
     const { helper, launcher } = await this.#prepared();
     const line = await launcher.start({ helper, spec });
     const answer = Promise.withResolvers<string>();
     let text = '';
     const timer = this.#deps.clock.after(startTimeoutMs, () =>
-      answer.reject(notStarted(spec, startTimeoutMs)),
+      answer.reject(startTimeoutError(spec, startTimeoutMs)),
     );
-    line.on('error', () => {}); // it ended before it took everything: its answer or its end says why
+    line.on('error', () => {}); // It exited before reading everything. Its reply or its exit explains why.
     line.on('data', (data: Buffer) => {
-      if (text.length < maxAnswerBytes) text += data.toString('latin1');
+      if (text.length < maxSupervisorReplyBytes) text += data.toString('latin1');
     });
-    // it closes its end after the answer, or by ending: so when a start has failed, nothing is left of it
+    // The connection closes after the reply or on exit, so a failed start leaves nothing behind.
     line.on('close', () => {
       if (text !== '') answer.resolve(text);
       else answer.reject(silentEnd(helper));
@@ -232,11 +232,11 @@ export class Supervisor {
   }
 }
 
-/** Its answer is lost when the line broke while it was still being told what to do. */
+/** Returns the error for a supervisor that closed the connection without a reply. */
 function silentEnd(helper: string): AppError {
   if (!existsSync(helper))
     return new AppError('internal', "can't run the task's supervisor: no such file or directory");
-  return new AppError('unavailable', `the supervisor ${helper} ended without an answer`);
+  return new AppError('unavailable', `the supervisor ${helper} exited without a reply`);
 }
 
 async function readIfThere(path: string): Promise<string> {

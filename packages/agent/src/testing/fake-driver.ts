@@ -135,7 +135,7 @@ export class FakeDriver implements TaskDriver {
   }
   async recover({ id: taskId }: Pick<TaskStart, 'id'>, handle: unknown): Promise<boolean> {
     if (handle === null || !this.tasks.byId.has(taskId))
-      throw new AppError('not-found', 'the task left nothing by which it could be found again');
+      throw new AppError('not-found', 'the task has no valid handle to reattach to');
     this.#known.add(taskId);
     return this.tasks.byId.get(taskId)?.exit === undefined;
   }

@@ -23,7 +23,6 @@ export const knownFileCycles: Cycles = [
     'model/validate/service/connect.ts',
     'model/validate/service/service.ts',
   ],
-  ['network/machine.ts', 'network/namespaces.ts'],
   ['scheduler/contract.ts', 'scheduler/fleet/fleet.ts'],
   ['scheduler/reconcile/canaries.ts', 'scheduler/reconcile/group.ts', 'scheduler/reconcile/reconciler.ts'],
 ];
@@ -48,6 +47,5 @@ export const knownPartCycles: Cycles = [
   ],
   ['hcl/eval', 'hcl/functions'],
   ['http/dependencies.ts', 'http/request'],
-  ['network/machine.ts', 'network/namespaces.ts'],
   ['scheduler/contract.ts', 'scheduler/fleet'],
 ];

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// The program that gets one artifact: the agent starts it for that, behind a wall (../wall.ts). It reads its order from its
-// input, works in the directory that is its first argument, and keeps what is secret in the second.
+// Entry point of the process that downloads one artifact inside a sandbox (../sandbox.ts). It reads the request from
+// standard input. Its arguments are the working directory and a private directory for keys.
 
 import { text } from 'node:stream/consumers';
 import { AppError, systemClock } from '#base';

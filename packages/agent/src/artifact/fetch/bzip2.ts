@@ -28,6 +28,7 @@ const bitsOf = untypedBits as (nextChunk: () => Buffer) => Bits;
 const decoder = untypedDecoder as Decoder;
 const chunkBytes = 64 * 1024;
 
+/** Yields the decompressed content of a bzip2 file. */
 export async function* bzip2Blocks(path: string): AsyncGenerator<Uint8Array> {
   await using file = await open(path);
   const { size } = await file.stat();

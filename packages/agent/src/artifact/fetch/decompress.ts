@@ -10,6 +10,7 @@ import xz from 'xz-decompress';
 import type { ArchiveKind } from '../source/archive-kind.ts';
 import { bzip2Blocks } from './bzip2.ts';
 
+/** Yields the decompressed content of a file. */
 export async function* decompressed(
   path: string,
   compression: ArchiveKind['compression'],

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// One artifact into a folder: gets it, compares its checksum, unpacks it, and takes what is wanted of it.
+// Fetches one artifact: downloads it, verifies its checksum, unpacks it, and selects the requested part.
 
 import { createHash } from 'node:crypto';
 import { createReadStream } from 'node:fs';
@@ -28,11 +28,11 @@ const gzipName = /\.t?gz$/i;
 export interface FetchDependencies {
   readonly clock: Clock;
   readonly report: (report: FetchReport) => void;
-  /** for keys; nobody else sees it */
+  /** A private directory for keys. */
   readonly privateDir: string;
 }
 
-/** Leaves what was wanted in `<directory>/content`. */
+/** Downloads, verifies and unpacks an artifact into `<directory>/content`. */
 export async function fetchArtifact(
   order: FetchOrder,
   directory: string,
@@ -72,7 +72,7 @@ class Work {
   async clone(): Promise<void> {
     const source = this.#source;
     if (source.checksum)
-      throw new AppError('invalid', 'a repository has no checksum: name a commit instead, ref = "<commit>"');
+      throw new AppError('invalid', 'a repository has no checksum: pin a commit instead with ref = "<commit>"');
     const into = join(this.scratch, 'repository');
     const { insecure, knownHosts } = this.#order;
     const { clock, privateDir } = this.#deps;
@@ -98,7 +98,7 @@ class Work {
     const writer = new TreeWriter(this.#content, this.#budget);
     let found = 0;
     for await (const key of bucket.list(prefix)) {
-      // some stores keep folders as objects
+      // Some stores list directories as objects.
       if (key.endsWith('/')) continue;
       this.#budget.add('files', 1);
       const path = await writer.prepare(entryPath(key.slice(prefix.length)));
@@ -109,9 +109,9 @@ class Work {
     if (found === 0 && mode === 'dir')
       throw new AppError(
         'invalid',
-        `there is no folder ${name}: mode = "dir" is for archives and folders; for one file use "file" or "any"`,
+        `there is no directory ${name}: mode = "dir" is for archives and directories; for one file use "file" or "any"`,
       );
-    if (found === 0) throw new AppError('unavailable', `there is neither an object nor a folder ${name}`);
+    if (found === 0) throw new AppError('unavailable', `there is neither an object nor a directory ${name}`);
   }
 
   async download(from: HttpOrder): Promise<void> {
@@ -120,7 +120,7 @@ class Work {
     if (mode === 'dir' && !archive)
       throw new AppError(
         'invalid',
-        `${shown(from.url.href)} is one file: mode = "dir" is for archives and folders; use "file" or "any"`,
+        `${shown(from.url.href)} is one file: mode = "dir" is for archives and directories; use "file" or "any"`,
       );
     const file = join(this.scratch, 'download');
     await this.#get(from, file, archive?.compression === 'gz' || gzipName.test(fileName));
@@ -135,7 +135,7 @@ class Work {
   }
 
   async #get(from: HttpOrder, path: string, expectsGzip: boolean): Promise<void> {
-    // the first bytes are told at once
+    // The first chunk is reported immediately.
     let reported = Number.NEGATIVE_INFINITY;
     const before = this.#received;
     const { isGzipEncoded } = await downloadFile(from, path, (count, total) => {
@@ -161,13 +161,13 @@ class Work {
     if (digest !== wanted.digest)
       throw new AppError(
         'invalid',
-        `${shown(this.#source.url.href)} is not what the job expects: its ${wanted.hash} is ${digest}, the checksum says ${wanted.digest}`,
+        `${shown(this.#source.url.href)} does not match its checksum: its ${wanted.hash} is ${digest}, expected ${wanted.digest}`,
       );
   }
 
   async #published(address: string): Promise<KnownHash> {
     const url = URL.parse(address);
-    if (!url) throw new AppError('invalid', `checksum file ${JSON.stringify(shown(address))} is no URL`);
+    if (!url) throw new AppError('invalid', `checksum file ${JSON.stringify(shown(address))} is not a URL`);
     const { insecure, headers } = this.#order;
     const own = url.origin === this.#source.url.origin && this.#source.getter === 'http' ? headers : {};
     const found = findChecksum(await downloadText({ url, headers: own, insecure }), this.#source.fileName);
@@ -181,7 +181,7 @@ class Work {
     await rename(file, join(this.#content, name));
   }
 
-  /** What the source names of it; with mode `file` it must be one file. */
+  /** Moves the selected subdirectory into place. In `file` mode, it must contain exactly one file. */
   async #takeFolder(root: string): Promise<void> {
     const wanted = await this.#chosen(root);
     const isFolder = (await stat(wanted)).isDirectory();
@@ -203,11 +203,11 @@ class Work {
     else found.push(pattern);
     const problem = (why: string): AppError =>
       new AppError('invalid', `"//${folder}" of ${shown(this.#source.url.href)} ${why}`);
-    if (found.length > 1) throw problem(`fits ${found.length} folders`);
+    if (found.length > 1) throw problem(`matches ${found.length} directories`);
     const path =
       found[0] === undefined ? undefined : await realpath(join(root, found[0])).catch(() => undefined);
-    if (path === undefined) throw problem('is not there');
-    if (!path.startsWith(`${await realpath(root)}/`)) throw problem('leads out of it');
+    if (path === undefined) throw problem('does not exist');
+    if (!path.startsWith(`${await realpath(root)}/`)) throw problem('points outside the artifact');
     return path;
   }
 }
@@ -248,7 +248,7 @@ async function onlyFile(folder: string): Promise<string> {
   if (!file?.isFile() || others.length > 0)
     throw new AppError(
       'invalid',
-      'mode = "file" is for one file, and this holds several: use "any" or "dir"',
+      'mode = "file" needs exactly one file, but the artifact has several: use "any" or "dir"',
     );
   return join(file.parentPath, file.name);
 }

@@ -6,6 +6,7 @@ import { mkdir, writeFile } from 'node:fs/promises';
 import { delimiter, join } from 'node:path';
 import { AppError, shellQuote } from '#base';
 
+/** The credentials and TLS settings for cloning a Git repository. */
 export interface GitAccess {
   /** A directory for keys that nobody else can read. It is removed after the download. */
   readonly privateDir: string;
@@ -17,6 +18,7 @@ export interface GitAccess {
 
 const systemSshConfig = '/etc/ssh/ssh_config';
 
+/** Returns the environment for running git with hooks, prompts and local protocols disabled. */
 export async function gitEnvironment(access: GitAccess): Promise<NodeJS.ProcessEnv> {
   const settings: readonly (readonly [string, string])[] = [
     // A repository that tricks git into writing a hook still runs no code.

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Repositories, by the machine's own git.
+// Clones Git repositories with the host's git binary.
 
 import { spawn } from 'node:child_process';
 import { AppError, type Clock } from '#base';
@@ -9,17 +9,18 @@ import { walkTree } from '../tree.ts';
 import type { Budget } from './budget.ts';
 import { gitEnvironment } from './git-environment.ts';
 
-/** How often the size of what comes in is looked at. */
+/** Interval in milliseconds between checks of the repository's size during a clone. */
 const lookMs = 2_000;
 /** Maximum number of files and directories in a cloned repository, including its submodules. More fail the download. */
 const maxRepositoryEntries = 1_000_000;
 /** Maximum number of characters of Git's error output shown to users. The rest is cut off. */
 const maxComplaint = 500;
 
+/** The source, destination and limits of a Git clone. */
 export interface CloneOrder {
   readonly source: ArtifactSource;
   readonly into: string;
-  /** for keys: nobody else's, and gone with the download */
+  /** A private directory for keys, which is removed after the download. */
   readonly privateDir: string;
   readonly knownHosts: string;
   readonly insecure: boolean;
@@ -27,22 +28,22 @@ export interface CloneOrder {
   readonly onSize: (bytes: number) => void;
 }
 
-/** @throws AppError with what git says, and what to do about the usual causes */
+/** Clones a Git repository with its submodules. @throws AppError with git's output, or advice for common causes */
 export async function cloneRepository(order: CloneOrder, clock: Clock): Promise<void> {
   const { source, into, budget, onSize } = order;
   const ref = source.options.get('ref') ?? '';
   const depth = source.options.get('depth') ?? '';
   if (ref.startsWith('-'))
-    throw new AppError('invalid', `${JSON.stringify(ref)} is no name of a branch, tag or commit`);
+    throw new AppError('invalid', `${JSON.stringify(ref)} is not a valid branch, tag or commit`);
   if (depth !== '' && !/^\d{1,9}$/.test(depth))
-    throw new AppError('invalid', `depth = ${JSON.stringify(depth)} is no number`);
+    throw new AppError('invalid', `depth = ${JSON.stringify(depth)} is not a number`);
   checkAuthority(source.url);
   const env = await gitEnvironment({ ...order, sshKey: source.options.get('sshkey') ?? '' });
   const ended = new AbortController();
   const tooLarge = watchSize({ path: into, budget, onSize, clock, signal: ended.signal });
   const run = (...args: string[]): Promise<void> => git(args, { source, env, signal: ended.signal });
   const shallow = Number(depth) > 0 ? ['--depth', depth] : [];
-  // not every server gives a commit by its id, and none by a short one
+  // Not every server allows fetching a commit by ID, and none accepts an abbreviated one.
   const isCommit = shallow.length === 0 && /^[0-9a-f]{7,40}$/.test(ref);
   const inside = ['-C', into, '-c', 'advice.detachedHead=false'];
   const work = async (): Promise<void> => {
@@ -102,7 +103,7 @@ function gitError(source: ArtifactSource, complaint: string): AppError {
   if (/identification has changed/i.test(complaint))
     return new AppError(
       'unavailable',
-      `${host} has another SSH key than this node knows: if it was replaced, correct its line in /etc/ssh/ssh_known_hosts; else somebody is in between`,
+      `${host} has a different SSH host key than this node knows: if it was replaced, correct its line in /etc/ssh/ssh_known_hosts; otherwise the connection is being intercepted`,
     );
   if (/host key verification failed/i.test(complaint))
     return new AppError(
@@ -112,7 +113,7 @@ function gitError(source: ArtifactSource, complaint: string): AppError {
   if (/permission denied \(publickey/i.test(complaint))
     return new AppError(
       'unavailable',
-      `${host} takes no such key: give one that may read ${address} as options { sshkey = … }`,
+      `${host} rejected the SSH key: provide one that can read ${address} as options { sshkey = … }`,
     );
   const said = complaint
     .trim()
@@ -122,11 +123,11 @@ function gitError(source: ArtifactSource, complaint: string): AppError {
     .slice(0, maxComplaint);
   return new AppError(
     'unavailable',
-    `git can't get ${address}: ${said === '' ? 'it does not say why' : said}`,
+    `git failed to clone ${address}: ${said === '' ? 'no error output' : said}`,
   );
 }
 
-/** Rejects when it has grown too large; resolves never. */
+/** Rejects when the repository exceeds a limit, and never resolves. */
 async function watchSize({
   path,
   budget,

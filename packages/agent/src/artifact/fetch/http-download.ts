@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// A file by http or https, written as it arrives. Proxies are those of the environment.
+// Downloads files over HTTP or HTTPS, using the proxies from the environment.
 
 import { lookup } from 'node:dns';
 import { createWriteStream } from 'node:fs';
@@ -21,25 +21,26 @@ const maxRedirects = 10;
  */
 export const maxTextBytes = 8 * 1024 * 1024;
 
+/** The URL, headers and TLS setting of an HTTP download. */
 export interface HttpOrder {
   readonly url: URL;
   readonly headers: Readonly<Record<string, string>>;
-  /** certificates are not checked */
+  /** Skips certificate verification. */
   readonly insecure: boolean;
   /** Addresses that are never contacted. Default: those of cloud metadata services. */
   readonly denied?: BlockList;
 }
 
-/** `unavailable`: it may come; the status of an answer is in its context. */
+/** The error for an unsuccessful HTTP status. Its code is `unavailable`, so the download is retried. */
 export class HttpRefusal extends AppError {
   readonly httpStatus: number;
   constructor(url: URL, status: number, hint: string) {
-    super('unavailable', `${shown(url.href)} answers ${status}${hint}`);
+    super('unavailable', `${shown(url.href)} returned ${status}${hint}`);
     this.httpStatus = status;
   }
 }
 
-/** `onBytes` is told of each piece, and of the whole if the server says it; it may throw to end the download. */
+/** Streams a URL to a file. `onBytes` receives each chunk's size and the total if known, and may throw to cancel. */
 export async function downloadFile(
   order: HttpOrder,
   path: string,
@@ -59,7 +60,7 @@ export async function downloadFile(
     createWriteStream(path, { flags: 'w', mode: 0o644 }),
   ).catch((error: unknown) => {
     if (error instanceof AppError) throw error;
-    throw new AppError('unavailable', `the download of ${shown(order.url.href)} broke off: ${textOf(error)}`);
+    throw new AppError('unavailable', `the download of ${shown(order.url.href)} was interrupted: ${textOf(error)}`);
   });
   return { isGzipEncoded: isGzipEncoded(answer, order) };
 }
@@ -70,6 +71,7 @@ function isGzipEncoded(answer: HttpStream, { headers }: HttpOrder): boolean {
   return !isRequested && /^(x-)?gzip$/i.test(answer.headers['content-encoding'] ?? '');
 }
 
+/** Downloads a small response, such as a checksum file, as a string. */
 export async function downloadText(order: HttpOrder): Promise<string> {
   const answer = await open(order);
   const body = await readBody(answer, {
@@ -95,13 +97,13 @@ async function open(order: HttpOrder): Promise<HttpStream> {
       throw new AppError('unavailable', `${shown(order.url.href)} redirects more than ${maxRedirects} times`);
     const next = URL.parse(location, url.href);
     if (!next || !/^https?:$/.test(next.protocol))
-      throw new AppError('invalid', `${shown(url.href)} redirects to what is no web address`);
+      throw new AppError('invalid', `${shown(url.href)} redirects to a URL that is not HTTP or HTTPS`);
     if (url.protocol === 'https:' && next.protocol === 'http:')
       throw new AppError(
         'denied',
-        `${shown(url.href)} redirects to http: what comes from there could be anybody's`,
+        `${shown(url.href)} redirects to http: an unencrypted download could be tampered with`,
       );
-    // tokens are for the one whom the job names
+    // The job's headers may hold tokens, so they are not sent to another origin.
     if (next.origin !== url.origin) headers = {};
     url = next;
   }
@@ -147,7 +149,7 @@ async function ask({ url, headers, insecure, denied = metadataAddresses }: HttpO
 }
 
 function hintFor(status: number): string {
-  if (status === 401 || status === 403) return ': it wants another token or key (headers, options)';
+  if (status === 401 || status === 403) return ': check the credentials in headers or options';
   return status === 404 ? ': there is no such file' : '';
 }
 

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: MPL-2.0
-// Names and links of archives and repositories, which may be made to lead elsewhere. Pure.
+// Checks that entry names and symbolic links in archives and repositories stay inside their root. Pure.
 
 import { AppError } from '#base';
 
-/** A name of an archive as a relative path; '' for the archive's own folder. @throws AppError `invalid` for one with `..` */
+/** Normalizes an archive entry's name to a relative path, which is '' for the root. @throws AppError `invalid` for `..` */
 export function entryPath(name: string): string {
   const parts = namesOf(name);
   if (parts.includes('..') || name.includes('\0'))
-    throw new AppError('invalid', `the archive has an entry ${JSON.stringify(name)}, which leads out of it`);
+    throw new AppError('invalid', `the archive has an entry ${JSON.stringify(name)}, which points outside it`);
   return parts.join('/');
 }
 

@@ -4,6 +4,7 @@
 
 import { BlockList } from 'node:net';
 
+/** The addresses of cloud metadata services, which artifact downloads may not contact. */
 export const metadataAddresses = new BlockList();
 
 // Most clouds; Amazon ECS; Amazon EKS; Alibaba Cloud; Azure's WireServer.

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Objects of S3 and of stores like it: `s3::http(s)://host/bucket/key`, with requests signed by the keys of the job's options
-// or of the environment; without keys they are not signed.
+// Reads objects from S3 and compatible stores (`s3::http(s)://host/bucket/key`). Requests are signed with credentials
+// from the job's options or the environment, and are anonymous without any.
 
 import { AwsV4Signer } from 'aws4fetch';
 import { AppError } from '#base';
@@ -9,15 +9,17 @@ import { downloadText, type HttpOrder } from './http-download.ts';
 
 const defaultRegion = 'us-east-1';
 
+/** Access to the S3 bucket of an artifact source. */
 export interface Bucket {
-  /** of an object, by its key */
+  /** Returns the signed request for an object. */
   order(key: string): Promise<HttpOrder>;
-  /** keys that begin so */
+  /** Yields the keys with a prefix. */
   list(prefix: string): AsyncGenerator<string>;
-  /** of the source */
+  /** The key that the artifact source names. */
   readonly key: string;
 }
 
+/** Returns access to the S3 bucket of an artifact source. @throws AppError for incomplete credentials */
 export function openBucket(
   source: Pick<ArtifactSource, 'url' | 'options'>,
   {
@@ -30,10 +32,10 @@ export function openBucket(
   if (source.options.has('aws_profile'))
     throw new AppError(
       'unsupported',
-      'aws_profile has no meaning here: give aws_access_key_id and aws_access_key_secret',
+      'aws_profile is not supported: set aws_access_key_id and aws_access_key_secret',
     );
   if ((accessKeyId === '') !== (secretAccessKey === ''))
-    throw new AppError('invalid', 'a key for S3 has two parts: aws_access_key_id and aws_access_key_secret');
+    throw new AppError('invalid', 'S3 credentials need both aws_access_key_id and aws_access_key_secret');
   const signed = async (url: URL): Promise<HttpOrder> => {
     if (accessKeyId === '') return { url, headers: {}, insecure };
     const signer = new AwsV4Signer({
@@ -93,7 +95,7 @@ export function credentialsFor(
   return { accessKeyId, secretAccessKey, sessionToken };
 }
 
-/** `path` ends in `/`; below it are the keys. */
+/** Parses an S3 URL. `path` is the bucket's root and ends with `/`. */
 function placeOf({ protocol, host, hostname, pathname }: URL): {
   readonly origin: string;
   readonly path: string;
@@ -108,7 +110,7 @@ function placeOf({ protocol, host, hostname, pathname }: URL): {
   if (amazon?.[1] !== undefined) return { origin, path: '/', key: path, region: amazon[2] ?? '' };
   const slash = path.indexOf('/');
   if (slash < 1 || slash === path.length - 1)
-    throw new AppError('invalid', 'an object of S3 is written s3::https://<host>/<bucket>/<key>');
+    throw new AppError('invalid', 'an S3 source must have the form s3::https://<host>/<bucket>/<key>');
   return found(origin, path.slice(0, slash), path.slice(slash + 1), amazon?.[2]);
 }
 

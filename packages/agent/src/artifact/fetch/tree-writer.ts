@@ -7,6 +7,7 @@ import { AppError, type SparseMap } from '#base';
 import type { Budget } from './budget.ts';
 import { entryPath, staysInside } from './links.ts';
 
+/** A file, directory or link in a tar or zip archive. */
 export interface ArchiveEntry {
   readonly name: string;
   /** `special`: a device or FIFO, which is skipped. */
@@ -19,7 +20,7 @@ export interface ArchiveEntry {
   readonly sparse?: SparseMap | undefined;
 }
 
-/** The root must be empty at first, and nobody else may write to it. */
+/** Extracts archive entries below a root directory, which must start empty and have no other writer. */
 export class TreeWriter {
   readonly #root: string;
   readonly #budget: Budget;
@@ -103,6 +104,6 @@ export class TreeWriter {
 function leadsOut(path: string, target: string): AppError {
   return new AppError(
     'invalid',
-    `the archive has a link ${JSON.stringify(path)} to ${JSON.stringify(target)}, which leads out of it`,
+    `the archive has a link ${JSON.stringify(path)} to ${JSON.stringify(target)}, which points outside it`,
   );
 }

@@ -8,6 +8,7 @@ import { decompressed } from './decompress.ts';
 import { type ArchiveEntry, TreeWriter } from './tree-writer.ts';
 import { readZip } from './zip.ts';
 
+/** The format, destination and limits for unpacking an archive. */
 export interface Unpacking {
   readonly kind: ArchiveKind;
   readonly into: string;
@@ -16,7 +17,7 @@ export interface Unpacking {
   readonly budget: Budget;
 }
 
-/** @throws AppError `invalid` for a broken or unsafe archive, and for one that exceeds the budget. */
+/** Unpacks an archive or a compressed file. @throws AppError `invalid` if it is broken, unsafe or too large */
 export async function unpack(path: string, unpacking: Unpacking): Promise<void> {
   const { kind, budget, into } = unpacking;
   const writer = new TreeWriter(into, budget);

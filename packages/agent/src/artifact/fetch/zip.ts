@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Entries of a zip file, one by one.
+// Reads zip archives.
 
 import { Readable } from 'node:stream';
 import { crc32 } from 'node:zlib';
@@ -7,13 +7,14 @@ import { type Entry, openPromise, type ZipFile } from 'yauzl';
 import { AppError } from '#base';
 import type { ArchiveEntry } from './tree-writer.ts';
 
-/** Where the permissions of Unix are in what DOS keeps there. */
+/** The Unix mode is in the upper half of the external file attributes. */
 const modeShift = 16;
 const fileTypeMask = 0o170000;
 const symlinkType = 0o120000;
 /** Maximum size in bytes of a symlink target in a zip archive (PATH_MAX). An archive with a longer one is rejected. */
 const maxTargetBytes = 4096;
 
+/** Yields the entries of a zip file, verifying their checksums. */
 export async function* readZip(path: string): AsyncGenerator<ArchiveEntry> {
   const zip = await openPromise(path);
   try {
@@ -33,7 +34,7 @@ async function entryOf(zip: ZipFile, entry: Entry): Promise<ArchiveEntry> {
   };
   if (entry.fileName.endsWith('/')) return { ...base, kind: 'directory', mode: mode === 0 ? 0o755 : mode };
   if (entry.isEncrypted())
-    throw new AppError('invalid', 'the archive is encrypted: it needs one without a password');
+    throw new AppError('invalid', 'the archive is encrypted: use one without a password');
   const content = verified(await zip.openReadStreamPromise(entry), entry);
   if ((mode & fileTypeMask) !== symlinkType)
     return { ...base, kind: 'file', mode: mode === 0 ? 0o644 : mode, content };

@@ -3,8 +3,9 @@
 
 import { AppError } from '#base';
 
+/** The container format and compression of a downloaded file. */
 export interface ArchiveKind {
-  /** of what is compressed; `file`: one file */
+  /** `file` is a single compressed file. */
   readonly container: 'tar' | 'zip' | 'file';
   readonly compression: 'none' | 'gz' | 'bz2' | 'xz' | 'zst';
 }
@@ -14,7 +15,7 @@ const kind = (
   compression: ArchiveKind['compression'] = 'none',
 ): ArchiveKind => ({ container, compression });
 
-/** By the end of their name; longer ones first. */
+/** Archive formats by file extension, longest first. */
 export const archiveKinds: Readonly<Record<string, ArchiveKind>> = {
   'tar.gz': kind('tar', 'gz'),
   'tar.bz2': kind('tar', 'bz2'),
@@ -32,7 +33,7 @@ export const archiveKinds: Readonly<Record<string, ArchiveKind>> = {
   zst: kind('file', 'zst'),
 };
 
-/** `wish`: the option `archive`: a kind, or a word for "no". @throws AppError `invalid` that lists the kinds. */
+/** Returns a file's archive format from the `archive` option or its extension, or undefined. @throws AppError `invalid` */
 export function archiveOf(path: string, wish: string | undefined): ArchiveKind | undefined {
   if (wish !== undefined && wish !== '') {
     const name = wish.toLowerCase().replace(/^\./, '');
@@ -43,7 +44,7 @@ export function archiveOf(path: string, wish: string | undefined): ArchiveKind |
       const known = Object.keys(archiveKinds).join(', ');
       throw new AppError(
         'invalid',
-        `archive = ${JSON.stringify(wish)} is no kind of archive: use false, or one of ${known}`,
+        `archive = ${JSON.stringify(wish)} is not a known archive format: use false, or one of ${known}`,
       );
     }
   }

@@ -1,40 +1,41 @@
 // SPDX-License-Identifier: MPL-2.0
-// Where an artifact is, from the many ways in which people write it (go-getter's). Pure.
+// Parses artifact sources in go-getter's syntax. Pure.
 //
-//   [getter::]address[//folder][?archive=…&checksum=…&ref=…]
+//   [getter::]address[//subdirectory][?archive=…&checksum=…&ref=…]
 
 import { AppError } from '#base';
 import { type ArchiveKind, archiveOf } from './archive-kind.ts';
 import { type Checksum, parseChecksum } from './checksum-text.ts';
 import { detectAddress, shown } from './detect.ts';
 
+/** A parsed artifact source. */
 export interface ArtifactSource {
   readonly getter: 'http' | 'git' | 's3';
   readonly url: URL;
-  /** what is wanted of a repository or archive; '': all of it */
+  /** The subdirectory to take from a repository or archive. Empty for all of it. */
   readonly folder: string;
-  /** undefined: it is kept as it is */
+  /** Undefined if the download is not unpacked. */
   readonly archive: ArchiveKind | undefined;
   readonly checksum: Checksum | undefined;
-  /** name of a single file */
+  /** The name for a single file. */
   readonly fileName: string;
-  /** what the getter is told besides: ref, depth, sshkey, region, … */
+  /** Getter-specific options, such as ref, depth, sshkey and region. */
   readonly options: ReadonlyMap<string, string>;
 }
 
-/** Options that belong to one getter; for http all others are part of the address. */
+/** The options that each getter consumes. For HTTP, all others go into the URL's query. */
 const getterOptions: Readonly<Record<ArtifactSource['getter'], readonly string[]>> = {
   http: [],
   git: ['ref', 'sshkey', 'depth'],
   s3: ['aws_access_key_id', 'aws_access_key_secret', 'aws_access_token', 'aws_profile', 'region', 'version'],
 };
 
-/** @throws AppError `invalid` or `unsupported` that shows the form to write. */
+/** Parses an artifact's source and options. @throws AppError `invalid` or `unsupported` that shows the expected form */
 export function parseSource(source: string, given: Readonly<Record<string, string>> = {}): ArtifactSource {
   const text = source.trim();
   const { getter, address, folder, query } = detectAddress(text);
   const url = URL.parse(address);
-  if (!url) throw new AppError('invalid', `artifact source ${JSON.stringify(shown(text))} is no URL`);
+  if (!url) throw new AppError('invalid', `artifact source ${JSON.stringify(shown(text))} is not a URL`);
   const options = new Map([...new URLSearchParams(query), ...Object.entries(given)]);
   const take = (name: string): string | undefined => {
     const value = options.get(name);
@@ -48,7 +49,7 @@ export function parseSource(source: string, given: Readonly<Record<string, strin
     if (value !== undefined) own.set(name, value);
   }
   const found = getter === 'git' ? undefined : archiveOf(url.pathname, archive);
-  // without an archive there is no folder in it: the path is as it is written
+  // Without an archive, `//` is an ordinary part of the path.
   const isPath = getter === 'http' && folder !== '' && !found;
   if (isPath) url.pathname = `${url.pathname.replace(/\/$/, '')}//${folder}`;
   if (getter !== 'git') for (const [name, value] of options) url.searchParams.append(name, value);

@@ -1,25 +1,26 @@
 // SPDX-License-Identifier: MPL-2.0
-// Checksums as people write them, and the files in which projects publish them.
+// Parses an artifact's `checksum` option, and published checksum files.
 
 import { AppError } from '#base';
 
 export const hashNames = ['md5', 'sha1', 'sha256', 'sha512'] as const;
 export type HashName = (typeof hashNames)[number];
 
+/** A hash algorithm with an expected digest. */
 export interface KnownHash {
   readonly hash: HashName;
-  /** hexadecimal, lower case */
+  /** Lowercase hexadecimal. */
   readonly digest: string;
 }
 
-/** A value, or a file that holds it. */
+/** An artifact's expected checksum, or the URL of a file that lists it. */
 export type Checksum =
   | ({ readonly kind: 'value' } & KnownHash)
   | { readonly kind: 'file'; readonly url: string };
 
 const digits: Readonly<Record<HashName, number>> = { md5: 32, sha1: 40, sha256: 64, sha512: 128 };
 
-/** `sha256:<hex>`, `<hex>` alone, or `file:<url>`. @throws AppError `invalid` */
+/** Parses a checksum option: `sha256:<hex>`, `<hex>` or `file:<url>`. @throws AppError `invalid` */
 export function parseChecksum(text: string): Checksum {
   const value = text.trim();
   const file = /^file:(.+)$/is.exec(value)?.[1];
@@ -27,7 +28,7 @@ export function parseChecksum(text: string): Checksum {
     if (!/^https?:\/\//i.test(file))
       throw new AppError(
         'invalid',
-        `checksum ${JSON.stringify(value)}: a file of checksums is named by its URL: file:https://…`,
+        `checksum ${JSON.stringify(value)}: a checksum file must be given as a URL: file:https://…`,
       );
     return { kind: 'file', url: file };
   }
@@ -36,7 +37,7 @@ export function parseChecksum(text: string): Checksum {
   if (!known)
     throw new AppError(
       'invalid',
-      `checksum ${JSON.stringify(value)} is none: write md5:, sha1:, sha256: or sha512: and the digits, or file: and a URL`,
+      `checksum ${JSON.stringify(value)} is invalid: use md5:, sha1:, sha256: or sha512: and the digits, or file: and a URL`,
     );
   return { kind: 'value', ...known };
 }
@@ -48,8 +49,8 @@ function knownHash(hex: string, type: string | undefined): KnownHash | undefined
 }
 
 /**
- * The checksum of one file out of a list: `<hex>  name`, `<hex> *./name`, `SHA256 (name) = <hex>`, or a value alone.
- * undefined: the list has none for it.
+ * Finds a file's checksum in a list with lines such as `<hex>  name`, `<hex> *./name` or `SHA256 (name) = <hex>`, or
+ * with one bare value. Returns undefined if there is none.
  */
 export function findChecksum(list: string, fileName: string): KnownHash | undefined {
   const lines = list

@@ -1,13 +1,14 @@
 // SPDX-License-Identifier: MPL-2.0
-// From what people write to who gets it: `git::…`, `github.com/who/what`, `git@host:path`, buckets of Amazon's.
+// Detects the getter for an artifact source, including shorthands such as `github.com/owner/repo` and `git@host:path`.
 
 import { AppError } from '#base';
 
+/** An artifact source split into getter, URL, subdirectory and query. */
 export interface Address {
   readonly getter: 'http' | 'git' | 's3';
-  /** a URL without its query */
+  /** The URL without its query. */
   readonly address: string;
-  /** behind `//` */
+  /** The part after `//`. */
   readonly folder: string;
   readonly query: string;
 }
@@ -23,12 +24,12 @@ const bySchemes: Readonly<Record<string, Address['getter']>> = {
 };
 const forms = 'https://…, git::https://…, git::ssh://git@host/path, s3::https://host/bucket/key';
 
-/** For messages: without what may be secret in it. */
+/** Removes credentials, query and fragment from an artifact URL, for use in messages. */
 export function shown(source: string): string {
   return source.replace(/\/\/[^/@\s]*@/, '//').replace(/[?#].*$/s, '');
 }
 
-/** @throws AppError `unsupported` for what nobody here gets */
+/** Splits an artifact source and detects its getter. @throws AppError `unsupported` for an unknown scheme */
 export function detectAddress(source: string): Address {
   const [, forced, rest = ''] = /^(?:([A-Za-z0-9]+)::)?(.*)$/s.exec(source) ?? [];
   const [whole = '', query = ''] = splitOnce(rest, '?');
@@ -46,7 +47,7 @@ function getterOf(
   const known = bySchemes[scheme];
   const name = JSON.stringify(shown(source));
   if (scheme === 'file' || source.startsWith('/') || source.startsWith('.') || wanted === 'file')
-    throw new AppError('unsupported', `artifact ${name} is a file of the node: mount a host volume for it`);
+    throw new AppError('unsupported', `artifact ${name} is a local file on the node: mount a host volume for it`);
   if (wanted === 'gcs' || scheme === 'gs')
     throw new AppError(
       'unsupported',
@@ -58,7 +59,7 @@ function getterOf(
   if (wanted === 'git' || wanted === 's3') return wanted;
   if (wanted !== undefined && wanted !== 'http' && wanted !== 'https')
     throw new AppError('unsupported', `artifact ${name}: there is no "${wanted}::": use ${forms}`);
-  // a repository's address shows a page to whoever gets it as a file
+  // Downloading a repository's URL as a file would only return a web page.
   return known === 'http' && wanted === undefined && address.endsWith('.git') ? 'git' : known;
 }
 

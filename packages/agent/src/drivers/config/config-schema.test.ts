@@ -104,14 +104,14 @@ test('a value of the wrong type is shown with what is expected', () => {
   refuses({}, 'missing key "command" in config of driver test: it must be a string');
   refuses(
     of({ command: ['x'] }),
-    '"command" in config of driver test must be a string, not a list with something else in it',
+    '"command" in config of driver test must be a string, not a list with other types',
   );
   refuses(of({ command: {} }), '"command" in config of driver test must be a string, not a map');
   refuses(of({ args: 'x y' }), '"args" in config of driver test must be a list of strings, not "x y"');
   refuses(of({ args: 5 }), '"args" in config of driver test must be a list of strings, not 5');
   refuses(
     of({ args: ['a', {}] }),
-    '"args" in config of driver test must be a list of strings, not a list with something else in it',
+    '"args" in config of driver test must be a list of strings, not a list with other types',
   );
   refuses(of({ verbose: 'yes' }), '"verbose" in config of driver test must be true or false, not "yes"');
   refuses(of({ verbose: 1 }), '"verbose" in config of driver test must be true or false, not 1');
@@ -132,7 +132,7 @@ test('a value of the wrong type is shown with what is expected', () => {
   );
   refuses(
     of({ labels: [{}, 'x'] }),
-    '"labels" in config of driver test must be a map of strings, not a list with something else in it',
+    '"labels" in config of driver test must be a map of strings, not a list with other types',
   );
   refuses(of({ labels: { a: [] } }), '"labels" in config of driver test must be a map of strings, not a map');
   refuses(

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: MPL-2.0
-// Checks a driver's `config` block (of a task or of a plugin): every key known, every value of its type, and errors
-// that name the key and say what is allowed. Values come from HCL or JSON after interpolation, so "8080" is a number
-// and "true" a boolean where one is asked for, as in HCL.
+// Validates a driver's task or plugin `config` block, with errors that name the key and the expected type. As in HCL,
+// strings such as "8080" and "true" are converted where a number or boolean is expected.
 
 import { parseDuration } from '@serai/api';
 import { AppError } from '#base';
 
+/** The type, default and parser of one key in a driver's `config` block. */
 export interface Field<T> {
-  /** "a string", for messages */
+  /** The type for error messages, such as "a string". */
   readonly expects: string;
   readonly required: boolean;
   /** Undefined when the value is not of this type. */
@@ -17,8 +17,10 @@ export interface Field<T> {
   readonly fields?: Fields;
 }
 
+/** The schema of a driver's `config` block, by key. */
 export type Fields = Readonly<Record<string, Field<unknown>>>;
 type ValueOf<F> = F extends Field<infer T> ? T : never;
+/** The parsed type of a driver `config` schema. */
 export type ConfigOf<S> = { readonly [K in keyof S]: ValueOf<S[K]> };
 
 /**
@@ -56,14 +58,17 @@ export function readConfig<S extends Fields>(
   return result as ConfigOf<S>;
 }
 
+/** Declares a string field of a driver's `config` block. */
 export function stringField(fallback = ''): Field<string> {
   return { expects: 'a string', required: false, read: readString, fallback };
 }
 
+/** Declares a boolean field of a driver's `config` block. */
 export function boolField(fallback = false): Field<boolean> {
   return { expects: 'true or false', required: false, read: readBool, fallback };
 }
 
+/** Declares an integer field of a driver's `config` block, with inclusive bounds. */
 export function intField(options: { min: number; max: number; fallback: number }): Field<number> {
   const { min, max, fallback } = options;
   return {
@@ -96,6 +101,7 @@ export function durationField(fallbackMs = 0): Field<number> {
   };
 }
 
+/** Declares a field of a driver's `config` block that is a list of strings. */
 export function stringListField(fallback: readonly string[] = []): Field<readonly string[]> {
   return { expects: 'a list of strings', required: false, read: readStringList, fallback };
 }
@@ -143,6 +149,7 @@ function asBlocks(value: unknown): readonly Readonly<Record<string, unknown>>[] 
   return blocks.every(isBlock) ? blocks : undefined;
 }
 
+/** Marks a field of a driver's `config` block as required. */
 export function required<T>(field: Field<T>): Field<T> {
   return { ...field, required: true };
 }
@@ -172,7 +179,7 @@ function readStringMap(value: unknown): Readonly<Record<string, string>> | undef
 }
 
 function describe(value: unknown): string {
-  if (Array.isArray(value)) return 'a list with something else in it';
+  if (Array.isArray(value)) return 'a list with other types';
   switch (typeof value) {
     case 'string':
       return JSON.stringify(value.length > 60 ? `${value.slice(0, 60)}…` : value);
@@ -189,11 +196,11 @@ function unknownKey(key: string, what: string, known: readonly string[]): AppErr
   const near = nearest(key, known);
   if (near !== undefined)
     return new AppError('invalid', `unknown key ${shown} in ${what}; did you mean "${near}"?`);
-  const list = known.length > 0 ? `known are ${known.join(', ')}` : 'it takes none';
+  const list = known.length > 0 ? `valid keys are ${known.join(', ')}` : 'it takes none';
   return new AppError('invalid', `unknown key ${shown} in ${what}; ${list}`);
 }
 
-/** The candidate that takes the fewest edits to reach, if those are few for its length. */
+/** Returns the candidate with the smallest edit distance, if it is close enough to be a likely typo. */
 export function nearest(word: string, candidates: readonly string[]): string | undefined {
   if (word.length > maxSuggestLength) return undefined;
   let best: { candidate: string; distance: number } | undefined;
@@ -208,7 +215,7 @@ export function nearest(word: string, candidates: readonly string[]): string | u
   return best?.candidate;
 }
 
-/** Letters to insert, delete or change to get from one word to the other. */
+/** Returns the Levenshtein distance. */
 function editDistance(a: string, b: string): number {
   let previous = Array.from({ length: b.length + 1 }, (_, index) => index);
   for (let i = 1; i <= a.length; i++) {

@@ -3,14 +3,14 @@
 
 import type { Device, DeviceMachine } from './device.ts';
 
-/** By their number on the PCI bus; others keep the number. */
+/** Vendor names by PCI ID. Other vendors are reported by ID. */
 const vendors: Readonly<Record<string, string>> = {
   '0x1002': 'amd',
   '0x10de': 'nvidia',
   '0x1da3': 'habana',
   '0x8086': 'intel',
 };
-/** Names of models, where a package has brought them. */
+/** Locations of the PCI ID database, which has the model names. */
 const nameLists = ['/usr/share/misc/pci.ids', '/usr/share/hwdata/pci.ids'];
 
 /**
@@ -76,6 +76,7 @@ async function modelName(machine: DeviceMachine, vendor: string, model: string):
 
 const nvidiaFields = ['index', 'uuid', 'name', 'memory.total', 'pci.bus_id', 'driver_version'];
 
+/** Returns the NVIDIA GPUs that `nvidia-smi` lists. */
 export async function nvidiaCards(machine: DeviceMachine): Promise<Device[]> {
   const said = await machine.nvidiaSmi([
     `--query-gpu=${nvidiaFields.join()}`,
@@ -86,7 +87,7 @@ export async function nvidiaCards(machine: DeviceMachine): Promise<Device[]> {
     lines
       .filter((values) => values.length === nvidiaFields.length && values[1]?.startsWith('GPU-'))
       .map(async ([index = '', id = '', name = '', memory = '', bus = '', driver = '']) => {
-        // eight digits there, four everywhere else
+        // nvidia-smi pads the PCI domain to eight digits, while the kernel uses four.
         const busId = bus.toLowerCase().replace(/^0000(?=[\da-f]{4}:)/, '');
         const facts = await machine.readText(`/proc/driver/nvidia/gpus/${busId}/information`);
         const minor = /^Device Minor:\s*(\d+)/m.exec(facts ?? '')?.[1] ?? index;

@@ -17,16 +17,17 @@ import type { Device, DeviceMachine, DeviceSource } from './device.ts';
 const nvidiaTimeoutMs = 10_000;
 
 const fields = {
-  /** graphics cards and accelerators */
+  /** Whether to detect GPUs and accelerators. */
   cards: boolField(true),
-  /** ids of devices that tasks never get */
+  /** IDs of devices that are never assigned to tasks. */
   ignored: stringListField(),
   /** `/dev/ttyUSB0`, `/dev/video*` */
   nodes: stringListField(),
 };
-/** Of the plugin that Nomad has for these cards. */
+/** The settings of Nomad's NVIDIA plugin. */
 const nvidiaFields = { enabled: boolField(true), ignored_gpu_ids: stringListField() };
 
+/** Detects the host's GPUs, accelerators and configured device nodes. */
 export class DeviceScout implements DeviceSource {
   readonly #cards: boolean;
   readonly #nvidia: boolean;
@@ -36,7 +37,7 @@ export class DeviceScout implements DeviceSource {
   readonly #log: Logger;
   #last: readonly Device[] = [];
 
-  /** @throws AppError `invalid` for a plugin block that says something else. */
+  /** @throws AppError `invalid` for an invalid plugin block */
   constructor(
     plugins: Readonly<Record<string, PluginConfig>>,
     { machine = deviceMachine, log }: { readonly machine?: DeviceMachine; readonly log: Logger },
@@ -66,7 +67,7 @@ export class DeviceScout implements DeviceSource {
     const machine = this.#machine;
     const nvidia = this.#cards && this.#nvidia ? await nvidiaCards(machine) : [];
     const cards = this.#cards ? await kernelCards(machine) : [];
-    // their own driver tells more of them than the kernel
+    // nvidia-smi reports more about these cards than the kernel does.
     const others = cards.filter(({ vendor }) => vendor !== 'nvidia' || (this.#nvidia && nvidia.length === 0));
     const named = await Promise.all(this.#nodes.map((path) => namedNodes(machine, path)));
     const all = [...nvidia, ...others, ...named.flat()].filter(({ id }) => !this.#ignored.has(id));
@@ -83,7 +84,7 @@ export class DeviceScout implements DeviceSource {
   }
 }
 
-/** `/dev/ttyUSB*`: a device `dev/ttyUSB/ttyUSB` for each. */
+/** Returns a device such as `dev/ttyUSB/ttyUSB` for each node that matches a pattern such as `/dev/ttyUSB*`. */
 async function namedNodes({ list }: DeviceMachine, pattern: string): Promise<Device[]> {
   const folder = pattern.slice(0, pattern.lastIndexOf('/'));
   const glob = new Glob(pattern.slice(folder.length + 1));
@@ -97,6 +98,7 @@ async function namedNodes({ list }: DeviceMachine, pattern: string): Promise<Dev
     });
 }
 
+/** The real host, for device detection. */
 export const deviceMachine: DeviceMachine = {
   readText: (path) => readFile(path, 'utf8').catch(() => undefined),
   list: (path) => readdir(path).catch(() => []),

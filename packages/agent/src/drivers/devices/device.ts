@@ -1,38 +1,40 @@
 // SPDX-License-Identifier: MPL-2.0
-// A device of this machine that tasks can be given, and by whom it is found.
+// Host devices that can be assigned to tasks, and the interface for detecting them.
 
 /** A device attribute as nodes report it: an integer with a unit, or a string. */
 export type DeviceAttribute = { readonly Int: number; readonly Unit: string } | { readonly String: string };
 
+/** A host device, such as a GPU, that can be assigned to a task. */
 export interface Device {
   readonly vendor: string;
-  /** `gpu` */
+  /** For example `gpu`. */
   readonly type: string;
-  /** the model */
+  /** The model name. */
   readonly name: string;
-  /** no other device of the machine has it */
+  /** Unique on this host. */
   readonly id: string;
-  /** `0000:3b:00.0`; empty: it is on no PCI bus */
+  /** The PCI address, such as `0000:3b:00.0`, or empty. */
   readonly busId: string;
   readonly attributes: Readonly<Record<string, DeviceAttribute>>;
-  /** files below /dev by which programs use it */
+  /** Its device nodes under /dev. */
   readonly nodes: readonly string[];
-  /** what its programs look for; of several devices the values are joined */
+  /** Environment variables for tasks that use it. The values of several devices are joined. */
   readonly env: Readonly<Record<string, string>>;
 }
 
+/** Lists the host's assignable devices. */
 export interface DeviceSource {
-  /** Looks anew. */
+  /** Detects all devices again. */
   find(): Promise<readonly Device[]>;
-  /** As it was found last; looks again for one that was not there. undefined: there is none. */
+  /** Returns a device from the last detection, detecting again if it is not there. */
   get(of: Pick<Device, 'vendor' | 'type' | 'name' | 'id'>): Promise<Device | undefined>;
 }
 
 /** The host access that device detection needs. */
 export interface DeviceMachine {
-  /** undefined: it can't be read */
+  /** Returns undefined if the file can't be read. */
   readText(path: string): Promise<string | undefined>;
   list(path: string): Promise<readonly string[]>;
-  /** what `nvidia-smi` prints; undefined: it is not there, or has no cards */
+  /** Returns the output of `nvidia-smi`, or undefined if it is missing or fails. */
   nvidiaSmi(args: readonly string[]): Promise<string | undefined>;
 }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// docker: runs containers by the Engine API of a daemon on this machine, Docker's or podman's. The daemon keeps them
-// alive while no agent runs; the handle is the container's id.
+// The docker driver: runs containers through the Engine API of a local Docker or Podman daemon, which keeps them running
+// while the agent is down.
 
 import type { TaskResourceUsage } from '@serai/api';
 import { AppError } from '#base';
@@ -41,7 +41,7 @@ import { PauseContainers } from './pause/namespace-maker.ts';
 
 const name = 'docker';
 const unattended: StartContext = { signal: new AbortController().signal, tell: () => {} };
-/** What the daemon reports of a container that it lost with the machine. */
+/** The exit code that the daemon reports for a container that was lost in a reboot. */
 const lostExitCode = 255;
 
 /** Plugin keys that `prepareConfig` applies. The connection, images and garbage collection are set up once. */
@@ -58,6 +58,7 @@ export const reloadableDockerKeys: readonly string[] = [
   'volumes',
 ];
 
+/** The task driver for Docker and Podman containers. */
 export class DockerDriver implements TaskDriver {
   readonly name = name;
   readonly capabilities: DriverCapabilities = {
@@ -119,7 +120,7 @@ export class DockerDriver implements TaskDriver {
   async start(task: TaskStart, context = unattended): Promise<StartedTask> {
     const config = task.config as DockerTaskConfig;
     if (this.#tasks.has(task.id) || this.#starting.has(task.id))
-      throw new AppError('conflict', `task ${task.id} was started already`);
+      throw new AppError('conflict', `task ${task.id} was already started`);
     checkPermissions({ config, plugin: this.#plugin, task });
     this.#starting.add(task.id);
     try {
@@ -151,11 +152,11 @@ export class DockerDriver implements TaskDriver {
       stateDir: paths.stateDir,
     });
     const { State } = container;
-    // the daemon lost it with the machine, and tells that as an end like any other
+    // The daemon reports a container that was lost in a reboot as an ordinary exit.
     const isLost = found.bootId !== readBootId() && !State.Running && State.ExitCode === lostExitCode;
     if (isLost || State.Status === 'created') {
       await this.#containers.remove(found.containerId);
-      throw new AppError('not-found', 'its container does not run any more, and nobody saw it end');
+      throw new AppError('not-found', 'its container is no longer running, and its exit was not recorded');
     }
     const running = this.#running({ ...found, id, paths }, found);
     await this.#images.store.keep(found.image, id);
@@ -180,7 +181,7 @@ export class DockerDriver implements TaskDriver {
   }
 
   async stop(taskId: string, { signal, timeoutMs }: { signal: string; timeoutMs: number }): Promise<void> {
-    // the image's own signal, else SIGTERM
+    // Empty selects the image's stop signal, or SIGTERM.
     const wanted = signal === '' ? '' : signalText(signal);
     await this.#get(taskId).stop({ signal: wanted, timeoutMs });
   }
@@ -209,7 +210,7 @@ export class DockerDriver implements TaskDriver {
     try {
       return await openExec(task.containerId, request, { engine: this.#engine, clock: this.#deps.clock });
     } catch (error) {
-      // it has ended in this moment
+      // The task has just exited.
       if (isCode(error, 'conflict'))
         throw new AppError('not-found', 'the task is not running', { cause: error });
       throw error;
@@ -260,10 +261,10 @@ export class DockerDriver implements TaskDriver {
   }
 }
 
-/** A command line where one program is meant. */
+/** Adds a hint if a failed `command` looks like a whole command line. */
 function withHint(error: unknown, { command }: DockerTaskConfig): unknown {
   if (!isCode(error, 'invalid') || !/\s/.test(command.trim())) return error;
-  const hint = '"command" is one program: write its arguments into "args"';
+  const hint = '"command" is a single executable: put its arguments in "args"';
   return new AppError('invalid', `${error.message}; ${hint}`, { cause: error });
 }
 
@@ -273,5 +274,6 @@ function signalText(signal: string): string {
   return text.startsWith('SIG') ? text : String(number);
 }
 
+/** Creates the docker driver. */
 export const dockerDriver: DriverFactory = (config, deps) =>
   new DockerDriver(parsePluginConfig(config), deps);

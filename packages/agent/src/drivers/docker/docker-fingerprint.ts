@@ -9,10 +9,11 @@ import type { DockerPluginConfig } from './config/plugin-config.ts';
 import type { EngineClient } from './engine/engine-client.ts';
 import type { NetworkInspect, SystemInfo } from './engine/objects.ts';
 
+/** Reports the Docker daemon's health and node attributes. */
 export class DockerFingerprint {
   readonly #plugin: DockerPluginConfig;
   readonly #engine: EngineClient;
-  /** it was there: that it does not answer is a failure then, not a machine without Docker */
+  /** Whether the daemon was ever reached. If so, a failure means unhealthy rather than undetected. */
   #wasThere = false;
 
   constructor(plugin: DockerPluginConfig, engine: EngineClient) {
@@ -22,10 +23,10 @@ export class DockerFingerprint {
 
   async read(signal: AbortSignal): Promise<DriverFingerprint> {
     try {
-      // the daemon that answers now may be a newer one
+      // The daemon may have been upgraded.
       this.#engine.forget();
       const { version, isPodman } = await this.#engine.info();
-      const call = { what: 'asking what Docker can do', signal };
+      const call = { what: 'reading Docker system information', signal };
       const [system, bridge] = await Promise.all([
         this.#engine.call<SystemInfo>('GET', '/info', call),
         this.#engine.call<NetworkInspect>('GET', '/networks/bridge', call).catch(() => undefined),
@@ -53,7 +54,7 @@ export class DockerFingerprint {
   }
 }
 
-/** As the original names them: there only when they are allowed. */
+/** Returns the attributes for what the operator allows. As in Nomad, a flag is present only if it is enabled. */
 function allowances(plugin: DockerPluginConfig): Readonly<Record<string, string>> {
   return {
     ...(plugin.allow_privileged ? { 'driver.docker.privileged.enabled': 'true' } : {}),

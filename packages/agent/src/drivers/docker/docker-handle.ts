@@ -9,6 +9,7 @@ import type { TaskStart } from '../contract.ts';
 import type { Reach } from './container/driver-network.ts';
 import type { UsedImage } from './image/image-store.ts';
 
+/** The stored data with which the docker driver reattaches to a task. */
 export interface Handle {
   readonly version: 1;
   readonly containerId: string;
@@ -16,11 +17,11 @@ export interface Handle {
   readonly tty: boolean;
   readonly image: UsedImage;
   readonly logs: LogConfig;
-  /** undefined: an agent wrote it that did not ask for more than the first address */
+  /** Missing in handles from older agents. */
   readonly reach?: Reach | undefined;
-  /** of the machine's start in which it ran */
+  /** The boot in which the container was started. */
   readonly bootId: string;
-  /** Nomad has made it: it has no labels of ours, and its files have its output up to that time, in Unix seconds */
+  /** Set if Nomad created the container, which then lacks our labels: the time up to which its output is in the log files, in Unix seconds. */
   readonly adoptedAt?: string;
 }
 
@@ -34,6 +35,7 @@ export function adoptedContainer(
   return { ...handleOf({ containerId, tty: false, image }, of), adoptedAt };
 }
 
+/** Builds the task handle for a container that this driver started. */
 export function handleOf(
   of: Pick<Handle, 'containerId' | 'tty' | 'image' | 'reach'>,
   { taskName, logs }: Pick<TaskStart, 'taskName' | 'logs'>,
@@ -48,5 +50,5 @@ export function readHandle(handle: unknown): Handle {
     const known = handle as Handle;
     if (known.version === 1 && typeof known.containerId === 'string') return known;
   }
-  throw new AppError('not-found', 'the task left nothing by which it could be found again');
+  throw new AppError('not-found', 'the task has no valid handle to reattach to');
 }

@@ -14,9 +14,11 @@ import { IsolatedDriver } from '../isolated/isolated-driver.ts';
 import { readPlugin, taskFields } from '../isolated/isolation-config.ts';
 
 const name = 'exec';
+/** The schema of an exec task's `config` block. */
 export const fields = { command: required(stringField()), args: stringListField(), ...taskFields };
 type ExecConfig = ConfigOf<typeof fields>;
 
+/** The task driver that runs a command in a sandbox. */
 export class ExecDriver extends IsolatedDriver {
   readonly name = name;
 
@@ -34,4 +36,5 @@ export class ExecDriver extends IsolatedDriver {
   }
 }
 
+/** Creates the exec driver. */
 export const execDriver: DriverFactory = (config, deps) => new ExecDriver(readPlugin(name, config), deps);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Which capabilities (7) a task gets: what the operator allows, what the job adds and drops, what this agent has itself.
+// Computes a sandboxed task's Linux capabilities from the plugin's allowlist and the job's `cap_add` and `cap_drop`.
 
 import { AppError } from '#base';
 import { rootCapabilities, settingForUser } from '#model';
@@ -18,13 +18,13 @@ wake_alarm block_suspend audit_read perfmon bpf checkpoint_restore`.split(/\s+/)
 export const defaultCapabilities: readonly string[] = `audit_write chown dac_override fowner fsetid kill mknod
 net_bind_service setfcap setgid setpcap setuid sys_chroot`.split(/\s+/);
 
-/** All of these others than root get without asking: it lets them open ports below 1024, and nothing else. */
+/** The default capabilities of non-root tasks: binding ports below 1024. */
 const ordinary: readonly string[] = ['net_bind_service'];
 
+/** A sandboxed task's `cap_add` and `cap_drop`, with what the client allows. */
 export interface CapabilityWish {
-  /** of the plugin's configuration */
+  /** The plugin's `allow_caps`. */
   readonly allowed: readonly string[];
-  /** of the task's */
   readonly add: readonly string[];
   readonly drop: readonly string[];
   readonly isRoot: boolean;
@@ -81,7 +81,7 @@ export function capabilitySet(names: readonly string[], key: string): ReadonlySe
     else
       throw new AppError(
         'invalid',
-        `${JSON.stringify(text)} in "${key}" is no capability: see capabilities(7)`,
+        `${JSON.stringify(text)} in "${key}" is not a capability: see capabilities(7)`,
       );
   }
   return found;

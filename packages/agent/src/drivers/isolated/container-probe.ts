@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Finds out whether containers can be made here, by making one: an agent that is root may itself be in a container, and
-// not every runtime gets along with every set-up of cgroups.
+// Tests whether containers work on this host by creating one. A root agent may itself be in a container, and not every
+// runtime supports every cgroup layout.
 
 import { mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -49,7 +49,7 @@ export async function tryContainer(
       callRules,
     });
     const container = await prepareContainer(stateDir, { runtime, config, callRules, noPivotRoot });
-    // the helper itself is a program that is there in any case; without a specification it ends at once
+    // The helper always exists, and exits immediately without a specification.
     const program = { command: helperPath, args: ['probe'], env: {}, workDir: '/' };
     const task = await supervisor.launch({
       stateDir,
@@ -63,8 +63,8 @@ export async function tryContainer(
     await supervisor.forget(task);
   } catch (error) {
     const reason = (await runtimeComplaint(stateDir)) || AppError.from(error).message;
-    const hint = basename(runtime) === 'runc' ? '' : '; runc may: install it (apt install runc)';
-    throw new AppError('unavailable', `${runtime} can't make containers here: ${reason}${hint}`, {
+    const hint = basename(runtime) === 'runc' ? '' : '; runc may work: install it (apt install runc)';
+    throw new AppError('unavailable', `${runtime} can't create containers on this host: ${reason}${hint}`, {
       cause: error,
     });
   } finally {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// The OCI runtime of this machine: which one, and how it is called. Everything it keeps of a task is in the task's state
-// directory: nothing of it lasts longer than that.
+// Finds and invokes the host's OCI runtime. All of the runtime's files for a task are in the task's state directory, and
+// are removed with it.
 
 import { readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -8,9 +8,9 @@ import { AppError } from '#base';
 import type { ContainerRuntime } from '#supervisor';
 import { findInPath } from '../supervised/command-path.ts';
 
-/** The first that is there. runc works with every set-up of cgroups, crun not with both versions side by side. */
+/** In order of preference. runc supports every cgroup layout, but crun does not support the hybrid one. */
 const names = ['runc', 'crun'] as const;
-/** A runtime knows a container by its own directory and this. */
+/** Every container has its own runtime root, so all can share one ID. */
 const containerId = 'task';
 const files = {
   root: 'runtime',
@@ -48,7 +48,7 @@ export async function prepareContainer(
   }: {
     readonly runtime: string;
     readonly config: unknown;
-    /** as `ProcessSpec.callRules` */
+    /** The seccomp filter, encoded as in `ProcessSpec`. */
     readonly callRules: string | undefined;
     readonly noPivotRoot: boolean;
   },

@@ -26,9 +26,10 @@ import { coveredTargets } from './mount-points.ts';
 import { hostPathOf, rootFolders } from './root-mounts.ts';
 import { explainStartFailure, Sandbox, type SandboxSpec } from './sandbox.ts';
 
-/** Where a task finds its own directories. */
+/** The task's own directories as it sees them. */
 const inside = { taskDir: '/', localDir: '/local' };
 
+/** Base class of the drivers that run a command in an OCI sandbox: exec and java. */
 export abstract class IsolatedDriver extends SupervisedDriver {
   readonly defaultUser = sandboxUser;
   readonly capabilities: DriverCapabilities = {
@@ -47,7 +48,7 @@ export abstract class IsolatedDriver extends SupervisedDriver {
     this.#sandbox = new Sandbox({ noPivotRoot: plugin.no_pivot_root, pidsLimit: plugin.pids_limit }, deps);
   }
 
-  /** To be called for each `config`. @throws AppError for what this client does not allow. */
+  /** Validates a task's isolation settings. Subclasses call it from `parseConfig`. @throws AppError if they are not allowed */
   protected checkIsolation(config: IsolationConfig): void {
     this.#privileges(config, { isRoot: false });
   }
@@ -108,8 +109,8 @@ export abstract class IsolatedDriver extends SupervisedDriver {
     if (isAdopted)
       throw new AppError(
         'unsupported',
-        // short: a WebSocket carries 123 bytes
-        'the task was taken over from Nomad: nothing can be started in its container before "serai alloc restart"',
+        // The reason of a WebSocket close frame is limited to 123 bytes.
+        'the task was migrated from Nomad: nothing can be started in its container before "serai alloc restart"',
       );
     return {
       command: commandsOf(request.command[0] ?? '', request.env),

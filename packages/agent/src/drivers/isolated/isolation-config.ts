@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The keys that drivers with containers of their own have in common: of the plugin block, and of a task's `config`.
+// The plugin and task configuration keys that the sandboxed drivers share.
 
 import { AppError } from '#base';
 import {
@@ -51,9 +51,12 @@ export const taskFields = {
   work_dir: absolutePathField,
 };
 
+/** The parsed plugin block of the exec or java driver. */
 export type IsolationPlugin = ConfigOf<typeof pluginFields>;
+/** The isolation keys of a sandboxed task's `config` block. */
 export type IsolationConfig = ConfigOf<typeof taskFields>;
 
+/** Parses the plugin block of the exec or java driver. @throws AppError `invalid` */
 export function readPlugin(name: string, config: PluginConfig): IsolationPlugin {
   const what = `config of plugin ${name}`;
   const plugin = readConfig(what, pluginFields, config);
@@ -75,7 +78,7 @@ export function taskIsolation(name: string, config: IsolationConfig, plugin: Iso
       throw new AppError(
         'denied',
         `${key} = "host" is not allowed on this client: ` +
-          `it is with plugin "${name}" { config { allow_host_namespaces = true } }`,
+          `allow it with plugin "${name}" { config { allow_host_namespaces = true } }`,
       );
     return host;
   };

@@ -18,6 +18,7 @@ export interface MountPlan {
   readonly task: readonly Mount[];
 }
 
+/** Whether a normalized path is a directory or lies below it. Symbolic links are not resolved. */
 export function isWithin(path: string, directory: string): boolean {
   return path === directory || path.startsWith(directory === '/' ? '/' : `${directory}/`);
 }

@@ -1,28 +1,29 @@
 // SPDX-License-Identifier: MPL-2.0
-// The configuration of a task's container, as the OCI runtime specification 1.0 has it. Pure. It goes into a file: nothing
-// of the task's environment or arguments is in it.
+// Builds a task container's OCI runtime configuration (version 1.0). Pure. The result is written to a file, so it contains
+// neither the task's environment nor its arguments.
 
 import type { Identity } from '#supervisor';
 import type { Mount, NetworkNamespace } from '../contract.ts';
 import { runtimeProfile } from './seccomp/call-policy.ts';
 
-/** The helper that starts the task, as it is seen in the container. */
+/** Path of the supervisor helper inside a task's container. */
 export const helperPath = '/dev/serai-supervisor';
 /** Bytes of /dev/shm. */
 const sharedMemory = '64m';
 
+/** The cgroup limits of a sandboxed task. */
 export interface ContainerLimits {
-  /** share of the CPU against others, 1024 for a whole one */
+  /** Relative CPU weight. */
   readonly cpuShares: number;
-  /** cores it may run on; empty: all */
+  /** The cores that it may run on. Empty for all. */
   readonly cores: readonly number[];
-  /** 0: none */
+  /** The hard limit, or 0 for none. */
   readonly memoryBytes: number;
-  /** none of the memory may be swapped out */
+  /** Whether swap is disabled. */
   readonly noSwap: boolean;
-  /** what it is pushed back to when the machine runs short; 0: none */
+  /** The soft limit under memory pressure, or 0 for none. */
   readonly memoryReservationBytes: number;
-  /** processes and threads; 0: no limit */
+  /** Maximum number of processes and threads, or 0 for no limit. */
   readonly processes: number;
 }
 
@@ -33,25 +34,26 @@ export interface ContainerDevice {
   readonly minor: number;
 }
 
+/** The root, user, mounts, namespaces and limits of a task's OCI container. */
 export interface ContainerSpec {
-  /** the task's folder, its root */
+  /** The task directory, which becomes the container's root. */
   readonly rootDir: string;
-  /** of the machine */
+  /** Host path of the supervisor helper. */
   readonly helper: string;
   readonly user: Pick<Identity, 'uid' | 'gid' | 'groups'>;
-  /** lower case, without `CAP_` */
+  /** Lowercase, without `CAP_`. */
   readonly capabilities: readonly string[];
   readonly mounts: readonly Mount[];
   readonly masked: readonly string[];
-  /** that the scheduler has given it */
+  /** The devices that the scheduler assigned. */
   readonly devices: readonly ContainerDevice[];
   readonly network: NetworkNamespace | null;
   readonly hostPids: boolean;
   readonly hostIpc: boolean;
-  /** as `RuntimeCgroup.name`; undefined: the runtime's choice */
+  /** `RuntimeCgroup.name`, or undefined to let the runtime choose. */
   readonly cgroup: string | undefined;
   readonly limits: ContainerLimits;
-  /** the helper sets them before it starts the task; undefined: there are none for this kind of machine */
+  /** The seccomp filter that the helper installs. Undefined on an unsupported architecture. */
   readonly callRules: string | undefined;
 }
 
@@ -60,6 +62,7 @@ const maskedProc =
 /proc/sched_debug /proc/scsi /proc/interrupts /sys/firmware /sys/devices/virtual/powercap`.split(/\s+/);
 const readOnlyProc = ['/proc/bus', '/proc/fs', '/proc/irq', '/proc/sys', '/proc/sysrq-trigger'];
 
+/** Returns the content of a container's OCI `config.json`. */
 export function ociConfig(spec: ContainerSpec): unknown {
   const { limits } = spec;
   const namespaces = [
@@ -67,7 +70,7 @@ export function ociConfig(spec: ContainerSpec): unknown {
     { type: 'cgroup' },
     ...(spec.hostPids ? [] : [{ type: 'pid' }]),
     ...(spec.hostIpc ? [] : [{ type: 'ipc' }]),
-    // with the network comes the name by which the task calls its machine
+    // A group network comes with its own host name.
     ...(spec.network ? [{ type: 'network', path: spec.network.path }, { type: 'uts' }] : []),
   ];
   return {
@@ -79,7 +82,7 @@ export function ociConfig(spec: ContainerSpec): unknown {
     linux: {
       namespaces,
       ...(spec.cgroup === undefined ? {} : { cgroupsPath: spec.cgroup }),
-      // nobody else is in there: whom the machine lets use them does not count
+      // Only the task is in the container, so the host's permissions on the device don't matter.
       devices: spec.devices.map((device) => ({ ...device, type: 'c', fileMode: 0o666 })),
       resources: {
         devices: [...deviceRules, ...spec.devices.map(({ major, minor }) => ruleOf(major, minor))],
@@ -89,7 +92,7 @@ export function ociConfig(spec: ContainerSpec): unknown {
         },
         memory: {
           ...(limits.memoryBytes > 0 ? { limit: limits.memoryBytes } : {}),
-          // of memory and swap together
+          // The limit is for memory and swap combined.
           ...(limits.memoryBytes > 0 && limits.noSwap ? { swap: limits.memoryBytes } : {}),
           ...(limits.memoryReservationBytes > 0 ? { reservation: limits.memoryReservationBytes } : {}),
         },
@@ -103,10 +106,10 @@ export function ociConfig(spec: ContainerSpec): unknown {
   };
 }
 
-/** What every process of the container begins with: the task's, and those beside it. */
+/** Returns the OCI process settings, which the task and its exec sessions share. */
 function ociProcess({ user, capabilities }: ContainerSpec): unknown {
   const names = capabilities.map((name) => `CAP_${name.toUpperCase()}`);
-  // a user other than root keeps capabilities over the start of a program only when they are ambient
+  // A non-root user keeps capabilities across exec only if they are ambient.
   const kept = user.uid === 0 ? [] : names;
   return {
     terminal: false,
@@ -124,7 +127,7 @@ function ociProcess({ user, capabilities }: ContainerSpec): unknown {
   };
 }
 
-/** Reading, writing and making of these alone: a task of root's must not make itself the machine's disk. */
+/** The allowed devices. Without this list, a root task could create a node for the host's disk. */
 const deviceRules = [
   { allow: false, access: 'rwm' },
   ...[
@@ -165,7 +168,7 @@ function systemMounts({ helper, hostIpc }: ContainerSpec): unknown[] {
           mount('/dev/mqueue', 'mqueue', safe),
         ]),
     mount('/sys', 'sysfs', [...safe, 'ro']),
-    // by this programs know their limits: a JVM, for one
+    // Runtimes such as the JVM read their limits here.
     mount('/sys/fs/cgroup', 'cgroup', [...safe, 'relatime', 'ro']),
     mount(helperPath, 'bind', ['bind', 'ro', 'nosuid', 'nodev'], helper),
   ];
@@ -173,7 +176,7 @@ function systemMounts({ helper, hostIpc }: ContainerSpec): unknown[] {
 
 const propagations = { private: 'rprivate', 'host-to-task': 'rslave', bidirectional: 'rshared' } as const;
 
-/** What is mounted later goes through the root of the container, in each direction that one of the mounts asks for. */
+/** Returns the root's propagation mode, which must allow every direction that a mount uses. */
 function rootPropagation(mounts: readonly Mount[]): string {
   const wanted = new Set(mounts.map(({ propagation }) => propagation));
   return wanted.has('bidirectional') ? 'rshared' : wanted.has('host-to-task') ? 'rslave' : 'rprivate';

@@ -8,7 +8,7 @@ import { AppError, parseMountInfo } from '#base';
 import type { Mount, TaskPaths } from '../contract.ts';
 import { isWithin } from './mount-points.ts';
 
-/** As in Nomad: from the machine's folder to the task's. */
+/** The default host directories, the same as in Nomad. */
 const defaultFolders = [
   '/bin',
   '/etc',
@@ -20,7 +20,7 @@ const defaultFolders = [
   '/sbin',
   '/usr',
 ];
-/** What only root may read in the folders above, and a task that runs as root has no business with. */
+/** Secrets in those directories, which are hidden even from root tasks. */
 const secretPaths = [
   '/etc/shadow',
   '/etc/shadow-',
@@ -35,9 +35,10 @@ const secretPaths = [
 ];
 const resolverFile = '/etc/resolv.conf';
 
+/** The host directories that are mounted in a sandbox, and the paths that are hidden in them. */
 export interface RootFolders {
   readonly mounts: readonly Mount[];
-  /** hidden from everybody in the task */
+  /** Hidden from all users in the task. */
   readonly masked: readonly string[];
 }
 
@@ -60,7 +61,7 @@ export function rootFolders(chroot: Readonly<Record<string, string>>): RootFolde
   const resolver = existsSync(resolverFile) ? realpathSync(resolverFile) : resolverFile;
   return {
     mounts: [...mounts, ...behindLink(resolver, folders)],
-    // what the operator lists is meant to be seen
+    // Directories that the operator lists are exposed in full.
     masked: own.length > 0 ? [] : secretPaths,
   };
 }

@@ -43,6 +43,7 @@ export interface SandboxSpec {
   readonly hostIpc: boolean;
 }
 
+/** Prepares and removes the OCI containers of exec, java and qemu tasks. */
 export class Sandbox {
   readonly #options: SandboxOptions;
   readonly #deps: DriverDependencies;
@@ -60,7 +61,7 @@ export class Sandbox {
   /** @throws AppError that says what the host lacks. */
   async detect(): Promise<void> {
     if (process.getuid?.() !== 0)
-      throw new AppError('denied', 'only an agent that runs as root can make containers: start it as root');
+      throw new AppError('denied', 'only an agent that runs as root can create containers: start it as root');
     this.#runtime = await findRuntime(process.env['PATH']);
   }
 
@@ -144,7 +145,7 @@ export async function explainStartFailure(error: unknown, stateDir: string): Pro
   const failure = AppError.from(error);
   if (failure.context?.['step'] !== 'runtime') throw error;
   const reason = (await runtimeComplaint(stateDir)) || failure.message;
-  throw new AppError('unavailable', `the task's container could not be made: ${reason}`, { cause: error });
+  throw new AppError('unavailable', `the task's container could not be created: ${reason}`, { cause: error });
 }
 
 /** @throws AppError `unavailable` when the device is gone. */

@@ -1,15 +1,16 @@
 // SPDX-License-Identifier: MPL-2.0
-// What a task may use, from what the scheduler has given it. Pure.
+// Converts a task's allocated resources to cgroup limits. Pure.
 
 import type { AllocatedTaskResources } from '@serai/api';
 import type { ContainerLimits } from './oci-config.ts';
 
 const megabyte = 1024 * 1024;
-/** CPU shares: the kernel takes no less. */
+/** The kernel's minimum for CPU shares. */
 const minShares = 2;
 /** Maximum number of CPU shares that the kernel accepts. Higher values are clamped. */
 const maxShares = 262_144;
 
+/** Converts a task's allocated CPU and memory to cgroup limits. */
 export function limitsOf(
   resources: AllocatedTaskResources,
   { processes, noSwap }: Pick<ContainerLimits, 'processes' | 'noSwap'>,
@@ -19,7 +20,7 @@ export function limitsOf(
   const mostMegabytes = Math.max(megabytes, memory?.MemoryMaxMB ?? 0);
   const shares = cpu?.CpuShares ?? 0;
   return {
-    // as in Nomad one MHz is one share
+    // As in Nomad, one MHz is one share.
     cpuShares: shares > 0 ? Math.min(maxShares, Math.max(minShares, shares)) : 0,
     cores: cpu?.ReservedCores ?? [],
     memoryBytes: mostMegabytes * megabyte,

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// java: runs a class or a jar with the machine's Java, in a container of its own.
+// The java driver: runs a class or JAR file with the host's Java, in a sandbox.
 
 import { execFile } from 'node:child_process';
 import { realpath } from 'node:fs/promises';
@@ -17,6 +17,7 @@ import { type JavaVersion, parseJavaVersion } from './java-version.ts';
 const name = 'java';
 /** Timeout in milliseconds for `java -version`, which usually takes about 200 ms. After it, the command is killed. */
 const versionTimeoutMs = 20_000;
+/** The schema of a java task's `config` block. */
 export const fields = {
   class: stringField(),
   class_path: stringField(),
@@ -28,11 +29,12 @@ export const fields = {
 type JavaConfig = ConfigOf<typeof fields>;
 
 interface Java {
-  /** where the program is in the end, behind all links */
+  /** Path of the binary with symbolic links resolved. */
   readonly path: string;
   readonly version: JavaVersion;
 }
 
+/** The task driver that runs a Java class or JAR file in a sandbox. */
 export class JavaDriver extends IsolatedDriver {
   readonly name = name;
   #java: Java | undefined;
@@ -69,7 +71,7 @@ export class JavaDriver extends IsolatedDriver {
     };
   }
 
-  /** Java may be anywhere, as in /opt: where the task sees the usual folders alone. */
+  /** Mounts the Java installation if it is outside the default directories, such as in /opt. */
   protected override async ownMounts(): Promise<readonly Mount[]> {
     const home = dirname(dirname((await this.#find()).path));
     return home.startsWith('/usr/') || home === '/'
@@ -77,13 +79,13 @@ export class JavaDriver extends IsolatedDriver {
       : [{ source: home, target: home, readOnly: true, propagation: 'private' }];
   }
 
-  /** @throws AppError that says where Java was looked for. */
+  /** Finds Java in the agent's PATH. @throws AppError if it is missing or broken */
   async #find(): Promise<Java> {
     const found = await findInPath('java', process.env['PATH']);
     if (found === undefined)
       throw new AppError(
         'not-found',
-        `no program "java" in the PATH of the agent (${process.env['PATH']}): install a Java runtime (apt install default-jre-headless)`,
+        `no "java" binary in the PATH of the agent (${process.env['PATH']}): install a Java runtime (apt install default-jre-headless)`,
       );
     const path = await realpath(found);
     if (this.#java?.path === path) return this.#java;
@@ -94,10 +96,11 @@ export class JavaDriver extends IsolatedDriver {
       });
     });
     const version = parseJavaVersion(`${stderr}\n${stdout}`);
-    if (!version) throw new AppError('unavailable', `${path} -version says no version`);
+    if (!version) throw new AppError('unavailable', `${path} -version printed no version`);
     this.#java = { path, version };
     return this.#java;
   }
 }
 
+/** Creates the java driver. */
 export const javaDriver: DriverFactory = (config, deps) => new JavaDriver(readPlugin(name, config), deps);

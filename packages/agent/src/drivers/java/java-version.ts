@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What `java -version` says. Pure.
+// Parses the output of `java -version`. Pure.
 
 export interface JavaVersion {
   readonly version: string;

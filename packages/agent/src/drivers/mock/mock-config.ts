@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What a mock task does: the options of Nomad's mock driver.
+// The task configuration of the mock driver, with the same options as Nomad's.
 
 import { AppError } from '#base';
 import {
@@ -19,22 +19,23 @@ import type { DriverCapabilities } from '../contract.ts';
  */
 const maxRepeats = 1_000_000;
 
+/** The schema of a mock task's `config` block. */
 export const fields = {
-  /** how long it runs; 0: it ends at once */
+  /** How long it runs. With 0, it exits immediately. */
   run_for: durationField(),
   exit_code: intField({ min: 0, max: 255, fallback: 0 }),
-  /** number of the signal it seems to die of; 0: none */
+  /** The signal that it appears to be killed by, or 0. */
   exit_signal: intField({ min: 0, max: 64, fallback: 0 }),
-  /** the result can't be told, with this text */
+  /** Reports the exit status as unknown, with this message. */
   exit_err_msg: stringField(),
-  /** the start fails with this text */
+  /** Fails the start with this message. */
   start_error: stringField(),
   start_error_recoverable: boolField(),
-  /** how long the start takes */
+  /** How long the start takes. */
   start_block_for: durationField(),
-  /** how long it goes on after it was told to stop */
+  /** How long it keeps running after a stop request. */
   kill_after: durationField(),
-  /** signals fail with this text */
+  /** Fails signals with this message. */
   signal_error: stringField(),
   stdout_string: stringField(),
   stdout_repeat: intField({ min: 0, max: maxRepeats, fallback: 0 }),
@@ -42,18 +43,20 @@ export const fields = {
   stderr_string: stringField(),
   stderr_repeat: intField({ min: 0, max: maxRepeats, fallback: 0 }),
   stderr_repeat_duration: durationField(),
-  /** the task's driver state is lost after this time, as if the plugin had crashed; 0: never */
+  /** Simulates a plugin crash after this time, unless 0. */
   plugin_exit_after: durationField(),
-  /** address of the network that it seems to be in; empty: none */
+  /** The address of its simulated driver network, if any. */
   driver_ip: stringField(),
   driver_advertise: boolField(),
-  /** one port there: `http:8080` */
+  /** One port in that network, such as `http:8080`. */
   driver_port_map: stringField(),
-  /** taken for compatibility: what Nomad's driver answers to exec */
+  /** The behavior of exec sessions, as in Nomad's driver. */
   exec_command: stringMapField(),
 };
+/** A mock task's parsed `config` block. */
 export type MockConfig = ConfigOf<typeof fields>;
 
+/** Parses a mock task's `config` block. @throws AppError `invalid` */
 export function readMockConfig(config: Readonly<Record<string, unknown>>): MockConfig {
   return readConfig('config of driver mock_driver', fields, config);
 }

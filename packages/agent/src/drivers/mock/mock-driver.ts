@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// mock_driver: tasks without processes, for tests of everything above drivers. Takes the options of Nomad's.
+// The mock_driver: simulated tasks without processes, for testing the layers above drivers.
 
 import { dirname, join, relative } from 'node:path';
 import { CpuStats, MemoryStats, make, ResourceUsage, TaskResourceUsage } from '@serai/api';
@@ -41,6 +41,7 @@ interface Handle {
   readonly endsAtMs: number;
 }
 
+/** The task driver for tests. Its tasks are timers rather than processes. */
 export class MockDriver implements TaskDriver {
   readonly name = name;
   readonly capabilities: DriverCapabilities;
@@ -74,7 +75,7 @@ export class MockDriver implements TaskDriver {
 
   async start(task: TaskStart): Promise<StartedTask> {
     if (!this.#options.enabled) throw new AppError('denied', `driver ${name} is disabled on this client`);
-    if (this.#tasks.has(task.id)) throw new AppError('conflict', `task ${task.id} was started already`);
+    if (this.#tasks.has(task.id)) throw new AppError('conflict', `task ${task.id} was already started`);
     const { clock } = this.#deps;
     const config = task.config as MockConfig;
     if (config.start_block_for > 0) await clock.sleep(config.start_block_for);
@@ -92,7 +93,7 @@ export class MockDriver implements TaskDriver {
     if (this.#tasks.has(taskId)) return Promise.resolve(true);
     if (!isHandle(handle))
       return Promise.reject(
-        new AppError('not-found', 'the task left nothing by which it could be found again'),
+        new AppError('not-found', 'the task has no valid handle to reattach to'),
       );
     const mock = new MockTask(handle.config, { clock: this.#deps.clock, endsAtMs: handle.endsAtMs });
     this.#tasks.set(taskId, mock);
@@ -154,7 +155,7 @@ export class MockDriver implements TaskDriver {
     return task;
   }
 
-  /** Appends to the task's first log files, one text after the other; does not rotate. */
+  /** Appends output to the task's first log files in order, without rotation. */
   #outputOf(task: TaskStart): MockOutput | undefined {
     if (task.logs.Disabled) return undefined;
     const allocDir = dirname(task.paths.sharedDir);
@@ -175,6 +176,7 @@ export class MockDriver implements TaskDriver {
   }
 }
 
+/** Creates the mock driver. */
 export const mockDriver: DriverFactory = (config, deps) => {
   const fields = { enabled: boolField(), fs_isolation: stringField() };
   const { enabled, fs_isolation } = readConfig(`config of plugin ${name}`, fields, config);

@@ -9,18 +9,19 @@ import type { ExecSession, ExitResult, TerminalSize } from '../contract.ts';
 const sigkill = 9;
 
 const fields = {
-  /** how long it runs; 0: until its input ends */
+  /** How long it runs. With 0, it runs until its input ends. */
   run_for: durationField(),
   exit_code: intField({ min: 0, max: 255, fallback: 0 }),
   stdout_string: stringField(),
   stderr_string: stringField(),
 };
 
+/** A simulated exec session in a mock task. */
 export class MockExec implements ExecSession {
   readonly stdin = new PassThrough();
   readonly stdout = new PassThrough();
   readonly stderr = new PassThrough();
-  /** of the terminal, the newest last */
+  /** The terminal sizes that were set, oldest first. */
   readonly sizes: TerminalSize[] = [];
   readonly #ended = Promise.withResolvers<ExitResult>();
   #over = false;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// A task that only pretends: it prints, runs for a while and ends, all by the clock.
+// A simulated task that prints, runs and exits on timers.
 
 import type { Clock, Timer } from '#base';
 import type { ExitResult } from '../contract.ts';
@@ -7,11 +7,13 @@ import type { MockConfig } from './mock-config.ts';
 
 const sigkill = 9;
 
+/** Receives the output of a mock task. */
 export type MockOutput = (stream: 'stdout' | 'stderr', text: string) => void;
 
+/** A simulated task that prints, runs and exits as its configuration says. */
 export class MockTask {
   readonly config: MockConfig;
-  /** Unix milliseconds at which it ends by itself */
+  /** When it exits by itself, in Unix milliseconds. */
   readonly endsAtMs: number;
   readonly #clock: Clock;
   readonly #ended = Promise.withResolvers<ExitResult>();
@@ -28,7 +30,7 @@ export class MockTask {
     return this.#result === undefined;
   }
 
-  /** Runs to its end. `output`: undefined after a recovery, so that nothing is printed twice. */
+  /** Starts the timers. `output` is undefined after a recovery, so that nothing is printed twice. */
   run(output: MockOutput | undefined): void {
     const { config } = this;
     if (output) {
@@ -62,10 +64,10 @@ export class MockTask {
     }
   }
 
-  /** Ends by the signal after `kill_after`; by SIGKILL when that takes longer than the timeout. */
+  /** Exits with the signal after `kill_after`, or with SIGKILL if the timeout comes first. */
   async stop(signal: number, timeoutMs: number): Promise<void> {
     if (this.running) {
-      // nothing can put SIGKILL off
+      // SIGKILL can't be delayed.
       const killAfterMs = signal === sigkill ? 0 : this.config.kill_after;
       const killed = killAfterMs > timeoutMs;
       const delayMs = killed ? timeoutMs : killAfterMs;

@@ -19,13 +19,14 @@ export interface MachineSpec {
   readonly image: Image;
   readonly name: string;
   readonly memoryMegabytes: number;
-  /** 0: one */
+  /** Number of reserved cores. With 0, QEMU's default of one applies. */
   readonly cores: number;
   readonly ports: readonly AllocatedPortMapping[];
-  /** it is in a network of its group's, which leads the ports of the host to where it listens */
+  /** Whether it runs in a group network, which forwards the host's ports to it. */
   readonly hasNetwork: boolean;
 }
 
+/** Returns the QEMU command line for a virtual machine. */
 export function machineArguments(spec: MachineSpec): [string, ...string[]] {
   const { config, image } = spec;
   return [
@@ -55,7 +56,7 @@ const guestAgent = [
   'virtserialport,chardev=qga0,name=org.qemu.guest_agent.0',
 ];
 
-/** What the job's own arguments say of machine and accelerator counts: QEMU refuses two words on one thing. */
+/** Returns the default machine and accelerator options, unless the job's `args` set them. QEMU rejects duplicates. */
 function machineType({ accelerator, args, machine_type }: QemuConfig): string[] {
   const options = args.map((each) => each.replace(/^-+/, '-'));
   const at = options.findIndex((each) => each === '-machine' || each === '-M');

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The keys of driver qemu, and what they may say on this client.
+// Parses and validates the qemu driver's plugin and task configuration.
 
 import { AppError } from '#base';
 import { deniedQemuArgument } from '#model';
@@ -28,6 +28,7 @@ const pluginFields = {
   args_allowlist: stringListField(),
   emulators_allowlist: stringListField(),
 };
+/** The schema of a qemu task's `config` block. */
 export const fields = {
   image_path: required(stringField()),
   accelerator: stringField('tcg'),
@@ -40,9 +41,12 @@ export const fields = {
   port_map: stringMapField(),
 };
 
+/** The parsed `plugin "qemu"` block. */
 export type QemuPlugin = ConfigOf<typeof pluginFields>;
+/** A qemu task's parsed `config` block. */
 export type QemuConfig = ConfigOf<typeof fields>;
 
+/** Parses the qemu driver's plugin block. @throws AppError `invalid` */
 export function readQemuPlugin(config: PluginConfig): QemuPlugin {
   return readConfig(`config of plugin ${name}`, pluginFields, config);
 }

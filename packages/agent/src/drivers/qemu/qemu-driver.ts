@@ -21,16 +21,17 @@ import { qemuFolders, withOverhead } from './qemu-sandbox.ts';
 
 const name = 'qemu';
 const kvmDevice = '/dev/kvm';
-/** Memory of a machine whose job says nothing, in MB. */
+/** Default guest memory in MB. */
 const usualMemory = 128;
 
+/** The task driver that runs QEMU virtual machines. */
 export class QemuDriver extends SupervisedDriver {
   readonly name = name;
   readonly capabilities: DriverCapabilities;
   readonly #plugin: QemuPlugin;
   /** Undefined: QEMU sees the host's files. */
   readonly #sandbox: Sandbox | undefined;
-  /** by task: where the monitor's socket is */
+  /** Task directories by task ID, which contain the monitor sockets. */
   readonly #folders = new Map<string, string>();
   #version: { readonly path: string; readonly text: string } | undefined;
   #kvm: Promise<boolean> | undefined;
@@ -44,7 +45,7 @@ export class QemuDriver extends SupervisedDriver {
     this.capabilities = { sendSignals: true, exec: false, fsIsolation, mounts: false, networks: true };
   }
 
-  /** Only root can become somebody else. */
+  /** Only a root agent can switch users. */
   get defaultUser(): string {
     return process.getuid?.() === 0 ? sandboxUser : '';
   }
@@ -71,7 +72,7 @@ export class QemuDriver extends SupervisedDriver {
     return runs;
   }
 
-  /** With `graceful_shutdown` the machine's power button is pressed, and its system has the time until the timeout. */
+  /** With `graceful_shutdown`, sends an ACPI power-down and gives the guest until the timeout. */
   override async stop(taskId: string, options: { signal: string; timeoutMs: number }): Promise<void> {
     const folder = this.#folders.get(taskId);
     const timeout = new AbortController();
@@ -185,4 +186,5 @@ async function withKvmGroup(user: Identity): Promise<Identity> {
   return { ...user, groups: [...user.groups, gid] };
 }
 
+/** Creates the qemu driver. */
 export const qemuDriver: DriverFactory = (config, deps) => new QemuDriver(readQemuPlugin(config), deps);

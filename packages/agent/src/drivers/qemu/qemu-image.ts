@@ -10,6 +10,7 @@ import { isWithin } from '../isolated/mount-points.ts';
 import { hostPathOf } from '../isolated/root-mounts.ts';
 import { headerBytes, selfContainedFormat } from './image-format.ts';
 
+/** The disk image that is passed to QEMU. */
 export interface Image {
   /** Absolute, as QEMU sees it. */
   readonly path: string;
@@ -17,6 +18,7 @@ export interface Image {
   readonly format?: string;
 }
 
+/** A QEMU disk image's location on the host. */
 export interface FoundImage {
   /** Absolute on the host, with all symbolic links resolved. */
   readonly path: string;

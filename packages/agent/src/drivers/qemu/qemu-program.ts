@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// QEMU as it is on this machine: where, which version, and whether it can use the processor's own virtualization.
+// Finds the host's QEMU binary, reads its version, and tests whether KVM works.
 
 import { execFile, spawn } from 'node:child_process';
 import { promisify } from 'node:util';
@@ -13,7 +13,7 @@ const versionTimeoutMs = 20_000;
  * works. After it, the probe is killed.
  */
 const kvmProbeTimeoutMs = 10_000;
-/** The last words of the firmware when there is no disk. */
+/** The firmware's last message when there is no disk. */
 const firmwareEnd = 'No bootable device';
 
 const emulators: Readonly<Record<string, string>> = {
@@ -31,10 +31,11 @@ export async function findEmulator(name: string): Promise<string> {
   if (found !== undefined) return found;
   throw new AppError(
     'not-found',
-    `no program "${wanted}" in the PATH of the agent: install QEMU (apt install qemu-system)`,
+    `no "${wanted}" binary in the PATH of the agent: install QEMU (apt install qemu-system)`,
   );
 }
 
+/** Returns the version that a QEMU binary reports, or '' if it prints none. */
 export async function emulatorVersion(path: string): Promise<string> {
   const { stdout } = await promisify(execFile)(path, ['--version'], { timeout: versionTimeoutMs });
   return /version (\d[\w.]*)/.exec(stdout)?.[1] ?? '';

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What QEMU gets in its sandbox.
+// The mounts and memory limit of QEMU's sandbox.
 
 import { existsSync, realpathSync } from 'node:fs';
 import { resolve } from 'node:path';

@@ -18,6 +18,7 @@ import { type Program, SupervisedDriver } from '../supervised/supervised-driver.
 
 const name = 'raw_exec';
 const pluginFields = { enabled: boolField(), no_cgroups: boolField() };
+/** The schema of a raw_exec task's `config` block. */
 export const fields = {
   command: required(stringField()),
   args: stringListField(),
@@ -25,6 +26,7 @@ export const fields = {
 };
 type RawExecConfig = ConfigOf<typeof fields>;
 
+/** The task driver that runs a command without isolation. */
 export class RawExecDriver extends SupervisedDriver {
   readonly name = name;
   readonly capabilities: DriverCapabilities = {
@@ -53,6 +55,7 @@ export class RawExecDriver extends SupervisedDriver {
   }
 }
 
+/** Creates the raw_exec driver. */
 export const rawExecDriver: DriverFactory = (config, deps) => {
   const { enabled, no_cgroups } = readConfig(`config of plugin ${name}`, pluginFields, config);
   return new RawExecDriver({ enabled, noCgroups: no_cgroups }, deps);

@@ -8,7 +8,7 @@ import { AppError, SafeDir } from '#base';
 import { type Field, stringField } from '../config/config-schema.ts';
 import type { TaskPaths } from '../contract.ts';
 
-/** Where programs are looked for when the task's environment has no PATH; that of a root shell on Linux. */
+/** The search path for a task without PATH: that of a root shell on Linux. */
 const defaultPath = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
 
 /** The configuration field for a task's `work_dir`: an absolute path, or '' for the task directory. */
@@ -69,7 +69,7 @@ export function candidatesOf(
   where: { taskDir: string; localDir: string; env: Readonly<Record<string, string>> },
 ): string[] {
   const directories = [where.localDir, where.taskDir];
-  // relative entries of PATH would depend on the agent's own directory
+  // Relative PATH entries would depend on the agent's working directory.
   if (!command.includes('/')) directories.push(...pathOf(where.env).split(':').filter(isAbsolute));
   return directories.map((directory) => join(directory, command));
 }
@@ -100,7 +100,7 @@ async function check(path: string): Promise<string> {
   }
 }
 
-/** As far as the agent can tell; the task's user may have less rights, which the start itself finds out. */
+/** Checks a file with the agent's permissions. If the task's user has fewer, the start reports it. */
 async function examine(path: string): Promise<'executable' | 'not executable' | 'missing'> {
   try {
     if (!(await stat(path)).isFile()) return 'missing';
@@ -118,6 +118,6 @@ async function examine(path: string): Promise<'executable' | 'not executable' | 
 function notExecutable(path: string): AppError {
   return new AppError(
     'invalid',
-    `command ${JSON.stringify(path)} is not executable: make it so with chmod +x`,
+    `command ${JSON.stringify(path)} is not executable: run chmod +x on it`,
   );
 }

@@ -4,10 +4,11 @@
 import type { Session, SupervisedTask } from '#supervisor';
 import type { ExecSession } from '../contract.ts';
 
+/** Tracks a task's exec sessions, and kills them when the task exits. */
 export class ExecSessions {
   readonly #process: SupervisedTask;
   readonly #open = new Set<Session>();
-  /** listens for the task's end while there are sessions */
+  /** Watches for the task's exit while any session is open. */
   #watch: AbortController | undefined;
 
   constructor(process: SupervisedTask) {
@@ -42,7 +43,7 @@ export class ExecSessions {
     this.#watch = new AbortController();
     this.#process.wait(this.#watch.signal).then(
       () => this.killAll(),
-      // nobody listens any more
+      // The watch was aborted.
       () => {},
     );
   }

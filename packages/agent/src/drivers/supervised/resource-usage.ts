@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What processes use, in the shape of Nomad's API.
+// Converts process and cgroup statistics to the API's resource usage.
 
 import { CpuStats, MemoryStats, make, ResourceUsage, TaskResourceUsage } from '@serai/api';
 import type { CgroupUsage, TreeUsage } from '#supervisor';
@@ -19,21 +19,22 @@ export interface CpuTime {
 
 /** A task's CPU time at the previous sample. Usage is reported for the time since then. */
 export interface CpuSample extends CpuTime {
-  /** monotonic */
+  /** Monotonic time. */
   readonly atMs: number;
   readonly byPid: ReadonlyMap<number, CpuTime>;
 }
 
 export interface UsageContext {
   readonly atMs: number;
-  /** Unix */
+  /** Unix time. */
   readonly nowNs: number;
   readonly last: CpuSample;
   readonly coreMhz: number;
-  /** of a task with limits: what counts for them */
+  /** The cgroup's statistics, for a task with resource limits. */
   readonly limits?: CgroupUsage | undefined;
 }
 
+/** Converts a process tree's statistics to resource usage, and returns the CPU sample for the next call. */
 export function resourceUsage(
   tree: TreeUsage,
   context: UsageContext,
@@ -42,7 +43,7 @@ export function resourceUsage(
   const elapsedMs = atMs - last.atMs;
   const pids: Record<string, ResourceUsage> = {};
   for (const process of tree.processes) {
-    // a process that was not there before has used its time since then
+    // A new process has used all its CPU time since the last sample.
     const before = last.byPid.get(process.pid) ?? { userMs: 0, systemMs: 0 };
     pids[String(process.pid)] = usageOf(process, { before, elapsedMs, coreMhz: context.coreMhz });
   }

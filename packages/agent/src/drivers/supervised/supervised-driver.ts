@@ -23,13 +23,13 @@ import { type CpuSample, resourceUsage } from './resource-usage.ts';
 
 /** Sent by `stop` when the task names no signal, as in Nomad. */
 const defaultKillSignal = 'SIGINT';
-/** What a program in a terminal is told about it, unless the task's environment says more. */
+/** TERM for exec sessions with a terminal, unless the task's environment sets it. */
 const defaultTerm = 'xterm';
 const megabyte = 1024 * 1024;
 
 export interface SupervisedOptions {
   readonly enabled: boolean;
-  /** do not use cgroups to find the task's processes */
+  /** Disables the use of cgroups for tracking the task's processes. */
   readonly noCgroups: boolean;
 }
 
@@ -39,15 +39,17 @@ export type Program = Pick<
   'command' | 'args' | 'workDir' | 'identity' | 'network' | 'container' | 'callRules'
 > &
   Partial<Pick<LaunchSpec, 'env'>>;
+/** The driver-specific part of an exec session's specification. */
 export type BesideProgram = Pick<
   SessionSpec,
   'command' | 'workDir' | 'identity' | 'network' | 'cgroupPath' | 'runtime' | 'callRules'
 >;
 
+/** The running task in which an exec session starts. */
 export interface BesideTask {
   readonly stateDir: string;
   readonly cgroup: string | undefined;
-  /** Nomad has started it */
+  /** Whether Nomad started the task. */
   readonly isAdopted: boolean;
 }
 
@@ -64,6 +66,7 @@ interface Handle {
   readonly startTicks: number;
 }
 
+/** Base class of the drivers whose tasks are host processes under a supervisor. */
 export abstract class SupervisedDriver implements TaskDriver {
   abstract readonly name: string;
   abstract readonly capabilities: DriverCapabilities;
@@ -78,22 +81,22 @@ export abstract class SupervisedDriver implements TaskDriver {
 
   abstract parseConfig(config: Readonly<Record<string, unknown>>): unknown;
 
-  /** Program and arguments of a task, from what `parseConfig` returned. */
+  /** Returns a task's command and arguments from the result of `parseConfig`. */
   protected abstract commandOf(
     config: unknown,
   ): readonly [string, ...string[]] | Promise<readonly [string, ...string[]]>;
 
-  /** Attributes of the programs that the driver needs. @throws AppError that says what is missing and how to get it. */
+  /** Returns the driver's node attributes. @throws AppError that says what is missing and how to install it */
   protected async detect(): Promise<Readonly<Record<string, string>>> {
     return {};
   }
 
-  /** Makes everything ready for the first start. @throws AppError that says why tasks could not be started. */
+  /** Prepares the host for the first start. @throws AppError if tasks can't be started */
   protected async prepare(): Promise<void> {
     await this.deps.supervisor.prepare();
   }
 
-  /** What the task is, and where it is started. */
+  /** Returns the command, working directory, user and network of a task. */
   protected async programOf(task: TaskStart, _cgroup: string): Promise<Program> {
     const args = await this.commandOf(task.config);
     const [command] = args;
@@ -108,7 +111,7 @@ export abstract class SupervisedDriver implements TaskDriver {
     };
   }
 
-  /** What runs beside a task, and where. `command` is not empty. */
+  /** Returns the command, working directory, user and network of an exec session. `command` is not empty. */
   protected async besideOf(request: TaskExec, task: BesideTask): Promise<BesideProgram> {
     return {
       command: await findCommand(request.command[0] ?? '', { ...request.paths, env: request.env }),
@@ -119,7 +122,7 @@ export abstract class SupervisedDriver implements TaskDriver {
     };
   }
 
-  /** Removes what the driver has made for a task that is gone. */
+  /** Removes the driver's resources for a task that is gone. */
   protected async cleanUp(_taskId: string, _stateDir: string): Promise<void> {}
 
   async fingerprint(): Promise<DriverFingerprint> {
@@ -144,7 +147,7 @@ export abstract class SupervisedDriver implements TaskDriver {
 
   async start(task: TaskStart): Promise<StartedTask> {
     this.#checkEnabled();
-    if (this.#tasks.has(task.id)) throw new AppError('conflict', `task ${task.id} was started already`);
+    if (this.#tasks.has(task.id)) throw new AppError('conflict', `task ${task.id} was already started`);
     const name = cgroupName(task.id);
     const program = await this.programOf(task, name);
     const allocDir = dirname(task.paths.sharedDir);
@@ -187,10 +190,10 @@ export abstract class SupervisedDriver implements TaskDriver {
     }
     if (await process.isLost()) {
       process.release();
-      throw new AppError('not-found', 'it does not run on this machine, and nobody saw it end');
+      throw new AppError('not-found', 'it is not running on this host, and its exit was not recorded');
     }
     if (!this.#options.enabled) {
-      // a server's or an old agent's word does not count here: what may not be started may not go on
+      // A task of a driver that is now disabled must not keep running, whoever started it.
       await process.kill();
       process.release();
       this.#checkEnabled();
@@ -290,7 +293,7 @@ export abstract class SupervisedDriver implements TaskDriver {
   }
 }
 
-/** One directory name for a task's cgroup; ids are unique, and their last part keeps them so when cut. */
+/** Returns the directory name of a task's cgroup. A long ID keeps its end, which makes it unique. */
 export function cgroupName(taskId: string): string {
   return `task-${taskId.replace(/[^A-Za-z0-9._-]/g, '_').slice(-180)}`;
 }
@@ -300,5 +303,5 @@ function readHandle(handle: unknown): Handle {
     const known = handle as Handle;
     if (known.version === 1 && typeof known.stateDir === 'string') return known;
   }
-  throw new AppError('not-found', 'the task left nothing by which it could be found again');
+  throw new AppError('not-found', 'the task has no valid handle to reattach to');
 }

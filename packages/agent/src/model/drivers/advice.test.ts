@@ -27,7 +27,7 @@ test('a driver that is not there comes with what to install, and with what the m
   assert.match(driverAdvice('exec', []), /install runc or crun/);
   assert.equal(
     driverAdvice('podman', [node('docker', {}), node('exec', {})]),
-    'there is none of that name; clients have docker, exec',
+    'there is no driver with that name; clients have docker, exec',
   );
   assert.match(driverAdvice('__proto__', []), /no driver at all/);
 });

@@ -5,9 +5,10 @@ import type { DriverInfo } from '@serai/api';
 
 /** The health description of a driver that the client's `options` disable. */
 export const deniedDescription = 'denied by the options of the client';
-/** … and of one that waits for its plugin block. */
+/** The health description of a driver that its plugin block has not enabled. */
 const disabledDescription = 'disabled';
 
+/** The name and driver health of a node. */
 export interface DriverNode {
   readonly Name: string;
   readonly Drivers: Readonly<Record<string, DriverInfo>> | null;
@@ -16,7 +17,7 @@ export interface DriverNode {
 type Attributes = Readonly<Record<string, string>> | null;
 
 interface Known {
-  /** what a machine needs */
+  /** How to make the driver available on a client. */
   readonly needs: string;
 }
 
@@ -61,7 +62,7 @@ export function driverAdvice(driver: string, nodes: readonly DriverNode[]): stri
       : '';
   if (help !== undefined) return [why, `on a client, ${help}`].filter((part) => part !== '').join('; ');
   const known = new Set(nodes.flatMap(({ Drivers }) => Object.keys(Drivers ?? {})));
-  return `there is none of that name; clients have ${[...known].sort().join(', ') || 'no driver at all'}`;
+  return `there is no driver with that name; clients have ${[...known].sort().join(', ') || 'no driver at all'}`;
 }
 
 function own<T>(map: Readonly<Record<string, T>> | null, name: string): T | undefined {

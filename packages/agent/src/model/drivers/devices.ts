@@ -13,6 +13,7 @@ export function isDevice(asked: string, { Vendor, Type, Name }: DeviceKind): boo
   return first === Vendor && second === Type && (rest.length === 0 || rest.join('/') === Name);
 }
 
+/** Returns a device's full name: `vendor/type/model`. */
 export function deviceKind({ Vendor, Type, Name }: DeviceKind): string {
   return `${Vendor}/${Type}/${Name}`;
 }

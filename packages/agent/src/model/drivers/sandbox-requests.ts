@@ -11,6 +11,7 @@ import {
   settingForUser,
 } from './task-users.ts';
 
+/** A privilege request for a task's user or QEMU arguments. */
 export interface SandboxRequest {
   readonly asked: string;
   readonly setting: string;

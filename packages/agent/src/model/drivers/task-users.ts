@@ -4,6 +4,7 @@
 
 type Strings = Readonly<Record<string, string>>;
 
+/** The host accounts that a client allows and denies as a task's `user`. */
 export interface UserPolicy {
   /** Values of a task's `user` that are allowed besides the default user; `*` allows all. */
   readonly allowed: readonly string[];
@@ -53,6 +54,7 @@ export function optionDenyingUser(
   return isAllowed ? undefined : 'user.allowlist';
 }
 
+/** Whether a user policy lets tasks run as root. */
 export function allowsRoot(policy: UserPolicy): boolean {
   return optionDenyingUser(policy, 'root', { name: 'root', uid: 0 }) === undefined;
 }
@@ -65,6 +67,7 @@ export function settingForUser(user: string): string {
   return `client { options = { ${option} } }`;
 }
 
+/** Returns the node attributes that publish a driver's user policy. */
 export function userAttributes(driver: string, { allowed, denied }: UserPolicy): Strings {
   return {
     [`driver.${driver}.users.allowed`]: [sandboxUser, ...allowed].join(','),

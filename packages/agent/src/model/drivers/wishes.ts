@@ -8,17 +8,18 @@ import { sandboxRequests } from './sandbox-requests.ts';
 
 type Attributes = Readonly<Record<string, string>>;
 
+/** A task setting, such as `privileged = true`, that a client must explicitly allow. */
 export interface DriverWish {
   readonly driver: string;
-  /** as the job has it: `privileged = true` */
+  /** The setting as the job has it, for messages. */
   readonly asked: string;
-  /** what allows it, in the `config` of the plugin of that name */
+  /** The key in the driver's plugin `config` that allows it. */
   readonly setting: string;
   /** `setting` is a complete block of the agent's configuration instead. */
   readonly isAgentSetting?: boolean;
   /** Replaces the suggestion of `setting` where that alone would not make the task run. */
   readonly advice?: string | undefined;
-  /** what clients say that allow it */
+  /** Whether a node with these attributes allows it. */
   readonly isAllowed: (attributes: Attributes) => boolean;
 }
 
@@ -115,7 +116,7 @@ function lists(attribute: string, name: string): Wish['isAllowed'] {
     (attributes[attribute] ?? '*').split(',').some((each) => each === name || each === '*');
 }
 
-/** Drivers that make a container of the machine's own folders. */
+/** Returns the privilege requests of an exec or java task. */
 function ownRootWishes(driver: string, config: Config): Wish[] {
   const modes = ['pid_mode', 'ipc_mode'].filter((key) => config[key] === 'host');
   return [
@@ -157,7 +158,7 @@ function capabilityName(text: string): string {
   return text.trim().toLowerCase().replace(/^cap_/, '');
 }
 
-/** Sources outside of the allocation; relative ones are in the task's own directory. */
+/** Returns the absolute mount sources. Relative ones are inside the task directory. */
 function hostPaths(config: Config): string[] {
   const own = texts(config['volumes']).map((volume) => volume.split(':')[0] ?? '');
   const binds = [...records(config['mount']), ...records(config['mounts'])].filter(
@@ -172,7 +173,7 @@ const isOn =
   (attributes: Attributes): boolean =>
     isTrue(attributes[name]);
 
-/** As the drivers read it. */
+/** Whether a configuration value or attribute is true. */
 function isTrue(value: unknown): boolean {
   return value === true || value === 1 || (typeof value === 'string' && /^(1|t|true)$/i.test(value));
 }
@@ -182,7 +183,7 @@ function texts(value: unknown): string[] {
   return all.filter((each) => typeof each === 'string' && !each.includes('${'));
 }
 
-/** Blocks and lists of objects. */
+/** Returns the objects in a block or a list of blocks. */
 function records(value: unknown): Config[] {
   const all = Array.isArray(value) ? value.flat() : [value];
   return all.filter((each): each is Config => typeof each === 'object' && each !== null);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What the last plugin of a chain answered, as the status of an allocation's network. Pure.
+// Converts the result of a CNI plugin chain to an allocation's network status. Pure.
 
 import { isIP } from 'node:net';
 import type { AllocNetworkStatus } from '@serai/api';
@@ -9,11 +9,11 @@ import { isObject } from './network-config.ts';
 interface FoundAddress {
   readonly address: string;
   readonly interfaceName: string;
-  /** it is inside the namespace */
+  /** Whether the interface is inside the namespace. */
   readonly isInside: boolean;
 }
 
-/** @throws AppError `invalid` when the answer names no address. */
+/** Returns an allocation's network status from a CNI result. @throws AppError `invalid` if it has no address */
 export function networkStatusOf(result: unknown, interfaceName: string): AllocNetworkStatus {
   const raw = isObject(result) ? result : {};
   const all = addressesOf(raw, interfaceName);
@@ -23,7 +23,7 @@ export function networkStatusOf(result: unknown, interfaceName: string): AllocNe
   const ipv6 = found.find(({ address }) => isIP(address) === 6);
   const first = ipv4 ?? ipv6;
   if (!first)
-    throw new AppError('invalid', 'its plugins gave the allocation no address; does it have an "ipam" part?');
+    throw new AppError('invalid', 'its plugins gave the allocation no address; does it have an "ipam" section?');
   return {
     InterfaceName: first.interfaceName,
     Address: first.address,
@@ -34,7 +34,7 @@ export function networkStatusOf(result: unknown, interfaceName: string): AllocNe
 
 function addressesOf(raw: Readonly<Record<string, unknown>>, interfaceName: string): FoundAddress[] {
   const interfaces = objects(raw['interfaces']);
-  // versions before 0.3 have one of each family, and no interfaces
+  // Results before version 0.3 have one address per family, and no interfaces.
   const old = [raw['ip4'], raw['ip6']].filter(isObject).map(({ ip }) => ({ address: ip }));
   return [...objects(raw['ips']), ...old].flatMap((entry) => {
     const address = String(entry['address'] ?? '').split('/')[0] ?? '';

@@ -1,27 +1,29 @@
 // SPDX-License-Identifier: MPL-2.0
-// A CNI network as an operator writes it: a `.conflist` with a chain of plugins, or a `.conf` or `.json` with one. Pure.
-// What a plugin is asked with is made of it (section 3 of the CNI specification).
+// Parses CNI network configurations (a `.conflist` with a plugin chain, or a `.conf` or `.json` with one plugin), and
+// builds plugin requests from them (section 3 of the CNI specification). Pure.
 
 import { AppError, must } from '#base';
 
+/** The configuration of one plugin in a CNI network. */
 export type PluginConfig = Readonly<Record<string, unknown>> & { readonly type: string };
 
+/** A parsed CNI network configuration. */
 export interface CniNetwork {
   readonly name: string;
-  /** the highest version that the network allows and this agent knows */
+  /** The highest version that both the network and this agent support. */
   readonly cniVersion: string;
-  /** its plugins must not be asked whether all is well */
+  /** Whether the CHECK command must not be used. */
   readonly disableCheck: boolean;
-  /** in the order in which they add something */
+  /** In the order in which ADD runs them. */
   readonly plugins: readonly PluginConfig[];
 }
 
 /** Versions of the protocol whose results are understood, oldest first. */
 const knownVersions = ['0.1.0', '0.2.0', '0.3.0', '0.3.1', '0.4.0', '1.0.0', '1.1.0'];
-/** What a configuration without a version means. */
+/** The version of a configuration that specifies none. */
 const impliedVersion = '0.1.0';
 const networkName = /^[A-Za-z0-9][A-Za-z0-9_.-]*$/;
-/** It becomes the name of a file in one of the plugin folders. */
+/** The type is used as a file name in the plugin directories. */
 const pluginType = /^[A-Za-z0-9][A-Za-z0-9_.-]*$/;
 
 /** True for a plugin that publishes ports on the node. */
@@ -29,7 +31,7 @@ export function mapsPorts({ capabilities }: PluginConfig): boolean {
   return isObject(capabilities) && capabilities['portMappings'] === true;
 }
 
-/** @throws AppError `invalid` that says what is wrong in which file. */
+/** Parses a CNI network configuration. @throws AppError `invalid` that names the file and the problem */
 export function parseNetwork(text: string, file: string): CniNetwork {
   const fail = (what: string): never => {
     throw new AppError('invalid', `${file}: ${what}`);
@@ -37,12 +39,12 @@ export function parseNetwork(text: string, file: string): CniNetwork {
   const raw = parseObject(text, fail);
   const { name } = raw;
   if (typeof name !== 'string' || !networkName.test(name))
-    return fail('"name" must be a text of letters, digits, "_", "." and "-"');
+    return fail('"name" must be a string of letters, digits, "_", "." and "-"');
   const plugins = Array.isArray(raw['plugins']) ? raw['plugins'] : [raw];
   if (plugins.length === 0) return fail('"plugins" is empty; list at least one plugin');
   for (const [index, plugin] of plugins.entries())
     if (!isObject(plugin) || typeof plugin['type'] !== 'string' || !pluginType.test(plugin['type']))
-      return fail(`plugin ${index + 1} has no "type", the name of its program`);
+      return fail(`plugin ${index + 1} has no "type", the name of its binary`);
   return {
     name,
     cniVersion: chooseVersion(raw) ?? fail(`"cniVersion" must be one of ${knownVersions.join(', ')}`),
@@ -68,14 +70,15 @@ function chooseVersion(raw: Readonly<Record<string, unknown>>): string | undefin
   return knownVersions.findLast((version) => offered.includes(version));
 }
 
+/** Whether one CNI specification version is older than another. */
 export function isVersionBefore(version: string, other: string): boolean {
   return knownVersions.indexOf(version) < knownVersions.indexOf(other);
 }
 
-/** What a plugin may want to know of one allocation, by the names of the CNI conventions. */
+/** An allocation's CNI capability arguments, such as `portMappings`. */
 export type Capabilities = Readonly<Record<string, unknown>>;
 
-/** What a plugin gets on its standard input. `previous` is what the chain has come to. */
+/** Returns the JSON for a CNI plugin's standard input. `previous` is the result of the chain so far. */
 export function pluginRequest(
   network: Pick<CniNetwork, 'name' | 'cniVersion'>,
   plugin: PluginConfig,
@@ -96,6 +99,7 @@ export function pluginRequest(
   });
 }
 
+/** Whether a JSON value is an object, and not null or an array. */
 export function isObject(value: unknown): value is Record<string, unknown> {
   return typeof value === 'object' && value !== null && !Array.isArray(value);
 }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The networks that the operator of the machine has described in `cni_config_dir`.
+// Reads the operator's CNI networks from `cni_config_dir`.
 
 import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -7,12 +7,13 @@ import { AppError } from '#base';
 import { type CniNetwork, parseNetwork } from './network-config.ts';
 
 export interface NetworkFiles {
-  /** by name; of two with one name the first file counts */
+  /** By name. If two files use one name, the first wins. */
   readonly networks: ReadonlyMap<string, CniNetwork>;
-  /** what is wrong with files that were left out */
+  /** Errors in the files that were skipped. */
   readonly problems: readonly string[];
 }
 
+/** Reads all CNI network configurations in a directory, collecting errors instead of throwing. */
 export async function readNetworks(folder: string): Promise<NetworkFiles> {
   const networks = new Map<string, CniNetwork>();
   const problems: string[] = [];
@@ -24,7 +25,7 @@ export async function readNetworks(folder: string): Promise<NetworkFiles> {
     try {
       const network = parseNetwork(await readFile(path, 'utf8'), path);
       if (networks.has(network.name))
-        problems.push(`${path}: another file before it has the network "${network.name}"`);
+        problems.push(`${path}: an earlier file already defines the network "${network.name}"`);
       else networks.set(network.name, network);
     } catch (error) {
       problems.push(AppError.from(error).message);
@@ -33,12 +34,12 @@ export async function readNetworks(folder: string): Promise<NetworkFiles> {
   return { networks, problems };
 }
 
-/** @throws AppError `not-found` with the place where it should be. */
+/** Returns the CNI network with a name. @throws AppError `not-found` that names the directory */
 export async function findNetwork(folder: string, name: string): Promise<CniNetwork> {
   const { networks, problems } = await readNetworks(folder);
   const network = networks.get(name);
   if (network) return network;
-  const hint = problems.length > 0 ? `; left out there: ${problems.join('; ')}` : '';
+  const hint = problems.length > 0 ? `; skipped files: ${problems.join('; ')}` : '';
   throw new AppError(
     'not-found',
     `no .conflist, .conf or .json file in ${folder} describes a CNI network "${name}"${hint}`,

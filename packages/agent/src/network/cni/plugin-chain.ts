@@ -14,22 +14,23 @@ import {
 } from './network-config.ts';
 import { findPlugin } from './plugin-folders.ts';
 
-/** An allocation's place in a network: the same for each of its calls, so it is kept from the first to the last. */
+/** An allocation's attachment to a CNI network. It is stored, because ADD, CHECK and DEL need the same arguments. */
 export interface Attachment {
   readonly allocId: string;
   readonly network: CniNetwork;
   readonly capabilities: Capabilities;
-  /** `network { cni { args } }` of the group */
+  /** The group's `network { cni { args } }`. */
   readonly args: Readonly<Record<string, string>>;
-  /** what the last plugin answered when it was added; null: not that far */
+  /** The result of ADD, or null before it has succeeded. */
   readonly result: unknown;
 }
 
-/** What the plugins call an allocation's interface. */
+/** Name of the network interface inside an allocation's namespace. */
 export const interfaceName = 'eth0';
 /** Plugins' code for "try again later". */
 const tryAgainCode = 11;
 
+/** Runs the ADD, CHECK and DEL commands of a CNI network's plugins. */
 export class PluginChain {
   readonly #folders: readonly string[];
   readonly #run: RunProgram;
@@ -39,7 +40,7 @@ export class PluginChain {
     this.#run = dependencies.run;
   }
 
-  /** Returns what the last plugin answered. @throws AppError with the words of the plugin that failed. */
+  /** Runs ADD and returns the last plugin's result. @throws AppError with the failing plugin's message */
   async add(attachment: Attachment, namespace: string): Promise<unknown> {
     let previous: unknown = null;
     for (const plugin of attachment.network.plugins) {
@@ -49,7 +50,7 @@ export class PluginChain {
     return previous;
   }
 
-  /** All of them, also after one has failed; the first failure is thrown then. Empty namespace: it is gone. */
+  /** Runs DEL on all plugins, even after a failure, and then throws the first error. `namespace` is empty if it is gone. */
   async remove(attachment: Attachment, namespace: string): Promise<void> {
     const knowsResult = !isVersionBefore(attachment.network.cniVersion, '0.4.0');
     const previous = knowsResult ? attachment.result : null;
@@ -62,12 +63,12 @@ export class PluginChain {
     if (failure !== undefined) throw failure;
   }
 
-  /** Asks whether all is as it was added. @throws AppError with the words of the plugin that misses something. */
+  /** Runs CHECK where the network supports it. @throws AppError with the failing plugin's message */
   async check(attachment: Attachment, namespace: string): Promise<void> {
     const { network, result: previous } = attachment;
     if (network.disableCheck || isVersionBefore(network.cniVersion, '0.4.0')) return;
     for (const plugin of network.plugins) {
-      // up to its version 1.1 it always misses rules for IPv6, also where there are no such addresses
+      // Up to version 1.1, portmap always reports missing IPv6 rules, even without IPv6 addresses.
       if (plugin.type !== 'portmap') await this.#call('CHECK', plugin, { attachment, namespace, previous });
     }
   }
@@ -96,7 +97,7 @@ export class PluginChain {
   }
 }
 
-/** The plugins must not stumble over a key that is meant for another one. */
+/** Builds CNI_ARGS. `IgnoreUnknown` keeps a plugin from rejecting another one's keys. */
 function argumentText(args: Readonly<Record<string, string>>): string {
   const pairs = Object.entries(args).map(([key, value]) => {
     if (/[;=]/.test(key) || value.includes(';'))
@@ -112,7 +113,7 @@ function parseAnswer({ type }: PluginConfig, text: string): unknown {
   } catch (cause) {
     throw new AppError(
       'internal',
-      `CNI plugin "${type}" gave an answer that is not JSON: ${shortText(text)}`,
+      `CNI plugin "${type}" returned a result that is not JSON: ${shortText(text)}`,
       {
         cause,
       },
@@ -137,9 +138,9 @@ function failureWords({ exitCode, stdout, stderr }: ProgramEnd): { code: number 
       return { code: Number(raw['code']), words };
     }
   } catch {
-    // plugins that crash say it in their own way
+    // A plugin that crashed prints no JSON.
   }
   const said = shortText(stderr) || shortText(stdout);
-  const words = exitCode < 0 ? 'it did not end in time and was killed' : said || `exit code ${exitCode}`;
+  const words = exitCode < 0 ? 'it timed out and was killed' : said || `exit code ${exitCode}`;
   return { code: undefined, words };
 }

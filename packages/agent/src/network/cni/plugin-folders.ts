@@ -1,19 +1,19 @@
 // SPDX-License-Identifier: MPL-2.0
-// Where the machine's CNI plugins are.
+// Locates the host's CNI plugins.
 
 import { access, constants, readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { AppError } from '#base';
 
-/** Where packages put them: the project's own archive, Debian, Fedora. */
+/** The locations used by the upstream release, Debian and Fedora. */
 const usualFolders = ['/opt/cni/bin', '/usr/lib/cni', '/usr/libexec/cni'];
 
-/** Those of `cni_path`, a list as in PATH, come first. */
+/** Returns the directories to search for CNI plugins: those in `cni_path`, then the usual ones. */
 export function pluginFolders(cniPath: string): readonly string[] {
   return [...new Set([...cniPath.split(':').flatMap((each) => each.trim() || []), ...usualFolders])];
 }
 
-/** @throws AppError `not-found` that says where it was looked for and what to install. */
+/** Returns the path of a CNI plugin. @throws AppError `not-found` that says what to install */
 export async function findPlugin(folders: readonly string[], type: string): Promise<string> {
   for (const folder of folders) {
     const path = join(folder, type);
@@ -22,6 +22,7 @@ export async function findPlugin(folders: readonly string[], type: string): Prom
   throw new AppError('not-found', missingPlugins([type], folders));
 }
 
+/** Returns the error message for missing CNI plugins. */
 export function missingPlugins(types: readonly string[], folders: readonly string[]): string {
   return (
     `CNI plugin${types.length > 1 ? 's' : ''} ${types.join(', ')} not found in ${folders.join(', ')}: install the package ` +
@@ -29,7 +30,7 @@ export function missingPlugins(types: readonly string[], folders: readonly strin
   );
 }
 
-/** The first program of each name, by name. */
+/** Returns the path of each CNI plugin by name. Earlier directories win. */
 export async function listPlugins(folders: readonly string[]): Promise<ReadonlyMap<string, string>> {
   const found = new Map<string, string>();
   for (const folder of folders) {

@@ -1,19 +1,20 @@
 // SPDX-License-Identifier: MPL-2.0
-// What may pass the bridge of allocations, for one family of addresses:
+// The firewall policy of the allocation bridge, for one address family:
 //
-//   in    to published ports of the host, and what belongs to an open connection
-//   out   anywhere, under the host's address
-//   from one allocation to another   to the ports that its group names, or through the host's
-//   to the host's loopback           nothing
+//   inbound               published ports, and established connections
+//   outbound              anywhere, masqueraded as the host
+//   between allocations   the ports that the target's group declares, or published ports
+//   host loopback         nothing
 //
 // Operators' own rules in the chain NOMAD-ADMIN come first.
 
+/** An IP address family. */
 export type Family = 'ipv4' | 'ipv6';
 
-/** A port of the host that leads into an allocation. */
+/** A host port that is forwarded to an allocation. */
 export interface PublishedPort {
   readonly allocId: string;
-  /** address of the host; empty: all of them */
+  /** Empty for all host addresses. */
   readonly hostAddress: string;
   readonly hostPort: number;
   readonly address: string;
@@ -26,9 +27,10 @@ export interface OpenPort {
   readonly port: number;
 }
 
+/** The traffic that the firewall must allow on the allocation bridge, for one address family. */
 export interface BridgeTraffic {
   readonly family: Family;
-  /** 8 hex digits: another agent on this machine has rules of its own */
+  /** Eight hex digits that distinguish this agent's rules from another's on the same host. */
   readonly owner: string;
   readonly bridge: string;
   readonly subnet: string;
@@ -36,7 +38,8 @@ export interface BridgeTraffic {
   readonly open: readonly OpenPort[];
 }
 
+/** The protocols for which every port is published. */
 export const protocols = ['tcp', 'udp'] as const;
 
-/** Chain of the operator, as the original calls it. */
+/** The iptables chain for the operator's own rules. It has the same name as in Nomad. */
 export const adminChain = 'NOMAD-ADMIN';

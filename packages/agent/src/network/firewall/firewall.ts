@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Brings the machine's rules to what the allocations on the bridge need, with iptables or, where there is none, nft.
+// Keeps the host's firewall rules in sync with the allocations on the bridge, using iptables or else nft.
 
 import { AppError } from '#base';
 import { mustRun, type RunProgram } from '../program.ts';
@@ -12,21 +12,22 @@ const restoreArgs = ['--noflush', '--wait=30'];
 
 export interface FirewallParts {
   readonly run: RunProgram;
-  /** what shall be allowed now; undefined: nothing of this family is needed */
+  /** Returns the traffic to allow now, or undefined if the family needs no rules. */
   readonly traffic: (family: Family) => BridgeTraffic | undefined;
 }
 
 export interface FirewallOptions {
-  /** 8 hex digits that tell our rules from another agent's */
+  /** Eight hex digits that distinguish this agent's rules from another's. */
   readonly owner: string;
   readonly families: readonly Family[];
 }
 
+/** Applies the firewall rules for the allocation bridge. */
 export class Firewall {
   readonly #options: FirewallOptions;
   readonly #parts: FirewallParts;
   #running: Promise<void> = Promise.resolve();
-  /** has not begun yet, so it will see what is wanted now */
+  /** A queued sync that has not started, so later callers can share it. */
   #next: Promise<void> | undefined;
 
   constructor(options: FirewallOptions, parts: FirewallParts) {
@@ -34,7 +35,7 @@ export class Firewall {
     this.#parts = parts;
   }
 
-  /** Resolves when the rules are as they should be at the time of the call, or later: many callers share one change. */
+  /** Brings the rules up to date. Concurrent calls are coalesced. */
   sync(): Promise<void> {
     if (this.#next) return this.#next;
     const next = this.#running
@@ -48,7 +49,7 @@ export class Firewall {
     return next;
   }
 
-  /** False when another program has removed them: reloading firewalld or the rules of nftables does. */
+  /** Whether the rules are still installed. Reloading firewalld or nftables removes them. */
   async isIntact(): Promise<boolean> {
     const { run, traffic } = this.#parts;
     const { owner, families } = this.#options;
@@ -62,7 +63,7 @@ export class Firewall {
     return true;
   }
 
-  /** Rules that plugins made for an allocation and can't find any more. */
+  /** Removes the rules that CNI plugins left behind for an allocation. */
   async forget(allocId: string): Promise<void> {
     const { run } = this.#parts;
     for (const name of ['iptables', 'ip6tables']) {
@@ -93,7 +94,7 @@ export class Firewall {
   }
 }
 
-/** undefined: the program is not on this machine */
+/** Returns undefined if the command is not installed. */
 async function ifThere(output: Promise<string>): Promise<string | undefined> {
   return await output.catch((error: unknown) => {
     if (error instanceof AppError && error.code === 'not-found') return undefined;
@@ -104,6 +105,6 @@ async function ifThere(output: Promise<string>): Promise<string | undefined> {
 function noFirewall(): AppError {
   return new AppError(
     'not-found',
-    'neither iptables nor nft is on this machine, so ports can not be published: install the package iptables or nftables',
+    'neither iptables nor nft is on this machine, so ports cannot be published: install the package iptables or nftables',
   );
 }

@@ -1,28 +1,28 @@
 // SPDX-License-Identifier: MPL-2.0
-// The bridge's traffic as input for `iptables-restore --noflush`. Pure. Our chains are replaced as a whole, in one step per
-// table: what an earlier agent or allocation has left can't stay.
+// Renders the bridge's firewall policy for `iptables-restore --noflush`. Pure. Our chains are replaced atomically per
+// table, so no stale rule survives.
 
 import { adminChain, type BridgeTraffic, protocols } from './bridge-traffic.ts';
 
 interface Table {
   readonly name: 'filter' | 'nat';
-  /** ours, by what stands in them */
+  /** The rules of our chains, by chain name. */
   readonly chains: ReadonlyMap<string, readonly string[]>;
-  /** from the chains of the kernel into ours */
+  /** Jumps from the built-in chains to ours. */
   readonly jumps: readonly Jump[];
 }
 
 interface Jump {
   readonly from: string;
-  /** before all that is there, since a hardened host refuses at the end; others come after what operators have */
+  /** Inserts the jump first, since a hardened host rejects at the end. Otherwise it follows the operator's rules. */
   readonly first: boolean;
   readonly match: string;
   readonly to: string;
 }
 
 /**
- * From what there is (`iptables-save`) to what there shall be. `traffic.published` and `open` may be empty; undefined
- * traffic removes all of this owner.
+ * Returns the `iptables-restore` input that changes the current rules (from `iptables-save`) to allow `traffic`. With
+ * undefined traffic, it removes all of this owner's rules.
  */
 export function iptablesInput(current: string, owner: string, traffic: BridgeTraffic | undefined): string {
   const names = chainNames(owner);
@@ -36,7 +36,7 @@ export function iptablesInput(current: string, owner: string, traffic: BridgeTra
   return text.length > 0 ? `${text.join('\n')}\n` : '';
 }
 
-/** What there is (`iptables-save`) leads into all chains of this owner. */
+/** Whether `iptables-save` output has jumps to all of this owner's chains. */
 export function hasRules(current: string, owner: string, family: BridgeTraffic['family']): boolean {
   const { input, ...both } = chainNames(owner);
   const wanted = [...Object.values(both), ...(family === 'ipv4' ? [input] : [])];
@@ -100,7 +100,7 @@ function natTable({ family, owner, bridge, subnet, published }: BridgeTraffic): 
         masquerade,
         [
           `-s ${loopback} -o ${bridge} -j MASQUERADE`,
-          // an allocation that calls a port of the host must see the answer come from there
+          // An allocation that connects to a published port must see the reply come from the host.
           `-s ${subnet} -o ${bridge} -m conntrack --ctstate DNAT -j MASQUERADE`,
           `-s ${subnet} -o ${bridge} -j RETURN`,
           `-s ${subnet} ! -d ${groups} -j MASQUERADE`,
@@ -127,7 +127,7 @@ function replaceLines(before: readonly string[], { name, chains, jumps }: Table)
   const needsAdmin = name === 'filter' && !before.some((line) => line.startsWith(`:${adminChain} `));
   return [
     ...(needsAdmin ? [`:${adminChain} - [0:0]`] : []),
-    // declared again, a chain is emptied
+    // Declaring an existing chain flushes it.
     ...[...chains.keys()].map((chain) => `:${chain} - [0:0]`),
     ...[...chains].flatMap(([chain, rules]) => rules.map((rule) => `-A ${chain} ${rule}`)),
     ...jumps
@@ -148,8 +148,8 @@ function removeLines(before: readonly string[], ours: readonly string[]): string
 }
 
 /**
- * Removes what plugins have left of an allocation: with its namespace gone they don't find their own rules. They mark them
- * with a comment that holds its id.
+ * Returns the `iptables-restore` input that removes the NAT rules that CNI plugins left for an allocation whose namespace
+ * is gone. They are recognized by the allocation ID in their comments.
  */
 export function forgottenInput(current: string, allocId: string): string {
   const rules = linesOf(current, 'nat').filter((line) => line.includes(`id: \\"${allocId}\\"`));
@@ -164,7 +164,7 @@ export function forgottenInput(current: string, allocId: string): string {
   ].join('\n');
 }
 
-/** Nobody has put rules there, and nobody but us asks it. */
+/** Whether the admin chain is empty and only our chains jump to it. */
 function isAdminIdle(before: readonly string[], ours: readonly string[]): boolean {
   if (!before.some((line) => line.startsWith(`:${adminChain} `))) return false;
   return !before.some(
@@ -178,7 +178,7 @@ function isJump(line: string, to: string): boolean {
   return line.startsWith('-A ') && line.endsWith(` -j ${to}`);
 }
 
-/** Of one table of `iptables-save`. */
+/** Returns one table's lines from `iptables-save` output. */
 function linesOf(saved: string, table: string): string[] {
   const lines = saved.split('\n').map((line) => line.trim());
   const start = lines.indexOf(`*${table}`);

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: MPL-2.0
-// The bridge's traffic as input for `nft -f -`, for hosts without iptables. Pure. The table is ours alone and is replaced
-// as a whole, in one step.
+// Renders the bridge's firewall policy for `nft -f -`, for hosts without iptables. Pure. The agent owns one table and
+// replaces it atomically.
 
 import { type BridgeTraffic, protocols } from './bridge-traffic.ts';
 
-/** Undefined traffic removes all of this owner. */
+/** Returns the nft script that replaces this owner's table to allow `traffic`, or removes it if that is undefined. */
 export function nftInput(family: BridgeTraffic['family'], owner: string, traffic?: BridgeTraffic): string {
   const table = `${family === 'ipv4' ? 'ip' : 'ip6'} serai_${owner}`;
-  // a table can only be deleted when there is one
+  // Deleting a missing table would fail.
   const removal = [`add table ${table}`, `delete table ${table}`];
   return `${[...removal, ...(traffic ? tableLines(table, traffic) : [])].join('\n')}\n`;
 }

@@ -7,6 +7,7 @@ import { AppError, type Logger } from '#base';
 import type { RunProgram } from '../program.ts';
 import type { Family, PublishedPort } from './bridge-traffic.ts';
 
+/** Deletes stale UDP conntrack entries when published ports change. */
 export class UdpFlows {
   readonly #run: RunProgram;
   readonly #log: Logger;

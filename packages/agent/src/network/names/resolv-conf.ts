@@ -1,25 +1,26 @@
 // SPDX-License-Identifier: MPL-2.0
-// /etc/resolv.conf for a network of its own. A resolver on the loopback of the host can't be asked from there. Pure.
+// Builds /etc/resolv.conf for an allocation's network, from which resolvers on the host's loopback are unreachable. Pure.
 
 import type { DNSConfig } from '@serai/api';
 
 export interface ResolverInput {
-  /** the host's /etc/resolv.conf */
+  /** Content of the host's /etc/resolv.conf. */
   readonly host: string;
-  /** where systemd-resolved lists the servers that it asks itself; empty: there is none */
+  /** Content of systemd-resolved's list of upstream servers, or empty. */
   readonly upstream: string;
-  /** what the group or its network wants; a part that is empty is the host's */
+  /** The group's or its network's DNS settings. Empty fields fall back to the host's. */
   readonly wanted: DNSConfig | null;
-  /** the tasks have a loopback of their own */
+  /** Whether the tasks have their own loopback interface. */
   readonly isApart: boolean;
 }
 
 export interface Resolver {
   readonly text: string;
-  /** servers on the host's loopback that were left out, with nothing in their place: no name is resolved */
+  /** The host's loopback resolvers, if they were dropped and no other remains. Names can't be resolved then. */
   readonly lost: readonly string[];
 }
 
+/** Returns the content of /etc/resolv.conf for an allocation. */
 export function resolvConf({ host, upstream, wanted, isApart }: ResolverInput): Resolver {
   const own = parse(host);
   const given = wanted?.Servers ?? [];
@@ -50,7 +51,7 @@ interface Settings {
   readonly options: readonly string[];
 }
 
-/** Of `search` and `domain` the last one counts, as the C library reads it. */
+/** Parses resolv.conf. As in the C library, the last `search` or `domain` line wins. */
 function parse(text: string): Settings {
   const found = { servers: [] as string[], searches: [] as string[], options: [] as string[] };
   for (const line of text.replace(/^\uFEFF/, '').split(/\r?\n/)) {

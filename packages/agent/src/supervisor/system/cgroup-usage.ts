@@ -1,16 +1,17 @@
 // SPDX-License-Identifier: MPL-2.0
-// What the files of a cgroup tell of the use of CPU and memory. Pure.
+// Parses CPU and memory statistics from cgroup files. Pure.
 
 import { ticksPerSecond } from './proc.ts';
 
+/** CPU time spent in user and kernel mode. */
 export interface CpuTimes {
   readonly userMs: number;
   readonly systemMs: number;
 }
 
-/** In bytes. */
+/** A cgroup's memory statistics in bytes. */
 export interface MemoryUse {
-  /** all that counts for the limit */
+  /** Everything that counts toward the limit. */
   readonly usage: number;
   readonly maxUsage: number;
   readonly rss: number;
@@ -19,15 +20,16 @@ export interface MemoryUse {
   readonly mappedFile: number;
 }
 
+/** A cgroup's CPU, memory and throttling statistics. */
 export interface CgroupUsage {
-  /** undefined: there is no such controller */
+  /** Undefined if the controller is not enabled. The same applies to `memory`. */
   readonly cpu: CpuTimes | undefined;
   readonly memory: MemoryUse | undefined;
   readonly throttledPeriods: number;
   readonly throttledMs: number;
 }
 
-/** Texts of a cgroup's files; empty where there are none. */
+/** The contents of a cgroup's statistics files. A missing file is an empty string. */
 export interface CgroupTexts {
   /** cpu.stat of version 2 */
   readonly cpu: string;
@@ -36,11 +38,12 @@ export interface CgroupTexts {
   readonly memory: { readonly stat: string; readonly usage: string; readonly max: string };
 }
 
-/** Lines of `key number`. */
+/** Parses the `key number` lines of a cgroup file. */
 export function parseCounters(text: string): ReadonlyMap<string, number> {
   return new Map([...text.matchAll(/^(\S+) (\d+)$/gm)].map(([, key = '', value]) => [key, Number(value)]));
 }
 
+/** Parses CPU times from cgroup v2's cpu.stat. Returns undefined if they are missing. */
 export function cpuTimesOf(text: string): CpuTimes | undefined {
   const counters = parseCounters(text);
   const user = counters.get('user_usec');
@@ -50,6 +53,7 @@ export function cpuTimesOf(text: string): CpuTimes | undefined {
     : { userMs: user / 1000, systemMs: system / 1000 };
 }
 
+/** Parses the statistics files of a v1 or v2 cgroup. */
 export function cgroupUsage({ cpu, legacyCpu, memory }: CgroupTexts): CgroupUsage {
   const limits = parseCounters(legacyCpu.limits === '' ? cpu : legacyCpu.limits);
   const throttledNs = limits.get('throttled_time') ?? (limits.get('throttled_usec') ?? 0) * 1000;
@@ -69,7 +73,7 @@ function legacyTimesOf(text: string): CpuTimes | undefined {
 
 function memoryOf({ stat, usage, max }: CgroupTexts['memory']): MemoryUse {
   const counters = parseCounters(stat);
-  // version 1 and version 2 name them differently
+  // The names differ between v1 and v2.
   const either = (legacy: string, unified: string): number =>
     counters.get(legacy) ?? counters.get(unified) ?? 0;
   return {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
-// One cgroup per task: version 2, for knowing and killing all of its processes at once, however they fork, change session
-// or lose their parents. Without the right to make cgroups, the supervisor walks its descendants instead. A container's
-// runtime makes the same one, and its like in each hierarchy of version 1, with the limits of the task.
+// Each task gets a v2 cgroup, through which all its processes can be found and killed however they fork. Without permission
+// to create cgroups, the supervisor walks its descendants instead. For a container, the OCI runtime creates the same cgroup
+// and its v1 counterparts, with the task's limits.
 
 import { existsSync } from 'node:fs';
 import { access, readFile, rmdir, writeFile } from 'node:fs/promises';
@@ -9,7 +9,7 @@ import { basename, join } from 'node:path';
 import { AppError, type Clock, makeDirectory, parseMountInfo } from '#base';
 import { type CgroupUsage, type CpuTimes, cgroupUsage, cpuTimesOf } from './cgroup-usage.ts';
 
-/** Attempts to remove a cgroup whose last processes are still on their way out, and the pause between them. */
+/** Number of attempts to remove a cgroup whose last processes are still exiting, and the delay between them. */
 const removeAttempts = 20;
 const removePauseMs = 25;
 /** Name of a cgroup: one plain directory name. */
@@ -17,30 +17,31 @@ const cgroupName = /^[A-Za-z0-9][A-Za-z0-9._-]{0,200}$/;
 /** Parent of all tasks' cgroups in each hierarchy, unless the client's configuration names another. */
 export const defaultCgroupParent = 'serai.slice';
 
+/** The directories in which task cgroups are created. */
 export interface CgroupRoots {
-  /** directory in a mount of version 2; undefined: there is none, or none may be made */
+  /** The directory in the v2 hierarchy. Undefined if there is none, or cgroups are disabled. */
   readonly root: string | undefined;
-  /** below the top of each hierarchy */
+  /** The parent's name, relative to the root of each hierarchy. */
   readonly parent?: string;
-  /** the same for each controller that is with version 1 */
+  /** The directory in each v1 hierarchy, by controller. */
   readonly legacy?: ReadonlyMap<string, string>;
 }
 
-/** The cgroups of a task that a runtime makes. */
+/** The cgroups that an OCI runtime creates for a task. */
 export interface RuntimeCgroup {
-  /** as runtimes take it: the same below the top of each hierarchy */
+  /** The runtime's `cgroupsPath`, relative to the root of each hierarchy. */
   readonly name: string;
-  /** the one by which the task is found and killed */
+  /** The cgroup through which the task is tracked and killed. */
   readonly path: string;
-  /** all others */
+  /** Its counterparts in the other hierarchies. */
   readonly others: readonly string[];
-  /** holds a line `oom_kill <count>` */
+  /** The file with the line `oom_kill <count>`. */
   readonly memoryEvents: string;
-  /** with version 1 a kernel may be without: then a runtime fails that is told one */
+  /** With v1, the kernel may lack swap accounting, and the runtime then fails on a swap limit. */
   readonly canLimitSwap: boolean;
 }
 
-/** Where tasks' cgroups are made, from /proc/self/mountinfo: with version 2, version 1, or both side by side. */
+/** Finds the directories for task cgroups in /proc/self/mountinfo, for v1, v2 or hybrid layouts. */
 export function findCgroups(mountinfo: string, parent = defaultCgroupParent): CgroupRoots {
   const mounts = parseMountInfo(mountinfo).filter(({ mountPoint }) => mountPoint.startsWith('/'));
   const root = mounts.find(({ type }) => type === 'cgroup2')?.mountPoint;
@@ -52,11 +53,12 @@ export function findCgroups(mountinfo: string, parent = defaultCgroupParent): Cg
   return { root: root === undefined ? undefined : join(root, parent), parent, legacy };
 }
 
-/** Those of this machine. */
+/** Finds the directories for task cgroups on this host. */
 export async function detectCgroups(parent?: string): Promise<CgroupRoots> {
   return findCgroups(await readFile('/proc/self/mountinfo', 'utf8').catch(() => ''), parent);
 }
 
+/** Creates, measures, kills and removes task cgroups. */
 export class Cgroups {
   readonly #root: string | undefined;
   readonly #parent: string;
@@ -73,7 +75,7 @@ export class Cgroups {
     this.#clock = clock;
   }
 
-  /** Makes an empty cgroup, and gives its path. Undefined when this agent can't: not root, read-only, before Linux 5.14. */
+  /** Creates a cgroup and returns its path. Returns undefined without permission, or before Linux 5.14. */
   async create(name: string): Promise<string | undefined> {
     checkCgroupName(name);
     if (this.#root === undefined) return undefined;
@@ -88,7 +90,7 @@ export class Cgroups {
     }
   }
 
-  /** What a runtime will make under this name. Undefined on a machine without cgroups. */
+  /** Returns the cgroups that an OCI runtime will create under a name, or undefined on a host without cgroups. */
   forRuntime(name: string): RuntimeCgroup | undefined {
     checkCgroupName(name);
     const memory = this.#legacy.get('memory');
@@ -120,7 +122,7 @@ export class Cgroups {
     return cpuTimesOf(await readOrEmpty(join(path, 'cpu.stat')));
   }
 
-  /** What its controllers say, each of the version that it is with. */
+  /** Reads a cgroup's statistics, from the v1 or v2 hierarchy of each controller. */
   async usage(path: string): Promise<CgroupUsage> {
     const legacy = (controller: string, file: string): Promise<string> | undefined => {
       const root = this.#legacy.get(controller);
@@ -138,7 +140,7 @@ export class Cgroups {
     return cgroupUsage({ cpu, legacyCpu: { times, limits }, memory: { stat, usage, max } });
   }
 
-  /** Removes it, and its like in other hierarchies; what still runs in it must have been killed before. */
+  /** Removes a cgroup from all hierarchies. Its processes must already have been killed. */
   async remove(path: string): Promise<void> {
     await Promise.all([path, ...this.#othersOf(path)].map((each) => this.#removeOne(each)));
   }
@@ -163,6 +165,7 @@ export class Cgroups {
   }
 }
 
+/** Rejects a cgroup name that is not a plain directory name. @throws AppError `invalid` */
 export function checkCgroupName(name: string): void {
   if (!cgroupName.test(name))
     throw new AppError('invalid', `${JSON.stringify(name)} can't be the name of a cgroup`);

@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: MPL-2.0
-// Reads what /proc tells about processes. Synchronous on purpose: these files are made by the kernel in memory, and a
-// read costs some microseconds where the thread pool would cost a hundred.
+// Reads process information from /proc. The reads are synchronous on purpose: they take microseconds, while the thread
+// pool would add about a hundred.
 
 import { readdirSync, readFileSync } from 'node:fs';
 
 /** USER_HZ: ticks per second in /proc, 100 on every Linux that Node runs on. */
 export const ticksPerSecond = 100;
 
+/** The fields of /proc/<pid>/stat that Serai uses. */
 export interface ProcStat {
   readonly pid: number;
   /** R, S, D, Z, … */
@@ -15,16 +16,16 @@ export interface ProcStat {
   readonly session: number;
   readonly userTicks: number;
   readonly systemTicks: number;
-  /** of children that have ended and were waited for */
+  /** CPU time of children that have exited and were reaped. */
   readonly childUserTicks: number;
   readonly childSystemTicks: number;
   readonly startTicks: number;
   readonly rssPages: number;
 }
 
-/** Undefined for text that is not /proc/<pid>/stat. */
+/** Parses /proc/<pid>/stat. Returns undefined if the text is malformed. */
 export function parseStat(text: string): ProcStat | undefined {
-  // the name in parentheses may contain anything, also ") "
+  // The name in parentheses may contain anything, even ") ".
   const at = text.lastIndexOf(')');
   if (at < 0) return undefined;
   const fields = text.slice(at + 2).split(' ');
@@ -45,25 +46,25 @@ export function parseStat(text: string): ProcStat | undefined {
   };
 }
 
-/** Undefined when there is no such process. */
+/** Reads /proc/<pid>/stat. Returns undefined if there is no such process. */
 export function readStat(pid: number): ProcStat | undefined {
   return parseStat(readOrEmpty(`/proc/${pid}/stat`));
 }
 
-/** Whether the very process with that start time still runs; a zombie does not. */
+/** Whether the process with this PID and start time is still running. A zombie is not. */
 export function isRunning(pid: number, startTicks: number): boolean {
   const stat = readStat(pid);
   return stat !== undefined && stat.startTicks === startTicks && stat.state !== 'Z' && stat.state !== 'X';
 }
 
-/** The process's children, of all its threads. */
+/** Returns the PIDs of the children of all of a process's threads. */
 export function childrenOf(pid: number): number[] {
   return listOrEmpty(`/proc/${pid}/task`).flatMap((thread) =>
     readOrEmpty(`/proc/${pid}/task/${thread}/children`).split(' ').filter(Boolean).map(Number),
   );
 }
 
-/** All descendants, at most `limit`. */
+/** Returns the PIDs of up to `limit` descendants of a process. */
 export function descendantsOf(pid: number, limit: number): number[] {
   const found: number[] = [];
   const queue = [pid];
@@ -75,7 +76,7 @@ export function descendantsOf(pid: number, limit: number): number[] {
   return found.slice(0, limit);
 }
 
-/** Processes of a session. Looks at every process of the machine: for emergencies only. */
+/** Returns the processes of a session. It scans every process on the host, so use it sparingly. */
 export function processesOfSession(session: number): ProcStat[] {
   return listOrEmpty('/proc')
     .filter((name) => /^\d+$/.test(name))
@@ -84,19 +85,19 @@ export function processesOfSession(session: number): ProcStat[] {
     .filter((stat) => stat.session === session && stat.state !== 'Z');
 }
 
-/** Changes with each boot: pids and start times mean something only together with it. */
+/** Returns the kernel's boot ID. PIDs and start times are valid only within one boot. */
 export function readBootId(): string {
   return readOrEmpty('/proc/sys/kernel/random/boot_id').trim();
 }
 
-/** Bytes of a memory page, from the auxiliary vector (AT_PAGESZ); Node does not tell it. */
+/** Returns the memory page size from the auxiliary vector (AT_PAGESZ), since Node does not expose it. */
 export function readPageBytes(): number {
   try {
     const vector = readFileSync('/proc/self/auxv');
     for (let at = 0; at + 16 <= vector.length; at += 16)
       if (vector.readUInt32LE(at) === 6) return vector.readUInt32LE(at + 8);
   } catch {
-    // not readable: the usual size
+    // Fall back to the usual size.
   }
   return 4096;
 }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What a task's processes use at this moment.
+// Samples the CPU and memory usage of a task's processes.
 
 import type { Cgroups } from './cgroup.ts';
 import { descendantsOf, type ProcStat, readStat, ticksPerSecond } from './proc.ts';
@@ -10,6 +10,7 @@ import { descendantsOf, type ProcStat, readStat, ticksPerSecond } from './proc.t
  */
 const maxProcesses = 1024;
 
+/** The memory usage and CPU time of one process. */
 export interface ProcessUsage {
   readonly pid: number;
   readonly rssBytes: number;
@@ -17,14 +18,16 @@ export interface ProcessUsage {
   readonly systemMs: number;
 }
 
+/** The memory usage and CPU time of all of a task's processes. */
 export interface TreeUsage {
   readonly processes: readonly ProcessUsage[];
   readonly rssBytes: number;
-  /** CPU time since the start, also of processes that are gone */
+  /** CPU time since the start, including processes that have exited. */
   readonly userMs: number;
   readonly systemMs: number;
 }
 
+/** Samples a task's processes, which are those in its cgroup or else the supervisor's descendants. */
 export async function treeUsage(
   task: { readonly supervisorPid: number; readonly cgroup?: string },
   { cgroups, pageBytes }: { cgroups: Cgroups; pageBytes: number },
@@ -49,7 +52,7 @@ function processUsage(stat: ProcStat, pageBytes: number): ProcessUsage {
   };
 }
 
-/** What ended counts in whoever waited for it; what nobody waited for, in the supervisor. So the sum never falls. */
+/** Sums CPU time. An exited process is counted in whichever process reaped it, so the sum never decreases. */
 function cpuOfTree(
   stats: readonly ProcStat[],
   supervisor: ProcStat | undefined,

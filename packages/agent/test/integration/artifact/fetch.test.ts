@@ -52,7 +52,7 @@ test('the mode says what is made of a file or an archive', async (t) => {
   assert.deepEqual(await one('/app.zip//b*', { mode: 'file' }), ['wanted']);
   await assert.rejects(
     one('/app.jar', { mode: 'dir' }),
-    /one file: mode = "dir" is for archives and folders/,
+    /one file: mode = "dir" is for archives and directories/,
   );
   await assert.rejects(one('/app.zip', { mode: 'file' }), /for one file, and this holds several/);
   await assert.rejects(one('/app.zip//nothing'), /"\/\/nothing" of .* is not there/);
@@ -97,7 +97,7 @@ test('headers go to the site that the job names, and to no other', async (t) => 
   });
   await get(t, `${site.url}/file`, { headers: { 'PRIVATE-TOKEN': 'hush' } });
   assert.deepEqual(seen, ['site hush', 'other undefined']);
-  await assert.rejects(get(t, `${site.url}/local`), /redirects to what is no web address/);
+  await assert.rejects(get(t, `${site.url}/local`), /redirects to a URL that is not HTTP or HTTPS/);
   await assert.rejects(get(t, `${site.url}/loop`), /redirects more than 10 times/);
   await assert.rejects(get(t, `${site.url}/closed?key=hush`), /closed answers 403: it wants another token/);
 });
@@ -197,7 +197,7 @@ test('a repository is cloned at a branch, tag or commit', async (t) => {
       /characters that are not allowed/,
       authority,
     );
-  await assert.rejects(get(t, `${source}?ref=nowhere`), /git can't get .*nowhere/);
+  await assert.rejects(get(t, `${source}?ref=nowhere`), /git failed to clone .*nowhere/);
   await assert.rejects(get(t, source, { options: { sshkey: 'eA==' } }), /private key in base64/);
   await assert.rejects(get(t, source, { options: { checksum: '0'.repeat(32) } }), /name a commit/);
 });
@@ -240,7 +240,7 @@ test('a repository over SSH needs a host whose key is known; the error names it 
     clone(''),
     /key of code\.example\.com is not known .*ssh_known_hosts \(ssh-keyscan -p 2222 code\.example\.com\)/,
   );
-  await assert.rejects(clone('AAAAold'), /code\.example\.com has another SSH key than this node knows/);
+  await assert.rejects(clone('AAAAold'), /code\.example\.com has a different SSH host key than this node knows/);
   await assert.rejects(clone('AAAAnew'), /HEAD/, 'the host is asked, and its repository is empty');
 });
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Which capabilities of the kernel a container gets. Pure.
+// Computes a container's Linux capabilities. Pure.
 
 import { AppError } from '#base';
 
@@ -23,9 +23,10 @@ export const defaultCapabilities: readonly string[] = [
   'SYS_CHROOT',
 ];
 
-/** What a container has that asks for nothing; `allow_caps` may take some of it away. */
+/** The capabilities of a container that adds and drops none. `allow_caps` may remove some. */
 const dockerDefault: readonly string[] = defaultCapabilities;
 
+/** The names of all Linux capabilities, as Docker spells them. */
 export const allCapabilities: readonly string[] = [
   ...defaultCapabilities,
   'AUDIT_CONTROL',
@@ -63,8 +64,9 @@ export function capabilityName(text: string): string {
   return text.trim().toUpperCase().replace(/^CAP_/, '');
 }
 
+/** A container's `cap_add` and `cap_drop`, with the capabilities that the client allows. */
 export interface CapabilityWish {
-  /** of the client; names as `capabilityName` makes them */
+  /** The client's `allow_caps`, normalized by `capabilityName`. */
   readonly allowed: readonly string[];
   readonly add: readonly string[];
   readonly drop: readonly string[];

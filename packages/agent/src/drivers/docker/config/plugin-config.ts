@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What the operator of a client allows and sets: `plugin "docker" { config { … } }`.
+// The Docker driver's plugin configuration: `plugin "docker" { config { … } }`.
 
 import { AppError } from '#base';
 import {
@@ -23,7 +23,7 @@ export const what = 'config of plugin docker';
  * it, forks fail.
  */
 export const defaultPidsLimit = 4096;
-/** Image of the container that holds the network of a group; empty: the driver makes one itself. */
+/** Image of a group's pause container. If empty, the driver builds its own. */
 const defaultInfraImage = '';
 
 const authFields = { config: stringField(), helper: stringField() };
@@ -69,6 +69,7 @@ const fields = {
   pids_limit: intField({ min: -1, max: 4_194_304, fallback: defaultPidsLimit }),
 };
 
+/** The parsed `plugin "docker"` block. */
 export type DockerPluginConfig = ConfigOf<typeof fields>;
 
 /** Parses the Docker driver's plugin configuration. @throws AppError `invalid` */

@@ -46,6 +46,7 @@ const deviceFields = {
   cgroup_permissions: stringField('rwm'),
 };
 
+/** The schema of a Docker task's `config` block. */
 export const fields = {
   image: stringField(),
   command: stringField(),
@@ -115,8 +116,11 @@ export const fields = {
   work_dir: stringField(),
 };
 
+/** A Docker task's parsed `config` block. */
 export type DockerTaskConfig = ConfigOf<typeof fields>;
+/** A `mount` block of a Docker task. */
 export type DockerMount = ConfigOf<typeof mountFields>;
+/** A `devices` block of a Docker task. */
 export type DockerDevice = ConfigOf<typeof deviceFields>;
 
 const mountTypes = ['bind', 'tmpfs', 'volume'];
@@ -133,6 +137,6 @@ export function parseTaskConfig(config: Readonly<Record<string, unknown>>): Dock
         `"type" of a mount in ${what} must be ${mountTypes.join(', ')}, not ${JSON.stringify(type)}`,
       );
   if (parsed.ports.length > 0 && Object.keys(parsed.port_map).length > 0)
-    throw new AppError('invalid', `"ports" and "port_map" in ${what} exclude each other; write "ports" only`);
+    throw new AppError('invalid', `"ports" and "port_map" in ${what} are mutually exclusive; use only "ports"`);
   return parsed;
 }

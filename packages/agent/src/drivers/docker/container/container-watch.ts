@@ -8,38 +8,40 @@ import { isCode } from '../engine/engine-error.ts';
 import { jsonLines } from '../engine/frames.ts';
 import type { ContainerEvent, ContainerInspect } from '../engine/objects.ts';
 
-/** How often containers are looked at as long as there is no stream, in milliseconds. */
+/** Interval in milliseconds at which containers are polled while there is no event stream. */
 const lookMs = 500;
-/** The longest pause of a timer that does nothing but keep the process alive, in milliseconds. */
+/** Interval in milliseconds of a timer whose only purpose is to keep the process alive. */
 const holdMs = 3_600_000;
-/** What died of SIGKILL is looked at again after this time: that it was for memory is often told later. Milliseconds. */
+/** Delay in milliseconds before a killed container is inspected again, since OOM kills are often reported late. */
 const lateReasonMs = 500;
 /** 128 + SIGKILL */
 const killedExitCode = 137;
 /** Between two attempts to reach a daemon that went away, in milliseconds. */
 const reconnectMs = 500;
 
+/** How a container exited. */
 export interface ContainerEnd {
   readonly exitCode: number;
   readonly oomKilled: boolean;
-  /** why the rest of this is not known */
+  /** Why the exit status is unknown. */
   readonly error?: string;
 }
 
 interface Watched {
   readonly ended: PromiseWithResolvers<ContainerEnd>;
-  /** the kernel killed something in it for memory */
+  /** Whether an OOM event was received. */
   outOfMemory: boolean;
-  /** by us, or nothing more is told of its end */
+  /** Whether the driver killed it, or has already waited for a late OOM event. */
   reasonKnown: boolean;
 }
 
+/** Reports when Docker containers exit. */
 export class ContainerWatch {
   readonly #engine: EngineClient;
   readonly #clock: Clock;
   readonly #log: Logger;
   readonly #watched = new Map<string, Watched>();
-  /** ends the stream */
+  /** Aborts the event stream. */
   #stream = new AbortController();
   #running: Promise<void> | undefined;
   #connected = Promise.withResolvers<void>();
@@ -52,13 +54,13 @@ export class ContainerWatch {
     this.#log = deps.log;
   }
 
-  /** Resolves when events arrive: what starts from now on is seen to end. */
+  /** Resolves once the event stream is connected, so that the exit of a container started afterwards is not missed. */
   async ready(): Promise<void> {
     this.#running ??= this.#run();
     await this.#connected.promise;
   }
 
-  /** Begins to watch. The promise never rejects. */
+  /** Watches a container, and resolves when it exits. Never rejects. */
   add(containerId: string): Promise<ContainerEnd> {
     const known = this.#watched.get(containerId);
     if (known) return known.ended.promise;
@@ -68,14 +70,14 @@ export class ContainerWatch {
     return watched.ended.promise;
   }
 
-  /** Looks at it now. */
+  /** Inspects a watched container now, and reports its exit if it has stopped. */
   async look(containerId: string): Promise<void> {
     const watched = this.#watched.get(containerId);
     if (!watched) return;
     try {
       const path = `/containers/${containerId}/json`;
       const { State } = await this.#engine.call<ContainerInspect>('GET', path, {
-        what: 'looking at the container',
+        what: 'inspecting the container',
       });
       if (State.Running || State.Status === 'created') return;
       const oomKilled = State.OOMKilled || (watched.outOfMemory && State.ExitCode !== 0);
@@ -86,17 +88,17 @@ export class ContainerWatch {
       }
       this.#end(containerId, { exitCode: State.ExitCode, oomKilled });
     } catch (error) {
-      // it is asked again when the daemon is back
+      // It is inspected again when the daemon is back.
       if (!isCode(error, 'not-found')) return;
       this.#end(containerId, {
         exitCode: -1,
         oomKilled: false,
-        error: 'its container was removed by somebody else',
+        error: 'its container was removed by another process',
       });
     }
   }
 
-  /** We send it SIGKILL: that is why it ends. */
+  /** Records that the driver sends SIGKILL, so that the exit is not mistaken for an OOM kill. */
   noteKill(containerId: string): void {
     const watched = this.#watched.get(containerId);
     if (watched) watched.reasonKnown = true;
@@ -107,7 +109,7 @@ export class ContainerWatch {
     if (this.#watched.size === 0) this.#stream.abort();
   }
 
-  /** The process stays alive for `work`. */
+  /** Keeps the event loop alive until `work` settles. */
   async hold<T>(work: Promise<T>): Promise<T> {
     if (this.#waiters++ === 0) this.#alive = this.#clock.every(holdMs, () => {});
     try {
@@ -122,13 +124,13 @@ export class ContainerWatch {
     this.#watched.delete(containerId);
   }
 
-  /** As long as there is something to watch, or somebody waits for the first event. */
+  /** Reconnects the event stream while any container is watched. */
   async #run(): Promise<void> {
     do {
       try {
         await this.#follow();
       } catch (error) {
-        this.#log.debug('events of Docker ended', { reason: AppError.from(error).message });
+        this.#log.debug('Docker event stream closed', { reason: AppError.from(error).message });
         this.#connected.reject(error);
       }
       this.#connected = Promise.withResolvers<void>();
@@ -141,12 +143,12 @@ export class ContainerWatch {
   async #follow(): Promise<void> {
     this.#stream = new AbortController();
     const { isPodman } = await this.#engine.info();
-    // podman answers when there is a first event; and it calls an end otherwise here than in the event itself
+    // Podman sends no response until the first event, and its filter calls the event `died` instead of `die`.
     const looks = isPodman ? this.#clock.every(lookMs, () => this.#lookAll(), { unref: true }) : undefined;
     if (isPodman) this.#connected.resolve();
     try {
       const stream = await this.#engine.open('GET', '/events', {
-        what: 'listening to Docker',
+        what: 'subscribing to Docker events',
         query: { filters: JSON.stringify({ type: ['container'], event: ['die', 'died', 'oom'] }) },
         signal: this.#stream.signal,
         isBackground: true,

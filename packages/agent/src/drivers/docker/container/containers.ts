@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Makes, finds and removes containers.
+// Creates, inspects and removes containers.
 
 import { AppError, type Clock, type Logger } from '#base';
 import type { TaskStart } from '../../contract.ts';
@@ -21,6 +21,7 @@ import { mountsOf } from './mounts.ts';
  */
 const maxConflicts = 5;
 
+/** Creates, inspects and removes Docker containers. */
 export class Containers {
   readonly #options: { readonly plugin: DockerPluginConfig; readonly coreMhz: number };
   readonly #engine: EngineClient;
@@ -35,7 +36,7 @@ export class Containers {
     this.#log = deps.log;
   }
 
-  /** Returns its id. What an earlier start of the same task left is removed: a task never runs twice. */
+  /** Creates a task's container and returns its ID. One from an earlier start is removed, so a task never runs twice. */
   async create(task: TaskStart, image: UsedImage): Promise<string> {
     const config = task.config as DockerTaskConfig;
     const { plugin } = this.#options;
@@ -81,13 +82,13 @@ export class Containers {
         return created.Id;
       } catch (error) {
         if (!isCode(error, 'conflict') || conflicts === maxConflicts) throw error;
-        this.#log.warn('removing the container that a former start has left', { container: name });
+        this.#log.warn('removing a container left by an earlier start', { container: name });
         await this.remove(name);
       }
     }
   }
 
-  /** @throws AppError `not-found` when it is gone or not that of this task. */
+  /** Inspects a task's container. @throws AppError `not-found` if it is gone or belongs to another task */
   async find(
     containerId: string,
     of: { readonly taskId: string; readonly stateDir: string },
@@ -95,15 +96,15 @@ export class Containers {
     const container = await this.look(containerId);
     const labels = container.Config.Labels ?? {};
     if (labels[taskIdLabel] === of.taskId && labels[stateDirLabel] === of.stateDir) return container;
-    throw new AppError('not-found', 'its container belongs to another one; the directory may be a copy');
+    throw new AppError('not-found', 'its container belongs to another task; the directory may be a copy');
   }
 
   async look(containerId: string): Promise<ContainerInspect> {
-    const what = 'looking for the container of the task';
+    const what = 'inspecting the task container';
     return await this.#engine.call<ContainerInspect>('GET', `/containers/${containerId}/json`, { what });
   }
 
-  /** Kills it first when it runs. Resolves when it is gone, and at once when it had gone before. */
+  /** Kills and removes a container. Succeeds if it is already gone. */
   async remove(idOrName: string): Promise<void> {
     try {
       await this.#engine.call('DELETE', `/containers/${idOrName}`, {
@@ -111,7 +112,7 @@ export class Containers {
         query: { force: 1, v: 1 },
       });
     } catch (error) {
-      // gone, or somebody removes it right now
+      // It is gone, or is already being removed.
       if (!isCode(error, 'not-found', 'conflict')) throw error;
     }
   }

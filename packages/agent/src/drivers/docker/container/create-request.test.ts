@@ -95,7 +95,7 @@ test('in a group with a network of its own, that says all; options without effec
   for (const config of [{ dns_servers: ['1.1.1.1'] }, { hostname: 'x' }, { network_mode: 'none' }])
     assert.throws(
       () => requestOf(config, {}, { network }),
-      /has no place in a group with a network of its own/,
+      /cannot be set in a group with its own network/,
     );
 });
 

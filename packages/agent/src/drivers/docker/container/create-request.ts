@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// From a task to the body of `POST /containers/create`. Pure.
+// Builds the body of `POST /containers/create` for a task. Pure.
 
 import { AppError } from '#base';
 import type { TaskStart } from '../../contract.ts';
@@ -13,9 +13,10 @@ import type { ContainerMounts } from './mounts.ts';
 import { networkingOf } from './networking.ts';
 
 const megabyte = 1024 * 1024;
-/** What the daemon keeps for the agent to fetch; the task's own files are what users read. */
+/** The daemon's log only buffers output until the agent has copied it to the task's log files. */
 const defaultLogging = { Type: 'json-file', Config: { 'max-size': '2m', 'max-file': '2' } };
 
+/** The inputs for building a Docker create request. */
 export interface CreateInput {
   readonly task: TaskStart;
   readonly config: DockerTaskConfig;
@@ -103,7 +104,7 @@ function deviceOf({ host_path, container_path, cgroup_permissions }: DockerDevic
   };
 }
 
-/** The task's own word before the operator's. */
+/** The task's logging configuration overrides the plugin's. */
 function loggingOf(config: DockerTaskConfig, plugin: DockerPluginConfig): object {
   for (const { type, driver, config: options } of [config.logging, plugin.logging]) {
     const name = type === '' ? driver : type;
@@ -113,7 +114,7 @@ function loggingOf(config: DockerTaskConfig, plugin: DockerPluginConfig): object
   return defaultLogging;
 }
 
-/** `nofile = "2048:4096"`: what a process has, and up to what it may raise it. */
+/** Parses a ulimit such as `nofile = "2048:4096"` into its soft and hard values. */
 function ulimitOf(name: string, value: string): object {
   const [soft = '', hard = soft, ...rest] = value.split(':');
   const isNumber = (text: string): boolean => /^(-1|\d{1,15})$/.test(text);
@@ -134,14 +135,14 @@ function resourcesOf({ config, task, coreMhz }: CreateInput): Readonly<Record<st
   const cores = Cpu.ReservedCores ?? [];
   const period = config.cpu_cfs_period;
   return {
-    // the daemon takes no less than 2
+    // The daemon's minimum is 2.
     CpuShares: Cpu.CpuShares > 0 ? Math.max(2, Cpu.CpuShares) : 0,
     CpusetCpus: cores.length > 0 ? cores.join(',') : config.cpuset_cpus,
     ...(config.cpu_hard_limit && coreMhz > 0
       ? { CpuPeriod: period, CpuQuota: Math.max(1_000, Math.round((period * Cpu.CpuShares) / coreMhz)) }
       : {}),
     Memory: limit,
-    // as much as memory itself: none of it is swapped out
+    // Equal to the memory limit, which disables swap.
     MemorySwap: limit,
     MemoryReservation: hard > 0 ? Math.min(hard, Memory.MemoryMB) * megabyte : 0,
   };
@@ -153,7 +154,7 @@ function securityOf(config: DockerTaskConfig, plugin: DockerPluginConfig): Reado
   const limits = pids > 0 ? { PidsLimit: pids } : {};
   if (privileged) return { ...limits, Privileged: true, SecurityOpt: config.security_opt };
   const capabilities = capabilitiesOf({ allowed: plugin.allow_caps, add, drop });
-  // An image that is given a capability may hand it on to a program by its file, which this would forbid.
+  // A task that adds capabilities may rely on file capabilities, which no-new-privileges would block.
   const says = config.security_opt.some((option) => option.startsWith('no-new-privileges'));
   const options = says || add.length > 0 ? [] : ['no-new-privileges'];
   return {

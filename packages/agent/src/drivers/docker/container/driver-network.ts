@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Where a container is reached in a network of Docker's. Pure.
+// Finds a container's address in a Docker network. Pure.
 
 import type { DriverNetwork } from '../../contract.ts';
 import type { DockerTaskConfig } from '../config/task-config.ts';
@@ -13,9 +13,10 @@ export interface Reach {
   readonly ports: Readonly<Record<string, number>>;
 }
 
-/** Everybody's by default: their addresses are for this machine alone. */
+/** The engines' default networks, whose addresses are reachable only from this host. */
 const defaultNetworks = ['bridge', 'default', 'podman'];
 
+/** Extracts the address settings from a Docker task's configuration. */
 export function reachOf({ advertise_ipv6_address: ipv6, port_map }: DockerTaskConfig): Reach {
   const ports = Object.entries(port_map).map(([label, port]) => [label, Number(port)] as const);
   return { ipv6, ports: Object.fromEntries(ports) };
@@ -32,6 +33,6 @@ export function networkOf(
     if (address) return { address, advertised: ipv6 || !defaultNetworks.includes(name), ports };
   }
   const names = all.map(([name]) => name).join(', ');
-  if (ipv6 && names !== '') return `its network ${names} gives it no IPv6 address: turn IPv6 on there`;
+  if (ipv6 && names !== '') return `its network ${names} gives it no IPv6 address: enable IPv6 in that network`;
   return 'the container has no address of its own; use "alloc" in a group with a network of its own, else "host"';
 }

@@ -13,7 +13,7 @@ import { isCode } from '../engine/engine-error.ts';
 import { FrameReader } from '../engine/frames.ts';
 import type { ContainerInspect } from '../engine/objects.ts';
 
-/** Between two looks at a program whose output has ended, in milliseconds. */
+/** Interval in milliseconds between polls of an exec process. */
 const lookMs = 10;
 /**
  * Maximum number of polls of a Docker exec process, for its exit status or to resize its terminal. If no exit status
@@ -50,7 +50,7 @@ export async function openExec(
       AttachStdout: true,
       AttachStderr: true,
       Tty: tty,
-      // known since version 1.42; others learn it a moment after the start
+      // Supported since API 1.42. Older daemons get a resize right after the start.
       ...(request.terminal ? { ConsoleSize: [request.terminal.rows, request.terminal.columns] } : {}),
       Cmd: request.command,
       Env: Object.entries(request.env).map(([name, value]) => `${name}=${value}`),
@@ -92,7 +92,7 @@ class ExecProcess implements ExecSession {
         if (socket.destroyed || !socket.writable) done();
         else socket.write(chunk, () => done());
       },
-      // in a terminal the end of input is a character
+      // In a terminal, end of input is Ctrl-D.
       final: (done) => {
         if (tty) socket.write('\x04', () => done());
         else socket.end(() => done());
@@ -117,7 +117,7 @@ class ExecProcess implements ExecSession {
     if (this.#of.tty) void this.size(size);
   }
 
-  /** Resolves when the program can see it; before it runs there is nothing to resize. */
+  /** Resizes the terminal, retrying until the process has started. */
   async size({ rows, columns }: TerminalSize): Promise<void> {
     const { engine, clock } = this.#deps;
     for (let look = 0; look < maxLooks && !this.#of.socket.destroyed; look++) {
@@ -149,7 +149,7 @@ class ExecProcess implements ExecSession {
     return await this.#ended;
   }
 
-  /** What is not read holds the program up. */
+  /** Forwards output with backpressure. */
   #pass(to: PassThrough, data: Buffer): void {
     if (to.write(data)) return;
     this.#of.socket.pause();
@@ -159,7 +159,7 @@ class ExecProcess implements ExecSession {
   async #kill(): Promise<void> {
     const { Pid, Running } = await this.#inspect();
     if (!Running) return;
-    // the daemon may count processes otherwise than we do
+    // The daemon may be in another PID namespace.
     const isOurs = Pid > 0 && cgroupOf(Pid).includes(this.#of.containerId);
     if (isOurs) for (const { pid } of processesOfSession(Pid)) process.kill(pid, 'SIGKILL');
     else this.#of.socket.destroy();
@@ -170,12 +170,12 @@ class ExecProcess implements ExecSession {
     this.stderr.end();
     const exitCode = await this.#exitCode();
     this.#of.socket.destroy();
-    // the daemon tells no signals; this code is what SIGKILL leaves
+    // The daemon does not report signals, so this exit code is taken to mean SIGKILL.
     const code = exitCode ?? killedCode;
     return { exitCode: code, signal: code === killedCode ? 9 : 0, oomKilled: false };
   }
 
-  /** Undefined: it ended with its container. */
+  /** Returns undefined if the process was killed with its container. */
   async #exitCode(): Promise<number | undefined> {
     for (let look = 0; look < maxLooks; look++) {
       try {
@@ -191,20 +191,20 @@ class ExecProcess implements ExecSession {
     return undefined;
   }
 
-  /** The container ended while the program was being started, which looks as if that had failed. */
+  /** Whether the container exited while the command was starting, which looks like a failed start. */
   async #wasCut(exitCode: number): Promise<boolean> {
     if (exitCode !== notStartedCode) return false;
     const container = await this.#deps.engine.call<ContainerInspect>(
       'GET',
       `/containers/${this.#of.containerId}/json`,
-      { what: 'looking at the container' },
+      { what: 'inspecting the container' },
     );
     return !container.State.Running;
   }
 
   async #inspect(): Promise<ExecInspect> {
     return await this.#deps.engine.call<ExecInspect>('GET', `/exec/${this.#of.id}/json`, {
-      what: 'looking at a program beside the task',
+      what: 'inspecting the exec process',
     });
   }
 }

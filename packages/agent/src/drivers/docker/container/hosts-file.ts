@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// `extra_hosts` in a group with a network of its own: the tasks of the group share one `/etc/hosts`, and a task with names
-// of its own gets a copy that has them, too.
+// Applies `extra_hosts` in a group network. The group's tasks share one `/etc/hosts`, so a task with extra hosts gets a
+// private copy.
 
 import { writeFile } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
@@ -34,7 +34,7 @@ async function readShared(path: string): Promise<string> {
   return (await new SafeDir(dirname(path)).readFile(basename(path))).toString();
 }
 
-/** `name:address`, as Docker has it; an address may have colons itself. */
+/** Converts Docker's `name:address` to a hosts line. An IPv6 address contains colons too. */
 function lineOf(entry: string): string {
   const [, name = '', address = ''] = /^([^\s:=]+)[:=](\S+)$/.exec(entry.trim()) ?? [];
   if (name === '')

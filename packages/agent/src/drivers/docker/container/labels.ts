@@ -12,12 +12,14 @@ export const taskIdLabel = 'serai.task_id';
  * container.
  */
 export const stateDirLabel = 'serai.state_dir';
+/** The container label that holds the node's ID. */
 export const nodeIdLabel = 'serai.node_id';
-/** Tools that know Nomad look for these. */
+/** Nomad's label prefix, which monitoring tools look for. */
 const prefix = 'com.hashicorp.nomad.';
+/** The container label that holds the allocation's ID. */
 export const allocIdLabel = `${prefix}alloc_id`;
 
-/** Of `extra_labels`; `*` stands for anything. */
+/** The labels that the patterns in `extra_labels` can select. */
 function extraLabels(task: TaskStart): Readonly<Record<string, string>> {
   return {
     job_name: task.jobName,

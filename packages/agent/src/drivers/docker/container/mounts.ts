@@ -14,9 +14,9 @@ export interface BindMount {
   readonly target: string;
   /** `ro`, `rslave`, `z`, … */
   readonly options: readonly string[];
-  /** below the allocation's directory, where tasks can put links; undefined: anywhere on the host */
+  /** The source relative to the allocation directory, where tasks can plant links. Undefined for other host paths. */
   readonly inside: string | undefined;
-  /** a directory that is missing is made */
+  /** Whether a missing source directory is created. */
   readonly create: boolean;
 }
 
@@ -31,6 +31,7 @@ export interface EngineMount {
   readonly VolumeOptions?: object;
 }
 
+/** A container's bind mounts, and its volume and tmpfs mounts. */
 export interface ContainerMounts {
   readonly binds: readonly BindMount[];
   readonly others: readonly EngineMount[];
@@ -41,6 +42,7 @@ interface Place {
   readonly plugin: DockerPluginConfig;
 }
 
+/** The mount propagation modes that Docker accepts. */
 export const propagationModes = ['private', 'rprivate', 'shared', 'rshared', 'slave', 'rslave'];
 /** Bind options that a structured mount can express, or that have no effect on Linux. */
 export const structuredOptions = ['ro', 'rw', 'cached', 'consistent', 'delegated', ...propagationModes];
@@ -105,13 +107,13 @@ function checkPaths({ source, target }: Pick<DockerMount, 'source' | 'target'>):
     throw new AppError('invalid', `the mount target ${JSON.stringify(target)} must be an absolute path`);
 }
 
-/** `source:target`, with `:ro` and the like behind it. */
+/** Parses a `volumes` entry: `source:target[:options]`. */
 function volumeOf(text: string, driver: string, place: Place): BindMount | EngineMount {
   const [source = '', target = '', mode = '', ...rest] = text.split(':');
   if (source === '' || !isAbsolute(target) || rest.length > 0)
     throw new AppError(
       'invalid',
-      `${JSON.stringify(text)} in "volumes" must be like "local/site.conf:/etc/site.conf", with ":ro" behind it if you like`,
+      `${JSON.stringify(text)} in "volumes" must be like "local/site.conf:/etc/site.conf", optionally followed by ":ro"`,
     );
   checkPaths({ source, target });
   const options = mode.split(',').filter((option) => option !== '');
@@ -145,14 +147,14 @@ function bindOf(mount: DockerMount, place: Place): BindMount {
   };
 }
 
-/** Relative paths count from the task's directory: `local/x`, `secrets/x`, `../alloc/data/x`. */
+/** Resolves a mount source. Relative paths, such as `local/x` or `../alloc/x`, start at the task directory. */
 function bindSource(source: string, place: Place): Pick<BindMount, 'source' | 'inside'> {
   const { taskDir, sharedDir } = place.task.paths;
   const path = normalize(isAbsolute(source) ? source : join(taskDir, source)).replace(/(?<=.)\/$/, '');
   const allocDir = dirname(sharedDir);
   if (path.startsWith(`${sharedDir}/`) && place.task.siblings > 0)
     allowVolumes(
-      `${JSON.stringify(source)}, which other tasks of the group could replace by a link in between; the container has it at /alloc`,
+      `${JSON.stringify(source)}, which other tasks of the group could replace with a symbolic link; the container has it at /alloc`,
       place,
     );
   if ([taskDir, sharedDir].some((dir) => path === dir || path.startsWith(`${dir}/`)))
@@ -166,7 +168,7 @@ function tmpfsOf({ target, readonly, tmpfs_options: { size, mode } }: DockerMoun
   return { Type: 'tmpfs', Target: target, ReadOnly: readonly, TmpfsOptions: options };
 }
 
-/** One without a name is of the container alone. */
+/** Builds a volume mount. An anonymous volume is private to the container, so it needs no permission. */
 function namedVolume(mount: DockerMount, place: Place): EngineMount {
   const { driver_config: driver, no_copy, labels } = mount.volume_options;
   if (mount.source !== '') allowVolumes(`the volume ${JSON.stringify(mount.source)}`, place);
@@ -185,7 +187,7 @@ function namedVolume(mount: DockerMount, place: Place): EngineMount {
   };
 }
 
-/** Volumes outlast their allocation and are there for all jobs, as host paths are. */
+/** Requires `volumes.enabled`. Like host paths, named volumes outlive the allocation and are shared between jobs. */
 function allowVolumes(asked: string, { plugin }: Place): void {
   if (plugin.volumes.enabled) return;
   throw new AppError(

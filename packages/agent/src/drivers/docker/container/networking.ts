@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The network of a container: that of its group, the host's, none, or one of Docker's own. Pure.
+// Builds a container's network settings: the group's network, the host's, none, or a Docker network. Pure.
 
 import { AppError } from '#base';
 import type { TaskStart } from '../../contract.ts';
@@ -8,6 +8,7 @@ import { type PortBindings, portsOf } from './ports.ts';
 
 const defaultMode = 'default';
 
+/** The network-related parts of a Docker create request. */
 export interface Networking {
   readonly container: Readonly<Record<string, unknown>>;
   readonly host: Readonly<Record<string, unknown>>;
@@ -47,25 +48,25 @@ export function networkingOf(config: DockerTaskConfig, task: TaskStart): Network
   };
 }
 
-/** Names, resolver and ports are the group's, and are set where it is made. */
+/** Joins the group's network, whose host name, DNS and ports are configured by the group. */
 function groupNetwork(config: DockerTaskConfig, holder: string | null): Networking {
   if (holder === null)
     throw new AppError(
       'unsupported',
-      'a container can not join a network that the docker driver has not made',
+      'a container cannot join a network that the docker driver did not create',
     );
   for (const key of ['dns_servers', 'dns_search_domains', 'dns_options'] as const)
     if (config[key].length > 0)
       throw new AppError(
         'invalid',
-        `"${key}" has no place in a group with a network of its own: write network { dns { … } } in the group`,
+        `"${key}" cannot be set in a group with its own network: use network { dns { … } } in the group`,
       );
   // `network_mode = "bridge"` is common in bridge groups, and the group's network is what it asks for.
   for (const key of ['network_mode', 'hostname', 'mac_address', 'ipv4_address', 'ipv6_address'] as const)
     if (config[key] !== '' && !(key === 'network_mode' && config[key] === 'bridge'))
       throw new AppError(
         'invalid',
-        `"${key}" has no place in a group with a network of its own: its network block says how all its tasks are reached`,
+        `"${key}" cannot be set in a group with its own network: the network block configures all its tasks`,
       );
   return { container: {}, host: { NetworkMode: `container:${holder}` }, networkingConfig: {}, env: {} };
 }
@@ -74,7 +75,7 @@ function hostnameOf(config: DockerTaskConfig): Readonly<Record<string, string>> 
   return config.hostname === '' ? {} : { Hostname: config.hostname };
 }
 
-/** Addresses and names in a network that somebody has made with `docker network create`. */
+/** Returns the static addresses and aliases for a user-defined Docker network. */
 function endpointOf(config: DockerTaskConfig, mode: string): Readonly<Record<string, unknown>> {
   const { network_aliases: aliases, ipv4_address: v4, ipv6_address: v6, mac_address: mac } = config;
   const endpoint = {

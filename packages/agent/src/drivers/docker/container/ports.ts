@@ -7,14 +7,15 @@ import { nearest } from '../../config/config-schema.ts';
 import type { TaskStart } from '../../contract.ts';
 import type { DockerTaskConfig } from '../config/task-config.ts';
 
+/** The port-related parts of a Docker create request. */
 export interface PortBindings {
   readonly ExposedPorts: Readonly<Record<string, object>>;
   readonly PortBindings: Readonly<Record<string, readonly { HostIp: string; HostPort: string }[]>>;
-  /** what changes for the task: where it has to listen, when the older `port_map` says so */
+  /** `NOMAD_PORT_*` overrides for ports in the legacy `port_map`. */
   readonly env: Readonly<Record<string, string>>;
 }
 
-/** A port is open for both: what listens decides. */
+/** Every port is published for both protocols. */
 const protocols = ['tcp', 'udp'];
 
 /**
@@ -53,7 +54,7 @@ export function portsOf(config: DockerTaskConfig, task: TaskStart): PortBindings
     publish(port, inside);
     env[`NOMAD_PORT_${label.replace(/[^A-Za-z0-9_]/g, '_')}`] = to;
   }
-  // a network block of the task itself, the older way, opens its ports without being asked
+  // Ports from a legacy task-level network block are published implicitly.
   if (config.ports.length === 0)
     for (const port of taskPorts(task)) if (!(port.Label in config.port_map)) publish(port, port.Value);
   return { ExposedPorts: exposed, PortBindings: bindings, env };

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// One container from its start to its removal.
+// Manages one task's container from start to removal.
 
 import type { TaskResourceUsage } from '@serai/api';
 import { AppError, type Clock, type Logger } from '#base';
@@ -23,7 +23,7 @@ export interface RunningTaskOptions {
   readonly reach?: Reach | undefined;
   readonly task: Pick<TaskStart, 'id' | 'taskName' | 'paths' | 'logs'>;
   readonly collectsLogs: boolean;
-  /** its output up to then is in its files, by somebody else. Unix seconds */
+  /** For a container adopted from Nomad: the time up to which its output is already in the log files, in Unix seconds. */
   readonly adoptedAt?: string | undefined;
 }
 
@@ -36,6 +36,7 @@ export interface RunningTaskDependencies {
   readonly coreMhz: number;
 }
 
+/** A task's Docker container, with its exit status and log collection. */
 export class RunningTask {
   readonly #options: RunningTaskOptions;
   readonly #deps: RunningTaskDependencies;
@@ -66,13 +67,13 @@ export class RunningTask {
     return this.#hasEnded;
   }
 
-  /** Nothing of it is left when it fails. */
+  /** Starts the container, and removes it if that fails. */
   async start(): Promise<void> {
     const { containerId } = this;
     const { engine, containers, watch } = this.#deps;
     try {
       this.#follow();
-      // the daemon keeps what comes before the files are open
+      // The daemon buffers output until the log files are open.
       await Promise.all([
         engine.call('POST', `/containers/${containerId}/start`, { what: 'starting the container' }),
         this.#logs?.prepare(),
@@ -86,7 +87,7 @@ export class RunningTask {
     }
   }
 
-  /** To a container that ran before this agent. */
+  /** Reattaches to a container from before an agent restart. */
   async attach(): Promise<void> {
     await this.#logs?.resume();
     this.#follow();
@@ -106,7 +107,7 @@ export class RunningTask {
     }
   }
 
-  /** One signal, and SIGKILL when the time is over. */
+  /** Sends the stop signal, then SIGKILL after the timeout. */
   async stop({ signal, timeoutMs }: { readonly signal: string; readonly timeoutMs: number }): Promise<void> {
     if (this.#hasEnded) return;
     const wanted = signal === '' ? await this.#stopSignal() : signal;
@@ -125,7 +126,7 @@ export class RunningTask {
     }
   }
 
-  /** @throws AppError `not-found` when it has ended. */
+  /** Signals the container. @throws AppError `not-found` if it has exited */
   async signal(signal: string): Promise<void> {
     const gone = 'the task is not running';
     if (this.#hasEnded) throw new AppError('not-found', gone);
@@ -167,7 +168,7 @@ export class RunningTask {
     void this.#deps.watch.add(this.containerId).then(async ({ exitCode, oomKilled, error }) => {
       this.#hasEnded = true;
       const logError = await this.#logs?.finish();
-      // the daemon does not tell a death by signal from an exit with the same code
+      // The daemon does not distinguish a signal from an exit with the same code.
       this.#gone.resolve({
         exitCode,
         signal: 0,
@@ -181,7 +182,7 @@ export class RunningTask {
   async #stopSignal(): Promise<string> {
     const path = `/containers/${this.containerId}/json`;
     const found = await this.#deps.engine
-      .call<ContainerInspect>('GET', path, { what: 'looking at the container' })
+      .call<ContainerInspect>('GET', path, { what: 'inspecting the container' })
       .catch(() => undefined);
     return found?.Config.StopSignal || defaultStopSignal;
   }

@@ -16,7 +16,7 @@ export interface SweeperDependencies {
   readonly clock: Clock;
   readonly log: Logger;
   readonly nodeId: () => Promise<string>;
-  /** of a task that runs, starts or was found again */
+  /** Whether the driver has started, is starting or has recovered a task. */
   readonly isOurs: (taskId: string) => boolean;
 }
 
@@ -26,12 +26,13 @@ interface ClientView {
   readonly isRecorded: IsRecorded;
 }
 
+/** What decides whether a container is dangling. */
 export interface SweepPlace extends ClientView {
   readonly isOurs: (taskId: string) => boolean;
   readonly nowMs: number;
-  /** a container of a known allocation may just be in the making, in milliseconds */
+  /** Grace period in milliseconds for a container of a known allocation, which may still be starting. */
   readonly graceMs: number;
-  /** those that have ended are kept for people to look at */
+  /** Whether exited containers are kept for debugging. */
   readonly keepsEnded: boolean;
 }
 
@@ -41,11 +42,12 @@ export function isDangling({ Labels, State, Created }: ContainerSummary, place: 
   const taskId = Labels?.[taskIdLabel];
   if (place.keepsEnded && State === 'exited') return false;
   if (!place.isKnown(allocId)) return true;
-  // what holds a network lasts as long as its allocation
+  // A pause container has no task ID, and lives as long as its allocation.
   if (taskId === undefined || place.isOurs(taskId) || place.isRecorded(allocId, taskId)) return false;
   return place.nowMs - Created * 1000 > place.graceMs;
 }
 
+/** Periodically removes this node's dangling Docker containers. */
 export class Sweeper {
   readonly #gc: DockerPluginConfig['gc'];
   readonly #deps: SweeperDependencies;
@@ -56,7 +58,7 @@ export class Sweeper {
     this.#deps = deps;
   }
 
-  /** Now, and again in the period that the operator has set. Returns how many tasks it ended now. */
+  /** Sweeps now and then at the configured period. Returns the number of tasks that the first sweep removed. */
   async start(client: ClientView): Promise<number> {
     const { enabled, period } = this.#gc.dangling_containers;
     if (!enabled) return 0;
@@ -79,14 +81,14 @@ export class Sweeper {
       const place = { ...client, isOurs, nowMs: clock.nowMs(), graceMs, keepsEnded: !this.#gc.container };
       for (const container of all.filter((each) => isDangling(each, place))) {
         const of = { container: container.Names?.[0] ?? container.Id, dry_run: isDry };
-        log.warn('removing a container that no task leads to', of);
+        log.warn('removing a dangling container', of);
         if (isDry) continue;
         await containers.remove(container.Id);
         if (container.Labels?.[taskIdLabel] !== undefined) tasks += 1;
       }
     } catch (error) {
-      // no daemon, no containers: the next round comes
-      log.debug('containers of this node could not be listed', { reason: AppError.from(error).message });
+      // The daemon is probably down. The next sweep retries.
+      log.debug('failed to list the containers of this node', { reason: AppError.from(error).message });
     }
     return tasks;
   }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What a container uses, from the daemon's numbers to those of the API. Pure.
+// Converts Docker's container statistics to the API's resource usage. Pure.
 
 import { CpuStats, MemoryStats, make, ResourceUsage, TaskResourceUsage } from '@serai/api';
 import type { ContainerStats } from '../engine/objects.ts';
@@ -10,23 +10,26 @@ const nsPerMs = 1_000_000;
 
 /** A container's CPU time at the previous sample. Usage is reported for the time since then. */
 export interface CpuSample {
-  /** monotonic */
+  /** Monotonic time. */
   readonly atMs: number;
   readonly totalNs: number;
   readonly kernelNs: number;
   readonly userNs: number;
 }
 
+/** The CPU sample that precedes a container's first measurement. */
 export const noSample: CpuSample = { atMs: 0, totalNs: 0, kernelNs: 0, userNs: 0 };
 
+/** The time and previous sample for computing a container's resource usage. */
 export interface UsageContext {
   readonly atMs: number;
-  /** Unix */
+  /** Unix time. */
   readonly nowNs: number;
   readonly last: CpuSample;
   readonly coreMhz: number;
 }
 
+/** Converts container statistics to resource usage, and returns the CPU sample for the next call. */
 export function usageOf(
   stats: ContainerStats,
   { atMs, nowNs, last, coreMhz }: UsageContext,
@@ -57,7 +60,7 @@ export function usageOf(
   return { usage: make(TaskResourceUsage, { ResourceUsage: usage, Timestamp: nowNs }), sample };
 }
 
-/** Kernels with cgroups v1 and v2 call the same things differently. */
+/** Reads memory statistics, whose names differ between cgroups v1 and v2. */
 function memoryOf({
   usage = 0,
   max_usage = 0,

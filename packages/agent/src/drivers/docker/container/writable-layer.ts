@@ -10,7 +10,7 @@ import type { ContainerInspect, SystemInfo } from '../engine/objects.ts';
  */
 const layerSizeTimeoutMs = 20_000;
 
-/** Returns 0 if the daemon stores its data on a file system with another device number. */
+/** Returns the size of a container's writable layer, or 0 if the daemon's data is not on the file system `device`. */
 export async function writableLayerBytes(
   engine: Pick<EngineClient, 'call'>,
   containerId: string,

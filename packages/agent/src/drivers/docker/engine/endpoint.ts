@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Where the Engine API is: `unix:///var/run/docker.sock`, `tcp://host:2376`, as the docker command takes it.
+// The address of the Engine API, such as `unix:///var/run/docker.sock` or `tcp://host:2376`.
 
 import { readFile } from 'node:fs/promises';
 import { AppError } from '#base';
@@ -16,15 +16,16 @@ export function localEndpoint(dockerHost: string | undefined): string {
   return dockerHost?.startsWith('unix:///') ? dockerHost : defaultEndpoint;
 }
 
+/** Paths of the TLS files for a Docker endpoint. Each may be empty. */
 export interface TlsFiles {
-  /** paths; '' : none */
   readonly cert: string;
   readonly key: string;
   readonly ca: string;
 }
 
+/** The parsed address of a Docker daemon. */
 export interface Endpoint {
-  /** as the operator wrote it, for messages */
+  /** The address as configured, for messages. */
   readonly text: string;
   readonly at:
     | { readonly kind: 'socket'; readonly path: string }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// The part of Docker's Engine API that the driver needs, over its socket. Own code: the usual library brings SSH, gRPC
-// and a native build along, and takes 140 ms to load; this is one file over the HTTP client of `base`.
+// A minimal client for Docker's Engine API. The usual library depends on SSH, gRPC and a native build, and takes 140 ms
+// to load.
 
 import type { Readable } from 'node:stream';
 import {
@@ -26,26 +26,28 @@ const maxRequests = 64;
 /** Default timeout in milliseconds for Docker API calls that need no significant work from the daemon. */
 export const defaultAnswerMs = 60_000;
 
+/** The version and platform of a Docker or Podman daemon. */
 export interface EngineInfo {
   readonly version: string;
   readonly os: string;
-  /** as Go names it: amd64, arm64 */
+  /** Go's name for it, such as amd64 or arm64. */
   readonly arch: string;
   readonly isPodman: boolean;
 }
 
+/** Options of one Docker Engine API request. */
 export interface Call {
-  /** for messages: "starting the container" */
+  /** The operation for error messages, such as "starting the container". */
   readonly what: string;
   readonly query?: Readonly<Record<string, string | number | boolean | undefined>>;
-  /** JSON, or a stream as it is */
+  /** Sent as JSON. Use `stream` for a raw body. */
   readonly body?: unknown;
   readonly stream?: Readable;
   readonly headers?: Readonly<Record<string, string>>;
   readonly signal?: AbortSignal;
-  /** it keeps nobody from ending */
+  /** If set, the request does not keep the process alive. */
   readonly isBackground?: boolean;
-  /** 0: as long as it takes */
+  /** Timeout for the response, or 0 for none. */
   readonly answerMs?: number;
 }
 
@@ -58,6 +60,7 @@ interface VersionAnswer {
   readonly Components?: readonly { readonly Name?: string }[] | null;
 }
 
+/** A client for the Docker Engine API. It negotiates the API version on first use. */
 export class EngineClient {
   readonly endpoint: Endpoint;
   readonly #clock: Clock;
@@ -74,29 +77,29 @@ export class EngineClient {
     this.#clock = deps.clock;
   }
 
-  /** Asked once; anew after `forget`. */
+  /** Returns the daemon's version, cached until `forget`. */
   async info(): Promise<EngineInfo> {
     return await this.#negotiated();
   }
 
-  /** The daemon may be another one when it comes back. */
+  /** Drops the cached version, since the daemon may have been replaced. */
   forget(): void {
     this.#info = undefined;
   }
 
-  /** The answer's JSON; undefined when it has none. @throws AppError */
+  /** Sends a request and returns the JSON response, or undefined if it is empty. @throws AppError */
   async call<T>(method: 'GET' | 'POST' | 'DELETE', path: string, call: Call): Promise<T> {
     const response = await this.#send(method, path, call);
     const text = await readAll(response, call.what, this.endpoint);
     return (text.trim() === '' ? undefined : JSON.parse(text)) as T;
   }
 
-  /** An answer that goes on; whoever gets it reads or destroys it. */
+  /** Opens a streaming response. The caller must read or destroy it. */
   async open(method: 'GET' | 'POST', path: string, call: Call): Promise<HttpStream> {
     return await this.#send(method, path, { answerMs: 0, ...call }, { isStream: true });
   }
 
-  /** The connection itself, for input and output of a program. `head` came with the answer. */
+  /** Upgrades the connection for a process's input and output. `head` has the bytes that arrived with the response. */
   async upgrade(path: string, call: Call): Promise<HttpUpgrade> {
     const { api } = await this.#negotiated();
     const headers = { ...call.headers, Connection: 'Upgrade', Upgrade: 'tcp' };
@@ -116,7 +119,7 @@ export class EngineClient {
   }
 
   async #ask(): Promise<EngineInfo & { readonly api: string }> {
-    const call: Call = { what: 'asking for the version of Docker', answerMs: 10_000 };
+    const call: Call = { what: 'reading the Docker version', answerMs: 10_000 };
     const response = await this.#answer('GET', '/version', call, false);
     const answer = JSON.parse(await readAll(response, call.what, this.endpoint)) as VersionAnswer;
     return {
@@ -136,10 +139,10 @@ export class EngineClient {
   async #answer(method: string, path: string, call: Call, isStream: boolean): Promise<HttpStream> {
     const { answerMs: ms = defaultAnswerMs } = call;
     const late = (): AppError =>
-      new AppError('timeout', `${call.what} failed: Docker did not answer in ${ms / 1000} s`);
+      new AppError('timeout', `${call.what} failed: Docker did not respond within ${ms / 1000} s`);
     const request: HttpRequest = {
       ...(await this.#request(method, path, call)),
-      // a stream has a connection of its own, that ends with it
+      // A stream gets its own connection, so that it does not occupy the pool.
       connection: isStream ? 'new' : this.#pool,
       retryStale: true,
       unref: call.isBackground,
@@ -192,7 +195,7 @@ function queryOf(query: Call['query'] = {}): string {
 
 async function readAll(response: HttpStream, what: string, endpoint: Endpoint): Promise<string> {
   const tooLarge = (): AppError =>
-    new AppError('limit', `${what} failed: the answer has more than ${maxAnswerBytes} bytes`);
+    new AppError('limit', `${what} failed: the response has more than ${maxAnswerBytes} bytes`);
   try {
     return (await readBody(response, { maxBytes: maxAnswerBytes, error: tooLarge })).toString('utf8');
   } catch (error) {

@@ -7,7 +7,7 @@ import type { Endpoint } from './endpoint.ts';
 /** Maximum length of a Docker error message that is shown, in characters. The rest is cut off. */
 const maxShownBytes = 2_000;
 
-/** The cause lies in the task, whatever status the daemon gives it: a program that is not there stays away. */
+/** Messages that indicate a permanent error in the task, whatever the HTTP status. */
 const startMistakes: readonly RegExp[] = [
   /executable file .{0,1000}not found/i,
   /no such file or directory/i,
@@ -25,7 +25,7 @@ function codeOf(status: number, message: string): ErrorCode {
   if (status === 404) return 'not-found';
   if (status === 409 || conflicts.test(message)) return 'conflict';
   if (status === 501 || /does not support reading/.test(message)) return 'unsupported';
-  // a full disk, a port in use, a registry that is away: that may pass
+  // Other failures, such as a full disk, a port in use or an unreachable registry, may be temporary.
   return startMistakes.some((pattern) => pattern.test(message)) ? 'invalid' : 'unavailable';
 }
 
@@ -51,7 +51,7 @@ function messageOf(body: string): string {
   try {
     const parsed: unknown = JSON.parse(body);
     if (typeof parsed === 'object' && parsed !== null) {
-      // podman says the cause first and the rest of the story in `message`
+      // Podman also sends `cause`, but `message` has the full text.
       const { message } = parsed as { message?: unknown };
       if (typeof message === 'string') return message.trim();
     }
@@ -72,7 +72,7 @@ export function connectionError(error: unknown, { text }: Endpoint): AppError {
     case 'ENOENT':
       return say('there is no such socket; start the Docker daemon, or set "endpoint" of plugin "docker"');
     case 'ECONNREFUSED':
-      return say('nobody listens there; start the Docker daemon');
+      return say('connection refused; start the Docker daemon');
     case 'EACCES':
       return say(
         "the agent's user may not open it; run the agent as root or add its user to the group docker",
@@ -82,6 +82,7 @@ export function connectionError(error: unknown, { text }: Endpoint): AppError {
   }
 }
 
+/** Whether an error is an AppError with one of the codes. */
 export function isCode(error: unknown, ...codes: readonly ErrorCode[]): error is AppError {
   return error instanceof AppError && codes.includes(error.code);
 }

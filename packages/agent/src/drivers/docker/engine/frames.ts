@@ -12,6 +12,7 @@ const stderrMark = 2;
  */
 const maxFrameBytes = 16 * 1024 * 1024;
 
+/** A chunk of a container's standard output or standard error. */
 export interface Frame {
   readonly kind: 'stdout' | 'stderr';
   readonly data: Buffer;
@@ -28,7 +29,7 @@ export class FrameReader {
     while (all.length - at >= headBytes) {
       const length = all.readUInt32BE(at + 4);
       if (length > maxFrameBytes || (all[at] ?? 0) > stderrMark)
-        throw new AppError('internal', 'what Docker sent is no output of a container');
+        throw new AppError('internal', 'Docker sent an invalid output frame');
       const end = at + headBytes + length;
       if (end > all.length) break;
       frames.push({
@@ -41,7 +42,7 @@ export class FrameReader {
     return frames;
   }
 
-  /** A piece that did not arrive whole is none. */
+  /** Discards an incomplete last frame. */
   end(): Frame[] {
     return [];
   }
@@ -50,6 +51,7 @@ export class FrameReader {
 /** Maximum size in bytes of one value in a JSON stream from Docker. Larger ones are an error. */
 const maxLineBytes = 1024 * 1024;
 
+/** Parses a stream of newline-delimited JSON values. */
 export async function* jsonLines(chunks: AsyncIterable<Buffer>): AsyncGenerator<unknown> {
   let rest = '';
   const decoder = new TextDecoder();

@@ -10,6 +10,7 @@ export interface ContainerState {
   readonly Error: string;
 }
 
+/** Docker's response to `GET /containers/{id}/json`. */
 export interface ContainerInspect {
   readonly Id: string;
   readonly Name: string;
@@ -34,6 +35,7 @@ export interface ContainerAddress {
   readonly GlobalIPv6Address?: string;
 }
 
+/** An entry of Docker's response to `GET /containers/json`. */
 export interface ContainerSummary {
   readonly Id: string;
   readonly Names: readonly string[] | null;
@@ -43,32 +45,37 @@ export interface ContainerSummary {
   readonly Labels: Readonly<Record<string, string>> | null;
 }
 
+/** Docker's response to `GET /images/{name}/json`. */
 export interface ImageInspect {
   readonly Id: string;
   readonly RepoTags: readonly string[] | null;
 }
 
+/** A container event from Docker's `GET /events`. */
 export interface ContainerEvent {
   readonly Action?: string;
   readonly Actor?: { readonly ID?: string };
 }
 
+/** Docker's response to `GET /info`. */
 export interface SystemInfo {
   readonly DockerRootDir?: string;
   readonly OSType?: string;
   readonly Runtimes?: Readonly<Record<string, unknown>> | null;
 }
 
+/** Docker's response to `GET /networks/{name}`. */
 export interface NetworkInspect {
   readonly IPAM?: {
     readonly Config?: readonly { readonly Gateway?: string; readonly Subnet?: string }[] | null;
   };
 }
 
+/** Docker's response to `GET /containers/{id}/stats`. */
 export interface ContainerStats {
   readonly cpu_stats?: {
     readonly cpu_usage?: {
-      /** nanoseconds, as the others */
+      /** All three are in nanoseconds. */
       readonly total_usage?: number;
       readonly usage_in_kernelmode?: number;
       readonly usage_in_usermode?: number;

@@ -6,7 +6,7 @@ import { AppError } from '#base';
 
 /** Timeout in milliseconds for a Docker credential helper. After it, the helper is killed. */
 const helperTimeoutMs = 30_000;
-/** What helpers call the user when the secret is a token and no password. */
+/** The user name with which helpers mark the secret as an identity token. */
 const tokenUser = '<token>';
 const prefix = 'docker-credential-';
 
@@ -44,7 +44,7 @@ export async function askHelper(name: string, server: string): Promise<RegistryL
     if (/credentials not found/i.test(output)) return undefined;
     throw new AppError(
       'denied',
-      `${program} gave no credentials for ${server}: ${output.trim() || error}; it must be in the agent's PATH, or write auth_soft_fail = true in the task's config`,
+      `${program} returned no credentials for ${server}: ${output.trim() || error}; it must be in the agent's PATH, or set auth_soft_fail = true in the task's config`,
     );
   }
   const { Username, Secret } = JSON.parse(output) as { Username?: string; Secret?: string };
@@ -59,7 +59,7 @@ async function run(program: string, server: string): Promise<{ output: string; e
   const child = execFile(program, ['get'], { timeout: helperTimeoutMs }, (error, stdout) => {
     done.resolve({ output: stdout, error: error?.message });
   });
-  child.stdin?.on('error', () => {}); // it ended before it read
+  child.stdin?.on('error', () => {}); // It may exit without reading its input.
   child.stdin?.end(server);
   return await done.promise;
 }

@@ -8,10 +8,11 @@ import type { DockerTaskConfig } from '../config/task-config.ts';
 import { askHelper, type RegistryLogin } from './credential-helper.ts';
 import { hubHost, hubIndex, type ImageReference } from './image-reference.ts';
 
+/** The plugin's `auth` block: where the node's registry credentials come from. */
 export interface CredentialSources {
-  /** path of a file like ~/.docker/config.json; '' : none */
+  /** Path of a file such as ~/.docker/config.json, or empty. */
   readonly config: string;
-  /** `ecr-login` for the program docker-credential-ecr-login; '' : none */
+  /** A credential helper, such as `ecr-login` for docker-credential-ecr-login, or empty. */
   readonly helper: string;
 }
 
@@ -62,7 +63,7 @@ export async function findLogin(
 async function fromFile(path: string, server: string): Promise<RegistryLogin | undefined> {
   let file: DockerConfigFile;
   try {
-    // an editor may have put a mark at its start
+    // Skip a byte order mark.
     file = JSON.parse((await readFile(path, 'utf8')).replace(/^\uFEFF/, '')) as DockerConfigFile;
   } catch (error) {
     throw new AppError(
@@ -75,6 +76,7 @@ async function fromFile(path: string, server: string): Promise<RegistryLogin | u
   return asked ?? loginOf(valueFor(file.auths, server), server);
 }
 
+/** Converts an `auths` entry of Docker's configuration file to registry credentials. */
 export function loginOf(entry: LoginEntry | undefined, serveraddress: string): RegistryLogin | undefined {
   if (!entry) return undefined;
   const { auth = '', identitytoken } = entry;
@@ -104,6 +106,6 @@ async function fromHelper(helper: string, server: string): Promise<RegistryLogin
   if (found) return found;
   throw new AppError(
     'denied',
-    `the credential helper ${JSON.stringify(helper)} of plugin "docker" knows nothing of ${server}; for a public image write auth_soft_fail = true in the task's config`,
+    `the credential helper ${JSON.stringify(helper)} of plugin "docker" has no credentials for ${server}; for a public image, set auth_soft_fail = true in the task's config`,
   );
 }

@@ -2,6 +2,7 @@
 // Records which images the agent has pulled or loaded, and which namespaces may use each without pulling it again. The
 // daemon's image cache has no access control of its own. Images without a record are the operator's.
 
+import { any,decode,list,map,str } from '@serai/api';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { AppError, writeFileAtomic } from '#base';
@@ -9,6 +10,13 @@ import { AppError, writeFileAtomic } from '#base';
 /** Namespaces that have obtained the image themselves, or `all` if it was pulled without a job's credentials. */
 export type Owners = readonly string[] | 'all';
 
+const StoredOwners = map(any);
+
+function decodeOwners(value: unknown): Owners {
+return value === 'all' ? value : (decode(list(str), value, 'owners') ?? []);
+}
+
+/** Persists which namespaces may use each Docker image that the agent has pulled or loaded. */
 export class ImageOwners {
   readonly #path: string | undefined;
   #records: Promise<Map<string, Owners>> | undefined;
@@ -47,9 +55,9 @@ export class ImageOwners {
   async #read(): Promise<Map<string, Owners>> {
     if (this.#path === undefined) return new Map();
     try {
-      return new Map(
-        Object.entries(JSON.parse(await readFile(this.#path, 'utf8')) as Record<string, Owners>),
-      );
+      const stored = decode(StoredOwners, JSON.parse(await readFile(this.#path, 'utf8')), 'images');
+      if (stored === null) throw new Error('it is not an object');
+      return new Map(Object.entries(stored).map(([id, owners]) => [id, decodeOwners(owners)]));
     } catch (cause) {
       if ((cause as NodeJS.ErrnoException).code === 'ENOENT') return new Map();
       throw new AppError(

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Finds the image of a task: the one that is here, one from an archive that the task brought, or one from a registry.
+// Obtains a task's image from the node's cache, from an archive in the task directory, or from a registry.
 
 import { dirname, relative } from 'node:path';
 import { AppError, type Clock, type Logger, SafeDir } from '#base';
@@ -33,6 +33,7 @@ interface PrivatePull {
   readonly preloaded: ReadonlySet<string>;
 }
 
+/** Obtains Docker images for tasks, without exposing one namespace's private images to another. */
 export class ImageProvider {
   readonly #plugin: DockerPluginConfig;
   readonly #engine: EngineClient;
@@ -62,13 +63,13 @@ export class ImageProvider {
     );
   }
 
-  /** It stays until `store.release`. @throws AppError that says where it was looked for. */
+  /** Returns a task's image, which is kept until `store.release`. @throws AppError if it can't be obtained */
   async provide(request: ImageRequest): Promise<UsedImage> {
     for (let attempt = 1; attempt <= maxAttempts; attempt++) {
       const image = await this.#find(request);
       if (await this.store.keep(image, request.task.id)) return image;
     }
-    throw new AppError('unavailable', `the image ${request.config.image} is removed again and again`);
+    throw new AppError('unavailable', `the image ${request.config.image} keeps being removed before it can be used`);
   }
 
   async #find(request: ImageRequest): Promise<UsedImage> {
@@ -84,10 +85,10 @@ export class ImageProvider {
     try {
       return await this.#used(await this.#pull(image, request), image.name);
     } catch (error) {
-      // what was built here is in no registry
+      // A locally built image is in no registry.
       if (cached === undefined || config.force_pull || request.context.signal.aborted) throw error;
       const reason = AppError.from(error).message;
-      request.context.tell(`Using the image that is here: ${reason}`, { image: image.name });
+      request.context.tell(`Using the local image: ${reason}`, { image: image.name });
       return await this.#used(cached, image.name);
     }
   }
@@ -135,7 +136,7 @@ export class ImageProvider {
       });
       const id = (await this.store.find(image.name))?.Id;
       if (id === undefined)
-        throw new AppError('invalid', `there is no image ${image.name} in what came from the registry`);
+        throw new AppError('invalid', `there is no image ${image.name} after pulling it from the registry`);
       if (!pull.preloaded.has(id)) await this.#owners.add(id, isPrivate ? [task.owner.namespace] : 'all');
       return id;
     } finally {

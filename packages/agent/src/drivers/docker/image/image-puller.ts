@@ -8,16 +8,16 @@ import { authHeader, type RegistryLogin } from './credential-helper.ts';
 import type { ImageReference } from './image-reference.ts';
 import { PullProgress } from './pull-progress.ts';
 
-/** Between two events that tell how far a pull is, in milliseconds: a task keeps only its last ten. */
+/** Interval in milliseconds between progress events of a pull. It is long because a task keeps only ten events. */
 const tellMs = 120_000;
-/** How often it is looked whether anything came, in milliseconds, at most. */
+/** Longest interval in milliseconds between checks for a stalled pull. */
 const lookMs = 10_000;
 
 export interface PullRequest {
   readonly image: ImageReference;
   readonly login: RegistryLogin | undefined;
   readonly timeoutMs: number;
-  /** longest silence while there is something to download; 0: as long as it likes */
+  /** Longest time without progress while downloading, or 0 for no limit. */
   readonly silenceMs: number;
   readonly signal: AbortSignal;
   readonly tell: (message: string) => void;
@@ -29,6 +29,7 @@ interface Pull {
   readonly listeners: Set<PullRequest['tell']>;
 }
 
+/** Pulls Docker images, sharing one pull between identical concurrent requests. */
 export class ImagePuller {
   readonly #engine: EngineClient;
   readonly #clock: Clock;
@@ -39,7 +40,7 @@ export class ImagePuller {
     this.#clock = deps.clock;
   }
 
-  /** @throws AppError that says what the registry says; `canceled` when the signal is aborted. */
+  /** Pulls an image. @throws AppError with the registry's message, or `canceled` if the signal is aborted */
   async pull(request: PullRequest): Promise<void> {
     const { signal } = request;
     const key = JSON.stringify([request.image.name, request.login ?? null]);
@@ -47,7 +48,7 @@ export class ImagePuller {
     const tell = (message: string): void => request.tell(message);
     pull.listeners.add(tell);
     const given = Promise.withResolvers<never>();
-    const giveUp = (): void => given.reject(new AppError('canceled', 'nobody waits for the image any more'));
+    const giveUp = (): void => given.reject(new AppError('canceled', 'the image pull was canceled'));
     if (signal.aborted) giveUp();
     signal.addEventListener('abort', giveUp, { once: true });
     try {
@@ -56,7 +57,7 @@ export class ImagePuller {
       signal.removeEventListener('abort', giveUp);
       pull.listeners.delete(tell);
       if (pull.listeners.size === 0) {
-        // a next one begins anew, and does not wait for what is given up here
+        // A later request starts a new pull instead of joining this aborted one.
         if (this.#running.get(key) === pull) this.#running.delete(key);
         pull.abort.abort();
       }
@@ -70,7 +71,7 @@ export class ImagePuller {
       for (const listener of listeners) listener(message);
     };
     const done = this.#run({ ...request, tell }, abort);
-    done.catch(() => {}); // those who wait hear of it
+    done.catch(() => {}); // The waiters receive the error.
     const pull = { done, abort, listeners };
     this.#running.set(key, pull);
     return pull;
@@ -120,7 +121,7 @@ export class ImagePuller {
       clock.every(Math.max(50, Math.min(silenceMs / 4, lookMs)), () => {
         const silentMs = clock.monotonicMs() - heardMs;
         if (silenceMs > 0 && silentMs > silenceMs && !progress.isFetched)
-          end(`nothing came for pull_activity_timeout, ${silenceMs / 1000} s`);
+          end(`no progress within pull_activity_timeout, ${silenceMs / 1000} s`);
       }),
     ];
     return {

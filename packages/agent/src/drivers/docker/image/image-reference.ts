@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: MPL-2.0
-// What `image` names: registry, repository, and a tag or a digest. Pure.
+// Parses Docker image references. Pure.
 
 import { AppError } from '#base';
 
 /** Host of Docker Hub, the registry for image names that specify none. */
 export const hubHost = 'docker.io';
+/** The server address under which Docker stores Docker Hub credentials. */
 export const hubIndex = 'https://index.docker.io/v1/';
-/** Names that the Hub has as well. */
+/** Other host names of Docker Hub. */
 const hubNames = ['index.docker.io', 'registry-1.docker.io', 'registry.hub.docker.com'];
 
 /** `[host[:port]/]path`. Excludes `..`, which would change the API path, and Podman's transports such as `dir:/path`. */
@@ -15,13 +16,14 @@ const repositoryPattern = /^((\w[\w.-]*|\[[\da-fA-F:]+\])(:\d+)?\/)?\w[\w.-]*(\/
 const transportPattern =
   /^(containers-storage|dir|docker-archive|docker-daemon|oci|oci-archive|ostree|sif|tarball):/;
 
+/** A parsed Docker image reference. */
 export interface ImageReference {
-  /** as the daemon takes it: `redis:7`, `host:5000/team/app@sha256:…` */
+  /** The full reference, such as `redis:7` or `host:5000/team/app@sha256:…`. */
   readonly name: string;
   readonly registry: string;
-  /** without tag and digest */
+  /** Without tag and digest. */
   readonly repository: string;
-  /** `latest` when neither stands there */
+  /** `latest` if neither tag nor digest is given. */
   readonly tag: string;
   /** `sha256:…`, or '' */
   readonly digest: string;
@@ -48,7 +50,7 @@ export function parseImage(text: string): ImageReference {
       `"image" must be like "redis:7" or "registry.example.com/team/app:1.2", not ${JSON.stringify(text)}`,
     );
   const [first = '', ...rest] = repository.split('/');
-  // as the docker command tells a host from the name of an account
+  // This is how the docker command distinguishes a registry host from an account name.
   const isHost = rest.length > 0 && (/[.:]/.test(first) || first === 'localhost');
   const registry = isHost && !hubNames.includes(first) ? first : hubHost;
   return { name, registry, repository, tag: tag === '' && digest === '' ? 'latest' : tag, digest };

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The images of this node: fetched when a task needs them, removed some time after the last one that did.
+// Reference counting and garbage collection of this node's Docker images.
 
 import { AppError, type Clock, type Logger } from '#base';
 import type { EngineClient } from '../engine/engine-client.ts';
@@ -7,11 +7,12 @@ import { isCode } from '../engine/engine-error.ts';
 import type { ImageInspect } from '../engine/objects.ts';
 import type { ImageOwners } from './image-owners.ts';
 
+/** The Docker image that a task's container runs from. */
 export interface UsedImage {
   readonly id: string;
-  /** as the task names it */
+  /** The name in the task's configuration. */
   readonly name: string;
-  /** can be had again: it came from a registry or from an archive of the task's. What was built here stays. */
+  /** Whether it came from a registry or an archive, and so may be garbage collected. Locally built images are kept. */
   readonly isReplaceable: boolean;
 }
 
@@ -29,6 +30,7 @@ export interface ImageStoreOptions {
   readonly delayMs: number;
 }
 
+/** Tracks which tasks use each Docker image, and removes unused images after a delay. */
 export class ImageStore {
   readonly #options: ImageStoreOptions;
   readonly #engine: EngineClient;
@@ -56,7 +58,7 @@ export class ImageStore {
   async find(name: string): Promise<ImageInspect | undefined> {
     try {
       return await this.#engine.call<ImageInspect>('GET', `/images/${name}/json`, {
-        what: `looking for the image ${name}`,
+        what: `inspecting the image ${name}`,
       });
     } catch (error) {
       if (isCode(error, 'not-found')) return undefined;
@@ -72,7 +74,7 @@ export class ImageStore {
     return new Set(all.map(({ Id }) => Id));
   }
 
-  /** Keeps it for a task. False: it is just being removed, and has to be looked for again. */
+  /** Marks an image as used by a task. Returns false if it was just being removed, and must be obtained again. */
   async keep(image: UsedImage, taskId: string): Promise<boolean> {
     const entry = this.#entryOf(image.id);
     if (entry.removal) {
@@ -86,7 +88,7 @@ export class ImageStore {
     return true;
   }
 
-  /** The task's container is gone. */
+  /** Drops a task's reference, and schedules removal after the last one. */
   release(image: UsedImage, taskId: string): void {
     const entry = this.#entries.get(image.id);
     if (!entry?.users.delete(taskId) || entry.users.size > 0) return;
@@ -108,7 +110,7 @@ export class ImageStore {
     return entry;
   }
 
-  /** By the names that tasks gave it, then what has no name any more since its tag moved on. */
+  /** Removes an image by the names that tasks used, and then by ID if it has no tags left. */
   async #remove(id: string, { names }: Entry): Promise<void> {
     const what = 'removing an image that no task uses';
     try {
@@ -122,8 +124,8 @@ export class ImageStore {
       await this.#owners.forget(id);
       this.#log.info('removed an image that no task uses', { image: [...names].join(', ') });
     } catch (error) {
-      // other containers or names hold it
-      this.#log.debug('an image stays', { image: id, reason: AppError.from(error).message });
+      // Other containers or tags still refer to it.
+      this.#log.debug('failed to remove an unused image', { image: id, reason: AppError.from(error).message });
     }
   }
 }

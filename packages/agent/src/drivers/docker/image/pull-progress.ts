@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
-// What a pull says about its layers, summed up. Pure.
+// Aggregates the per-layer progress of an image pull. Pure.
 
 const megabyte = 1024 * 1024;
-/** Nothing more of such a layer comes over the network. */
+/** Statuses of a layer whose download has finished. */
 const fetched = ['Download complete', 'Verifying Checksum', 'Extracting', 'Pull complete', 'Already exists'];
 
 interface PullLine {
@@ -17,12 +17,13 @@ interface Layer {
   readonly totalBytes: number;
 }
 
+/** Sums up the progress messages of a Docker image pull. */
 export class PullProgress {
   readonly #layers = new Map<string, Layer>();
 
   add(value: unknown): void {
     const { id, status = '', progressDetail = {} } = value as PullLine;
-    // the first line names the tag, the last ones the result
+    // The first line names the tag, and the last ones give the result.
     if (id === undefined || status.startsWith('Pulling from')) return;
     const before = this.#layers.get(id);
     const isDownload = status === 'Downloading';
@@ -33,7 +34,7 @@ export class PullProgress {
     });
   }
 
-  /** All that is left is unpacking, during which the daemon may be silent for minutes. */
+  /** Whether only unpacking remains, during which the daemon may be silent for minutes. */
   get isFetched(): boolean {
     const layers = [...this.#layers.values()];
     return layers.length > 0 && layers.every(({ status }) => fetched.includes(status));

@@ -3,6 +3,7 @@
 // position is saved every second. After an agent crash, output already written past that position is skipped, so
 // nothing is duplicated.
 
+import { decode,int,str,struct } from '@serai/api';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { AppError, type Clock, type Logger, writeFileAtomic } from '#base';
@@ -15,7 +16,7 @@ import { PlaceKeeper, type ReadingPlace, startPlace } from './reading-place.ts';
 import { type LogPlace, RotatedLog } from './rotated-log.ts';
 import { TerminalLines } from './terminal-lines.ts';
 
-/** Between two notes of how far it got, in milliseconds. */
+/** Interval in milliseconds between checkpoints of the read position. */
 const noteMs = 1_000;
 /** Between two attempts to reach a daemon that went away, in milliseconds. */
 const reconnectMs = 500;
@@ -26,7 +27,7 @@ const reconnectMs = 500;
 const maxFinalLogAttempts = 10;
 const megabyte = 1024 * 1024;
 
-/** What is in the files for good, and where the next piece begins. */
+/** The read position, and the matching positions in the log files. */
 interface Progress {
   readonly reading: ReadingPlace;
   readonly stdout: LogPlace;
@@ -35,32 +36,41 @@ interface Progress {
 
 type Note = Progress & { readonly containerId: string };
 
+const StoredLogPosition = struct('position', { index: int, sizeBytes: int });
+const StoredCheckpoint = struct('checkpoint', {
+containerId: str,
+reading: struct('reading', { since: str, seen: int, last: str }),
+stdout: StoredLogPosition,
+stderr: StoredLogPosition,
+});
+
 export interface LogSource {
   readonly containerId: string;
   readonly tty: boolean;
-  /** what was written before is in the files. Unix seconds */
+  /** For an adopted container: the time up to which its output is already in the files, in Unix seconds. */
   readonly adoptedAt?: string | undefined;
   readonly task: Pick<TaskStart, 'taskName' | 'paths' | 'logs'>;
 }
 
+/** Copies a container's output to the task's log files, and resumes after an agent restart. */
 export class LogCollector {
   readonly #source: LogSource;
   readonly #engine: EngineClient;
   readonly #clock: Clock;
   readonly #log: Logger;
   readonly #files: Readonly<Record<Frame['kind'], RotatedLog>>;
-  /** bytes of the next pieces that the files have already */
+  /** Bytes of upcoming frames that are already in the files. */
   readonly #written = { stdout: 0, stderr: 0 };
   readonly #stop = new AbortController();
   #keeper = new PlaceKeeper(startPlace);
   #done: Progress | undefined;
   #noting: Promise<void> | undefined;
-  /** does not wait until the next note is due */
+  /** Triggers the pending checkpoint immediately. */
   #noteNow: () => void = () => {};
-  /** resolved when reading has begun, or never will */
+  /** Resolved when reading has started, or never will. */
   readonly #begun = Promise.withResolvers<void>();
   #running: Promise<void> | undefined;
-  /** resolved when the container has ended: the end of its output is the end */
+  /** Resolved when the container has exited. */
   readonly #last = Promise.withResolvers<void>();
   #isLast = false;
   /** Why output was lost, if any was. */
@@ -86,7 +96,7 @@ export class LogCollector {
     this.#files = { stdout: file('stdout'), stderr: file('stderr') };
   }
 
-  /** Opens the files, and finds out how far an agent before this one got. */
+  /** Opens the log files and loads the last checkpoint. */
   async prepare(): Promise<void> {
     for (const file of Object.values(this.#files)) await file.open();
     const note = await this.#readNote();
@@ -105,7 +115,7 @@ export class LogCollector {
     }
   }
 
-  /** Once the container runs. */
+  /** Starts copying. Call it once the container runs. */
   start(): void {
     this.#running ??= this.#run().catch((error: unknown) => {
       if (!this.#stop.signal.aborted) this.#fail(error);
@@ -117,14 +127,14 @@ export class LogCollector {
   async finish(): Promise<string | undefined> {
     this.#isLast = true;
     this.#last.resolve();
-    // a short container may have ended before its start was answered
+    // A short-lived container may exit before its start request returns.
     await this.#begun.promise;
     await this.#running;
     await this.#close();
     return this.#failure;
   }
 
-  /** Nobody wants the rest. */
+  /** Stops copying and drops the remaining output. */
   async abandon(): Promise<void> {
     this.#stop.abort();
     this.#begun.resolve();
@@ -141,7 +151,7 @@ export class LogCollector {
 
   #fail(error: unknown): void {
     this.#failure ??= AppError.from(error).message;
-    this.#log.error('output of a container is lost', { error });
+    this.#log.error('lost output of a container', { error });
   }
 
   async #run(): Promise<void> {
@@ -149,12 +159,12 @@ export class LogCollector {
     let finalAttempts = 0;
     while (!signal.aborted) {
       try {
-        // a stream that was open while the container ended may lack the last pieces, although the daemon has them
+        // A stream that was open when the container exited may miss the last frames, so a new one is read afterwards.
         const isLast = this.#isLast;
         await this.#read();
         if (isLast) return;
-        // most likely the container has ended, which is told in a moment; or the daemon has only closed the stream, and
-        // there is more to come: so it is asked once again
+        // Either the container has exited, which is reported shortly, or the daemon only closed the stream. Read again in
+        // both cases.
         await Promise.race([this.#last.promise, this.#pause()]);
       } catch (error) {
         signal.throwIfAborted();
@@ -168,10 +178,10 @@ export class LogCollector {
     }
   }
 
-  /** Where the user looks for the output. */
+  /** Writes a notice to the log files, where users look for the output. */
   async #sayUnreadable(): Promise<void> {
     const line = Buffer.from(
-      'The output of this task is not here: its logging driver sends it elsewhere, and Docker can not read it back.\n',
+      'The output of this task is not here: its logging driver sends it elsewhere, and Docker cannot read it back.\n',
     );
     for (const file of Object.values(this.#files)) if (file.place.sizeBytes === 0) await file.write(line);
   }
@@ -179,7 +189,7 @@ export class LogCollector {
   async #read(): Promise<void> {
     const { containerId, tty } = this.#source;
     const { reading: place, ...done } = this.#done ?? this.#progress;
-    // a new count from where the last one was; what came into the files since then is passed over
+    // Resume from the checkpoint, and skip what was written to the files after it.
     this.#keeper = new PlaceKeeper(place);
     for (const kind of ['stdout', 'stderr'] as const)
       this.#written[kind] = await this.#files[kind].bytesSince(done[kind]);
@@ -217,7 +227,7 @@ export class LogCollector {
 
   #noteSoon(): void {
     this.#noting ??= this.#note().catch((error: unknown) => {
-      this.#log.warn('how far the output of a container was read could not be noted', { error });
+      this.#log.warn('failed to save the read position in the output of a container', { error });
     });
   }
 
@@ -239,7 +249,7 @@ export class LogCollector {
 
   async #readNote(): Promise<Note | undefined> {
     try {
-      const note = JSON.parse(await readFile(this.#notePath, 'utf8')) as Note;
+      const note = decode(StoredCheckpoint, JSON.parse(await readFile(this.#notePath, 'utf8')));
       return note.containerId === this.#source.containerId ? note : undefined;
     } catch {
       return undefined;

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// The time before each piece of a container's output. As text of fixed width that can be compared, and that the daemon
-// takes for `since`: seconds, a dot, nanoseconds.
+// Parses the timestamps of container output into fixed-width `seconds.nanoseconds` strings, which sort correctly and
+// which the daemon accepts as `since`.
 
 const shape = /^(\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d)(?:\.(\d{1,9}))?(Z|[+-]\d\d:\d\d)$/;
 /** Maximum number of bytes at the start of a Docker log frame that are searched for its timestamp. */
@@ -20,6 +20,7 @@ export function splitTime(line: Buffer): StampedLine | undefined {
   return time === undefined ? undefined : { time, text: line.subarray(end + 1) };
 }
 
+/** Converts an RFC 3339 timestamp to `seconds.nanoseconds`, or returns undefined. */
 export function parseLogTime(text: string): string | undefined {
   const [, date, fraction = '', zone] = shape.exec(text) ?? [];
   if (date === undefined || zone === undefined) return undefined;
@@ -29,7 +30,7 @@ export function parseLogTime(text: string): string | undefined {
 
 let last = { text: '', seconds: 0 };
 
-/** Most lines come in the same second as the one before. */
+/** Caches the last result, since consecutive lines usually share a second. */
 function secondsOf(text: string): number {
   if (last.text !== text) last = { text, seconds: Date.parse(text) / 1000 };
   return last.seconds;

@@ -3,23 +3,26 @@
 // time, and the two streams may be microseconds out of order, so reading restarts slightly earlier and skips what was
 // already seen. Pure.
 
-/** At least so much is read again after an interruption, in seconds. */
+/** Minimum overlap in seconds that is read again after an interruption. */
 const overlapSeconds = 1;
 
+/** A resumable position in a container's output. */
 export interface ReadingPlace {
-  /** where to ask from; '': from the start */
+  /** The time to resume from. Empty for the start. */
   readonly since: string;
-  /** pieces that were read from there on */
+  /** Number of frames already read since that time. */
   readonly seen: number;
-  /** the latest time of those */
+  /** The latest timestamp among them. */
   readonly last: string;
 }
 
+/** The position at the start of a container's output. */
 export const startPlace: ReadingPlace = { since: '', seen: 0, last: '' };
 
+/** Advances the position in a container's output, and recognizes frames that were already read. */
 export class PlaceKeeper {
   #place: ReadingPlace;
-  /** what `#place` becomes next: a time that is not yet old enough */
+  /** The next resume time, once it is older than the overlap. */
   #next: { readonly since: string; seen: number } | undefined;
   #left: number;
   readonly #until: string;
@@ -34,9 +37,9 @@ export class PlaceKeeper {
     return this.#place;
   }
 
-  /** False for a piece that was read before. */
+  /** Records a frame's timestamp. Returns false if the frame was already read. */
   take(time: string): boolean {
-    // the daemon may have dropped some of those since: a later one is new in any case
+    // The daemon may have rotated some away, so a later timestamp always counts as new.
     if (this.#left > 0 && time <= this.#until) {
       this.#left -= 1;
       return false;
@@ -52,7 +55,7 @@ export class PlaceKeeper {
     if (next && time >= next.since) next.seen += 1;
     this.#place = {
       since: since === '' ? time : since,
-      // the daemon does not send those from before that time again
+      // The daemon does not resend frames from before `since`.
       seen: time >= since ? seen + 1 : seen,
       last: time > last ? time : last,
     };
@@ -60,7 +63,7 @@ export class PlaceKeeper {
       this.#place = { since: next.since, seen: next.seen, last: this.#place.last };
       this.#next = undefined;
     }
-    // none before it has this time
+    // This is the first frame with this timestamp.
     if (!this.#next && time > last) this.#next = { since: time, seen: 1 };
   }
 }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// One output of a task in files of limited size, as the supervisor writes them for other drivers: `web.stdout.0`, `.1`, …,
-// the highest is the newest. A task may be able to write to the directory: so no link is followed.
+// Writes a task's output to rotated files as the supervisor does: `web.stdout.0`, `.1`, …, with the highest the newest.
+// Tasks may be able to write to the directory, so no symbolic link is followed.
 
 import type { FileHandle } from 'node:fs/promises';
 import { dirname, relative } from 'node:path';
@@ -14,8 +14,8 @@ const logMode = 0o644;
  */
 const maxSkips = 64;
 
+/** A position in a rotated log: the file's number and size. */
 export interface LogPlace {
-  /** of the file */
   readonly index: number;
   readonly sizeBytes: number;
 }
@@ -28,6 +28,7 @@ export interface RotatedLogOptions {
   readonly maxFileBytes: number;
 }
 
+/** Writes one output stream of a task to size-limited, rotated files. */
 export class RotatedLog {
   readonly #options: RotatedLogOptions;
   readonly #dir: SafeDir;
@@ -37,7 +38,7 @@ export class RotatedLog {
 
   constructor(options: RotatedLogOptions) {
     this.#options = options;
-    // <alloc>/alloc/logs: tasks can replace all below <alloc>
+    // logDir is <alloc>/alloc/logs, and tasks can replace anything below <alloc>.
     const root = dirname(dirname(options.logDir));
     this.#dir = new SafeDir(root);
     this.#path = relative(root, options.logDir);
@@ -47,13 +48,13 @@ export class RotatedLog {
     return this.#place;
   }
 
-  /** Goes on in the newest file. */
+  /** Opens the newest file for appending. */
   async open(): Promise<void> {
     const newest = (await this.#files()).at(-1);
     await this.#openFile(newest?.index ?? 0);
   }
 
-  /** Bytes that were written after a place. */
+  /** Returns the number of bytes written after a position. */
   async bytesSince(place: LogPlace): Promise<number> {
     const later = (await this.#files()).filter(({ index }) => index >= place.index);
     const bytes = later.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
@@ -89,7 +90,7 @@ export class RotatedLog {
       try {
         this.#file = await this.#dir.openWrite(path, { how: 'append', mode: logMode });
       } catch (error) {
-        // a link or a directory of the task's
+        // The task has put a link or a directory there.
         if (error instanceof AppError && ['denied', 'invalid'].includes(error.code)) continue;
         throw error;
       }
@@ -98,7 +99,7 @@ export class RotatedLog {
       await this.#removeOld(index);
       return;
     }
-    throw new AppError('invalid', `no log file can be made in ${JSON.stringify(this.#options.logDir)}`);
+    throw new AppError('invalid', `cannot create a log file in ${JSON.stringify(this.#options.logDir)}`);
   }
 
   async #removeOld(newest: number): Promise<void> {
@@ -122,7 +123,7 @@ export class RotatedLog {
   }
 }
 
-/** What fits, up to the end of a line where there is one. */
+/** Returns how many bytes fit, ending at a line break if possible. */
 function partOf(data: Buffer, room: number): number {
   if (data.length <= room) return data.length;
   const end = data.lastIndexOf(newline, room - 1);

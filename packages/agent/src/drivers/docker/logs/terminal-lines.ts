@@ -6,11 +6,12 @@ import type { Frame } from '../engine/frames.ts';
 import { splitTime } from './log-time.ts';
 
 const newline = 0x0a;
-/** Where the daemon cuts lines, in bytes. */
+/** The size in bytes at which the daemon splits long lines. */
 const cutBytes = 16 * 1024;
-/** Longest text of a time. */
+/** Maximum length of a timestamp. */
 const timeBytes = 40;
 
+/** Splits the output of a container with a terminal into timestamped frames. */
 export class TerminalLines {
   #rest: Buffer = Buffer.alloc(0);
 
@@ -25,7 +26,7 @@ export class TerminalLines {
     return frames;
   }
 
-  /** What is left when there comes no more. */
+  /** Returns the incomplete last line. */
   end(): Frame[] {
     const rest = this.#rest;
     this.#rest = Buffer.alloc(0);
@@ -33,7 +34,7 @@ export class TerminalLines {
   }
 }
 
-/** 0: more has to come first. */
+/** Returns the length of the first frame, or 0 if it is incomplete. */
 function pieceLength(data: Buffer): number {
   const end = data.indexOf(newline) + 1;
   const cut = data.indexOf(' ') + 1 + cutBytes;

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Network namespaces for groups: each is held by a container that does nothing, and which the daemon keeps while no agent
-// runs. Containers of the group join it by its name, other tasks by its path.
+// Group network namespaces for the docker driver. Each is kept alive by an idle pause container, which outlives the agent.
+// The group's containers join it by name, and other tasks by path.
 
 import { existsSync, readlinkSync, statSync } from 'node:fs';
 import { AppError, type Clock, type Logger } from '#base';
@@ -19,10 +19,10 @@ import { networkPath, pauseImage, pausePath } from './pause-program.ts';
 
 /** Shown by `docker images`. The agent never looks its image up by this tag, which others can move. */
 const ownTag = { repo: 'serai/pause', tag: '3' };
-/** Looks at whether it has got into its network, and milliseconds between them. */
+/** Number of polls, and milliseconds between them, for the pause container to enter the namespace. */
 const adoptLooks = 500;
 const adoptPauseMs = 2;
-/** Nobody needs a right to do nothing. */
+/** The pause container needs no privileges. */
 const nobody = '65534:65534';
 
 type AdoptRequest = Parameters<NamespaceMaker['adopt']>[0];
@@ -36,6 +36,7 @@ export interface MakerDependencies {
   readonly nodeId: () => Promise<string>;
 }
 
+/** Manages the pause containers that hold the network namespaces of groups with Docker tasks. */
 export class PauseContainers implements NamespaceMaker {
   readonly #plugin: DockerPluginConfig;
   readonly #deps: MakerDependencies;
@@ -56,17 +57,17 @@ export class PauseContainers implements NamespaceMaker {
     return this.#mayAdopt && this.#plugin.infra_image === '';
   }
 
-  /** Containers join the network of another one's first process, wherever that has got to: Docker has no other way in. */
+  /** Starts a pause container that enters the namespace itself. Docker can only join the network of another container. */
   async adopt({ allocId, hostname, path }: AdoptRequest): Promise<NetworkNamespace | null> {
     const { engine, log } = this.#deps;
     try {
-      if ((await engine.info()).isPodman) throw new AppError('unsupported', 'podman makes them itself');
+      if ((await engine.info()).isPodman) throw new AppError('unsupported', 'Podman creates its own network namespaces');
       const id = await this.#start(await this.#makeImage(), {
         allocId,
         hostname,
         user: '0:0',
         host: {
-          // no namespace has to be made, which takes Docker longer than all the rest; the program leaves that of the host at once
+          // This spares Docker from creating a namespace, which is the slowest step. The process leaves the host's immediately.
           NetworkMode: 'host',
           CapAdd: ['SYS_ADMIN'],
           Mounts: [{ Type: 'bind', Source: path, Target: networkPath, ReadOnly: true }],
@@ -76,10 +77,10 @@ export class PauseContainers implements NamespaceMaker {
       return { path, holder: holderName(allocId), hostname };
     } catch (error) {
       const failure = AppError.from(error);
-      // the daemon is away: that says nothing of what it can do
+      // An unreachable daemon does not show that adoption is unsupported.
       if (failure.code === 'unavailable' && failure.context?.['status'] === undefined) throw error;
       this.#mayAdopt = false;
-      log.info('Docker makes the networks of groups itself', { reason: failure.message });
+      log.info('Docker creates the network namespaces of groups itself', { reason: failure.message });
       await this.#deps.containers.remove(holderName(allocId));
       return null;
     }
@@ -98,7 +99,7 @@ export class PauseContainers implements NamespaceMaker {
     return { path, holder: holderName(allocId), hostname };
   }
 
-  /** True: the container that holds our namespace had ended, with the daemon or by somebody's hand, and there is one again. */
+  /** Restarts a pause container that has stopped, such as with the daemon. Returns whether it did. */
   async revive(allocId: string, { path, holder, hostname }: NetworkNamespace): Promise<boolean> {
     if (holder === null || !existsSync(path)) return false;
     const { containers } = this.#deps;
@@ -109,13 +110,13 @@ export class PauseContainers implements NamespaceMaker {
     return !isThere && (await this.adopt({ allocId, hostname, path })) !== null;
   }
 
-  /** Returns its id. */
+  /** Creates and starts a pause container, and returns its ID. */
   async #start(
     image: string,
     of: {
       readonly allocId: string;
       readonly hostname: string;
-      /** of our own image; undefined: what that of the operator says */
+      /** The user for the built-in image. Undefined for the operator's `infra_image`. */
       readonly user: string | undefined;
       readonly host: Readonly<Record<string, unknown>>;
     },
@@ -144,11 +145,11 @@ export class PauseContainers implements NamespaceMaker {
     }
   }
 
-  /** @throws when it has ended, or runs where this agent sees no processes. */
+  /** Waits until a process is in the namespace. @throws if it has exited, or is in a PID namespace that the agent can't see */
   async #untilIn(path: string, pid: number): Promise<void> {
     const wanted = `net:[${statSync(path).ino}]`;
     for (let looks = 0; readlinkSync(`/proc/${pid}/ns/net`) !== wanted; looks++) {
-      if (looks === adoptLooks) throw new AppError('timeout', 'its container did not get into the network');
+      if (looks === adoptLooks) throw new AppError('timeout', 'the pause container did not enter the network namespace');
       await this.#deps.clock.sleep(adoptPauseMs);
     }
   }
@@ -176,7 +177,7 @@ export class PauseContainers implements NamespaceMaker {
     return id;
   }
 
-  /** The one that is here is good enough, so that a node without internet can be given it by hand. */
+  /** Pulls `infra_image` unless it is present, so that it can be preloaded on an offline node. */
   async #fetchImage(): Promise<string> {
     const { images, log } = this.#deps;
     const { infra_image, infra_image_pull_timeout: timeoutMs, auth: sources } = this.#plugin;

@@ -8,7 +8,9 @@ import { join } from 'node:path';
 import { AppError, installPaths, tarEnd } from '#base';
 import { archiveEnd, tarFile } from '../image/image-archive.ts';
 
+/** Path of the binary in the pause image. */
 export const pausePath = '/pause';
+/** Path in the pause container at which the network namespace to join is mounted. */
 export const networkPath = '/network';
 
 /** Node's names of architectures, by the names that the daemon reports. */

@@ -9,13 +9,13 @@ import { type CallPolicy, callPolicy } from './call-policy.ts';
 
 interface Instruction {
   readonly code: number;
-  /** instructions that are passed over when it is true, and when it is not */
+  /** Number of instructions to skip if the condition is true (`yes`) or false (`no`). */
   readonly yes: number;
   readonly no: number;
   readonly value: number;
 }
 
-/** From a number on, up to the next range. */
+/** The verdict for the system call numbers from `from` up to the next range. */
 interface Range {
   readonly from: number;
   readonly answer: readonly Instruction[];
@@ -33,19 +33,19 @@ const ifAnyBit = (value: number, yes: number, no: number): Instruction => ({ cod
  */
 const maxJump = 255;
 
-/** Where the kernel puts what it asks about; of an argument the lower half, which is all that the calls below take. */
+/** Offsets in struct seccomp_data. Only the low 32 bits of the argument are needed. */
 const place = { number: 0, machine: 4, firstArgument: 16 };
 
 const allow = [end(0x7fff0000)];
 const refuse = [end(0x50000 | 1)];
-/** "there is no such call": programs then take an older one */
+/** ENOSYS, which makes programs fall back to an older call. */
 const unknown = [end(0x50000 | 38)];
 
 /** CLONE_NEW* of clone(2): a namespace of its own would give a task all capabilities in there. */
 const namespaceFlags = 0x7e020000;
-/** Of virtual machines: would reach past the network namespace. */
+/** AF_VSOCK, which would bypass the network namespace. */
 const familyVsock = 40;
-/** Linux, Linux with 32 bits, the same two without address randomization, and the question which it is. */
+/** Linux and 32-bit Linux, both also without address randomization, and the query value. */
 const personalities = [0x0, 0x8, 0x20000, 0x20008, 0xffffffff];
 
 /** Calls whose first argument decides. */
@@ -60,7 +60,7 @@ const byArgument: Readonly<Record<string, readonly Instruction[]>> = {
   clone: [load(place.firstArgument), ifAnyBit(namespaceFlags, 0, 1), ...refuse, ...allow],
 };
 
-/** By the numbers that the kernel has for them (AUDIT_ARCH_*): a machine runs programs of 32 bits as well. */
+/** The AUDIT_ARCH_* values for each host architecture, which also runs 32-bit binaries. */
 const machinesOf: Readonly<Record<string, readonly (readonly [CallMachine, number])[]>> = {
   x64: [
     ['x86_64', 0xc000003e],
@@ -96,7 +96,7 @@ function rangesOf({ allowed, makesNamespaces }: CallPolicy, machine: CallMachine
   for (const name of allowed) set(name, allow);
   for (const [name, answer] of Object.entries(byArgument)) set(name, answer);
   if (makesNamespaces) set('clone', allow);
-  // its flags are in memory, where a filter can't look: C libraries then take clone
+  // A filter can't inspect clone3's flags, which are in memory. C libraries fall back to clone.
   set('clone3', makesNamespaces ? allow : unknown);
   const ranges: Range[] = [{ from: 0, answer: refuse }];
   const add = (from: number, answer: readonly Instruction[]): void => {
@@ -106,7 +106,7 @@ function rangesOf({ allowed, makesNamespaces }: CallPolicy, machine: CallMachine
   const numbers = [...answers.keys()].sort((a, b) => a - b);
   for (const number of numbers) {
     add(number, answers.get(number) ?? refuse);
-    // what is newer than this list is not there
+    // Calls that are newer than this table return ENOSYS.
     add(number + 1, number === numbers.at(-1) ? unknown : refuse);
   }
   return ranges;

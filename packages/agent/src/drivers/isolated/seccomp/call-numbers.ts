@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
-// The numbers of Linux's system calls, from the kernel's own tables, as far as tasks are allowed or forbidden to make them.
-// Old names of a call that has another number stand beside new ones.
+// Linux system call numbers from the kernel's tables, for the calls that the seccomp policy names. Legacy variants are
+// listed next to their replacements.
 
-/** `<name>:<x86_64>:<x86>:<arm64>:<arm>`; nothing: it is not there. */
+/** Entries are `<name>:<x86_64>:<x86>:<arm64>:<arm>`. An empty field means that the call does not exist there. */
 const table = `_llseek::140::140 _newselect::142::142 accept:43::202:285 accept4:288:364:242:366 access:21:33::33 acct:163:51:89:51
 add_key:248:286:217:309 adjtimex:159:124:171:124 alarm:37:27 arch_prctl:158:384 arm_fadvise64_64::::270
 arm_sync_file_range::::341 bind:49:361:200:282 bpf:321:357:280:386 breakpoint::::983041 brk:12:45:214:45
@@ -100,7 +100,9 @@ utime:132:30 utimensat:280:320:88:348 utimensat_time64::412::412 utimes:235:271:
 vhangup:153:111:58:111 vmsplice:278:316:75:343 wait4:61:114:260:114 waitid:247:284:95:280 waitpid::7 write:1:4:64:4
 writev:20:146:66:146`;
 
+/** The architectures in the system call table, in column order. */
 export const machines = ['x86_64', 'x86', 'arm64', 'arm'] as const;
+/** An architecture with its own system call numbers. */
 export type CallMachine = (typeof machines)[number];
 
 const numbers: ReadonlyMap<string, readonly string[]> = new Map(

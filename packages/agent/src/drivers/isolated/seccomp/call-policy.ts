@@ -32,7 +32,7 @@ mq_timedreceive mq_timedsend mq_unlink msgctl msgget msgrcv msgsnd recvfrom recv
 sendmmsg sendmsg sendto setsockopt shmat shmctl shmdt shmget shutdown socketpair`;
 const clocks = `adjtimex clock_adjtime clock_getres clock_gettime clock_nanosleep gettimeofday nanosleep time timer_create
 timer_delete timer_getoverrun timer_gettime timer_settime`;
-/** What only programs of 32 bits call, beside the above. */
+/** Additional calls of 32-bit binaries. */
 const narrow = `_llseek _newselect arm_fadvise64_64 arm_sync_file_range breakpoint cacheflush chown32 clock_adjtime64
 clock_getres_time64 clock_gettime64 clock_nanosleep_time64 fadvise64_64 fchown32 fcntl64 fstat64 fstatat64 fstatfs64
 ftruncate64 futex_time64 getegid32 geteuid32 getgid32 getgroups32 getresgid32 getresuid32 getuid32 io_pgetevents_time64 ipc
@@ -42,7 +42,7 @@ setgroups32 setregid32 setresgid32 setresuid32 setreuid32 setuid32 sigaction sig
 sigsuspend socketcall stat64 statfs64 timer_gettime64 timer_settime64 timerfd_gettime64 timerfd_settime64 truncate64
 ugetrlimit utimensat_time64 waitpid`;
 
-/** What a capability is for: no use without these calls. */
+/** The calls that each capability enables. */
 const byCapability: Readonly<Record<string, string>> = {
   bpf: 'bpf',
   dac_read_search: 'open_by_handle_at',
@@ -62,18 +62,20 @@ pivot_root quotactl quotactl_fd setdomainname sethostname setns syslog umount um
 };
 
 const always = names(files, waiting, memory, processes, talk, clocks, narrow);
-/** Keys of the kernel's, its replacement, and what has a history of holes. */
+/** The kernel keyring, kexec, swap, and calls with a history of vulnerabilities. */
 const never =
   names(`add_key io_uring_enter io_uring_register io_uring_setup kexec_file_load kexec_load keyctl request_key
 swapoff swapon userfaultfd`);
 
+/** The system calls that a sandboxed task may make. */
 export interface CallPolicy {
-  /** whatever their arguments are */
+  /** Allowed with any arguments. */
   readonly allowed: readonly string[];
-  /** `clone` may make namespaces */
+  /** Whether `clone` may create namespaces. */
   readonly makesNamespaces: boolean;
 }
 
+/** Returns the allowed system calls for a task with these capabilities. */
 export function callPolicy(capabilities: readonly string[]): CallPolicy {
   const extra = names(...capabilities.map((name) => byCapability[name] ?? ''));
   return { allowed: [...always, ...extra], makesNamespaces: capabilities.includes('sys_admin') };

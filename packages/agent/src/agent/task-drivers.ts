@@ -4,11 +4,11 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { cpus } from 'node:os';
 import { dirname, join } from 'node:path';
-import { Downloader } from '#artifact';
+import { ArtifactDownloader } from '#artifact';
 import { type Clock, type Logger, nullLogger, type Random, systemRandom } from '#base';
 import { type ClientDependencies, clientDefaults, coreMhzOf, nodeIdOf, Orphans, parseCpuInfo } from '#client';
-import { DeviceScout, DriverRegistry } from '#drivers';
-import { AllocNetworks, networkMachine } from '#network';
+import { DeviceDetector, DriverRegistry } from '#drivers';
+import { AllocNetworks, networkHost } from '#network';
 import { Supervisor } from '#supervisor';
 import type { AgentOptions } from './options.ts';
 
@@ -36,11 +36,11 @@ export function taskParts(
   return {
     supervisor,
     artifacts: {
-      downloader: new Downloader({ ...options, stateDir }, { supervisor, clock, random }),
+      downloader: new ArtifactDownloader({ ...options, stateDir }, { supervisor, clock, random }),
       inspect,
     },
     drivers: registryOf(drivers, supervisor, place),
-    devices: new DeviceScout(drivers.plugins, { log: place.log.child('device') }),
+    devices: new DeviceDetector(drivers.plugins, { log: place.log.child('device') }),
   };
 }
 
@@ -48,7 +48,7 @@ export function taskParts(
 export function checkPlugins({ drivers, dataDir }: AgentOptions, clock: Clock): void {
   const place = { dataDir, clock, log: nullLogger };
   registryOf(drivers, supervisorOf(place), place);
-  new DeviceScout(drivers.plugins, place);
+  new DeviceDetector(drivers.plugins, place);
 }
 
 /**
@@ -91,7 +91,7 @@ async function takeDownNetworks(stateDir: string, drivers: DriverRegistry, log: 
   const makerOf = (driver: string) => drivers.get(driver).namespaces;
   const networks = new AllocNetworks(
     { stateDir, ...clientDefaults.networks },
-    { machine: networkMachine, random: systemRandom, log, makerOf },
+    { machine: networkHost, random: systemRandom, log, makerOf },
   );
   await networks.load();
   await networks.sweep(() => false);

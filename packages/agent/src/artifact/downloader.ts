@@ -7,11 +7,11 @@ import { dirname, join, relative } from 'node:path';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import { AppError, type Clock, installPaths, type Random } from '#base';
-import type { Session, Supervisor } from '#supervisor';
-import type { FetchLimits, FetchOrder, FetchReport } from './protocol.ts';
-import { unwalled, type WallOptions, walled } from './sandbox.ts';
-import { parseSource } from './source/artifact-source.ts';
-import { shown } from './source/detect.ts';
+import type { SupervisorSession, Supervisor } from '#supervisor';
+import type { FetchLimits, FetchRequest, FetchReport } from './protocol.ts';
+import { unsandboxedFetcher, type FetcherSandboxOptions, sandboxedFetcher } from './sandbox.ts';
+import { parseArtifactSource } from './source/artifact-source.ts';
+import { redactedSource } from './source/detect.ts';
 
 /** Settings from the client's `artifact` block. */
 export interface DownloaderOptions {
@@ -33,10 +33,10 @@ export interface DownloaderDependencies {
 }
 
 /** The source and options of one artifact to download. */
-export type ArtifactOrder = Omit<FetchOrder, 'limits' | 'knownHosts'>;
+export type ArtifactRequest = Omit<FetchRequest, 'limits' | 'knownHosts'>;
 
 /** The directory that an artifact is downloaded to, with its owner, cancellation and progress callback. */
-export interface DownloadPlace {
+export interface DownloadTarget {
   /** An existing empty directory. The result is placed in its `content` entry. */
   readonly directory: string;
   /** Owner of the downloaded files. Undefined for the agent's user. */
@@ -48,11 +48,11 @@ export interface DownloadPlace {
 /** systemd's range for dynamic users. It is below 65,536, the highest ID that containers usually map. */
 const uids = { first: 61_184, count: 4_336 };
 /** Approximate number of characters kept of an artifact fetcher's error output. The rest is dropped. */
-const maxComplaint = 2_000;
+const maxErrorOutputLength = 2_000;
 const timeoutKeys = { http: 'http_read_timeout', git: 'git_timeout', s3: 's3_timeout' } as const;
 
 /** Downloads artifacts, each in its own sandboxed process. */
-export class Downloader {
+export class ArtifactDownloader {
   readonly #options: DownloaderOptions;
   readonly #deps: DownloaderDependencies;
 
@@ -62,14 +62,14 @@ export class Downloader {
   }
 
   /** Downloads one artifact. @throws AppError; a retry may succeed after `unavailable` or `timeout` */
-  async get(order: ArtifactOrder, place: DownloadPlace): Promise<void> {
-    const { getter, url } = parseSource(order.source, order.options);
+  async get(request: ArtifactRequest, target: DownloadTarget): Promise<void> {
+    const { getter, url } = parseArtifactSource(request.source, request.options);
     const { limits, timeouts, stateDir } = this.#options;
     const mountPoint = join(stateDir, 'artifact-root');
     await mkdir(mountPoint, { recursive: true, mode: 0o700 });
     const knownHosts = getter === 'git' ? await readKnownHosts() : '';
-    place.signal.throwIfAborted();
-    const session = await this.#deps.supervisor.open(this.#spec(place, mountPoint));
+    target.signal.throwIfAborted();
+    const session = await this.#deps.supervisor.open(this.#spec(target, mountPoint));
     const timeoutMs = timeouts[`${getter}Ms`];
     const ends = Promise.withResolvers<never>();
     const onAbort = (): void => ends.reject(new AppError('canceled', 'the download was canceled'));
@@ -77,55 +77,55 @@ export class Downloader {
       ends.reject(
         new AppError(
           'timeout',
-          `${shown(url.href)} was not downloaded within ${timeoutMs / 1000} s (client.artifact.${timeoutKeys[getter]})`,
+          `${redactedSource(url.href)} was not downloaded within ${timeoutMs / 1000} s (client.artifact.${timeoutKeys[getter]})`,
         ),
       ),
     );
-    place.signal.addEventListener('abort', onAbort, { once: true });
+    target.signal.addEventListener('abort', onAbort, { once: true });
     try {
-      session.stdin.end(JSON.stringify({ ...order, limits, knownHosts } satisfies FetchOrder));
-      await Promise.race([this.#outcome(session, place), ends.promise]);
+      session.stdin.end(JSON.stringify({ ...request, limits, knownHosts } satisfies FetchRequest));
+      await Promise.race([this.#outcome(session, target), ends.promise]);
     } finally {
       timer.cancel();
-      place.signal.removeEventListener('abort', onAbort);
+      target.signal.removeEventListener('abort', onAbort);
       session.kill();
       await session.wait();
     }
   }
 
-  #spec(place: DownloadPlace, mountPoint: string): ReturnType<typeof walled> {
+  #spec(target: DownloadTarget, mountPoint: string): ReturnType<typeof sandboxedFetcher> {
     const { isolated, extraPaths, env } = this.#options;
     const entry = fileURLToPath(installPaths.worker('artifact/fetch/artifact-fetcher'));
-    const program = entry.endsWith('.ts') ? installPaths.root : dirname(entry);
-    const options: WallOptions = {
+    const installDir = entry.endsWith('.ts') ? installPaths.root : dirname(entry);
+    const options: FetcherSandboxOptions = {
       mountPoint,
-      directory: place.directory,
-      program,
-      entry: relative(program, entry),
+      directory: target.directory,
+      installDir,
+      entry: relative(installDir, entry),
       node: process.execPath,
       uid: uids.first + this.#deps.random.int(uids.count),
-      owner: place.owner,
+      owner: target.owner,
       isRoot: process.getuid?.() === 0,
       extraPaths,
       env,
     };
-    return isolated ? walled(options) : unwalled(options);
+    return isolated ? sandboxedFetcher(options) : unsandboxedFetcher(options);
   }
 
-  async #outcome(session: Session, place: DownloadPlace): Promise<void> {
-    let complaint = '';
+  async #outcome(session: SupervisorSession, target: DownloadTarget): Promise<void> {
+    let errorOutput = '';
     session.stderr.on('data', (data: Buffer) => {
-      if (complaint.length < maxComplaint) complaint += data.toString('utf8');
+      if (errorOutput.length < maxErrorOutputLength) errorOutput += data.toString('utf8');
     });
     let last: FetchReport | undefined;
     for await (const line of createInterface({ input: session.stdout })) {
       last = parseReport(line) ?? last;
-      if (last?.kind === 'progress') place.onProgress(last);
+      if (last?.kind === 'progress') target.onProgress(last);
     }
     const { exitCode } = await session.wait();
     if (last?.kind === 'failed') throw new AppError(last.code, last.message);
     if (last?.kind === 'done' && exitCode === 0) return;
-    const said = complaint.trim().split('\n').at(-1) ?? '';
+    const said = errorOutput.trim().split('\n').at(-1) ?? '';
     const why = said === '' ? `its process exited with code ${exitCode}` : said;
     if (last !== undefined || !this.#options.isolated)
       throw new AppError('unavailable', `the download was interrupted: ${why}`);

@@ -3,7 +3,7 @@
 // URLs, archives and limits. Must not know about jobs, tasks or an artifact's final destination.
 
 export * from './downloader.ts';
-export { staysInside } from './fetch/links.ts';
-export { type FetchLimits, fetchedName } from './protocol.ts';
-export { shown as shownSource } from './source/detect.ts';
+export { symlinkStaysInside } from './fetch/links.ts';
+export { type FetchLimits, fetchResultName } from './protocol.ts';
+export { redactedSource } from './source/detect.ts';
 export { walkTree } from './tree.ts';

@@ -4,7 +4,7 @@
 import type { ErrorCode } from '#base';
 
 /** The request that the agent sends to an artifact fetcher. */
-export interface FetchOrder {
+export interface FetchRequest {
   /** The job's `source`, interpolated. */
   readonly source: string;
   readonly options: Readonly<Record<string, string>>;
@@ -34,9 +34,9 @@ export type FetchReport =
   | { readonly kind: 'failed'; readonly code: ErrorCode; readonly message: string };
 
 /** Name of the result in a fetcher's working directory. */
-export const fetchedName = 'content';
+export const fetchResultName = 'content';
 /** Name of the temporary directory in a fetcher's working directory. */
-export const scratchName = 'scratch';
+export const fetchScratchName = 'scratch';
 
 /** The agent configuration key of each artifact limit, for error messages. */
 export const limitKeys: Readonly<Record<keyof FetchLimits, string>> = {

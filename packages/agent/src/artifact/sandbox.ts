@@ -7,13 +7,13 @@ import { installPaths } from '#base';
 import type { SessionSpec } from '#supervisor';
 
 /** The paths, user and environment of an artifact fetcher's sandbox. */
-export interface WallOptions {
+export interface FetcherSandboxOptions {
   /** An empty directory on which the new root is mounted, in the fetcher's own mount namespace. */
   readonly mountPoint: string;
   /** The fetcher's working directory. */
   readonly directory: string;
   /** Serai's installation directory. `entry` is the fetcher's path in it. */
-  readonly program: string;
+  readonly installDir: string;
   readonly entry: string;
   readonly node: string;
   /** A user ID that no account on the host has. */
@@ -28,10 +28,10 @@ export interface WallOptions {
 
 /** The fetcher also trusts the host's CA certificates. */
 const nodeFlags = ['--use-system-ca', '--disable-warning=ExperimentalWarning'];
-export const wallPath = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
+export const fetcherSearchPath = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
 
 /** Returns the command that runs an artifact fetcher in its sandbox. */
-export function walled(options: WallOptions): SessionSpec {
+export function sandboxedFetcher(options: FetcherSandboxOptions): SessionSpec {
   const { isRoot, owner, uid } = options;
   const own = isRoot ? { uid: 0, gid: 0 } : undefined;
   const last = owner ?? own;
@@ -42,7 +42,7 @@ export function walled(options: WallOptions): SessionSpec {
     ...['sh', installPaths.asset('artifact/sandbox.sh')],
     options.mountPoint,
     options.directory,
-    options.program,
+    options.installDir,
     options.entry,
     options.node,
     isRoot ? String(uid) : '0',
@@ -54,14 +54,14 @@ export function walled(options: WallOptions): SessionSpec {
     label: 'artifact',
     command: '/bin/sh',
     args: ['sh', '-c', 'exec "$@"', 'sh', ...args],
-    env: { ...options.env, PATH: wallPath },
+    env: { ...options.env, PATH: fetcherSearchPath },
     workDir: '/',
   };
 }
 
 /** Runs the fetcher without a sandbox, as the agent's user. Its home is empty unless the operator passes HOME on. */
-export function unwalled(options: WallOptions): SessionSpec {
-  const { directory, program, entry, node, owner, isRoot } = options;
+export function unsandboxedFetcher(options: FetcherSandboxOptions): SessionSpec {
+  const { directory, installDir, entry, node, owner, isRoot } = options;
   const give = isRoot && owner ? 'chown -hR "$owner" "$work"' : ':';
   return {
     label: 'artifact',
@@ -69,11 +69,11 @@ export function unwalled(options: WallOptions): SessionSpec {
     args: [
       ...['sh', '-c', `owner=$1 work=$2; shift 2; status=0; "$@" || status=$?; ${give}; exit $status`, 'sh'],
       ...[owner ? `${owner.uid}:${owner.gid}` : '', directory],
-      ...[node, ...nodeFlags, `${program}/${entry}`, directory, `${directory}/private`],
+      ...[node, ...nodeFlags, `${installDir}/${entry}`, directory, `${directory}/private`],
     ],
     env: {
       ...('HOME' in options.env ? {} : { HOME: `${directory}/private`, GIT_CONFIG_NOSYSTEM: '1' }),
-      PATH: wallPath,
+      PATH: fetcherSearchPath,
       ...options.env,
     },
     workDir: '/',

@@ -4,7 +4,7 @@
 import type { Socket } from 'node:net';
 import type { Clock, Logger, Metrics, Random, Secret } from '#base';
 import type { DeviceSource, TaskDriver } from '#drivers';
-import type { NetworkMachine, NetworkOptions } from '#network';
+import type { NetworkHost, NetworkOptions } from '#network';
 import type { AgentInsight, RpcCaller } from '#rpc';
 import type { Supervisor } from '#supervisor';
 import type { TemplateEvaluator } from '#template';
@@ -141,7 +141,7 @@ export interface ClientDependencies {
   /** gets what tasks name as artifacts; without it tasks that have some fail */
   readonly artifacts?: TaskDownloads;
   /** makes networks of groups; left out: all tasks are on the network of the host */
-  readonly networkMachine?: NetworkMachine;
+  readonly networkMachine?: NetworkHost;
   /** finds what tasks can ask for with `device`; left out: there are none */
   readonly devices?: DeviceSource;
   /** whether the agent's HTTP port speaks TLS at the moment; left out: it does not */

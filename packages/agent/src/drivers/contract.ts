@@ -12,7 +12,7 @@ import type {
   LogConfig,
   TaskResourceUsage,
 } from '@serai/api';
-import type { Identity } from '#supervisor';
+import type { UserIdentity } from '#supervisor';
 
 /** The optional features that a task driver supports. */
 export interface DriverCapabilities {
@@ -62,7 +62,7 @@ export interface TaskSetup {
   /** The complete environment. Nothing is inherited from the agent. */
   readonly env: Readonly<Record<string, string>>;
   /** The user to run as. Null for the agent's user, or for a user of the image (`TaskStart.userName`). */
-  readonly user: Identity | null;
+  readonly user: UserIdentity | null;
   /** Additional host paths to mount. Requires `capabilities.mounts`. */
   readonly mounts: readonly Mount[];
   /** Device nodes that the scheduler assigned. Drivers without isolation expose all devices anyway. */
@@ -102,7 +102,7 @@ export interface DriverNetwork {
 }
 
 /** Creates or joins a group's network namespace, for a driver whose runtime can't join one by path. */
-export interface NamespaceMaker {
+export interface NetworkNamespaceManager {
   /** Whether to try `adopt` before `create`. */
   readonly mayAdopt: boolean;
   /**
@@ -127,7 +127,7 @@ export interface NamespaceMaker {
 }
 
 /** The empty task setup, to which hooks add. */
-export const bareSetup: TaskSetup = { env: {}, user: null, mounts: [], devices: [], network: null };
+export const emptyTaskSetup: TaskSetup = { env: {}, user: null, mounts: [], devices: [], network: null };
 
 /** Everything that a driver needs to start a task. */
 export interface TaskStart extends TaskSetup {
@@ -229,7 +229,7 @@ export interface TaskDriver {
    * Set if the driver's tasks can't join a network namespace by path. It then creates the namespace for the whole group,
    * and tasks of other drivers join that.
    */
-  readonly namespaces?: NamespaceMaker;
+  readonly namespaces?: NetworkNamespaceManager;
   /**
    * Checks the task's `config` block after interpolation.
    * @throws AppError `invalid` that names the key, what is wrong and what is allowed.

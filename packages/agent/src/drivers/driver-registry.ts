@@ -3,7 +3,7 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import { AppError } from '#base';
-import { nearest } from './config/config-schema.ts';
+import { closestMatch } from './config/config-schema.ts';
 import type { TaskDriver } from './contract.ts';
 import { dockerDriver, reloadableDockerKeys } from './docker/docker-driver.ts';
 import type { DriverDependencies, DriverFactory, PluginConfig } from './driver-factory.ts';
@@ -89,7 +89,7 @@ export class DriverRegistry {
   get(name: string): TaskDriver {
     const driver = this.#drivers.get(name);
     if (driver) return driver;
-    const near = nearest(name, this.names);
+    const near = closestMatch(name, this.names);
     const hint = near === undefined ? '' : `; did you mean "${near}"?`;
     throw new AppError(
       'not-found',

@@ -5,11 +5,11 @@ import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { FakeNetworkMachine } from '#testing';
-import { NetworkScout, pluginVersion } from './abilities.ts';
+import { NetworkDetector, pluginVersion } from './abilities.ts';
 
 test('what keeps a machine from bridge networks is said with what to install', async (t) => {
   const machine = await FakeNetworkMachine.create(t);
-  const scout = new NetworkScout({ cniPath: machine.cniPath, cniConfigDir: machine.cniPath }, machine);
+  const scout = new NetworkDetector({ cniPath: machine.cniPath, cniConfigDir: machine.cniPath }, machine);
   assert.equal((await scout.look()).bridgeProblem, '');
   machine.missingPrograms.add('iptables-restore').add('nft');
   assert.match((await scout.look()).bridgeProblem, /install the package iptables or nftables/);
@@ -27,7 +27,7 @@ test('networks of the operator are found; a file that is no use is told of, and 
   await writeFile(join(dir, '3.conflist'), '{"name": "wan", "plugins": [{}]}');
   await writeFile(join(dir, '4.conflist'), '{');
   await writeFile(join(dir, 'notes.txt'), 'x');
-  const { cniNetworks, problems } = await new NetworkScout(
+  const { cniNetworks, problems } = await new NetworkDetector(
     { cniPath: '', cniConfigDir: dir },
     machine,
   ).look();
@@ -40,7 +40,7 @@ test('networks of the operator are found; a file that is no use is told of, and 
 
 test('versions are those of the plugins, or of the protocol where a distribution has left them out', async (t) => {
   const machine = await FakeNetworkMachine.create(t);
-  const scout = new NetworkScout({ cniPath: machine.cniPath, cniConfigDir: '' }, machine);
+  const scout = new NetworkDetector({ cniPath: machine.cniPath, cniConfigDir: '' }, machine);
   assert.equal((await scout.versions())['bridge'], 'v1.1.1');
   assert.equal(
     pluginVersion('CNI bridge plugin v1.6.2-rc1\nCNI protocol versions supported: 0.4.0'),

@@ -2,12 +2,12 @@
 // Detects which network modes this host supports, and why others are unavailable.
 
 import { bridgePlugins } from './bridge-network.ts';
-import { readNetworks } from './cni/network-files.ts';
-import { listPlugins, missingPlugins, pluginFolders } from './cni/plugin-folders.ts';
-import type { NetworkMachine } from './machine.ts';
+import { readCniNetworks } from './cni/network-files.ts';
+import { listPlugins, missingPlugins, cniPluginDirectories } from './cni/plugin-folders.ts';
+import type { NetworkHost } from './machine.ts';
 
 /** The network modes that this host can provide to allocations. */
-export interface NetworkAbilities {
+export interface NetworkSupport {
   /** Why bridge mode is unavailable. Empty if it works. */
   readonly bridgeProblem: string;
   /** Names of the operator's CNI networks. */
@@ -16,30 +16,30 @@ export interface NetworkAbilities {
   readonly problems: readonly string[];
 }
 
-export interface AbilityOptions {
+export interface NetworkDetectorOptions {
   readonly cniPath: string;
   readonly cniConfigDir: string;
 }
 
 /** Detects the host's CNI plugins and networks. It checks again on each call, since plugins are often installed later. */
-export class NetworkScout {
-  readonly #options: AbilityOptions;
-  readonly #machine: NetworkMachine;
+export class NetworkDetector {
+  readonly #options: NetworkDetectorOptions;
+  readonly #machine: NetworkHost;
   readonly #versions = new Map<string, Promise<string>>();
 
-  constructor(options: AbilityOptions, machine: NetworkMachine) {
+  constructor(options: NetworkDetectorOptions, machine: NetworkHost) {
     this.#options = options;
     this.#machine = machine;
   }
 
-  async look(): Promise<NetworkAbilities> {
-    const folders = pluginFolders(this.#options.cniPath);
-    const plugins = await listPlugins(folders);
-    const { networks, problems } = await readNetworks(this.#options.cniConfigDir);
+  async look(): Promise<NetworkSupport> {
+    const directories = cniPluginDirectories(this.#options.cniPath);
+    const plugins = await listPlugins(directories);
+    const { networks, problems } = await readCniNetworks(this.#options.cniConfigDir);
     const missing = bridgePlugins.filter((name) => !plugins.has(name));
     const problem = await machineProblem(this.#machine);
     return {
-      bridgeProblem: problem ?? (missing.length > 0 ? missingPlugins(missing, folders) : ''),
+      bridgeProblem: problem ?? (missing.length > 0 ? missingPlugins(missing, directories) : ''),
       // Without the host's networking tools, no network can be joined.
       cniNetworks: problem === undefined ? [...networks.keys()] : [],
       problems,
@@ -48,7 +48,7 @@ export class NetworkScout {
 
   /** Returns the CNI plugins' versions by name. Each plugin is run once. */
   async versions(): Promise<Readonly<Record<string, string>>> {
-    const plugins = await listPlugins(pluginFolders(this.#options.cniPath));
+    const plugins = await listPlugins(cniPluginDirectories(this.#options.cniPath));
     const versions = await Promise.all(
       [...plugins].map(async ([name, path]) => [name, await this.#versionOf(path)] as const),
     );
@@ -77,7 +77,7 @@ export function pluginVersion(said: string): string {
   return own ?? protocols.split(',').at(-1)?.trim() ?? '';
 }
 
-async function machineProblem(machine: NetworkMachine): Promise<string | undefined> {
+async function machineProblem(machine: NetworkHost): Promise<string | undefined> {
   if (!machine.isRoot) return 'the agent does not run as root';
   if (!(await machine.hasProgram('ip'))) return 'the "ip" command is missing: install the package iproute2';
   if (!(await machine.hasProgram('nsenter')))
@@ -88,7 +88,7 @@ async function machineProblem(machine: NetworkMachine): Promise<string | undefin
 }
 
 /** Whether the kernel lacks the bridge module. If no module list is readable, the plugin reports it later. */
-async function lacksBridges({ exists, read }: NetworkMachine): Promise<boolean> {
+async function lacksBridges({ exists, read }: NetworkHost): Promise<boolean> {
   if (await exists('/sys/module/bridge')) return false;
   const release = (await read('/proc/sys/kernel/osrelease'))?.trim();
   const lists = await Promise.all(

@@ -8,14 +8,14 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { AllocatedPortMapping, make } from '@serai/api';
 import { nullLogger, seededRandom } from '#base';
-import type { NamespaceMaker } from '#drivers';
+import type { NetworkNamespaceManager } from '#drivers';
 import { FakeNetworkMachine } from '#testing';
 import { AllocNetworks, type NetworkRequest } from './alloc-networks.ts';
 
 const web = '11111111-1111-4111-8111-111111111111';
 const other = '22222222-2222-4222-8222-222222222222';
 
-async function setUp(t: TestContext, maker?: NamespaceMaker) {
+async function setUp(t: TestContext, maker?: NetworkNamespaceManager) {
   const stateDir = await mkdtemp(join(tmpdir(), 'serai-networks-'));
   t.after(() => rm(stateDir, { recursive: true, force: true }));
   const machine = await FakeNetworkMachine.create(t);
@@ -180,7 +180,7 @@ test('what could not be taken down is tried again by the next agent', async (t) 
 
 test('a driver that has to make the namespace does, and unmakes it, also when nobody noted what it made', async (t) => {
   const made: string[] = [];
-  const maker: NamespaceMaker = {
+  const maker: NetworkNamespaceManager = {
     mayAdopt: false,
     adopt: async () => null,
     create: async ({ allocId, hostname }) => {
@@ -207,7 +207,7 @@ test('a driver that has to make the namespace does, and unmakes it, also when no
 test('a driver that can gets its tasks into our namespace; one that turns out not to makes its own', async (t) => {
   let adopts = true;
   const asked: string[] = [];
-  const maker: NamespaceMaker = {
+  const maker: NetworkNamespaceManager = {
     mayAdopt: true,
     adopt: async ({ hostname, path }) => {
       asked.push(`adopt ${machine.namespaces.has(path)}`);

@@ -6,23 +6,23 @@ import { createHash } from 'node:crypto';
 import { join } from 'node:path';
 import type { AllocatedPortMapping, AllocNetworkStatus, DNSConfig } from '@serai/api';
 import { AppError, type Logger, type Random } from '#base';
-import type { NamespaceMaker, NetworkNamespace } from '#drivers';
-import { type BridgeOptions, bridgeNetwork, guardBridge } from './bridge-network.ts';
+import type { NetworkNamespaceManager, NetworkNamespace } from '#drivers';
+import { type BridgeOptions, bridgeNetwork, configureBridgeFiltering } from './bridge-network.ts';
 import { networkStatusOf } from './cni/attachment-result.ts';
 import { type CniNetwork, mapsPorts } from './cni/network-config.ts';
-import { findNetwork } from './cni/network-files.ts';
-import { interfaceName, PluginChain } from './cni/plugin-chain.ts';
-import { pluginFolders } from './cni/plugin-folders.ts';
-import type { BridgeTraffic, Family } from './firewall/bridge-traffic.ts';
+import { findCniNetwork } from './cni/network-files.ts';
+import { interfaceName, CniPluginChain } from './cni/plugin-chain.ts';
+import { cniPluginDirectories } from './cni/plugin-folders.ts';
+import type { BridgeTraffic, IpFamily } from './firewall/bridge-traffic.ts';
 import { Firewall } from './firewall/firewall.ts';
 import { UdpFlows } from './firewall/udp-flows.ts';
-import { Lanes, Turns, together } from './lanes.ts';
-import type { NetworkMachine } from './machine.ts';
-import { isOurs, makeNamespace, namespacePath, removeNamespace, setParameters } from './namespaces.ts';
-import { type NetworkRecord, NetworkRecords, tornRecord } from './network-record.ts';
+import { WarmUpSemaphore, KeyedMutex, settleAll } from './lanes.ts';
+import type { NetworkHost } from './machine.ts';
+import { isClientNamespace, makeNamespace, namespacePath, removeNamespace, setNamespaceSysctls } from './namespaces.ts';
+import { type NetworkRecord, NetworkRecordStore, placeholderRecord } from './network-record.ts';
 import { freeHostPorts, readListeners } from './node-listeners.ts';
 import { type HostPort, hostPorts, openPorts, portMappings, publishedPorts } from './ports.ts';
-import { noFiles, type TaskFiles, writeTaskFiles } from './task-files.ts';
+import { noNetworkFiles, type TaskNetworkFiles, writeTaskFiles } from './task-files.ts';
 
 /** Maximum number of allocations whose CNI plugins run concurrently. Further ones wait. */
 const maxAttachmentsAtOnce = 4;
@@ -49,11 +49,11 @@ export interface NetworkOptions {
 }
 
 export interface NetworkDependencies {
-  readonly machine: NetworkMachine;
+  readonly machine: NetworkHost;
   readonly random: Random;
   readonly log: Logger;
   /** Returns a driver's namespace manager, if it creates namespaces itself. */
-  readonly makerOf: (driver: string) => NamespaceMaker | undefined;
+  readonly makerOf: (driver: string) => NetworkNamespaceManager | undefined;
 }
 
 /** The network that an allocation needs: its mode, host name, DNS settings and ports. */
@@ -78,31 +78,31 @@ export interface NetworkRequest {
 export interface GroupNetwork {
   readonly namespace: NetworkNamespace | null;
   readonly status: AllocNetworkStatus | null;
-  readonly files: TaskFiles;
+  readonly files: TaskNetworkFiles;
 }
 
 /** Sets up, restores and tears down the networks of this node's allocations. */
 export class AllocNetworks {
   readonly #options: NetworkOptions;
   readonly #deps: NetworkDependencies;
-  readonly #store: NetworkRecords;
-  readonly #chain: PluginChain;
+  readonly #store: NetworkRecordStore;
+  readonly #chain: CniPluginChain;
   readonly #firewall: Firewall;
   readonly #flows: UdpFlows;
-  readonly #families: readonly Family[];
+  readonly #families: readonly IpFamily[];
   readonly #owner: string;
   /** All networks whose setup has started and that are not yet torn down. */
   readonly #records = new Map<string, NetworkRecord>();
   #lookedForFirewalld = false;
-  readonly #turns = new Turns();
-  readonly #lanes = new Lanes(maxAttachmentsAtOnce);
+  readonly #mutex = new KeyedMutex();
+  readonly #semaphore = new WarmUpSemaphore(maxAttachmentsAtOnce);
 
   constructor(options: NetworkOptions, dependencies: NetworkDependencies) {
     this.#options = options;
     this.#deps = dependencies;
     const { run } = dependencies.machine;
-    this.#store = new NetworkRecords(join(options.stateDir, 'networks'), dependencies.log);
-    this.#chain = new PluginChain({ folders: pluginFolders(options.cniPath) }, { run });
+    this.#store = new NetworkRecordStore(join(options.stateDir, 'networks'), dependencies.log);
+    this.#chain = new CniPluginChain({ directories: cniPluginDirectories(options.cniPath) }, { run });
     this.#owner = createHash('sha256').update(options.stateDir).digest('hex').slice(0, 8);
     this.#flows = new UdpFlows({ run, log: dependencies.log });
     this.#families = options.bridge.subnetIpv6 === '' ? ['ipv4'] : ['ipv4', 'ipv6'];
@@ -117,7 +117,7 @@ export class AllocNetworks {
     const { records, torn } = await this.#store.load();
     for (const record of records) this.#records.set(record.allocId, record);
     const network = bridgeNetwork(this.#options.bridge);
-    for (const allocId of torn) this.#note(tornRecord(allocId, network));
+    for (const allocId of torn) this.#note(placeholderRecord(allocId, network));
   }
 
   /** Returns an allocation's network, or undefined if it uses the host's. */
@@ -131,7 +131,7 @@ export class AllocNetworks {
    * @throws AppError after undoing any partial setup
    */
   async setUp(request: NetworkRequest): Promise<GroupNetwork> {
-    return await this.#turns.take(request.allocId, async () => {
+    return await this.#mutex.take(request.allocId, async () => {
       const before = this.#records.get(request.allocId);
       if (before?.ready && (await this.#isIntact(before))) {
         if (before.mode === 'bridge') await this.#firewall.sync();
@@ -159,7 +159,7 @@ export class AllocNetworks {
 
   /** Tears down an allocation's network. Failures are logged, not thrown. */
   async takeDown(allocId: string): Promise<void> {
-    await this.#turns.take(allocId, async () => {
+    await this.#mutex.take(allocId, async () => {
       const record = this.#records.get(allocId);
       if (record) await this.#takeDown(record);
     });
@@ -173,7 +173,7 @@ export class AllocNetworks {
 
   async #make(request: NetworkRequest): Promise<GroupNetwork> {
     const { allocId, mode, driver, hostname, servicePorts } = request;
-    const isApart = mode !== 'host';
+    const isIsolated = mode !== 'host';
     const network = await this.#networkOf(mode);
     const ports = await this.#hostPorts(request, network);
     const capabilities = { portMappings: portMappings(ports) };
@@ -181,16 +181,16 @@ export class AllocNetworks {
       allocId,
       mode,
       driver,
-      namespace: isApart && this.#makesNamespace(driver) ? this.#ownNamespace(request) : null,
+      namespace: isIsolated && this.#makesNamespace(driver) ? this.#ownNamespace(request) : null,
       attachment: network && { allocId, network, capabilities, args: request.args, result: null },
       status: null,
-      files: noFiles,
+      files: noNetworkFiles,
       ports,
       servicePorts,
       ready: false,
     };
     await this.#keep(record);
-    if (isApart)
+    if (isIsolated)
       record = (await this.#makeOurs(record, hostname)) ?? (await this.#makeTheirs(record, hostname));
     const files = await this.#writeFiles(record, request);
     record = { ...record, files, ready: true };
@@ -214,7 +214,7 @@ export class AllocNetworks {
     await makeNamespace(this.#deps.machine.run, namespace.path);
     if (driver === null) return await this.#connect(record);
     // Docker creates none of this namespace, so its defaults are set here. They are in place before any task starts.
-    await setParameters(this.#deps.machine.run, namespace.path, containerParameters).catch((error: unknown) =>
+    await setNamespaceSysctls(this.#deps.machine.run, namespace.path, containerParameters).catch((error: unknown) =>
       this.#deps.log.warn('containers need capabilities for low ports and ping in this network', {
         alloc_id: allocId,
         error,
@@ -222,7 +222,7 @@ export class AllocNetworks {
     );
     const adopting = this.#deps.makerOf(driver)?.adopt({ allocId, hostname, path: namespace.path });
     const connecting = this.#connect(record);
-    await together(connecting, adopting ?? Promise.resolve());
+    await settleAll(connecting, adopting ?? Promise.resolve());
     const [connected, adopted] = [await connecting, await adopting];
     if (adopted) return this.#note({ ...connected, namespace: adopted });
     await this.#takeDown(connected);
@@ -242,18 +242,18 @@ export class AllocNetworks {
   async #connect(record: NetworkRecord): Promise<NetworkRecord> {
     const { attachment: before, namespace, mode } = record;
     if (!before || !namespace) return record;
-    const result = await this.#lanes.run(() => this.#chain.add(before, namespace.path));
+    const result = await this.#semaphore.run(() => this.#chain.add(before, namespace.path));
     const attachment = { ...before, result };
     const added = this.#note({ ...record, attachment });
     const connected = this.#note({ ...added, status: networkStatusOf(result, interfaceName) });
     if (mode !== 'bridge') return connected;
     void this.#lookForFirewalld();
-    await together(
-      guardBridge(this.#deps.machine, this.#options.bridge.name, attachment),
+    await settleAll(
+      configureBridgeFiltering(this.#deps.machine, this.#options.bridge.name, attachment),
       this.#firewall.sync(),
     );
     if (!this.#families.includes('ipv6'))
-      await setParameters(this.#deps.machine.run, namespace.path, withoutIpv6);
+      await setNamespaceSysctls(this.#deps.machine.run, namespace.path, withoutIpv6);
     for (const family of this.#families)
       await this.#flows.resetPorts(family, publishedPorts(connected, family));
     return connected;
@@ -278,7 +278,7 @@ export class AllocNetworks {
     const { bridge, cniConfigDir } = this.#options;
     return mode === 'bridge'
       ? bridgeNetwork(bridge)
-      : await findNetwork(cniConfigDir, mode.slice('cni/'.length));
+      : await findCniNetwork(cniConfigDir, mode.slice('cni/'.length));
   }
 
   async #hostPorts({ mode, ports }: NetworkRequest, network: CniNetwork | null): Promise<HostPort[]> {
@@ -287,10 +287,10 @@ export class AllocNetworks {
     return freeHostPorts(ports, await readListeners(this.#deps.machine), this.#options);
   }
 
-  async #writeFiles(record: NetworkRecord, request: NetworkRequest): Promise<TaskFiles> {
+  async #writeFiles(record: NetworkRecord, request: NetworkRequest): Promise<TaskNetworkFiles> {
     const { allocId, mode, hostname, dns, hosts } = request;
     return await writeTaskFiles(this.#deps.machine, {
-      folder: this.#store.folder(allocId),
+      directory: this.#store.directory(allocId),
       hostname: mode === 'host' ? undefined : hostname,
       status: record.status,
       dns,
@@ -325,7 +325,7 @@ export class AllocNetworks {
       // Without the namespace, plugins can't find their own rules.
       () => attachment && mode !== 'bridge' && path === '' && this.#firewall.forget(allocId),
       () => driver !== null && makerOf(driver)?.destroy(allocId, namespace),
-      () => namespace && isOurs(namespace.path) && removeNamespace(machine, namespace.path),
+      () => namespace && isClientNamespace(namespace.path) && removeNamespace(machine, namespace.path),
       () => {
         this.#records.delete(allocId);
         return mode === 'bridge' && this.#firewall.sync();
@@ -361,7 +361,7 @@ export class AllocNetworks {
     await this.#store.save(this.#note(record));
   }
 
-  #traffic(family: Family): BridgeTraffic | undefined {
+  #traffic(family: IpFamily): BridgeTraffic | undefined {
     const { name, subnet, subnetIpv6 } = this.#options.bridge;
     const users = [...this.#records.values()].filter(({ mode }) => mode === 'bridge');
     if (users.length === 0) return undefined;

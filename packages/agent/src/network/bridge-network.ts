@@ -3,8 +3,8 @@
 // firewall/ decide which traffic may pass.
 
 import { type CniNetwork, isObject } from './cni/network-config.ts';
-import type { Attachment } from './cni/plugin-chain.ts';
-import type { NetworkMachine } from './machine.ts';
+import type { CniAttachment } from './cni/plugin-chain.ts';
+import type { NetworkHost } from './machine.ts';
 import { mustRun } from './program.ts';
 
 /** The name, subnets and hairpin mode of the bridge for allocations. */
@@ -50,10 +50,10 @@ const frameRules = '/proc/sys/net/bridge/bridge-nf-call';
  * Makes traffic between allocations pass the firewall: with br_netfilter if available, and otherwise by isolating the
  * bridge ports and routing through the host. Also makes published ports reachable on the host's loopback.
  */
-export async function guardBridge(
-  machine: NetworkMachine,
+export async function configureBridgeFiltering(
+  machine: NetworkHost,
   bridge: string,
-  { result }: Attachment,
+  { result }: CniAttachment,
 ): Promise<void> {
   const settings = `/proc/sys/net/ipv4/conf/${bridge}`;
   await machine.set(`${settings}/route_localnet`, '1');
@@ -70,7 +70,7 @@ export async function guardBridge(
 }
 
 /** Loads br_netfilter if needed, without enabling it for other bridges. */
-async function canFilterFrames({ exists, run, set }: NetworkMachine): Promise<boolean> {
+async function canFilterFrames({ exists, run, set }: NetworkHost): Promise<boolean> {
   const families = ['iptables', 'ip6tables', 'arptables'];
   if (await exists(`${frameRules}-iptables`)) return true;
   await run({ file: 'modprobe', args: ['br_netfilter'] }).catch(() => {});

@@ -5,6 +5,6 @@
 export * from './abilities.ts';
 export * from './alloc-networks.ts';
 export type { BridgeOptions } from './bridge-network.ts';
-export { type NetworkMachine, networkMachine } from './machine.ts';
-export { runProgram } from './program.ts';
-export type { TaskFiles } from './task-files.ts';
+export { type NetworkHost, networkHost } from './machine.ts';
+export { runHostCommand } from './program.ts';
+export type { TaskNetworkFiles } from './task-files.ts';

@@ -2,7 +2,7 @@
 // Concurrency limits for network setup.
 
 /** Runs asynchronous work one at a time per key. Different keys run concurrently. */
-export class Turns {
+export class KeyedMutex {
   readonly #last = new Map<string, Promise<unknown>>();
 
   async take<T>(key: string, work: () => Promise<T>): Promise<T> {
@@ -18,13 +18,13 @@ export class Turns {
 }
 
 /** Waits for all promises to settle, and then throws the first failure, so that all their effects can be undone. */
-export async function together(...work: readonly Promise<unknown>[]): Promise<void> {
+export async function settleAll(...work: readonly Promise<unknown>[]): Promise<void> {
   const failure = (await Promise.allSettled(work)).find(({ status }) => status === 'rejected');
   if (failure?.status === 'rejected') throw failure.reason;
 }
 
 /** A semaphore that admits one caller until the first succeeds, since that one creates shared state, and then `count`. */
-export class Lanes {
+export class WarmUpSemaphore {
   readonly #count: number;
   readonly #waiting: (() => void)[] = [];
   #running = 0;

@@ -4,11 +4,11 @@
 import { access, readdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { isNamespace } from './namespaces.ts';
-import { programPath, type RunProgram, runProgram } from './program.ts';
+import { commandSearchPath, type RunHostCommand, runHostCommand } from './program.ts';
 
 /** The host commands and kernel files that allocation networking uses. */
-export interface NetworkMachine {
-  readonly run: RunProgram;
+export interface NetworkHost {
+  readonly run: RunHostCommand;
   /** Returns undefined if the file is missing. */
   readonly read: (path: string) => Promise<string | undefined>;
   /** Writes a kernel setting under /proc/sys or /sys. */
@@ -23,19 +23,19 @@ export interface NetworkMachine {
 }
 
 /** The real host, for allocation networking. */
-export const networkMachine: NetworkMachine = {
-  run: runProgram,
+export const networkHost: NetworkHost = {
+  run: runHostCommand,
   read: (path) => readFile(path, 'utf8').catch(() => undefined),
   set: (path, value) => writeFile(path, value),
   isNamespace,
   exists,
   hasProgram: async (name) => {
-    const found = await Promise.all(programPath().map((folder) => exists(join(folder, name))));
+    const found = await Promise.all(commandSearchPath().map((directory) => exists(join(directory, name))));
     return found.includes(true);
   },
   isRunning: async (name) => {
     const pids = (await readdir('/proc').catch(() => [])).filter((entry) => /^\d+$/.test(entry));
-    const names = await Promise.all(pids.map((pid) => networkMachine.read(`/proc/${pid}/comm`)));
+    const names = await Promise.all(pids.map((pid) => networkHost.read(`/proc/${pid}/comm`)));
     return names.some((each) => each?.trim() === name);
   },
   isRoot: process.getuid?.() === 0,

@@ -3,9 +3,9 @@
 
 import { rm, statfs } from 'node:fs/promises';
 import { basename, join } from 'node:path';
-import { mustRun, type RunProgram } from './program.ts';
+import { mustRun, type RunHostCommand } from './program.ts';
 
-const namespaceFolder = '/run/netns';
+const namespaceDirectory = '/run/netns';
 /** Identifies Serai's namespaces in `ip netns`. */
 const namePrefix = 'serai-';
 /** The kernel's NSFS_MAGIC. */
@@ -13,16 +13,16 @@ const namespaceFileSystem = 0x6e736673;
 
 /** Returns the path for a new network namespace. `unique` keeps it distinct from a lost predecessor that still has processes. */
 export function namespacePath(allocId: string, unique: string): string {
-  return join(namespaceFolder, `${namePrefix}${allocId}-${unique}`);
+  return join(namespaceDirectory, `${namePrefix}${allocId}-${unique}`);
 }
 
 /** Whether a network namespace was created by the client rather than by a driver. */
-export function isOurs(path: string): boolean {
-  return path.startsWith(join(namespaceFolder, namePrefix));
+export function isClientNamespace(path: string): boolean {
+  return path.startsWith(join(namespaceDirectory, namePrefix));
 }
 
 /** Creates a network namespace with its loopback interface up. @throws AppError with the output of `ip` */
-export async function makeNamespace(run: RunProgram, path: string): Promise<void> {
+export async function makeNamespace(run: RunHostCommand, path: string): Promise<void> {
   const name = basename(path);
   await mustRun(run, { file: 'ip', args: ['netns', 'add', name] });
   await mustRun(run, { file: 'ip', args: ['-n', name, 'link', 'set', 'lo', 'up'] });
@@ -32,8 +32,8 @@ export async function makeNamespace(run: RunProgram, path: string): Promise<void
  * Writes kernel parameters inside a namespace, by their paths below /proc/sys/net. One that this kernel lacks is skipped.
  * @throws AppError when a write fails.
  */
-export async function setParameters(
-  run: RunProgram,
+export async function setNamespaceSysctls(
+  run: RunHostCommand,
   path: string,
   parameters: Readonly<Record<string, string>>,
 ): Promise<void> {
@@ -45,7 +45,7 @@ export async function setParameters(
 
 /** Unbinds a network namespace. The kernel frees it when its last process exits. */
 export async function removeNamespace(
-  { run, isNamespace: isThere }: { readonly run: RunProgram; readonly isNamespace: typeof isNamespace },
+  { run, isNamespace: isThere }: { readonly run: RunHostCommand; readonly isNamespace: typeof isNamespace },
   path: string,
 ): Promise<void> {
   if (await isThere(path)) await mustRun(run, { file: 'ip', args: ['netns', 'delete', basename(path)] });

@@ -8,9 +8,9 @@ import { join } from 'node:path';
 import { type Logger, writeFileAtomic } from '#base';
 import type { NetworkNamespace } from '#drivers';
 import type { CniNetwork } from './cni/network-config.ts';
-import type { Attachment } from './cni/plugin-chain.ts';
+import type { CniAttachment } from './cni/plugin-chain.ts';
 import type { HostPort } from './ports.ts';
-import { noFiles, type TaskFiles } from './task-files.ts';
+import { noNetworkFiles, type TaskNetworkFiles } from './task-files.ts';
 
 const StoredNetwork = struct('network', {
 mode: str,
@@ -41,9 +41,9 @@ export interface NetworkRecord {
   readonly driver: string | null;
   /** Null if there is none, or none yet. */
   readonly namespace: NetworkNamespace | null;
-  readonly attachment: Attachment | null;
+  readonly attachment: CniAttachment | null;
   readonly status: AllocNetworkStatus | null;
-  readonly files: TaskFiles;
+  readonly files: TaskNetworkFiles;
   readonly ports: readonly HostPort[];
   /** Numeric ports that services advertise on the allocation's own address. */
   readonly servicePorts: readonly number[];
@@ -52,7 +52,7 @@ export interface NetworkRecord {
 }
 
 /** Returns a stand-in for an unreadable network record. The allocation ID is enough to release a bridge address. */
-export function tornRecord(allocId: string, network: CniNetwork): NetworkRecord {
+export function placeholderRecord(allocId: string, network: CniNetwork): NetworkRecord {
   return {
     allocId,
     mode: 'bridge',
@@ -60,7 +60,7 @@ export function tornRecord(allocId: string, network: CniNetwork): NetworkRecord 
     namespace: null,
     attachment: { allocId, network, capabilities: {}, args: {}, result: null },
     status: null,
-    files: noFiles,
+    files: noNetworkFiles,
     ports: [],
     servicePorts: [],
     ready: false,
@@ -92,7 +92,7 @@ const fileName = 'network.json';
 const allocId = /^[0-9a-f-]{36}$/;
 
 /** Stores the network records of allocations on disk. */
-export class NetworkRecords {
+export class NetworkRecordStore {
   readonly #dir: string;
   readonly #log: Logger;
 
@@ -102,7 +102,7 @@ export class NetworkRecords {
   }
 
   /** Returns the directory for an allocation's network files. */
-  folder(id: string): string {
+  directory(id: string): string {
     return join(this.#dir, id);
   }
 
@@ -112,7 +112,7 @@ export class NetworkRecords {
     const torn: string[] = [];
     for (const id of (await readdir(this.#dir).catch(() => [])).filter((name) => allocId.test(name))) {
       try {
-        records.push(decodeRecord(id, await readFile(join(this.folder(id), fileName), 'utf8')));
+        records.push(decodeRecord(id, await readFile(join(this.directory(id), fileName), 'utf8')));
       } catch (error) {
         this.#log.warn('failed to read a network record', { alloc_id: id, error });
         torn.push(id);
@@ -122,11 +122,11 @@ export class NetworkRecords {
   }
 
   async save(record: NetworkRecord): Promise<void> {
-    const path = join(this.folder(record.allocId), fileName);
+    const path = join(this.directory(record.allocId), fileName);
     await writeFileAtomic(path, JSON.stringify(record), { directoryMode: 0o700 });
   }
 
   async remove(id: string): Promise<void> {
-    await rm(this.folder(id), { recursive: true, force: true });
+    await rm(this.directory(id), { recursive: true, force: true });
   }
 }

@@ -5,11 +5,11 @@
 import { endianness } from 'node:os';
 import type { AllocatedPortMapping } from '@serai/api';
 import { AppError, formatIp, unmapIp } from '#base';
-import type { NetworkMachine } from './machine.ts';
+import type { NetworkHost } from './machine.ts';
 import { type HostPort, hostPorts } from './ports.ts';
 
 /** A socket on the host that accepts TCP or UDP traffic. */
-export interface Listener {
+export interface HostListener {
   /** Empty: all addresses. */
   readonly address: string;
   readonly port: number;
@@ -19,7 +19,7 @@ export interface Listener {
 const tables = { tcp: '0A', tcp6: '0A', udp: '07', udp6: '07' };
 
 /** Lists the host's listening TCP and UDP sockets from /proc/net. */
-export async function readListeners({ read }: Pick<NetworkMachine, 'read'>): Promise<Listener[]> {
+export async function readListeners({ read }: Pick<NetworkHost, 'read'>): Promise<HostListener[]> {
   const found = await Promise.all(
     Object.entries(tables).map(async ([name, state]) => {
       const rows = new RegExp(`^ *\\d+: ([0-9A-F]+):([0-9A-F]{4}) \\S+ ${state} `, 'gm');
@@ -48,7 +48,7 @@ function addressOf(hex: string): string {
  */
 export function freeHostPorts(
   ports: readonly AllocatedPortMapping[],
-  listeners: readonly Listener[],
+  listeners: readonly HostListener[],
   { publishEverywhere }: { readonly publishEverywhere: boolean },
 ): HostPort[] {
   return ports.flatMap((mapping) => {

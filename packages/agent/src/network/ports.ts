@@ -4,7 +4,7 @@
 import { isIP } from 'node:net';
 import type { AllocatedPortMapping, AllocNetworkStatus } from '@serai/api';
 import { AppError } from '#base';
-import type { Family, OpenPort, PublishedPort } from './firewall/bridge-traffic.ts';
+import type { IpFamily, OpenPort, PublishedPort } from './firewall/bridge-traffic.ts';
 
 /** A mapping from a host port to a port in an allocation's network. */
 export interface HostPort {
@@ -55,7 +55,7 @@ interface BridgeUser {
 }
 
 /** Returns the ports to forward to an allocation on the bridge, for one address family. */
-export function publishedPorts({ allocId, status, ports }: BridgeUser, family: Family): PublishedPort[] {
+export function publishedPorts({ allocId, status, ports }: BridgeUser, family: IpFamily): PublishedPort[] {
   const address = addressOf(status, family);
   if (address === undefined) return [];
   return ports
@@ -64,15 +64,15 @@ export function publishedPorts({ allocId, status, ports }: BridgeUser, family: F
 }
 
 /** Returns the ports of an allocation that others on the bridge may reach directly: those that its group declares. */
-export function openPorts({ status, ports, servicePorts }: BridgeUser, family: Family): OpenPort[] {
+export function openPorts({ status, ports, servicePorts }: BridgeUser, family: IpFamily): OpenPort[] {
   const address = addressOf(status, family);
   if (address === undefined) return [];
   const numbers = new Set([...ports.map(({ port }) => port), ...servicePorts]);
   return [...numbers].map((port) => ({ address, port }));
 }
 
-const versions: Readonly<Record<Family, number>> = { ipv4: 4, ipv6: 6 };
+const versions: Readonly<Record<IpFamily, number>> = { ipv4: 4, ipv6: 6 };
 
-function addressOf(status: AllocNetworkStatus | null, family: Family): string | undefined {
+function addressOf(status: AllocNetworkStatus | null, family: IpFamily): string | undefined {
   return [status?.Address, status?.AddressIPv6].find((address) => isIP(address ?? '') === versions[family]);
 }

@@ -5,15 +5,15 @@ import { spawn } from 'node:child_process';
 import { AppError } from '#base';
 
 /** Timeout in milliseconds for a networking command or CNI plugin. After it, the process is killed. */
-export const programTimeoutMs = 60_000;
+export const commandTimeoutMs = 60_000;
 /**
  * Maximum number of bytes kept of each output stream of a networking command. The rest is dropped. A large machine's
  * firewall rules take a few megabytes.
  */
-export const maxProgramOutputBytes = 32 * 1024 * 1024;
+export const maxCommandOutputBytes = 32 * 1024 * 1024;
 
 /** A host command with its arguments, environment and input. */
-export interface Program {
+export interface HostCommand {
   /** A path, or a name to look up in PATH. */
   readonly file: string;
   readonly args?: readonly string[];
@@ -24,7 +24,7 @@ export interface Program {
 }
 
 /** The exit code and output of a host command. */
-export interface ProgramEnd {
+export interface HostCommandResult {
   /** -1 if it was killed. */
   readonly exitCode: number;
   readonly stdout: string;
@@ -32,22 +32,22 @@ export interface ProgramEnd {
 }
 
 /** Runs a host command and resolves when it exits, with any code. @throws AppError `not-found` if it is not installed */
-export type RunProgram = (program: Program) => Promise<ProgramEnd>;
+export type RunHostCommand = (hostCommand: HostCommand) => Promise<HostCommandResult>;
 
 /** System binary directories, which the agent's PATH may lack. */
-const adminFolders = ['/usr/local/sbin', '/usr/sbin', '/sbin', '/usr/local/bin', '/usr/bin', '/bin'];
+const systemDirectories = ['/usr/local/sbin', '/usr/sbin', '/sbin', '/usr/local/bin', '/usr/bin', '/bin'];
 
 /** Returns the directories in which networking commands are searched. */
-export function programPath(): string[] {
-  return [...(process.env['PATH'] ?? '').split(':').filter((folder) => folder !== ''), ...adminFolders];
+export function commandSearchPath(): string[] {
+  return [...(process.env['PATH'] ?? '').split(':').filter((directory) => directory !== ''), ...systemDirectories];
 }
 
 /** Runs a networking command on the host, with a timeout and bounded output. */
-export const runProgram: RunProgram = ({ file, args = [], env = {}, input = '' }) =>
+export const runHostCommand: RunHostCommand = ({ file, args = [], env = {}, input = '' }) =>
   new Promise((resolve, reject) => {
     const child = spawn(file, args, {
-      env: { PATH: programPath().join(':'), ...env },
-      timeout: programTimeoutMs,
+      env: { PATH: commandSearchPath().join(':'), ...env },
+      timeout: commandTimeoutMs,
       killSignal: 'SIGKILL',
       stdio: 'pipe',
     });
@@ -69,24 +69,24 @@ function collect(stream: NodeJS.ReadableStream): () => string {
   let bytes = 0;
   stream.on('data', (chunk: Buffer) => {
     bytes += chunk.length;
-    if (bytes <= maxProgramOutputBytes) chunks.push(chunk);
+    if (bytes <= maxCommandOutputBytes) chunks.push(chunk);
   });
   return () => Buffer.concat(chunks).toString('utf8');
 }
 
 /** Runs a host command and returns its standard output. @throws AppError `internal` with its output if it fails */
-export async function mustRun(run: RunProgram, program: Program): Promise<string> {
-  const { exitCode, stdout, stderr } = await run(program);
+export async function mustRun(run: RunHostCommand, hostCommand: HostCommand): Promise<string> {
+  const { exitCode, stdout, stderr } = await run(hostCommand);
   if (exitCode === 0) return stdout;
-  const said = shortText(stderr) || shortText(stdout) || `exit code ${exitCode}`;
-  throw new AppError('internal', `${[program.file, ...(program.args ?? [])].join(' ')} failed: ${said}`);
+  const output = summarizeOutput(stderr) || summarizeOutput(stdout) || `exit code ${exitCode}`;
+  throw new AppError('internal', `${[hostCommand.file, ...(hostCommand.args ?? [])].join(' ')} failed: ${output}`);
 }
 
 /** Maximum length in characters of a networking command's output when it is quoted in an error. The rest is cut off. */
 const maxQuotedLength = 600;
 
 /** Shortens a command's output to one line for an error message. */
-export function shortText(text: string): string {
+export function summarizeOutput(text: string): string {
   const line = text.trim().replace(/(?<!\s)\s*\n\s*/g, '; ');
   return line.length > maxQuotedLength ? `${line.slice(0, maxQuotedLength)}…` : line;
 }

@@ -4,7 +4,7 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { AllocNetworkStatus, DNSConfig } from '@serai/api';
-import type { NetworkMachine } from './machine.ts';
+import type { NetworkHost } from './machine.ts';
 import { hostsFile } from './names/hosts-file.ts';
 import { resolvConf } from './names/resolv-conf.ts';
 
@@ -12,7 +12,7 @@ import { resolvConf } from './names/resolv-conf.ts';
 const upstreamServers = '/run/systemd/resolve/resolv.conf';
 
 /** Paths of the hosts and resolver files that are mounted into an allocation's tasks. */
-export interface TaskFiles {
+export interface TaskNetworkFiles {
   /** Null to use the host's. */
   readonly hosts: string | null;
   readonly resolvConf: string | null;
@@ -21,10 +21,10 @@ export interface TaskFiles {
 }
 
 /** Leaves tasks with the host's own /etc/hosts and /etc/resolv.conf. */
-export const noFiles: TaskFiles = { hosts: null, resolvConf: null, lostServers: [] };
+export const noNetworkFiles: TaskNetworkFiles = { hosts: null, resolvConf: null, lostServers: [] };
 
 export interface TaskFilesInput {
-  readonly folder: string;
+  readonly directory: string;
   /** The network namespace's host name. Undefined on the host network. */
   readonly hostname: string | undefined;
   readonly status: AllocNetworkStatus | null;
@@ -35,24 +35,24 @@ export interface TaskFilesInput {
 
 /** Writes an allocation's hosts and resolver files, and returns their paths. */
 export async function writeTaskFiles(
-  machine: Pick<NetworkMachine, 'read'>,
-  { folder, hostname, status, dns, hosts }: TaskFilesInput,
-): Promise<TaskFiles> {
+  machine: Pick<NetworkHost, 'read'>,
+  { directory, hostname, status, dns, hosts }: TaskFilesInput,
+): Promise<TaskNetworkFiles> {
   const resolver = resolvConf({
     host: (await machine.read('/etc/resolv.conf')) ?? '',
     upstream: (await machine.read(upstreamServers)) ?? '',
     wanted: firstOf(dns, status?.DNS),
-    isApart: hostname !== undefined,
+    isIsolated: hostname !== undefined,
   });
-  const files: TaskFiles = {
-    hosts: hostname === undefined ? null : join(folder, 'hosts'),
-    resolvConf: join(folder, 'resolv.conf'),
+  const files: TaskNetworkFiles = {
+    hosts: hostname === undefined ? null : join(directory, 'hosts'),
+    resolvConf: join(directory, 'resolv.conf'),
     lostServers: resolver.lost,
   };
-  await writeFile(join(folder, 'resolv.conf'), resolver.text, { mode: 0o644 });
+  await writeFile(join(directory, 'resolv.conf'), resolver.text, { mode: 0o644 });
   if (hostname !== undefined) {
     const addresses = [status?.Address, status?.AddressIPv6].filter((each) => each !== undefined);
-    await writeFile(join(folder, 'hosts'), hostsFile(hostname, [...new Set(addresses)], hosts), {
+    await writeFile(join(directory, 'hosts'), hostsFile(hostname, [...new Set(addresses)], hosts), {
       mode: 0o644,
     });
   }

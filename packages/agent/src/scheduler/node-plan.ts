@@ -5,7 +5,7 @@ import type { Allocation, Node } from '@serai/api';
 import {
   addNodeUsage,
   allocResourcesTotal,
-  heldDevices,
+  devicesInUse,
   isClientTerminal,
   isTerminal,
   nodeAvailableResources,
@@ -119,9 +119,9 @@ function devicesFit(
   running: readonly Allocation[],
   added: readonly Allocation[],
 ): NodePlanVerdict | undefined {
-  const held = heldDevices(running);
+  const held = devicesInUse(running);
   for (const alloc of added)
-    for (const device of heldDevices([alloc])) {
+    for (const device of devicesInUse([alloc])) {
       if (held.has(device)) return refused(`device ${device}`);
       held.add(device);
     }

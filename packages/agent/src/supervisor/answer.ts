@@ -2,7 +2,7 @@
 // Parses a supervisor's reply to a start request.
 
 import { AppError } from '#base';
-import { type Started, startFailure } from './start-failure.ts';
+import { type StartingProcess, startFailure } from './start-failure.ts';
 import type { ProcessRecord } from './state-files.ts';
 
 /** The process name of supervisor helpers, as `ps` shows it. */
@@ -11,10 +11,10 @@ export const helperArgv0 = 'serai-supervisor';
  * Maximum size in bytes of a supervisor's reply. Further input is dropped, since a real supervisor never sends that
  * much.
  */
-export const maxAnswerBytes = 512;
+export const maxSupervisorReplyBytes = 512;
 
 /** Parses `ok <pid> <start> <supervisor pid> <supervisor start>`. @throws AppError for `error <step> <errno>` */
-export function parseAnswer(answer: string, spec: Started): Omit<ProcessRecord, 'bootId'> {
+export function parseStartReply(answer: string, spec: StartingProcess): Omit<ProcessRecord, 'bootId'> {
   const ok = /^ok (\d+) (\d+) (\d+) (\d+)\n$/.exec(answer);
   if (ok) {
     const [pid = 0, startTicks = 0, supervisorPid = 0, supervisorStartTicks = 0] = ok.slice(1).map(Number);
@@ -26,7 +26,7 @@ export function parseAnswer(answer: string, spec: Started): Omit<ProcessRecord, 
 }
 
 /** Returns the error for a process that hangs while starting, such as on a dead network mount. */
-export function notStarted({ command }: Started, timeoutMs: number): AppError {
+export function startTimeoutError({ command }: StartingProcess, timeoutMs: number): AppError {
   return new AppError(
     'timeout',
     `${JSON.stringify([command].flat()[0])} did not start within ${timeoutMs / 1000} s`,

@@ -5,7 +5,7 @@ import { readFileSync } from 'node:fs';
 import { AppError } from '#base';
 
 /** A Unix account with its numeric IDs and home directory. */
-export interface Identity {
+export interface UserIdentity {
   readonly name: string;
   readonly uid: number;
   readonly gid: number;
@@ -21,7 +21,7 @@ const maxGroups = 1024;
  * Resolves a user name or ID from the contents of /etc/passwd and /etc/group.
  * @throws AppError `invalid` when there is no such user.
  */
-export function resolveIdentity(user: string, passwd: string, group: string): Identity {
+export function resolveIdentity(user: string, passwd: string, group: string): UserIdentity {
   const entries = passwd.split('\n').map((line) => line.split(':'));
   const isNumber = /^\d{1,10}$/.test(user);
   const entry =
@@ -45,7 +45,7 @@ export function resolveIdentity(user: string, passwd: string, group: string): Id
 }
 
 /** Resolves a user name or ID on this host. @throws AppError `invalid` if there is no such user */
-export async function lookUpIdentity(user: string): Promise<Identity> {
+export async function lookUpIdentity(user: string): Promise<UserIdentity> {
   return resolveIdentity(user, readFileSync('/etc/passwd', 'utf8'), groupsText());
 }
 

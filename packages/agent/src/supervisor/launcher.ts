@@ -9,7 +9,7 @@ import { connect, type Socket } from 'node:net';
 import { join } from 'node:path';
 import type { Duplex } from 'node:stream';
 import { AppError, type Clock } from '#base';
-import { helperArgv0, parseAnswer } from './answer.ts';
+import { helperArgv0, parseStartReply } from './answer.ts';
 import type { ProcessSpec } from './spec.ts';
 
 export interface LauncherOptions {
@@ -26,7 +26,7 @@ export interface HelperStart {
 }
 
 /** The connections to a helper that runs a session. */
-export interface SessionLines {
+export interface SessionConnections {
   readonly control: Duplex;
   readonly stdin: Socket;
   readonly stdout: Socket;
@@ -66,13 +66,13 @@ export class Launcher {
     return await this.#open('t', start);
   }
 
-  async startSession(start: HelperStart): Promise<SessionLines> {
+  async startSession(start: HelperStart): Promise<SessionConnections> {
     const control = await this.#open('s', start);
     const opened: Socket[] = [control];
     try {
       const line = await firstLine(control);
       const pid = /^session (\d+)\n$/.exec(line)?.[1];
-      if (pid === undefined) parseAnswer(line, start.spec);
+      if (pid === undefined) parseStartReply(line, start.spec);
       const fd = takeSocket(join(this.#options.directory, `session-${pid}`));
       try {
         // The helper accepts them in this order.

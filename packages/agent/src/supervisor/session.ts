@@ -3,13 +3,13 @@
 
 import type { Duplex, Readable, Writable } from 'node:stream';
 import { AppError, type Clock } from '#base';
-import { maxAnswerBytes, notStarted, parseAnswer } from './answer.ts';
+import { maxSupervisorReplyBytes, startTimeoutError, parseStartReply } from './answer.ts';
 import type { Launcher } from './launcher.ts';
-import { type SessionSpec, type TerminalSize, terminalSide } from './spec.ts';
+import { type SessionSpec, type TerminalSize, clampTerminalSize } from './spec.ts';
 import { decodeStatus } from './state-files.ts';
 
 /** How the process of a supervisor session exited. */
-export interface SessionEnd {
+export interface SessionExit {
   /** 128 + signal if a signal killed it, or -1 if unknown (see `error`). */
   readonly exitCode: number;
   /** The signal that killed it, or 0. */
@@ -21,7 +21,7 @@ export interface SessionEnd {
 export const sessionLostMessage = 'the helper of the session was killed; exit status unknown';
 
 /** A supervised process whose input and output the agent is attached to. It dies with the agent. */
-export class Session {
+export class SupervisorSession {
   readonly pid: number;
   /** Write errors are ignored, since the process may close its input. */
   readonly stdin: Writable;
@@ -30,9 +30,9 @@ export class Session {
   /** Empty with a terminal, which has only one output. */
   readonly stderr: Readable;
   readonly #control: Duplex;
-  readonly #end: Promise<SessionEnd>;
+  readonly #end: Promise<SessionExit>;
 
-  constructor(pid: number, streams: SessionStreams, end: Promise<SessionEnd>) {
+  constructor(pid: number, streams: SessionStreams, end: Promise<SessionExit>) {
     this.pid = pid;
     this.stdin = streams.stdin;
     this.stdout = streams.stdout;
@@ -43,8 +43,8 @@ export class Session {
 
   /** Resizes the terminal, if there is one. The process receives SIGWINCH. */
   resize(size: TerminalSize): void {
-    const rows = terminalSide(size.rows);
-    const columns = terminalSide(size.columns);
+    const rows = clampTerminalSize(size.rows);
+    const columns = clampTerminalSize(size.columns);
     if (rows === 0 || columns === 0 || !this.#control.writable) return;
     const message = Buffer.alloc(5, 'W');
     message.writeUInt16BE(rows, 1);
@@ -58,7 +58,7 @@ export class Session {
   }
 
   /** Resolves when all its processes have exited and all output is available. */
-  wait(): Promise<SessionEnd> {
+  wait(): Promise<SessionExit> {
     return this.#end;
   }
 }
@@ -80,20 +80,20 @@ interface Opening {
 }
 
 /** Starts a process in a supervisor session. @throws AppError that says why it could not be started */
-export async function openSession(opening: Opening, clock: Clock): Promise<Session> {
+export async function openSession(opening: Opening, clock: Clock): Promise<SupervisorSession> {
   const { launcher, helper, spec, input, timeoutMs } = opening;
   const streams = await launcher.startSession({ helper, spec });
   const { control, stdin, stdout, stderr } = streams;
   const all = [stdin, stdout, stderr, control];
   for (const stream of all) stream.on('error', () => {});
   const late = Promise.withResolvers<never>();
-  const timer = clock.after(timeoutMs, () => late.reject(notStarted(spec, timeoutMs)));
+  const timer = clock.after(timeoutMs, () => late.reject(startTimeoutError(spec, timeoutMs)));
   const lines = readLines(control);
   try {
     stdin.write(input);
     const answer = await Promise.race([lines.started, late.promise]);
-    const { pid } = parseAnswer(answer, spec);
-    return new Session(pid, streams, lines.ended);
+    const { pid } = parseStartReply(answer, spec);
+    return new SupervisorSession(pid, streams, lines.ended);
   } catch (error) {
     // A helper that has replied with an error is exiting. Wait, so that nothing is left.
     if (lines.hasAnswered()) await lines.ended;
@@ -107,14 +107,14 @@ export async function openSession(opening: Opening, clock: Clock): Promise<Sessi
 /** Reads the helper's two lines: the start result and the exit status. */
 function readLines(control: Duplex): {
   readonly started: Promise<string>;
-  readonly ended: Promise<SessionEnd>;
+  readonly ended: Promise<SessionExit>;
   readonly hasAnswered: () => boolean;
 } {
   const started = Promise.withResolvers<string>();
-  const ended = Promise.withResolvers<SessionEnd>();
+  const ended = Promise.withResolvers<SessionExit>();
   let text = '';
   control.on('data', (data: Buffer) => {
-    if (text.length < maxAnswerBytes) text += data.toString('latin1');
+    if (text.length < maxSupervisorReplyBytes) text += data.toString('latin1');
     const end = text.indexOf('\n');
     if (end >= 0) started.resolve(text.slice(0, end + 1));
   });

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import { AppError } from '#base';
-import { encodeSession, encodeSpec, type LaunchSpec, maxSpecBytes, terminalSide } from './spec.ts';
+import { encodeSession, encodeSpec, type LaunchSpec, maxSpecBytes, clampTerminalSize } from './spec.ts';
 
 const base: LaunchSpec = {
   stateDir: '/state',
@@ -143,9 +143,9 @@ test('a session says whether it has a terminal, and how large', () => {
 test('a terminal has a size that the kernel takes', () => {
   fc.assert(
     fc.property(fc.oneof(fc.integer(), fc.double(), fc.constant(Number.NaN)), (cells) => {
-      const side = terminalSide(cells);
+      const side = clampTerminalSize(cells);
       assert.ok(Number.isInteger(side) && side >= 0 && side <= 65_535);
     }),
   );
-  assert.deepEqual([80, 70_000, 0, -1, 1.5].map(terminalSide), [80, 65_535, 0, 0, 0]);
+  assert.deepEqual([80, 70_000, 0, -1, 1.5].map(clampTerminalSize), [80, 65_535, 0, 0, 0]);
 });

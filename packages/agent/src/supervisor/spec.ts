@@ -4,7 +4,7 @@
 // never appear on a command line or in a file.
 
 import { AppError } from '#base';
-import type { Identity } from './identity.ts';
+import type { UserIdentity } from './identity.ts';
 import type { RuntimeCgroup } from './system/cgroup.ts';
 
 /** Where and how a supervisor writes a task's rotated log files. */
@@ -33,11 +33,11 @@ export interface ProcessSpec {
   /** Absolute path. */
   readonly workDir: string;
   /** Defaults to the agent's user. */
-  readonly identity?: Pick<Identity, 'uid' | 'gid' | 'groups'> | undefined;
+  readonly identity?: Pick<UserIdentity, 'uid' | 'gid' | 'groups'> | undefined;
   /** The network namespace file to join. Defaults to the agent's namespace. */
   readonly network?: string | undefined;
   /** In a container, the seccomp filter as hex-encoded BPF. Undefined allows all system calls. */
-  readonly callRules?: string | undefined;
+  readonly seccompFilter?: string | undefined;
 }
 
 /**
@@ -125,14 +125,14 @@ export function encodeSession(spec: SessionSpec): Buffer {
   const fields = new Fields();
   fields.add('x', spec.terminal ? 't' : 'p', 'mode');
   if (spec.terminal) {
-    fields.add('R', String(terminalSide(spec.terminal.rows)), 'rows');
-    fields.add('W', String(terminalSide(spec.terminal.columns)), 'columns');
+    fields.add('R', String(clampTerminalSize(spec.terminal.rows)), 'rows');
+    fields.add('W', String(clampTerminalSize(spec.terminal.columns)), 'columns');
   }
   return fields.addProcess(spec, spec.cgroupPath).encode();
 }
 
 /** Clamps a terminal's row or column count. An invalid value becomes 0, the kernel's default. */
-export function terminalSide(cells: number): number {
+export function clampTerminalSize(cells: number): number {
   return Number.isInteger(cells) && cells > 0 ? Math.min(cells, maxTerminalSide) : 0;
 }
 
@@ -162,7 +162,7 @@ class Fields {
     this.addPath('d', spec.workDir, 'working directory');
     if (cgroupPath !== undefined) this.addPath('C', cgroupPath, 'cgroup');
     if (spec.network !== undefined) this.addPath('w', spec.network, 'network namespace');
-    if (spec.callRules !== undefined) this.add('B', spec.callRules, 'system calls');
+    if (spec.seccompFilter !== undefined) this.add('B', spec.seccompFilter, 'system calls');
     if (spec.identity) {
       this.add('u', String(spec.identity.uid), 'user id');
       this.add('g', String(spec.identity.gid), 'group id');

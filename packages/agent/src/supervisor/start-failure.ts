@@ -7,7 +7,7 @@ import { AppError, type ErrorCode, isResourceExhaustion } from '#base';
 import type { LaunchSpec, ProcessSpec } from './spec.ts';
 
 /** The specification of a task or session that is being started. A session has no logs or state directory. */
-export type Started = ProcessSpec & Partial<Pick<LaunchSpec, 'logs' | 'stateDir'>>;
+export type StartingProcess = ProcessSpec & Partial<Pick<LaunchSpec, 'logs' | 'stateDir'>>;
 
 export interface StartFailure {
   /** The step's name in native/supervisor.c. */
@@ -19,7 +19,7 @@ export interface StartFailure {
 const { errno } = constants;
 
 /** Returns the error for a process that a supervisor failed to start. */
-export function startFailure(failure: StartFailure, spec: Started): AppError {
+export function startFailure(failure: StartFailure, spec: StartingProcess): AppError {
   const [code, message] = explain(failure, spec);
   const short = isResourceExhaustion(
     Object.assign(new Error(), { code: getSystemErrorMap().get(-failure.errno)?.[0] }),
@@ -29,7 +29,7 @@ export function startFailure(failure: StartFailure, spec: Started): AppError {
   });
 }
 
-function explain({ step, errno: number }: StartFailure, spec: Started): [ErrorCode, string] {
+function explain({ step, errno: number }: StartFailure, spec: StartingProcess): [ErrorCode, string] {
   const reason = reasonOf(number);
   switch (step) {
     case 'exec':
@@ -68,7 +68,7 @@ function explain({ step, errno: number }: StartFailure, spec: Started): [ErrorCo
   }
 }
 
-function explainExec(number: number, spec: Started): [ErrorCode, string] {
+function explainExec(number: number, spec: StartingProcess): [ErrorCode, string] {
   const tried = [spec.command].flat();
   const command = JSON.stringify(tried[0]);
   if (tried.length > 1 && (number === errno.ENOENT || number === errno.EACCES))

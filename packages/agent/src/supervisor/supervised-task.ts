@@ -25,7 +25,7 @@ const endingPauseMs = 20;
 export const supervisorKilledMessage = 'supervisor was killed; exit status unknown';
 
 /** How a supervised task exited. */
-export interface TaskEnd {
+export interface TaskExit {
   /** 128 + signal if a signal killed it. */
   readonly exitCode: number;
   /** The signal that killed it, or 0. */
@@ -41,7 +41,7 @@ export interface TaskEnd {
 }
 
 /** The state directory and process record that identify a supervised task. */
-export interface TaskIdentity {
+export interface SupervisedTaskRef {
   readonly stateDir: string;
   readonly record: ProcessRecord;
 }
@@ -56,15 +56,15 @@ export interface TaskDependencies {
 
 /** The agent's handle on a task that runs under a supervisor. */
 export class SupervisedTask {
-  readonly identity: TaskIdentity;
+  readonly identity: SupervisedTaskRef;
   readonly #deps: TaskDependencies;
   readonly #gone = Promise.withResolvers<void>();
   #socket: Socket | undefined;
   #isGone = false;
   #waiters = 0;
-  #end: Promise<TaskEnd> | undefined;
+  #end: Promise<TaskExit> | undefined;
 
-  constructor(identity: TaskIdentity, deps: TaskDependencies) {
+  constructor(identity: SupervisedTaskRef, deps: TaskDependencies) {
     this.identity = identity;
     this.#deps = deps;
   }
@@ -100,7 +100,7 @@ export class SupervisedTask {
   }
 
   /** Resolves when the task and all it left behind are gone. Rejects only when aborted. */
-  async wait(signal?: AbortSignal): Promise<TaskEnd> {
+  async wait(signal?: AbortSignal): Promise<TaskExit> {
     await this.#untilGone(signal);
     this.#end ??= this.#readEnd();
     return await this.#end;
@@ -189,7 +189,7 @@ export class SupervisedTask {
       if (stat.startTicks >= record.startTicks) sendKill(stat.pid);
   }
 
-  async #readEnd(): Promise<TaskEnd> {
+  async #readEnd(): Promise<TaskExit> {
     const record = parseExitRecord(await this.#readExit());
     if (!record && !(await this.#isCopy())) {
       await this.killLeftovers();
@@ -256,7 +256,7 @@ export class SupervisedTask {
   }
 }
 
-const unknownEnd: TaskEnd = {
+const unknownEnd: TaskExit = {
   // No task can exit with this code, so it is never mistaken for success.
   exitCode: -1,
   signal: 0,
@@ -266,7 +266,7 @@ const unknownEnd: TaskEnd = {
   error: supervisorKilledMessage,
 };
 
-function endOf(record: ExitRecord): TaskEnd {
+function endOf(record: ExitRecord): TaskExit {
   const { maxRssBytes, oomKills, droppedLogBytes } = record;
   return { ...decodeStatus(record.status), maxRssBytes, oomKills, droppedLogBytes };
 }

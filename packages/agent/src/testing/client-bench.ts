@@ -21,7 +21,7 @@ import {
 import { MetricsRegistry, nullLogger, seededRandom } from '#base';
 import { Client, type ClientOptions, clientDefaults } from '#client';
 import type { Device } from '#drivers';
-import type { NetworkMachine } from '#network';
+import type { NetworkHost } from '#network';
 import { LocalCaller, Router } from '#rpc';
 import { advanceUntil } from './advance-until.ts';
 import { FakeDriver, FakeDrivers, FakeTasks } from './fake-driver.ts';
@@ -48,10 +48,10 @@ export class ClientBench {
   driver: FakeDriver;
   client: Client;
   readonly #options: Partial<ClientOptions>;
-  readonly #networkMachine: NetworkMachine | undefined;
+  readonly #networkMachine: NetworkHost | undefined;
   #life = 0;
 
-  private constructor(dir: string, options: Partial<ClientOptions>, networkMachine?: NetworkMachine) {
+  private constructor(dir: string, options: Partial<ClientOptions>, networkMachine?: NetworkHost) {
     this.dir = dir;
     this.#networkMachine = networkMachine;
     this.#options = options;
@@ -63,7 +63,7 @@ export class ClientBench {
   static async create(
     t: TestContext,
     options: Partial<ClientOptions> = {},
-    networkMachine?: NetworkMachine,
+    networkMachine?: NetworkHost,
   ): Promise<ClientBench> {
     const dir = await mkdtemp(join(tmpdir(), 'serai-bench-'));
     const bench = new ClientBench(dir, options, networkMachine);

@@ -7,9 +7,9 @@ import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import type { TestContext } from 'node:test';
 import { AppError } from '#base';
-import type { NetworkMachine } from '#network';
+import type { NetworkHost } from '#network';
 
-type Run = NetworkMachine['run'];
+type Run = NetworkHost['run'];
 type ProgramEnd = Awaited<ReturnType<Run>>;
 
 const done = (stdout = ''): ProgramEnd => ({ exitCode: 0, stdout, stderr: '' });
@@ -22,7 +22,7 @@ export interface PluginCall {
   readonly config: Readonly<Record<string, unknown>>;
 }
 
-export class FakeNetworkMachine implements NetworkMachine {
+export class FakeNetworkMachine implements NetworkHost {
   /** a folder with programs that are never run */
   readonly cniPath: string;
   /** paths of those that exist */
@@ -62,13 +62,13 @@ export class FakeNetworkMachine implements NetworkMachine {
     if (args.length === 0 && file.startsWith(this.cniPath)) return done(`CNI ${name} plugin v1.1.1\n`);
     return done();
   };
-  readonly read: NetworkMachine['read'] = async (path) => this.files.get(path);
-  readonly set: NetworkMachine['set'] = async () => {};
-  readonly isNamespace: NetworkMachine['isNamespace'] = async (path) => this.namespaces.has(path);
-  readonly exists: NetworkMachine['exists'] = async () => true;
-  readonly hasProgram: NetworkMachine['hasProgram'] = async (name) => !this.missingPrograms.has(name);
+  readonly read: NetworkHost['read'] = async (path) => this.files.get(path);
+  readonly set: NetworkHost['set'] = async () => {};
+  readonly isNamespace: NetworkHost['isNamespace'] = async (path) => this.namespaces.has(path);
+  readonly exists: NetworkHost['exists'] = async () => true;
+  readonly hasProgram: NetworkHost['hasProgram'] = async (name) => !this.missingPrograms.has(name);
 
-  readonly isRunning: NetworkMachine['isRunning'] = async () => false;
+  readonly isRunning: NetworkHost['isRunning'] = async () => false;
 
   /** The machine starts anew: what was in memory is gone, addresses in use are on the disk. */
   reboot(): void {

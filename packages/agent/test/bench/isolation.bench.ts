@@ -6,7 +6,7 @@ import { spawnSync } from 'node:child_process';
 import { globSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { callPolicy } from '../../src/drivers/isolated/seccomp/call-policy.ts';
+import { syscallPolicy } from '../../src/drivers/isolated/seccomp/call-policy.ts';
 import { DevAgent, percentile } from './submit/dev-agent.ts';
 
 const rounds = 40;
@@ -27,7 +27,7 @@ function copyBundle(): void {
   config.process.args = ['/bin/sleep', '300'];
   config.linux.cgroupsPath += '-bare';
   // what the agent sets by itself, as runtimes are told it
-  const { allowed } = callPolicy(['net_bind_service']);
+  const { allowed } = syscallPolicy(['net_bind_service']);
   const rest = ['clone', 'socket', 'personality'];
   config.linux.seccomp = {
     defaultAction: 'SCMP_ACT_ERRNO',

@@ -22,7 +22,7 @@ import { splitHostPort } from '#config';
 import type { DriverRegistry } from '#drivers';
 import { DirectoryLock, nodeDisk } from '#engine';
 import type { Authenticator, HttpDependencies, HttpServer } from '#http';
-import { networkMachine } from '#network';
+import { networkHost } from '#network';
 import { LocalCaller, Router, type RpcCaller, type ServersCaller } from '#rpc';
 import { LogFile } from '#runtime';
 import type { Server } from '#server';
@@ -344,7 +344,7 @@ async function startClient(
     log,
     metrics,
     ...parts,
-    networkMachine,
+    networkHost,
     ...(consul ? { consul } : {}),
     catalogToken: () => late.catalog?.defaultToken() ?? '',
     insight,

@@ -18,7 +18,7 @@ import {
   type RunProgram,
   rpcSource,
 } from '#consul';
-import { runProgram } from '#network';
+import { runHostCommand } from '#network';
 import type { RpcCaller } from '#rpc';
 import { MovableListener } from '../movable-listener.ts';
 import type { AgentOptions } from '../options.ts';
@@ -26,7 +26,7 @@ import type { AgentOptions } from '../options.ts';
 /** Runs a script check directly, or through the shell that the check names. */
 const runScript: RunProgram = async (args, { shell }) => {
   const [file = '', ...rest] = shell === '' ? args : [shell, '-c', args.join(' ')];
-  const { exitCode, stdout, stderr } = await runProgram({ file, args: rest });
+  const { exitCode, stdout, stderr } = await runHostCommand({ file, args: rest });
   return { exitCode, output: stdout + stderr };
 };
 

@@ -4,7 +4,7 @@
 
 import { text } from 'node:stream/consumers';
 import { AppError, systemClock } from '#base';
-import type { FetchOrder, FetchReport } from '../protocol.ts';
+import type { FetchRequest, FetchReport } from '../protocol.ts';
 import { fetchArtifact } from './fetch.ts';
 
 const report = (line: FetchReport): void => {
@@ -12,9 +12,9 @@ const report = (line: FetchReport): void => {
 };
 
 try {
-  const order = JSON.parse(await text(process.stdin)) as FetchOrder;
+  const request = JSON.parse(await text(process.stdin)) as FetchRequest;
   const [, , directory = '', privateDir = ''] = process.argv;
-  await fetchArtifact(order, directory, { clock: systemClock, report, privateDir });
+  await fetchArtifact(request, directory, { clock: systemClock, report, privateDir });
   report({ kind: 'done' });
 } catch (error) {
   const { code, message } = AppError.from(error);

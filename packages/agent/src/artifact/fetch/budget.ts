@@ -5,7 +5,7 @@ import { AppError } from '#base';
 import { type FetchLimits, limitKeys } from '../protocol.ts';
 
 /** Counts an artifact's downloaded bytes, unpacked bytes and files against the client's limits. */
-export class Budget {
+export class DownloadBudget {
   readonly #limits: FetchLimits;
   readonly #used = { downloadBytes: 0, unpackedBytes: 0, files: 0 };
 

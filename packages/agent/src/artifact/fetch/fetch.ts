@@ -7,15 +7,15 @@ import { glob, mkdir, open, readdir, realpath, rename, rm, stat } from 'node:fs/
 import { basename, join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { AppError, type Clock } from '#base';
-import { type FetchOrder, type FetchReport, fetchedName, scratchName } from '../protocol.ts';
-import { type ArtifactSource, parseSource } from '../source/artifact-source.ts';
+import { type FetchRequest, type FetchReport, fetchResultName, fetchScratchName } from '../protocol.ts';
+import { type ArtifactSource, parseArtifactSource } from '../source/artifact-source.ts';
 import { type Checksum, findChecksum, type KnownHash } from '../source/checksum-text.ts';
-import { shown } from '../source/detect.ts';
-import { Budget } from './budget.ts';
+import { redactedSource } from '../source/detect.ts';
+import { DownloadBudget } from './budget.ts';
 import { decompressed } from './decompress.ts';
 import { cloneRepository } from './git.ts';
-import { downloadFile, downloadText, type HttpOrder, HttpRefusal } from './http-download.ts';
-import { entryPath } from './links.ts';
+import { downloadFile, downloadText, type HttpDownloadRequest, HttpStatusError } from './http-download.ts';
+import { safeEntryPath } from './links.ts';
 import { openBucket } from './s3.ts';
 import { TreeWriter } from './tree-writer.ts';
 import { unpack } from './unpack.ts';
@@ -34,39 +34,39 @@ export interface FetchDependencies {
 
 /** Downloads, verifies and unpacks an artifact into `<directory>/content`. */
 export async function fetchArtifact(
-  order: FetchOrder,
+  request: FetchRequest,
   directory: string,
   deps: FetchDependencies,
 ): Promise<void> {
-  const source = parseSource(order.source, order.options);
-  const work = new Work(order, source, { ...deps, directory });
+  const source = parseArtifactSource(request.source, request.options);
+  const work = new Work(request, source, { ...deps, directory });
   await mkdir(work.scratch, { recursive: true });
   if (source.getter === 'git') await work.clone();
   else if (source.getter === 's3') await work.readBucket();
-  else await work.download({ url: source.url, headers: order.headers, insecure: order.insecure });
+  else await work.download({ url: source.url, headers: request.headers, insecure: request.insecure });
   await rm(work.scratch, { recursive: true, force: true });
 }
 
 class Work {
   readonly scratch: string;
   readonly #content: string;
-  readonly #order: FetchOrder;
+  readonly #request: FetchRequest;
   readonly #source: ArtifactSource;
   readonly #deps: FetchDependencies;
-  readonly #budget: Budget;
+  readonly #budget: DownloadBudget;
   #received = 0;
 
   constructor(
-    order: FetchOrder,
+    request: FetchRequest,
     source: ArtifactSource,
     deps: FetchDependencies & { readonly directory: string },
   ) {
-    this.#order = order;
+    this.#request = request;
     this.#source = source;
     this.#deps = deps;
-    this.#budget = new Budget(order.limits);
-    this.scratch = join(deps.directory, scratchName);
-    this.#content = join(deps.directory, fetchedName);
+    this.#budget = new DownloadBudget(request.limits);
+    this.scratch = join(deps.directory, fetchScratchName);
+    this.#content = join(deps.directory, fetchResultName);
   }
 
   async clone(): Promise<void> {
@@ -74,23 +74,23 @@ class Work {
     if (source.checksum)
       throw new AppError('invalid', 'a repository has no checksum: pin a commit instead with ref = "<commit>"');
     const into = join(this.scratch, 'repository');
-    const { insecure, knownHosts } = this.#order;
+    const { insecure, knownHosts } = this.#request;
     const { clock, privateDir } = this.#deps;
     const budget = this.#budget;
     const onSize = (bytes: number): void => this.#deps.report({ kind: 'progress', bytes, totalBytes: null });
     await cloneRepository({ source, into, privateDir, knownHosts, insecure, budget, onSize }, clock);
-    await this.#takeFolder(into);
+    await this.#takeDirectory(into);
   }
 
   async readBucket(): Promise<void> {
-    const { mode, insecure } = this.#order;
+    const { mode, insecure } = this.#request;
     const bucket = openBucket(this.#source, { insecure, env: process.env });
-    const isFolder = mode === 'dir' || bucket.key.endsWith('/');
-    if (!isFolder || this.#source.archive) {
+    const isDirectory = mode === 'dir' || bucket.key.endsWith('/');
+    if (!isDirectory || this.#source.archive) {
       try {
-        return await this.download(await bucket.order(bucket.key));
+        return await this.download(await bucket.request(bucket.key));
       } catch (error) {
-        if (!(error instanceof HttpRefusal && error.httpStatus === 404 && mode === 'any')) throw error;
+        if (!(error instanceof HttpStatusError && error.httpStatus === 404 && mode === 'any')) throw error;
       }
     }
     const prefix = `${bucket.key.replace(/\/$/, '')}/`;
@@ -101,11 +101,11 @@ class Work {
       // Some stores list directories as objects.
       if (key.endsWith('/')) continue;
       this.#budget.add('files', 1);
-      const path = await writer.prepare(entryPath(key.slice(prefix.length)));
-      await this.#get(await bucket.order(key), path, gzipName.test(key));
+      const path = await writer.prepare(safeEntryPath(key.slice(prefix.length)));
+      await this.#get(await bucket.request(key), path, gzipName.test(key));
       found += 1;
     }
-    const name = shown(this.#source.url.href);
+    const name = redactedSource(this.#source.url.href);
     if (found === 0 && mode === 'dir')
       throw new AppError(
         'invalid',
@@ -114,27 +114,27 @@ class Work {
     if (found === 0) throw new AppError('unavailable', `there is neither an object nor a directory ${name}`);
   }
 
-  async download(from: HttpOrder): Promise<void> {
+  async download(from: HttpDownloadRequest): Promise<void> {
     const { archive, checksum, fileName } = this.#source;
-    const { mode } = this.#order;
+    const { mode } = this.#request;
     if (mode === 'dir' && !archive)
       throw new AppError(
         'invalid',
-        `${shown(from.url.href)} is one file: mode = "dir" is for archives and directories; use "file" or "any"`,
+        `${redactedSource(from.url.href)} is one file: mode = "dir" is for archives and directories; use "file" or "any"`,
       );
     const file = join(this.scratch, 'download');
     await this.#get(from, file, archive?.compression === 'gz' || gzipName.test(fileName));
     if (checksum) await this.#verify(file, checksum);
-    const name = this.#order.fileName || fileName;
+    const name = this.#request.fileName || fileName;
     if (!archive) return await this.#takeFile(file, name);
     const into = join(this.scratch, 'unpacked');
     await mkdir(into);
     const plain = mode === 'file' ? name : name.replace(/\.[^.]+$/, '');
     await unpack(file, { kind: archive, into, fileName: plain, budget: this.#budget });
-    await this.#takeFolder(into);
+    await this.#takeDirectory(into);
   }
 
-  async #get(from: HttpOrder, path: string, expectsGzip: boolean): Promise<void> {
+  async #get(from: HttpDownloadRequest, path: string, expectsGzip: boolean): Promise<void> {
     // The first chunk is reported immediately.
     let reported = Number.NEGATIVE_INFINITY;
     const before = this.#received;
@@ -161,18 +161,18 @@ class Work {
     if (digest !== wanted.digest)
       throw new AppError(
         'invalid',
-        `${shown(this.#source.url.href)} does not match its checksum: its ${wanted.hash} is ${digest}, expected ${wanted.digest}`,
+        `${redactedSource(this.#source.url.href)} does not match its checksum: its ${wanted.hash} is ${digest}, expected ${wanted.digest}`,
       );
   }
 
   async #published(address: string): Promise<KnownHash> {
     const url = URL.parse(address);
-    if (!url) throw new AppError('invalid', `checksum file ${JSON.stringify(shown(address))} is not a URL`);
-    const { insecure, headers } = this.#order;
+    if (!url) throw new AppError('invalid', `checksum file ${JSON.stringify(redactedSource(address))} is not a URL`);
+    const { insecure, headers } = this.#request;
     const own = url.origin === this.#source.url.origin && this.#source.getter === 'http' ? headers : {};
     const found = findChecksum(await downloadText({ url, headers: own, insecure }), this.#source.fileName);
     if (!found)
-      throw new AppError('invalid', `${shown(address)} has no checksum for ${this.#source.fileName}`);
+      throw new AppError('invalid', `${redactedSource(address)} has no checksum for ${this.#source.fileName}`);
     return found;
   }
 
@@ -182,27 +182,27 @@ class Work {
   }
 
   /** Moves the selected subdirectory into place. In `file` mode, it must contain exactly one file. */
-  async #takeFolder(root: string): Promise<void> {
+  async #takeDirectory(root: string): Promise<void> {
     const wanted = await this.#chosen(root);
-    const isFolder = (await stat(wanted)).isDirectory();
-    if (this.#order.mode !== 'file') {
-      if (isFolder) await rename(wanted, this.#content);
+    const isDirectory = (await stat(wanted)).isDirectory();
+    if (this.#request.mode !== 'file') {
+      if (isDirectory) await rename(wanted, this.#content);
       else await this.#takeFile(wanted, basename(wanted));
       return;
     }
-    const file = isFolder ? await onlyFile(wanted) : wanted;
-    await this.#takeFile(file, this.#order.fileName || basename(file));
+    const file = isDirectory ? await onlyFile(wanted) : wanted;
+    await this.#takeFile(file, this.#request.fileName || basename(file));
   }
 
   async #chosen(root: string): Promise<string> {
-    const { folder } = this.#source;
-    if (folder === '') return root;
-    const pattern = entryPath(folder);
+    const { subdirectory } = this.#source;
+    if (subdirectory === '') return root;
+    const pattern = safeEntryPath(subdirectory);
     const found: string[] = [];
     if (/[*?[]/.test(pattern)) for await (const path of glob(pattern, { cwd: root })) found.push(path);
     else found.push(pattern);
     const problem = (why: string): AppError =>
-      new AppError('invalid', `"//${folder}" of ${shown(this.#source.url.href)} ${why}`);
+      new AppError('invalid', `"//${subdirectory}" of ${redactedSource(this.#source.url.href)} ${why}`);
     if (found.length > 1) throw problem(`matches ${found.length} directories`);
     const path =
       found[0] === undefined ? undefined : await realpath(join(root, found[0])).catch(() => undefined);
@@ -219,7 +219,7 @@ async function decodeGzip(
     scratch,
     expectsGzip,
     budget,
-  }: { readonly scratch: string; readonly expectsGzip: boolean; readonly budget: Budget },
+  }: { readonly scratch: string; readonly expectsGzip: boolean; readonly budget: DownloadBudget },
 ): Promise<void> {
   const decoded = join(scratch, 'decoded');
   // Some servers label every .gz file as encoded. It was only encoded if there is another gzip layer inside.
@@ -242,8 +242,8 @@ async function decodeGzip(
   await rename(decoded, path);
 }
 
-async function onlyFile(folder: string): Promise<string> {
-  const entries = await readdir(folder, { recursive: true, withFileTypes: true });
+async function onlyFile(subdirectory: string): Promise<string> {
+  const entries = await readdir(subdirectory, { recursive: true, withFileTypes: true });
   const [file, ...others] = entries.filter((entry) => !entry.isDirectory());
   if (!file?.isFile() || others.length > 0)
     throw new AppError(

@@ -4,33 +4,33 @@
 import { spawn } from 'node:child_process';
 import { AppError, type Clock } from '#base';
 import type { ArtifactSource } from '../source/artifact-source.ts';
-import { shown } from '../source/detect.ts';
+import { redactedSource } from '../source/detect.ts';
 import { walkTree } from '../tree.ts';
-import type { Budget } from './budget.ts';
+import type { DownloadBudget } from './budget.ts';
 import { gitEnvironment } from './git-environment.ts';
 
 /** Interval in milliseconds between checks of the repository's size during a clone. */
-const lookMs = 2_000;
+const sizeCheckIntervalMs = 2_000;
 /** Maximum number of files and directories in a cloned repository, including its submodules. More fail the download. */
 const maxRepositoryEntries = 1_000_000;
 /** Maximum number of characters of Git's error output shown to users. The rest is cut off. */
-const maxComplaint = 500;
+const maxErrorOutputLength = 500;
 
 /** The source, destination and limits of a Git clone. */
-export interface CloneOrder {
+export interface CloneRequest {
   readonly source: ArtifactSource;
   readonly into: string;
   /** A private directory for keys, which is removed after the download. */
   readonly privateDir: string;
   readonly knownHosts: string;
   readonly insecure: boolean;
-  readonly budget: Budget;
+  readonly budget: DownloadBudget;
   readonly onSize: (bytes: number) => void;
 }
 
 /** Clones a Git repository with its submodules. @throws AppError with git's output, or advice for common causes */
-export async function cloneRepository(order: CloneOrder, clock: Clock): Promise<void> {
-  const { source, into, budget, onSize } = order;
+export async function cloneRepository(request: CloneRequest, clock: Clock): Promise<void> {
+  const { source, into, budget, onSize } = request;
   const ref = source.options.get('ref') ?? '';
   const depth = source.options.get('depth') ?? '';
   if (ref.startsWith('-'))
@@ -38,7 +38,7 @@ export async function cloneRepository(order: CloneOrder, clock: Clock): Promise<
   if (depth !== '' && !/^\d{1,9}$/.test(depth))
     throw new AppError('invalid', `depth = ${JSON.stringify(depth)} is not a number`);
   checkAuthority(source.url);
-  const env = await gitEnvironment({ ...order, sshKey: source.options.get('sshkey') ?? '' });
+  const env = await gitEnvironment({ ...request, sshKey: source.options.get('sshkey') ?? '' });
   const ended = new AbortController();
   const tooLarge = watchSize({ path: into, budget, onSize, clock, signal: ended.signal });
   const run = (...args: string[]): Promise<void> => git(args, { source, env, signal: ended.signal });
@@ -56,7 +56,7 @@ export async function cloneRepository(order: CloneOrder, clock: Clock): Promise<
   };
   try {
     await Promise.race([work(), tooLarge]);
-    await checkSize(into, budget);
+    await checkRepositorySize(into, budget);
   } finally {
     ended.abort();
   }
@@ -69,7 +69,7 @@ function checkAuthority({ protocol, username, hostname, href }: URL): void {
   if (!/^https?:$/.test(protocol) && !isPlain)
     throw new AppError(
       'invalid',
-      `the user or host name of ${shown(href)} has characters that are not allowed`,
+      `the user or host name of ${redactedSource(href)} has characters that are not allowed`,
     );
 }
 
@@ -79,9 +79,9 @@ function git(
 ): Promise<void> {
   return new Promise((resolve, reject) => {
     const child = spawn('git', args, { env, signal, stdio: ['ignore', 'ignore', 'pipe'] });
-    let complaint = '';
+    let errorOutput = '';
     child.stderr.setEncoding('utf8').on('data', (text: string) => {
-      if (complaint.length < maxComplaint * 4) complaint += text;
+      if (errorOutput.length < maxErrorOutputLength * 4) errorOutput += text;
     });
     child.on('error', (error: NodeJS.ErrnoException) =>
       reject(
@@ -93,34 +93,34 @@ function git(
           : error,
       ),
     );
-    child.on('close', (code) => (code === 0 ? resolve() : reject(gitError(source, complaint))));
+    child.on('close', (code) => (code === 0 ? resolve() : reject(gitError(source, errorOutput))));
   });
 }
 
-function gitError(source: ArtifactSource, complaint: string): AppError {
+function gitError(source: ArtifactSource, errorOutput: string): AppError {
   const { hostname: host, port } = source.url;
-  const address = shown(source.url.href);
-  if (/identification has changed/i.test(complaint))
+  const address = redactedSource(source.url.href);
+  if (/identification has changed/i.test(errorOutput))
     return new AppError(
       'unavailable',
       `${host} has a different SSH host key than this node knows: if it was replaced, correct its line in /etc/ssh/ssh_known_hosts; otherwise the connection is being intercepted`,
     );
-  if (/host key verification failed/i.test(complaint))
+  if (/host key verification failed/i.test(errorOutput))
     return new AppError(
       'unavailable',
       `the SSH key of ${host} is not known on this node: check it and add it to /etc/ssh/ssh_known_hosts (ssh-keyscan ${port === '' ? '' : `-p ${port} `}${host})`,
     );
-  if (/permission denied \(publickey/i.test(complaint))
+  if (/permission denied \(publickey/i.test(errorOutput))
     return new AppError(
       'unavailable',
       `${host} rejected the SSH key: provide one that can read ${address} as options { sshkey = … }`,
     );
-  const said = complaint
+  const said = errorOutput
     .trim()
     .split('\n')
-    .map((line) => shown(line))
+    .map((line) => redactedSource(line))
     .join('; ')
-    .slice(0, maxComplaint);
+    .slice(0, maxErrorOutputLength);
   return new AppError(
     'unavailable',
     `git failed to clone ${address}: ${said === '' ? 'no error output' : said}`,
@@ -136,21 +136,21 @@ async function watchSize({
   signal,
 }: {
   readonly path: string;
-  readonly budget: Budget;
+  readonly budget: DownloadBudget;
   readonly onSize: (bytes: number) => void;
   readonly clock: Clock;
   readonly signal: AbortSignal;
 }): Promise<never> {
   for (;;) {
-    await clock.sleep(lookMs, signal).catch(() => new Promise<never>(() => {}));
-    onSize(await checkSize(path, budget));
+    await clock.sleep(sizeCheckIntervalMs, signal).catch(() => new Promise<never>(() => {}));
+    onSize(await checkRepositorySize(path, budget));
   }
 }
 
 /** Returns the bytes of a working tree and its history. @throws AppError `invalid` if it exceeds a limit. */
-export async function checkSize(
+export async function checkRepositorySize(
   path: string,
-  budget: Budget,
+  budget: DownloadBudget,
   maxEntries = maxRepositoryEntries,
 ): Promise<number> {
   let [bytes, entries] = [0, 0];

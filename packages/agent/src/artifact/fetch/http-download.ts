@@ -7,7 +7,7 @@ import { type BlockList, isIP, type LookupFunction } from 'node:net';
 import { pipeline } from 'node:stream/promises';
 import { gunzipSync } from 'node:zlib';
 import { AppError, type HttpStream, openHttp, readBody } from '#base';
-import { shown } from '../source/detect.ts';
+import { redactedSource } from '../source/detect.ts';
 import { metadataAddresses } from './metadata-addresses.ts';
 
 /**
@@ -22,7 +22,7 @@ const maxRedirects = 10;
 export const maxTextBytes = 8 * 1024 * 1024;
 
 /** The URL, headers and TLS setting of an HTTP download. */
-export interface HttpOrder {
+export interface HttpDownloadRequest {
   readonly url: URL;
   readonly headers: Readonly<Record<string, string>>;
   /** Skips certificate verification. */
@@ -32,25 +32,25 @@ export interface HttpOrder {
 }
 
 /** The error for an unsuccessful HTTP status. Its code is `unavailable`, so the download is retried. */
-export class HttpRefusal extends AppError {
+export class HttpStatusError extends AppError {
   readonly httpStatus: number;
   constructor(url: URL, status: number, hint: string) {
-    super('unavailable', `${shown(url.href)} returned ${status}${hint}`);
+    super('unavailable', `${redactedSource(url.href)} returned ${status}${hint}`);
     this.httpStatus = status;
   }
 }
 
 /** Streams a URL to a file. `onBytes` receives each chunk's size and the total if known, and may throw to cancel. */
 export async function downloadFile(
-  order: HttpOrder,
+  request: HttpDownloadRequest,
   path: string,
   onBytes: (count: number, total: number | null) => void,
 ): Promise<{ readonly isGzipEncoded: boolean }> {
-  const answer = await open(order);
-  const length = Number(answer.headers['content-length'] ?? Number.NaN);
+  const response = await open(request);
+  const length = Number(response.headers['content-length'] ?? Number.NaN);
   const total = Number.isSafeInteger(length) ? length : null;
   await pipeline(
-    answer,
+    response,
     async function* (pieces: AsyncIterable<Buffer>) {
       for await (const piece of pieces) {
         onBytes(piece.length, total);
@@ -60,48 +60,48 @@ export async function downloadFile(
     createWriteStream(path, { flags: 'w', mode: 0o644 }),
   ).catch((error: unknown) => {
     if (error instanceof AppError) throw error;
-    throw new AppError('unavailable', `the download of ${shown(order.url.href)} was interrupted: ${textOf(error)}`);
+    throw new AppError('unavailable', `the download of ${redactedSource(request.url.href)} was interrupted: ${textOf(error)}`);
   });
-  return { isGzipEncoded: isGzipEncoded(answer, order) };
+  return { isGzipEncoded: isGzipEncoded(response, request) };
 }
 
 /** As with Go's HTTP client, a job that sets Accept-Encoding itself gets the body as it was sent. */
-function isGzipEncoded(answer: HttpStream, { headers }: HttpOrder): boolean {
+function isGzipEncoded(response: HttpStream, { headers }: HttpDownloadRequest): boolean {
   const isRequested = Object.keys(headers).some((name) => name.toLowerCase() === 'accept-encoding');
-  return !isRequested && /^(x-)?gzip$/i.test(answer.headers['content-encoding'] ?? '');
+  return !isRequested && /^(x-)?gzip$/i.test(response.headers['content-encoding'] ?? '');
 }
 
 /** Downloads a small response, such as a checksum file, as a string. */
-export async function downloadText(order: HttpOrder): Promise<string> {
-  const answer = await open(order);
-  const body = await readBody(answer, {
+export async function downloadText(request: HttpDownloadRequest): Promise<string> {
+  const response = await open(request);
+  const body = await readBody(response, {
     maxBytes: maxTextBytes,
-    error: () => new AppError('invalid', `${shown(order.url.href)} has more than ${maxTextBytes} bytes`),
+    error: () => new AppError('invalid', `${redactedSource(request.url.href)} has more than ${maxTextBytes} bytes`),
   });
-  return (isGzipEncoded(answer, order) ? gunzipSync(body, { maxOutputLength: maxTextBytes }) : body).toString(
+  return (isGzipEncoded(response, request) ? gunzipSync(body, { maxOutputLength: maxTextBytes }) : body).toString(
     'utf8',
   );
 }
 
-async function open(order: HttpOrder): Promise<HttpStream> {
-  let { url, headers } = order;
+async function open(request: HttpDownloadRequest): Promise<HttpStream> {
+  let { url, headers } = request;
   for (let redirects = 0; ; redirects++) {
-    const answer = await ask({ ...order, url, headers });
-    const status = answer.statusCode ?? 0;
-    const { location } = answer.headers;
-    if (status >= 200 && status < 300) return answer;
-    answer.destroy();
+    const response = await send({ ...request, url, headers });
+    const status = response.statusCode ?? 0;
+    const { location } = response.headers;
+    if (status >= 200 && status < 300) return response;
+    response.destroy();
     if (![301, 302, 303, 307, 308].includes(status) || location === undefined)
-      throw new HttpRefusal(url, status, hintFor(status));
+      throw new HttpStatusError(url, status, hintFor(status));
     if (redirects === maxRedirects)
-      throw new AppError('unavailable', `${shown(order.url.href)} redirects more than ${maxRedirects} times`);
+      throw new AppError('unavailable', `${redactedSource(request.url.href)} redirects more than ${maxRedirects} times`);
     const next = URL.parse(location, url.href);
     if (!next || !/^https?:$/.test(next.protocol))
-      throw new AppError('invalid', `${shown(url.href)} redirects to a URL that is not HTTP or HTTPS`);
+      throw new AppError('invalid', `${redactedSource(url.href)} redirects to a URL that is not HTTP or HTTPS`);
     if (url.protocol === 'https:' && next.protocol === 'http:')
       throw new AppError(
         'denied',
-        `${shown(url.href)} redirects to http: an unencrypted download could be tampered with`,
+        `${redactedSource(url.href)} redirects to http: an unencrypted download could be tampered with`,
       );
     // The job's headers may hold tokens, so they are not sent to another origin.
     if (next.origin !== url.origin) headers = {};
@@ -118,16 +118,16 @@ function checkedLookup(check: (address: string) => AppError | undefined): Lookup
     });
 }
 
-async function ask({ url, headers, insecure, denied = metadataAddresses }: HttpOrder): Promise<HttpStream> {
+async function send({ url, headers, insecure, denied = metadataAddresses }: HttpDownloadRequest): Promise<HttpStream> {
   const check = (address: string): AppError | undefined =>
     isIP(address) !== 0 && denied.check(address, isIP(address) === 6 ? 'ipv6' : 'ipv4')
       ? new AppError(
           'denied',
-          `${shown(url.href)} is a cloud metadata service (${address}), which artifacts may not use`,
+          `${redactedSource(url.href)} is a cloud metadata service (${address}), which artifacts may not use`,
         )
       : undefined;
-  const refusal = check(url.hostname.replace(/^\[|\]$/g, ''));
-  if (refusal) throw refusal;
+  const denial = check(url.hostname.replace(/^\[|\]$/g, ''));
+  if (denial) throw denial;
   const { username, password } = url;
   const user = `${decodeURIComponent(username)}:${decodeURIComponent(password)}`;
   return await openHttp({
@@ -144,7 +144,7 @@ async function ask({ url, headers, insecure, denied = metadataAddresses }: HttpO
     mapError: (error) =>
       error instanceof AppError
         ? error
-        : new AppError('unavailable', `can't reach ${shown(url.href)}: ${textOf(error)}`),
+        : new AppError('unavailable', `can't reach ${redactedSource(url.href)}: ${textOf(error)}`),
   });
 }
 

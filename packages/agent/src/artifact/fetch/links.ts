@@ -4,7 +4,7 @@
 import { AppError } from '#base';
 
 /** Normalizes an archive entry's name to a relative path, which is '' for the root. @throws AppError `invalid` for `..` */
-export function entryPath(name: string): string {
+export function safeEntryPath(name: string): string {
   const parts = namesOf(name);
   if (parts.includes('..') || name.includes('\0'))
     throw new AppError('invalid', `the archive has an entry ${JSON.stringify(name)}, which points outside it`);
@@ -16,7 +16,7 @@ export function entryPath(name: string): string {
  * must not go through a link. `..` is allowed only at the start of the target: after a name, which may itself be a link,
  * it could lead anywhere.
  */
-export function staysInside(path: string, target: string): boolean {
+export function symlinkStaysInside(path: string, target: string): boolean {
   const names = namesOf(target);
   const ups = names.lastIndexOf('..') + 1;
   return (

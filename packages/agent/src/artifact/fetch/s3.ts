@@ -5,14 +5,14 @@
 import { AwsV4Signer } from 'aws4fetch';
 import { AppError } from '#base';
 import type { ArtifactSource } from '../source/artifact-source.ts';
-import { downloadText, type HttpOrder } from './http-download.ts';
+import { downloadText, type HttpDownloadRequest } from './http-download.ts';
 
 const defaultRegion = 'us-east-1';
 
 /** Access to the S3 bucket of an artifact source. */
-export interface Bucket {
+export interface S3Bucket {
   /** Returns the signed request for an object. */
-  order(key: string): Promise<HttpOrder>;
+  request(key: string): Promise<HttpDownloadRequest>;
   /** Yields the keys with a prefix. */
   list(prefix: string): AsyncGenerator<string>;
   /** The key that the artifact source names. */
@@ -26,9 +26,9 @@ export function openBucket(
     insecure,
     env,
   }: { readonly insecure: boolean; readonly env: Readonly<Record<string, string | undefined>> },
-): Bucket {
+): S3Bucket {
   const { origin, path, key, region } = placeOf(source.url);
-  const { accessKeyId, secretAccessKey, sessionToken } = credentialsFor(new URL(origin), source.options, env);
+  const { accessKeyId, secretAccessKey, sessionToken } = s3CredentialsFor(new URL(origin), source.options, env);
   if (source.options.has('aws_profile'))
     throw new AppError(
       'unsupported',
@@ -36,7 +36,7 @@ export function openBucket(
     );
   if ((accessKeyId === '') !== (secretAccessKey === ''))
     throw new AppError('invalid', 'S3 credentials need both aws_access_key_id and aws_access_key_secret');
-  const signed = async (url: URL): Promise<HttpOrder> => {
+  const signed = async (url: URL): Promise<HttpDownloadRequest> => {
     if (accessKeyId === '') return { url, headers: {}, insecure };
     const signer = new AwsV4Signer({
       url: url.href,
@@ -52,7 +52,7 @@ export function openBucket(
   const version = source.options.get('version');
   return {
     key,
-    order: async (wanted) => {
+    request: async (wanted) => {
       const url = new URL(`${origin}${path}${wanted.split('/').map(encodeURIComponent).join('/')}`);
       if (version) url.searchParams.set('versionId', version);
       return await signed(url);
@@ -78,7 +78,7 @@ export function openBucket(
  * The job's credentials if it has any, else the node's; never a mixture. The job chooses the host, so the node's go only to
  * Amazon S3 over TLS and to the endpoint that the operator names.
  */
-export function credentialsFor(
+export function s3CredentialsFor(
   store: URL,
   options: ReadonlyMap<string, string>,
   env: Readonly<Record<string, string | undefined>>,

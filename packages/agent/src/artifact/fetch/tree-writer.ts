@@ -4,8 +4,8 @@
 import { link, lstat, mkdir, open, realpath, rm, symlink } from 'node:fs/promises';
 import { basename, dirname, join, relative } from 'node:path';
 import { AppError, type SparseMap } from '#base';
-import type { Budget } from './budget.ts';
-import { entryPath, staysInside } from './links.ts';
+import type { DownloadBudget } from './budget.ts';
+import { safeEntryPath, symlinkStaysInside } from './links.ts';
 
 /** A file, directory or link in a tar or zip archive. */
 export interface ArchiveEntry {
@@ -23,10 +23,10 @@ export interface ArchiveEntry {
 /** Extracts archive entries below a root directory, which must start empty and have no other writer. */
 export class TreeWriter {
   readonly #root: string;
-  readonly #budget: Budget;
+  readonly #budget: DownloadBudget;
   #impliedDirectories = 0;
 
-  constructor(root: string, budget: Budget) {
+  constructor(root: string, budget: DownloadBudget) {
     this.#root = root;
     this.#budget = budget;
   }
@@ -34,7 +34,7 @@ export class TreeWriter {
   /** @throws AppError `invalid` for an entry that leaves the root or exceeds the budget. */
   async add(entry: ArchiveEntry): Promise<void> {
     this.#budget.add('files', 1);
-    const name = entryPath(entry.name);
+    const name = safeEntryPath(entry.name);
     if (entry.kind === 'special' || (entry.kind === 'directory' && name === '')) return;
     const path = await this.prepare(name);
     if (entry.kind === 'directory') {
@@ -46,17 +46,17 @@ export class TreeWriter {
     if (entry.kind === 'file') return await this.#writeFile(path, entry);
     if (entry.kind === 'symlink') {
       // Judged from where the link really is: its name may go through an earlier link.
-      if (!staysInside(relative(await realpath(this.#root), path), entry.target))
+      if (!symlinkStaysInside(relative(await realpath(this.#root), path), entry.target))
         throw leadsOut(name, entry.target);
       return await symlink(entry.target, path);
     }
-    const original = join(this.#root, entryPath(entry.target));
+    const original = join(this.#root, safeEntryPath(entry.target));
     // A hard link to a symbolic link would resolve from another directory.
     if (!(await lstat(original)).isFile()) throw leadsOut(name, entry.target);
     await link(original, path);
   }
 
-  /** Creates the parent directories of a name from `entryPath`, and returns its path with their links resolved. */
+  /** Creates the parent directories of a name from `safeEntryPath`, and returns its path with their links resolved. */
   async prepare(name: string): Promise<string> {
     if (name === '') throw new AppError('invalid', 'the archive has a file without a name');
     const parent = await realpath(join(this.#root, dirname(name))).catch(

@@ -3,22 +3,22 @@
 
 import { AppError, readForeignTar } from '#base';
 import type { ArchiveKind } from '../source/archive-kind.ts';
-import type { Budget } from './budget.ts';
+import type { DownloadBudget } from './budget.ts';
 import { decompressed } from './decompress.ts';
 import { type ArchiveEntry, TreeWriter } from './tree-writer.ts';
 import { readZip } from './zip.ts';
 
 /** The format, destination and limits for unpacking an archive. */
-export interface Unpacking {
+export interface UnpackOptions {
   readonly kind: ArchiveKind;
   readonly into: string;
   /** The name of the result if the download is a single compressed file. */
   readonly fileName: string;
-  readonly budget: Budget;
+  readonly budget: DownloadBudget;
 }
 
 /** Unpacks an archive or a compressed file. @throws AppError `invalid` if it is broken, unsafe or too large */
-export async function unpack(path: string, unpacking: Unpacking): Promise<void> {
+export async function unpack(path: string, unpacking: UnpackOptions): Promise<void> {
   const { kind, budget, into } = unpacking;
   const writer = new TreeWriter(into, budget);
   try {
@@ -34,7 +34,7 @@ export async function unpack(path: string, unpacking: Unpacking): Promise<void> 
   }
 }
 
-async function* entriesOf(path: string, { kind, fileName }: Unpacking): AsyncGenerator<ArchiveEntry> {
+async function* entriesOf(path: string, { kind, fileName }: UnpackOptions): AsyncGenerator<ArchiveEntry> {
   if (kind.container === 'zip') return yield* readZip(path);
   const content = decompressed(path, kind.compression);
   if (kind.container === 'file') {

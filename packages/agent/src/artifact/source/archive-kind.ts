@@ -34,9 +34,9 @@ export const archiveKinds: Readonly<Record<string, ArchiveKind>> = {
 };
 
 /** Returns a file's archive format from the `archive` option or its extension, or undefined. @throws AppError `invalid` */
-export function archiveOf(path: string, wish: string | undefined): ArchiveKind | undefined {
-  if (wish !== undefined && wish !== '') {
-    const name = wish.toLowerCase().replace(/^\./, '');
+export function archiveOf(path: string, option: string | undefined): ArchiveKind | undefined {
+  if (option !== undefined && option !== '') {
+    const name = option.toLowerCase().replace(/^\./, '');
     if (/^(0|f|false)$/.test(name)) return undefined;
     if (!/^(1|t|true)$/.test(name)) {
       const wanted = Object.hasOwn(archiveKinds, name) ? archiveKinds[name] : undefined;
@@ -44,7 +44,7 @@ export function archiveOf(path: string, wish: string | undefined): ArchiveKind |
       const known = Object.keys(archiveKinds).join(', ');
       throw new AppError(
         'invalid',
-        `archive = ${JSON.stringify(wish)} is not a known archive format: use false, or one of ${known}`,
+        `archive = ${JSON.stringify(option)} is not a known archive format: use false, or one of ${known}`,
       );
     }
   }

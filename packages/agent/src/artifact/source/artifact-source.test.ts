@@ -3,13 +3,13 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import { AppError } from '#base';
-import { parseSource } from './artifact-source.ts';
+import { parseArtifactSource } from './artifact-source.ts';
 import { findChecksum } from './checksum-text.ts';
 
 const read = (source: string, options: Record<string, string> = {}): string => {
-  const { getter, url, folder, archive, fileName } = parseSource(source, options);
+  const { getter, url, subdirectory, archive, fileName } = parseArtifactSource(source, options);
   const kind = archive ? ` [${archive.container} ${archive.compression}]` : '';
-  return `${getter} ${url.href}${folder === '' ? '' : ` > ${folder}`} = ${fileName}${kind}`;
+  return `${getter} ${url.href}${subdirectory === '' ? '' : ` > ${subdirectory}`} = ${fileName}${kind}`;
 };
 
 test('sources are read as people write them', () => {
@@ -38,7 +38,7 @@ test('sources are read as people write them', () => {
 });
 
 test('options count as those behind the question mark do', () => {
-  const git = parseSource('github.com/a/b?ref=v1', { sshkey: 'k', depth: '1' });
+  const git = parseArtifactSource('github.com/a/b?ref=v1', { sshkey: 'k', depth: '1' });
   assert.deepEqual(
     [...git.options],
     [
@@ -48,7 +48,7 @@ test('options count as those behind the question mark do', () => {
     ],
   );
   const digest = 'A'.repeat(64);
-  const { checksum } = parseSource('https://x.test/a', { checksum: `sha256:${digest}` });
+  const { checksum } = parseArtifactSource('https://x.test/a', { checksum: `sha256:${digest}` });
   assert.deepEqual(checksum, { kind: 'value', hash: 'sha256', digest: digest.toLowerCase() });
   assert.equal(read('https://x.test/a?x=1', { y: '2 3' }), 'http https://x.test/a?x=1&y=2+3 = a');
 });
@@ -67,9 +67,9 @@ test('what is not supported is refused with the form that is, and without secret
     ['https://x.test/a?filename=../b', /name/],
     ['github.com/who', /<repository>/],
   ];
-  for (const [source, expected] of refusals) assert.throws(() => parseSource(source), expected, source);
+  for (const [source, expected] of refusals) assert.throws(() => parseArtifactSource(source), expected, source);
   assert.throws(
-    () => parseSource('ftp://user:hush@x.test/a?key=hush'),
+    () => parseArtifactSource('ftp://user:hush@x.test/a?key=hush'),
     (error: Error) => !error.message.includes('hush'),
   );
 });
@@ -111,7 +111,7 @@ test('any text is a source or is refused', () => {
   fc.assert(
     fc.property(fc.array(part), fc.dictionary(fc.string(), fc.string()), (parts, options) => {
       try {
-        assert.doesNotMatch(parseSource(parts.join(''), options).fileName, /^(\.\.?)?$|[/\0]/);
+        assert.doesNotMatch(parseArtifactSource(parts.join(''), options).fileName, /^(\.\.?)?$|[/\0]/);
       } catch (error) {
         assert.ok(error instanceof AppError, String(error));
       }

@@ -6,14 +6,14 @@
 import { AppError } from '#base';
 import { type ArchiveKind, archiveOf } from './archive-kind.ts';
 import { type Checksum, parseChecksum } from './checksum-text.ts';
-import { detectAddress, shown } from './detect.ts';
+import { detectAddress, redactedSource } from './detect.ts';
 
 /** A parsed artifact source. */
 export interface ArtifactSource {
   readonly getter: 'http' | 'git' | 's3';
   readonly url: URL;
   /** The subdirectory to take from a repository or archive. Empty for all of it. */
-  readonly folder: string;
+  readonly subdirectory: string;
   /** Undefined if the download is not unpacked. */
   readonly archive: ArchiveKind | undefined;
   readonly checksum: Checksum | undefined;
@@ -31,11 +31,11 @@ const getterOptions: Readonly<Record<ArtifactSource['getter'], readonly string[]
 };
 
 /** Parses an artifact's source and options. @throws AppError `invalid` or `unsupported` that shows the expected form */
-export function parseSource(source: string, given: Readonly<Record<string, string>> = {}): ArtifactSource {
+export function parseArtifactSource(source: string, given: Readonly<Record<string, string>> = {}): ArtifactSource {
   const text = source.trim();
-  const { getter, address, folder, query } = detectAddress(text);
+  const { getter, address, subdirectory, query } = detectAddress(text);
   const url = URL.parse(address);
-  if (!url) throw new AppError('invalid', `artifact source ${JSON.stringify(shown(text))} is not a URL`);
+  if (!url) throw new AppError('invalid', `artifact source ${JSON.stringify(redactedSource(text))} is not a URL`);
   const options = new Map([...new URLSearchParams(query), ...Object.entries(given)]);
   const take = (name: string): string | undefined => {
     const value = options.get(name);
@@ -50,13 +50,13 @@ export function parseSource(source: string, given: Readonly<Record<string, strin
   }
   const found = getter === 'git' ? undefined : archiveOf(url.pathname, archive);
   // Without an archive, `//` is an ordinary part of the path.
-  const isPath = getter === 'http' && folder !== '' && !found;
-  if (isPath) url.pathname = `${url.pathname.replace(/\/$/, '')}//${folder}`;
+  const isPath = getter === 'http' && subdirectory !== '' && !found;
+  if (isPath) url.pathname = `${url.pathname.replace(/\/$/, '')}//${subdirectory}`;
   if (getter !== 'git') for (const [name, value] of options) url.searchParams.append(name, value);
   return {
     getter,
     url,
-    folder: isPath ? '' : folder,
+    subdirectory: isPath ? '' : subdirectory,
     archive: isPath ? archiveOf(url.pathname, archive) : found,
     checksum: checksum === undefined ? undefined : parseChecksum(checksum),
     fileName: checkName(fileName ?? decoded(url.pathname.split('/').findLast((part) => part !== '') ?? '')),

@@ -4,18 +4,18 @@
 import { AppError } from '#base';
 
 /** An artifact source split into getter, URL, subdirectory and query. */
-export interface Address {
+export interface DetectedSource {
   readonly getter: 'http' | 'git' | 's3';
   /** The URL without its query. */
   readonly address: string;
   /** The part after `//`. */
-  readonly folder: string;
+  readonly subdirectory: string;
   readonly query: string;
 }
 
 /** Sites whose addresses without a scheme are repositories. */
 const gitSites = ['github.com', 'gitlab.com', 'bitbucket.org'];
-const bySchemes: Readonly<Record<string, Address['getter']>> = {
+const bySchemes: Readonly<Record<string, DetectedSource['getter']>> = {
   http: 'http',
   https: 'http',
   git: 'git',
@@ -25,27 +25,27 @@ const bySchemes: Readonly<Record<string, Address['getter']>> = {
 const forms = 'https://…, git::https://…, git::ssh://git@host/path, s3::https://host/bucket/key';
 
 /** Removes credentials, query and fragment from an artifact URL, for use in messages. */
-export function shown(source: string): string {
+export function redactedSource(source: string): string {
   return source.replace(/\/\/[^/@\s]*@/, '//').replace(/[?#].*$/s, '');
 }
 
 /** Splits an artifact source and detects its getter. @throws AppError `unsupported` for an unknown scheme */
-export function detectAddress(source: string): Address {
+export function detectAddress(source: string): DetectedSource {
   const [, forced, rest = ''] = /^(?:([A-Za-z0-9]+)::)?(.*)$/s.exec(source) ?? [];
   const [whole = '', query = ''] = splitOnce(rest, '?');
   const full = withScheme(whole);
-  const [address, folder] = splitFolder(full.address);
+  const [address, subdirectory] = splitSubdirectory(full.address);
   const scheme = /^([a-z][a-z0-9+.-]*):\/\//i.exec(address)?.[1]?.toLowerCase() ?? '';
   const getter = getterOf(forced?.toLowerCase() ?? full.getter, { scheme, address, source });
-  return { getter, address, folder, query };
+  return { getter, address, subdirectory, query };
 }
 
 function getterOf(
   wanted: string | undefined,
   { scheme, address, source }: { readonly scheme: string; readonly address: string; readonly source: string },
-): Address['getter'] {
+): DetectedSource['getter'] {
   const known = bySchemes[scheme];
-  const name = JSON.stringify(shown(source));
+  const name = JSON.stringify(redactedSource(source));
   if (scheme === 'file' || source.startsWith('/') || source.startsWith('.') || wanted === 'file')
     throw new AppError('unsupported', `artifact ${name} is a local file on the node: mount a host volume for it`);
   if (wanted === 'gcs' || scheme === 'gs')
@@ -63,7 +63,7 @@ function getterOf(
   return known === 'http' && wanted === undefined && address.endsWith('.git') ? 'git' : known;
 }
 
-function withScheme(text: string): { readonly address: string; readonly getter?: Address['getter'] } {
+function withScheme(text: string): { readonly address: string; readonly getter?: DetectedSource['getter'] } {
   if (/^[a-z][a-z0-9+.-]*:\/\//i.test(text)) return { address: text };
   const scp = /^([^@/\s]+)@([^:/\s]+):\/?(.+)$/.exec(text);
   if (scp) return { address: `ssh://${scp[1]}@${scp[2]}/${scp[3]}`, getter: 'git' };
@@ -75,16 +75,16 @@ function withScheme(text: string): { readonly address: string; readonly getter?:
 
 /** `github.com/who/what/folder` → `https://github.com/who/what.git//folder` */
 function repository(text: string): string {
-  const [before = '', folder = ''] = splitOnce(text, '//');
+  const [before = '', subdirectory = ''] = splitOnce(text, '//');
   const [host, who, what, ...deeper] = before.split('/').filter((part) => part !== '');
   if (who === undefined || what === undefined)
     throw new AppError('invalid', `artifact ${JSON.stringify(text)}: write ${host}/<owner>/<repository>`);
-  const inside = [...deeper, ...folder.split('/')].filter((part) => part !== '').join('/');
+  const inside = [...deeper, ...subdirectory.split('/')].filter((part) => part !== '').join('/');
   const url = `https://${host}/${who}/${what.replace(/\.git$/, '')}.git`;
   return inside === '' ? url : `${url}//${inside}`;
 }
 
-function splitFolder(address: string): [string, string] {
+function splitSubdirectory(address: string): [string, string] {
   const start = address.indexOf('://') + 3;
   const at = start < 3 ? -1 : address.indexOf('//', start);
   return at < 0

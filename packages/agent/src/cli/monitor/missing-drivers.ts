@@ -10,7 +10,7 @@ import {
   type NodeListStub,
   routes,
 } from '@serai/api';
-import { driverAdvice, isUsable } from '#model';
+import { driverAdvice, isDriverUsable } from '#model';
 import type { CommandContext } from '../command.ts';
 import type { Api } from '../connection/api.ts';
 import { isCanceled } from '../failure.ts';
@@ -73,6 +73,6 @@ export function missingDrivers(
 ): string[] {
   const wanted = new Set(groups.flatMap((name) => driversOf(job, name)));
   return [...wanted]
-    .filter((driver) => !nodes.some((node) => isUsable(driver, node)))
+    .filter((driver) => !nodes.some((node) => isDriverUsable(driver, node)))
     .map((driver) => `No client has the driver ${driver}: ${driverAdvice(driver, nodes)}`);
 }

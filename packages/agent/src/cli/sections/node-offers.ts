@@ -2,7 +2,7 @@
 // What a machine can run, and what it lacks: told right after the start, when it is easiest to change.
 
 import { bridgeProblemAttribute, type Node, routes } from '@serai/api';
-import { driverAdvice, isUsable, knownDrivers } from '#model';
+import { driverAdvice, isDriverUsable, knownDrivers } from '#model';
 import type { Api } from '../connection/api.ts';
 import { formatKeyValue } from '../output/ui.ts';
 
@@ -20,7 +20,7 @@ export function offersText({
 }: Pick<Node, 'Name' | 'Drivers' | 'Attributes'>): string {
   const node = { Name, Drivers };
   const names = [...new Set([...Object.keys(knownDrivers), ...Object.keys(Drivers ?? {})])];
-  const found = names.filter((name) => isUsable(name, node));
+  const found = names.filter((name) => isDriverUsable(name, node));
   const missing = Object.keys(knownDrivers).filter((name) => !found.includes(name));
   const bridge = Attributes?.[bridgeProblemAttribute];
   return formatKeyValue([

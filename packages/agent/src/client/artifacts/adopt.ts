@@ -3,7 +3,7 @@
 
 import { readdir, readlink } from 'node:fs/promises';
 import { join, posix } from 'node:path';
-import { staysInside, walkTree } from '#artifact';
+import { symlinkStaysInside, walkTree } from '#artifact';
 import { AppError, SafeDir, type SafeOwner, type SafeStat } from '#base';
 
 export interface Adoption {
@@ -50,7 +50,7 @@ async function inspect(dir: SafeDir, { from, to, secrets, inspect: checksLinks }
     const target = await readlink(path);
     // The secrets directory may be located elsewhere, where `..` means something else.
     const inSecrets = below(secrets.path, place);
-    if (checksLinks && !staysInside(inSecrets ?? place, target))
+    if (checksLinks && !symlinkStaysInside(inSecrets ?? place, target))
       refuse(
         `is a link to ${JSON.stringify(target)}, outside of the ${inSecrets === undefined ? 'allocation' : 'secrets directory'}; client { artifact { disable_artifact_inspection = true } } allows that`,
       );

@@ -2,12 +2,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { maxCheckOutputBytes } from '#checks';
-import { bareSetup } from '#drivers';
+import { emptyTaskSetup } from '#drivers';
 import { FakeExec } from '#testing';
 import { scriptResult } from './script-session.ts';
 
 const session = (): FakeExec =>
-  new FakeExec({ command: ['/check'], ...bareSetup, paths: { taskDir: '/t', localDir: '/t/local' } });
+  new FakeExec({ command: ['/check'], ...emptyTaskSetup, paths: { taskDir: '/t', localDir: '/t/local' } });
 const { signal: never } = new AbortController();
 const tick = () => new Promise<void>((resolve) => setImmediate(resolve));
 

@@ -2,7 +2,7 @@
 // Builds the client's allocation networking and its fingerprinters.
 
 import type { Logger } from '#base';
-import { AllocNetworks, NetworkScout } from '#network';
+import { AllocNetworks, NetworkDetector } from '#network';
 import type { Fingerprinter } from '../fingerprint/fingerprinter.ts';
 import type { ClientDependencies, ClientOptions } from '../options.ts';
 import { networkFingerprinters } from './fingerprinters.ts';
@@ -23,7 +23,7 @@ export function buildNetworks(
   const networks = new AllocNetworks({ stateDir, ...options }, { machine, random, log, makerOf });
   return {
     networks,
-    fingerprinters: networkFingerprinters(new NetworkScout(options, machine), {
+    fingerprinters: networkFingerprinters(new NetworkDetector(options, machine), {
       log,
       mend: () => networks.mend(),
     }),

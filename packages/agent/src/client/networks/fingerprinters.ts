@@ -3,14 +3,14 @@
 
 import { bridgeProblemAttribute, make, NetworkResource, NodeNetworkResource } from '@serai/api';
 import type { Logger } from '#base';
-import type { NetworkScout } from '#network';
+import type { NetworkDetector } from '#network';
 import type { Fingerprint, Fingerprinter } from '../fingerprint/fingerprinter.ts';
 
 /** Plugins are often installed after the agent: so soon it sees them. */
 const networksPeriodMs = 15_000;
 
 export function networkFingerprinters(
-  scout: NetworkScout,
+  scout: NetworkDetector,
   { log, mend }: { readonly log: Logger; readonly mend: () => Promise<void> },
 ): readonly Fingerprinter[] {
   const told = new Set<string>();

@@ -10,7 +10,7 @@ import type {
 } from '@serai/api';
 import { Allocation, AllocDeploymentStatus, decode, TaskState } from '@serai/api';
 import { AppError } from '#base';
-import { bareSetup, type TaskSetup } from '#drivers';
+import { emptyTaskSetup, type TaskSetup } from '#drivers';
 import type { RestartHistory } from '../task/restart-policy.ts';
 
 /** The persisted record of one start of a task by its driver, with the handle for reattaching. */
@@ -100,7 +100,7 @@ function decodeTask(raw: Record<string, unknown>): TaskRecord {
       handle: started['handle'] ?? null,
       setup:
         'setup' in started
-          ? { ...bareSetup, ...(asObject(started['setup'], 'setup') as Partial<TaskSetup>) }
+          ? { ...emptyTaskSetup, ...(asObject(started['setup'], 'setup') as Partial<TaskSetup>) }
           : undefined,
     },
     restarts: {

@@ -9,13 +9,13 @@ import { type TestContext, test } from 'node:test';
 import { AllocNetworkStatus, make, TaskState } from '@serai/api';
 import fc from 'fast-check';
 import { nullLogger } from '#base';
-import { bareSetup } from '#drivers';
+import { emptyTaskSetup } from '#drivers';
 import { mockAlloc, mockJob } from '#testing';
 import { type AllocRecord, decodeRecord, decodeStoredRecord, encodeRecord } from './alloc-record.ts';
 import { AllocStore } from './alloc-store.ts';
 
 const setup = {
-  ...bareSetup,
+  ...emptyTaskSetup,
   env: { NOMAD_TOKEN: 'eyJ', EMPTY: '' },
   user: { name: 'web', uid: 1000, gid: 1000, groups: [1000], home: '/' },
 };

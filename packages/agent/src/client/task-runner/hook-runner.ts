@@ -2,7 +2,7 @@
 // Runs a task's hooks: before each start, while its process runs, and after it exits.
 
 import { AppError, isResourceExhaustion } from '#base';
-import { bareSetup, type TaskSetup } from '#drivers';
+import { emptyTaskSetup, type TaskSetup } from '#drivers';
 import { buildTaskEnv } from '../task/env-builder.ts';
 import { visiblePaths } from '../task/visible-paths.ts';
 import { userOf } from './hooks/task-user.ts';
@@ -19,7 +19,7 @@ export class HookRunner {
   /** In order. @throws AppError with the name of the hook. */
   async prestart(context: TaskContext): Promise<TaskSetup> {
     const own = ownEnv(context);
-    let setup: TaskSetup = { ...bareSetup, env: own };
+    let setup: TaskSetup = { ...emptyTaskSetup, env: own };
     for (const hook of this.#hooks) {
       if (!hook.prestart) continue;
       context.signal.throwIfAborted();
@@ -74,7 +74,7 @@ export class HookRunner {
  */
 export async function setupFromJob(context: TaskContext): Promise<TaskSetup> {
   const env = ownEnv(context);
-  return { ...bareSetup, env, user: await userOf(context, env) };
+  return { ...emptyTaskSetup, env, user: await userOf(context, env) };
 }
 
 /** The values in `env` that don't come from the job or the allocation: tokens and the output of templates. */

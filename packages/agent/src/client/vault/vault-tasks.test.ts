@@ -5,7 +5,7 @@ import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { type Allocation, make, Node, type Task, Vault } from '@serai/api';
 import { AppError, nullLogger, nullMetrics, seededRandom } from '#base';
-import { bareSetup, type TaskSetup } from '#drivers';
+import { emptyTaskSetup, type TaskSetup } from '#drivers';
 import {
   FakeDriver,
   FakeRpc,
@@ -100,14 +100,14 @@ function scene(t: TestContext, block: Partial<Vault> = {}): Scene {
       };
     },
     start: async (hook, signal = new AbortController().signal) =>
-      (await hook.prestart?.(context(signal), bareSetup))?.env ?? {},
+      (await hook.prestart?.(context(signal), emptyTaskSetup))?.env ?? {},
     beside: (hook, recovered = false) => {
       const ended = new AbortController();
       const process = {
         restart: (reason: string) => told.push(reason),
         signal: async (signal: string) => void told.push(signal),
       };
-      const run = { setup: bareSetup, recovered, process } as unknown as Parameters<
+      const run = { setup: emptyTaskSetup, recovered, process } as unknown as Parameters<
         NonNullable<TaskHook['beside']>
       >[1];
       void hook.beside?.(context(ended.signal), run);

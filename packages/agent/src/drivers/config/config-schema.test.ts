@@ -10,8 +10,8 @@ import {
   boolField,
   durationField,
   intField,
-  nearest,
-  readConfig,
+  closestMatch,
+  parseDriverConfig,
   required,
   stringField,
   stringListField,
@@ -30,7 +30,7 @@ const fields = {
 
 function refuses(config: Record<string, unknown>, message: string): void {
   assert.throws(
-    () => readConfig(what, fields, config),
+    () => parseDriverConfig(what, fields, config),
     (error: unknown) => {
       assert.ok(error instanceof AppError);
       assert.equal(error.code, 'invalid');
@@ -41,7 +41,7 @@ function refuses(config: Record<string, unknown>, message: string): void {
 }
 
 test('what is missing gets its default', () => {
-  assert.deepEqual(readConfig(what, fields, { command: 'x', args: null, labels: undefined }), {
+  assert.deepEqual(parseDriverConfig(what, fields, { command: 'x', args: null, labels: undefined }), {
     command: 'x',
     args: [],
     verbose: false,
@@ -60,7 +60,7 @@ test('values are converted as HCL does', () => {
     pause: '1m0.5s',
     labels: [{ a: 1, b: 'x' }],
   };
-  assert.deepEqual(readConfig(what, fields, config), {
+  assert.deepEqual(parseDriverConfig(what, fields, config), {
     command: '8080',
     args: ['a', '1', 'true'],
     verbose: true,
@@ -68,8 +68,8 @@ test('values are converted as HCL does', () => {
     pause: 60_500,
     labels: { a: '1', b: 'x' },
   });
-  assert.equal(readConfig(what, fields, { command: 'x', pause: 5_000_000 }).pause, 5);
-  assert.equal(readConfig(what, fields, { command: 'x', verbose: 'false' }).verbose, false);
+  assert.equal(parseDriverConfig(what, fields, { command: 'x', pause: 5_000_000 }).pause, 5);
+  assert.equal(parseDriverConfig(what, fields, { command: 'x', verbose: 'false' }).verbose, false);
 });
 
 test('an unknown key is named, with the one that was probably meant or those that exist', () => {
@@ -77,14 +77,14 @@ test('an unknown key is named, with the one that was probably meant or those tha
   refuses({ ARGS: [] }, 'unknown key "ARGS" in config of driver test; did you mean "args"?');
   refuses(
     { image: 'x' },
-    'unknown key "image" in config of driver test; known are command, args, verbose, count, pause, labels',
+    'unknown key "image" in config of driver test; valid keys are command, args, verbose, count, pause, labels',
   );
   refuses(
     { [`x${'y'.repeat(10_000)}`]: 1 },
-    `unknown key "x${'y'.repeat(63)}" in config of driver test; known are command, args, verbose, count, pause, labels`,
+    `unknown key "x${'y'.repeat(63)}" in config of driver test; valid keys are command, args, verbose, count, pause, labels`,
   );
   assert.throws(
-    () => readConfig(what, {}, { a: 1 }),
+    () => parseDriverConfig(what, {}, { a: 1 }),
     /unknown key "a" in config of driver test; it takes none/,
   );
 });
@@ -93,10 +93,10 @@ test('keys of every object are not keys of the block', () => {
   for (const key of ['constructor', 'toString', 'hasOwnProperty'])
     refuses(
       { [key]: 'x' },
-      `unknown key "${key}" in ${what}; known are command, args, verbose, count, pause, labels`,
+      `unknown key "${key}" in ${what}; valid keys are command, args, verbose, count, pause, labels`,
     );
   const config: Record<string, unknown> = JSON.parse('{"__proto__": {"command": "x"}}');
-  assert.throws(() => readConfig(what, fields, config), /unknown key "__proto__"/);
+  assert.throws(() => parseDriverConfig(what, fields, config), /unknown key "__proto__"/);
 });
 
 test('a value of the wrong type is shown with what is expected', () => {
@@ -147,7 +147,7 @@ test('any JSON gives a result or an error of ours', () => {
       fc.dictionary(fc.oneof(fc.constantFrom(...Object.keys(fields)), fc.string()), fc.jsonValue()),
       (config) => {
         try {
-          readConfig(what, fields, config);
+          parseDriverConfig(what, fields, config);
         } catch (error) {
           assert.ok(error instanceof AppError);
           assert.equal(error.code, 'invalid');
@@ -158,11 +158,11 @@ test('any JSON gives a result or an error of ours', () => {
 });
 
 test('a suggestion is near, or there is none', () => {
-  assert.equal(nearest('comand', ['args', 'command']), 'command');
-  assert.equal(nearest('arg', ['args', 'command']), 'args');
-  assert.equal(nearest('xyz', ['args', 'command']), undefined);
-  assert.equal(nearest('', ['a']), 'a');
-  assert.equal(nearest('x'.repeat(10_000), ['x']), undefined);
+  assert.equal(closestMatch('comand', ['args', 'command']), 'command');
+  assert.equal(closestMatch('arg', ['args', 'command']), 'args');
+  assert.equal(closestMatch('xyz', ['args', 'command']), undefined);
+  assert.equal(closestMatch('', ['a']), 'a');
+  assert.equal(closestMatch('x'.repeat(10_000), ['x']), undefined);
 });
 
 test('blocks in a block: once or many times, as HCL and JSON have them, with mistakes named by their place', () => {
@@ -172,7 +172,7 @@ test('blocks in a block: once or many times, as HCL and JSON have them, with mis
     mount: blockListField(`"mount" in ${what}`, { target: required(stringField()) }),
     labels: stringMapField(),
   };
-  const read = (config: Record<string, unknown>) => readConfig(what, nested, config);
+  const read = (config: Record<string, unknown>) => parseDriverConfig(what, nested, config);
   assert.deepEqual(read({}), { auth: { user: 'nobody', tries: 1 }, mount: [], labels: {} });
   const expected = { auth: { user: 'ann', tries: 1 }, mount: [{ target: '/a' }], labels: { a: '1', b: '2' } };
   const labels = [{ a: 1 }, { b: 2 }];

@@ -6,7 +6,7 @@ import { parseDuration } from '@serai/api';
 import { AppError } from '#base';
 
 /** The type, default and parser of one key in a driver's `config` block. */
-export interface Field<T> {
+export interface ConfigField<T> {
   /** The type for error messages, such as "a string". */
   readonly expects: string;
   readonly required: boolean;
@@ -14,12 +14,12 @@ export interface Field<T> {
   readonly read: (value: unknown) => T | undefined;
   readonly fallback: T;
   /** The schema of a nested block; absent for plain values. */
-  readonly fields?: Fields;
+  readonly fields?: ConfigFields;
 }
 
 /** The schema of a driver's `config` block, by key. */
-export type Fields = Readonly<Record<string, Field<unknown>>>;
-type ValueOf<F> = F extends Field<infer T> ? T : never;
+export type ConfigFields = Readonly<Record<string, ConfigField<unknown>>>;
+type ValueOf<F> = F extends ConfigField<infer T> ? T : never;
 /** The parsed type of a driver `config` schema. */
 export type ConfigOf<S> = { readonly [K in keyof S]: ValueOf<S[K]> };
 
@@ -34,7 +34,7 @@ const maxSuggestLength = 64;
  * `what` names the block in messages: `config of driver raw_exec`.
  * @throws AppError `invalid`
  */
-export function readConfig<S extends Fields>(
+export function parseDriverConfig<S extends ConfigFields>(
   what: string,
   fields: S,
   config: Readonly<Record<string, unknown>>,
@@ -59,17 +59,17 @@ export function readConfig<S extends Fields>(
 }
 
 /** Declares a string field of a driver's `config` block. */
-export function stringField(fallback = ''): Field<string> {
+export function stringField(fallback = ''): ConfigField<string> {
   return { expects: 'a string', required: false, read: readString, fallback };
 }
 
 /** Declares a boolean field of a driver's `config` block. */
-export function boolField(fallback = false): Field<boolean> {
+export function boolField(fallback = false): ConfigField<boolean> {
   return { expects: 'true or false', required: false, read: readBool, fallback };
 }
 
 /** Declares an integer field of a driver's `config` block, with inclusive bounds. */
-export function intField(options: { min: number; max: number; fallback: number }): Field<number> {
+export function intField(options: { min: number; max: number; fallback: number }): ConfigField<number> {
   const { min, max, fallback } = options;
   return {
     expects: `a whole number from ${min} to ${max}`,
@@ -87,7 +87,7 @@ export function intField(options: { min: number; max: number; fallback: number }
 /**
  * Declares a duration field, read in milliseconds. It accepts a string such as "1m30s", or nanoseconds as in the API.
  */
-export function durationField(fallbackMs = 0): Field<number> {
+export function durationField(fallbackMs = 0): ConfigField<number> {
   return {
     expects: 'a duration like "1m30s"',
     required: false,
@@ -102,41 +102,41 @@ export function durationField(fallbackMs = 0): Field<number> {
 }
 
 /** Declares a field of a driver's `config` block that is a list of strings. */
-export function stringListField(fallback: readonly string[] = []): Field<readonly string[]> {
+export function stringListField(fallback: readonly string[] = []): ConfigField<readonly string[]> {
   return { expects: 'a list of strings', required: false, read: readStringList, fallback };
 }
 
 /** Declares a map of strings, written as a block or a map. JSON jobs write blocks as a list of maps. */
-export function stringMapField(): Field<Readonly<Record<string, string>>> {
+export function stringMapField(): ConfigField<Readonly<Record<string, string>>> {
   return { expects: 'a map of strings', required: false, read: readStringMap, fallback: {} };
 }
 
 /** Declares a nested block. If it is missing, its keys get their defaults. `what` names it in errors. */
-export function blockField<S extends Fields>(what: string, fields: S): Field<ConfigOf<S>> {
+export function blockField<S extends ConfigFields>(what: string, fields: S): ConfigField<ConfigOf<S>> {
   return {
     expects: 'a block',
     required: false,
     read: (value) => {
       const block = asBlocks(value);
-      return block && block.length <= 1 ? readConfig(what, fields, block[0] ?? {}) : undefined;
+      return block && block.length <= 1 ? parseDriverConfig(what, fields, block[0] ?? {}) : undefined;
     },
-    fallback: readConfig(what, withoutRequired(fields), {}) as ConfigOf<S>,
+    fallback: parseDriverConfig(what, withoutRequired(fields), {}) as ConfigOf<S>,
     fields,
   };
 }
 
 /** Declares a repeatable nested block, which may also be written as a list of maps. */
-export function blockListField<S extends Fields>(what: string, fields: S): Field<readonly ConfigOf<S>[]> {
+export function blockListField<S extends ConfigFields>(what: string, fields: S): ConfigField<readonly ConfigOf<S>[]> {
   return {
     expects: 'a block, or a list of maps',
     required: false,
-    read: (value) => asBlocks(value)?.map((block) => readConfig(what, fields, block)),
+    read: (value) => asBlocks(value)?.map((block) => parseDriverConfig(what, fields, block)),
     fallback: [],
     fields,
   };
 }
 
-function withoutRequired(fields: Fields): Fields {
+function withoutRequired(fields: ConfigFields): ConfigFields {
   return Object.fromEntries(
     Object.entries(fields).map(([key, field]) => [key, { ...field, required: false }]),
   );
@@ -150,7 +150,7 @@ function asBlocks(value: unknown): readonly Readonly<Record<string, unknown>>[] 
 }
 
 /** Marks a field of a driver's `config` block as required. */
-export function required<T>(field: Field<T>): Field<T> {
+export function required<T>(field: ConfigField<T>): ConfigField<T> {
   return { ...field, required: true };
 }
 
@@ -193,7 +193,7 @@ function describe(value: unknown): string {
 
 function unknownKey(key: string, what: string, known: readonly string[]): AppError {
   const shown = JSON.stringify(key.slice(0, maxSuggestLength));
-  const near = nearest(key, known);
+  const near = closestMatch(key, known);
   if (near !== undefined)
     return new AppError('invalid', `unknown key ${shown} in ${what}; did you mean "${near}"?`);
   const list = known.length > 0 ? `valid keys are ${known.join(', ')}` : 'it takes none';
@@ -201,7 +201,7 @@ function unknownKey(key: string, what: string, known: readonly string[]): AppErr
 }
 
 /** Returns the candidate with the smallest edit distance, if it is close enough to be a likely typo. */
-export function nearest(word: string, candidates: readonly string[]): string | undefined {
+export function closestMatch(word: string, candidates: readonly string[]): string | undefined {
   if (word.length > maxSuggestLength) return undefined;
   let best: { candidate: string; distance: number } | undefined;
   for (const candidate of candidates) {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Detects GPUs and accelerators from /sys/class, and NVIDIA GPUs through their driver.
 
-import type { Device, DeviceMachine } from './device.ts';
+import type { Device, DeviceHost } from './device.ts';
 
 /** Vendor names by PCI ID. Other vendors are reported by ID. */
 const vendors: Readonly<Record<string, string>> = {
@@ -17,11 +17,11 @@ const nameLists = ['/usr/share/misc/pci.ids', '/usr/share/hwdata/pci.ids'];
  * Returns the compute-capable GPUs and accelerators that the kernel lists. Display-only cards have no render node and
  * are skipped.
  */
-export async function kernelCards(machine: DeviceMachine): Promise<Device[]> {
+export async function detectKernelDevices(machine: DeviceHost): Promise<Device[]> {
   const [graphics, accelerators] = await Promise.all([
-    cardsOf(machine, { folder: '/sys/class/drm', prefix: 'renderD', type: 'gpu', nodes: '/dev/dri' }),
+    cardsOf(machine, { directory: '/sys/class/drm', prefix: 'renderD', type: 'gpu', nodes: '/dev/dri' }),
     cardsOf(machine, {
-      folder: '/sys/class/accel',
+      directory: '/sys/class/accel',
       prefix: 'accel',
       type: 'accelerator',
       nodes: '/dev/accel',
@@ -31,15 +31,15 @@ export async function kernelCards(machine: DeviceMachine): Promise<Device[]> {
 }
 
 async function cardsOf(
-  machine: DeviceMachine,
-  of: { readonly folder: string; readonly prefix: string; readonly type: string; readonly nodes: string },
+  machine: DeviceHost,
+  of: { readonly directory: string; readonly prefix: string; readonly type: string; readonly nodes: string },
 ): Promise<Device[]> {
-  const entries = await machine.list(of.folder);
+  const entries = await machine.list(of.directory);
   const found = entries.filter((name) => new RegExp(`^${of.prefix}\\d+$`).test(name)).sort();
   const cards = await Promise.all(
     found.map(async (node): Promise<Device[]> => {
       const read = async (file: string): Promise<string> =>
-        ((await machine.readText(`${of.folder}/${node}/device/${file}`)) ?? '').trim();
+        ((await machine.readText(`${of.directory}/${node}/device/${file}`)) ?? '').trim();
       const [vendor, model, facts, memory] = await Promise.all(
         ['vendor', 'device', 'uevent', 'mem_info_vram_total'].map(read),
       );
@@ -62,7 +62,7 @@ async function cardsOf(
   return cards.flat();
 }
 
-async function modelName(machine: DeviceMachine, vendor: string, model: string): Promise<string | undefined> {
+async function modelName(machine: DeviceHost, vendor: string, model: string): Promise<string | undefined> {
   for (const path of nameLists) {
     const text = (await machine.readText(path)) ?? '';
     const start = text.search(new RegExp(`^${vendor.slice(2)} `, 'm'));
@@ -77,7 +77,7 @@ async function modelName(machine: DeviceMachine, vendor: string, model: string):
 const nvidiaFields = ['index', 'uuid', 'name', 'memory.total', 'pci.bus_id', 'driver_version'];
 
 /** Returns the NVIDIA GPUs that `nvidia-smi` lists. */
-export async function nvidiaCards(machine: DeviceMachine): Promise<Device[]> {
+export async function detectNvidiaGpus(machine: DeviceHost): Promise<Device[]> {
   const said = await machine.nvidiaSmi([
     `--query-gpu=${nvidiaFields.join()}`,
     '--format=csv,noheader,nounits',

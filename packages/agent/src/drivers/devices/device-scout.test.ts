@@ -4,8 +4,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { nullLogger } from '#base';
-import type { DeviceMachine } from './device.ts';
-import { DeviceScout } from './device-scout.ts';
+import type { DeviceHost } from './device.ts';
+import { DeviceDetector } from './device-scout.ts';
 
 const card = (vendor: string, model: string, bus: string): Record<string, string> => ({
   vendor: `${vendor}\n`,
@@ -14,7 +14,7 @@ const card = (vendor: string, model: string, bus: string): Record<string, string
 });
 
 /** A card of AMD, one of NVIDIA with its own driver, the picture of a server's console, and two serial ports. */
-function machine(smi?: string): DeviceMachine {
+function machine(smi?: string): DeviceHost {
   const files = new Map<string, string>();
   const add = (path: string, of: Record<string, string>): void => {
     for (const [name, text] of Object.entries(of)) files.set(`${path}/${name}`, text);
@@ -42,8 +42,8 @@ function machine(smi?: string): DeviceMachine {
 }
 
 const tesla = '0, GPU-fef8089b-0001, Tesla T4, 15360, 00000000:3B:00.0, 550.90.12\n';
-const scout = (plugins: ConstructorParameters<typeof DeviceScout>[0], smi?: string) =>
-  new DeviceScout(plugins, { machine: machine(smi), log: nullLogger });
+const scout = (plugins: ConstructorParameters<typeof DeviceDetector>[0], smi?: string) =>
+  new DeviceDetector(plugins, { machine: machine(smi), log: nullLogger });
 
 test('cards are found with model, memory and what programs open', async () => {
   const [nvidia, amd, ...others] = await scout({}, tesla).find();
@@ -72,7 +72,7 @@ test('cards are found with model, memory and what programs open', async () => {
 
 test('a card of NVIDIA without its driver is what the kernel says; what is ignored or turned off is not offered', async () => {
   const ids = async (
-    plugins: ConstructorParameters<typeof DeviceScout>[0],
+    plugins: ConstructorParameters<typeof DeviceDetector>[0],
     smi?: string,
   ): Promise<string[]> => (await scout(plugins, smi).find()).map(({ id }) => id);
   assert.deepEqual(await ids({}), ['0000:0a:00.0', '0000:3b:00.0']);

@@ -5,10 +5,10 @@ import { execFile } from 'node:child_process';
 import { readdir, readFile } from 'node:fs/promises';
 import { promisify } from 'node:util';
 import { AppError, Glob, type Logger } from '#base';
-import { boolField, readConfig, stringListField } from '../config/config-schema.ts';
+import { boolField, parseDriverConfig, stringListField } from '../config/config-schema.ts';
 import type { PluginConfig } from '../driver-factory.ts';
-import { kernelCards, nvidiaCards } from './cards.ts';
-import type { Device, DeviceMachine, DeviceSource } from './device.ts';
+import { detectKernelDevices, detectNvidiaGpus } from './cards.ts';
+import type { Device, DeviceHost, DeviceSource } from './device.ts';
 
 /**
  * Timeout in milliseconds for querying NVIDIA GPUs, so that a hung GPU does not block detection of other devices. After
@@ -28,27 +28,27 @@ const fields = {
 const nvidiaFields = { enabled: boolField(true), ignored_gpu_ids: stringListField() };
 
 /** Detects the host's GPUs, accelerators and configured device nodes. */
-export class DeviceScout implements DeviceSource {
+export class DeviceDetector implements DeviceSource {
   readonly #cards: boolean;
   readonly #nvidia: boolean;
   readonly #ignored: ReadonlySet<string>;
   readonly #nodes: readonly string[];
-  readonly #machine: DeviceMachine;
+  readonly #machine: DeviceHost;
   readonly #log: Logger;
   #last: readonly Device[] = [];
 
   /** @throws AppError `invalid` for an invalid plugin block */
   constructor(
     plugins: Readonly<Record<string, PluginConfig>>,
-    { machine = deviceMachine, log }: { readonly machine?: DeviceMachine; readonly log: Logger },
+    { machine = deviceHost, log }: { readonly machine?: DeviceHost; readonly log: Logger },
   ) {
-    const { cards, ignored, nodes } = readConfig(
+    const { cards, ignored, nodes } = parseDriverConfig(
       'config of plugin devices',
       fields,
       plugins['devices'] ?? {},
     );
     const { fingerprint_period: _, ...nvidia } = plugins['nvidia-gpu'] ?? plugins['nvidia'] ?? {};
-    const own = readConfig('config of plugin nvidia-gpu', nvidiaFields, nvidia);
+    const own = parseDriverConfig('config of plugin nvidia-gpu', nvidiaFields, nvidia);
     const wrong = nodes.find((path) => !/^\/dev\/[\w./*-]+$/.test(path) || path.includes('..'));
     if (wrong !== undefined)
       throw new AppError(
@@ -65,8 +65,8 @@ export class DeviceScout implements DeviceSource {
 
   async find(): Promise<readonly Device[]> {
     const machine = this.#machine;
-    const nvidia = this.#cards && this.#nvidia ? await nvidiaCards(machine) : [];
-    const cards = this.#cards ? await kernelCards(machine) : [];
+    const nvidia = this.#cards && this.#nvidia ? await detectNvidiaGpus(machine) : [];
+    const cards = this.#cards ? await detectKernelDevices(machine) : [];
     // nvidia-smi reports more about these cards than the kernel does.
     const others = cards.filter(({ vendor }) => vendor !== 'nvidia' || (this.#nvidia && nvidia.length === 0));
     const named = await Promise.all(this.#nodes.map((path) => namedNodes(machine, path)));
@@ -85,21 +85,21 @@ export class DeviceScout implements DeviceSource {
 }
 
 /** Returns a device such as `dev/ttyUSB/ttyUSB` for each node that matches a pattern such as `/dev/ttyUSB*`. */
-async function namedNodes({ list }: DeviceMachine, pattern: string): Promise<Device[]> {
-  const folder = pattern.slice(0, pattern.lastIndexOf('/'));
-  const glob = new Glob(pattern.slice(folder.length + 1));
-  return (await list(folder))
+async function namedNodes({ list }: DeviceHost, pattern: string): Promise<Device[]> {
+  const directory = pattern.slice(0, pattern.lastIndexOf('/'));
+  const glob = new Glob(pattern.slice(directory.length + 1));
+  return (await list(directory))
     .filter((name) => glob.matches(name))
     .sort()
     .map((id) => {
       const type = id.replace(/(?<!\d)\d+$/, '');
-      const nodes = [`${folder}/${id}`];
+      const nodes = [`${directory}/${id}`];
       return { vendor: 'dev', type, name: type, id, busId: '', attributes: {}, nodes, env: {} };
     });
 }
 
 /** The real host, for device detection. */
-export const deviceMachine: DeviceMachine = {
+export const deviceHost: DeviceHost = {
   readText: (path) => readFile(path, 'utf8').catch(() => undefined),
   list: (path) => readdir(path).catch(() => []),
   nvidiaSmi: async (args) => {

@@ -31,7 +31,7 @@ export interface DeviceSource {
 }
 
 /** The host access that device detection needs. */
-export interface DeviceMachine {
+export interface DeviceHost {
   /** Returns undefined if the file can't be read. */
   readText(path: string): Promise<string | undefined>;
   list(path: string): Promise<readonly string[]>;

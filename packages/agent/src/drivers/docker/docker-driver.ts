@@ -19,21 +19,21 @@ import type {
   TaskStart,
 } from '../contract.ts';
 import type { DriverDependencies, DriverFactory } from '../driver-factory.ts';
-import { checkPermissions } from './config/permissions.ts';
+import { checkDockerPermissions } from './config/permissions.ts';
 import { type DockerPluginConfig, parsePluginConfig } from './config/plugin-config.ts';
 import { type DockerTaskConfig, parseTaskConfig } from './config/task-config.ts';
-import { ContainerWatch } from './container/container-watch.ts';
+import { ContainerWatcher } from './container/container-watch.ts';
 import { Containers } from './container/containers.ts';
-import { networkOf, reachOf } from './container/driver-network.ts';
+import { containerNetworkOf, addressingOf } from './container/driver-network.ts';
 import { openExec } from './container/exec-process.ts';
-import { RunningTask } from './container/running-task.ts';
-import { Sweeper } from './container/sweeper.ts';
+import { DockerTask } from './container/running-task.ts';
+import { ContainerSweeper } from './container/sweeper.ts';
 import { writableLayerBytes } from './container/writable-layer.ts';
 import { DockerFingerprint } from './docker-fingerprint.ts';
-import { type Handle, handleOf, readHandle } from './docker-handle.ts';
-import { localEndpoint, parseEndpoint } from './engine/endpoint.ts';
+import { type DockerHandle, dockerHandleOf, parseDockerHandle } from './docker-handle.ts';
+import { localEndpoint, parseDockerEndpoint } from './engine/endpoint.ts';
 import { EngineClient } from './engine/engine-client.ts';
-import { isCode } from './engine/engine-error.ts';
+import { hasErrorCode } from './engine/engine-error.ts';
 import type { ContainerInspect } from './engine/objects.ts';
 import { ImageProvider } from './image/image-provider.ts';
 import type { UsedImage } from './image/image-store.ts';
@@ -71,28 +71,28 @@ export class DockerDriver implements TaskDriver {
   #plugin: DockerPluginConfig;
   readonly #deps: DriverDependencies;
   readonly #engine: EngineClient;
-  readonly #watch: ContainerWatch;
+  readonly #watch: ContainerWatcher;
   readonly #images: ImageProvider;
   #containers: Containers;
   #fingerprint: DockerFingerprint;
-  readonly #sweeper: Sweeper;
+  readonly #sweeper: ContainerSweeper;
   readonly namespaces: PauseContainers;
-  readonly #tasks = new Map<string, RunningTask>();
+  readonly #tasks = new Map<string, DockerTask>();
   readonly #starting = new Set<string>();
 
   constructor(plugin: DockerPluginConfig, deps: DriverDependencies) {
     this.#plugin = plugin;
     this.#deps = deps;
-    const endpoint = parseEndpoint(plugin.endpoint || localEndpoint(process.env['DOCKER_HOST']), plugin.tls);
+    const endpoint = parseDockerEndpoint(plugin.endpoint || localEndpoint(process.env['DOCKER_HOST']), plugin.tls);
     this.#engine = new EngineClient({ endpoint, tls: plugin.tls }, deps);
     const parts = { engine: this.#engine, clock: deps.clock, log: deps.log };
-    this.#watch = new ContainerWatch(parts);
+    this.#watch = new ContainerWatcher(parts);
     this.#images = new ImageProvider(plugin, { ...parts, stateDir: deps.stateDir });
     this.#containers = new Containers({ plugin, coreMhz: deps.coreMhz }, parts);
     const nodeId = deps.nodeId ?? (async () => '');
     const own = { ...parts, containers: this.#containers, nodeId };
     this.namespaces = new PauseContainers(plugin, { ...own, images: this.#images.store });
-    this.#sweeper = new Sweeper(plugin, {
+    this.#sweeper = new ContainerSweeper(plugin, {
       ...own,
       isOurs: (taskId) => this.#tasks.has(taskId) || this.#starting.has(taskId),
     });
@@ -121,7 +121,7 @@ export class DockerDriver implements TaskDriver {
     const config = task.config as DockerTaskConfig;
     if (this.#tasks.has(task.id) || this.#starting.has(task.id))
       throw new AppError('conflict', `task ${task.id} was already started`);
-    checkPermissions({ config, plugin: this.#plugin, task });
+    checkDockerPermissions({ config, plugin: this.#plugin, task });
     this.#starting.add(task.id);
     try {
       const [image] = await Promise.all([
@@ -134,7 +134,7 @@ export class DockerDriver implements TaskDriver {
           return await this.#launch(task, image);
         });
         this.#tasks.set(task.id, running);
-        return { handle: handleOf(running, task) };
+        return { handle: dockerHandleOf(running, task) };
       } catch (error) {
         this.#images.store.release(image, task.id);
         throw withHint(error, config);
@@ -147,7 +147,7 @@ export class DockerDriver implements TaskDriver {
   async recover({ id, paths }: Pick<TaskStart, 'id' | 'paths'>, handle: unknown): Promise<boolean> {
     const known = this.#tasks.get(id);
     if (known) return !known.hasEnded;
-    const { found, container } = await this.#find(readHandle(handle), {
+    const { found, container } = await this.#find(parseDockerHandle(handle), {
       taskId: id,
       stateDir: paths.stateDir,
     });
@@ -166,12 +166,12 @@ export class DockerDriver implements TaskDriver {
   }
 
   async #find(
-    handle: Handle,
+    handle: DockerHandle,
     of: { readonly taskId: string; readonly stateDir: string },
-  ): Promise<{ readonly found: Handle; readonly container: ContainerInspect }> {
+  ): Promise<{ readonly found: DockerHandle; readonly container: ContainerInspect }> {
     if (handle.adoptedAt === undefined)
       return { found: handle, container: await this.#containers.find(handle.containerId, of) };
-    const container = await this.#containers.look(handle.containerId);
+    const container = await this.#containers.inspect(handle.containerId);
     const image = { id: container.Image, name: container.Image, isReplaceable: false };
     return { found: { ...handle, image, tty: container.Config.Tty }, container };
   }
@@ -200,7 +200,7 @@ export class DockerDriver implements TaskDriver {
 
   async network(taskId: string): Promise<DriverNetwork | string> {
     const { containerId, reach } = this.#get(taskId);
-    return networkOf(await this.#containers.look(containerId), reach);
+    return containerNetworkOf(await this.#containers.inspect(containerId), reach);
   }
 
   async exec(taskId: string, request: TaskExec): Promise<ExecSession> {
@@ -211,7 +211,7 @@ export class DockerDriver implements TaskDriver {
       return await openExec(task.containerId, request, { engine: this.#engine, clock: this.#deps.clock });
     } catch (error) {
       // The task has just exited.
-      if (isCode(error, 'conflict'))
+      if (hasErrorCode(error, 'conflict'))
         throw new AppError('not-found', 'the task is not running', { cause: error });
       throw error;
     }
@@ -229,19 +229,19 @@ export class DockerDriver implements TaskDriver {
     return await this.#sweeper.start({ isKnown, isRecorded });
   }
 
-  async #launch(task: TaskStart, image: UsedImage): Promise<RunningTask> {
+  async #launch(task: TaskStart, image: UsedImage): Promise<DockerTask> {
     const config = task.config as DockerTaskConfig;
     const containerId = await this.#containers.create(task, image);
-    const running = this.#running(task, { containerId, tty: config.tty, image, reach: reachOf(config) });
+    const running = this.#running(task, { containerId, tty: config.tty, image, reach: addressingOf(config) });
     await running.start();
     return running;
   }
 
   #running(
     task: Pick<TaskStart, 'id' | 'taskName' | 'paths' | 'logs'>,
-    of: Pick<Handle, 'containerId' | 'tty' | 'image' | 'reach' | 'adoptedAt'>,
-  ): RunningTask {
-    return new RunningTask(
+    of: Pick<DockerHandle, 'containerId' | 'tty' | 'image' | 'reach' | 'adoptedAt'>,
+  ): DockerTask {
+    return new DockerTask(
       { ...of, task, collectsLogs: !this.#plugin.disable_log_collection && !task.logs.Disabled },
       {
         engine: this.#engine,
@@ -254,7 +254,7 @@ export class DockerDriver implements TaskDriver {
     );
   }
 
-  #get(taskId: string): RunningTask {
+  #get(taskId: string): DockerTask {
     const task = this.#tasks.get(taskId);
     if (!task) throw new AppError('not-found', `driver ${name} does not know task ${taskId}`);
     return task;
@@ -263,7 +263,7 @@ export class DockerDriver implements TaskDriver {
 
 /** Adds a hint if a failed `command` looks like a whole command line. */
 function withHint(error: unknown, { command }: DockerTaskConfig): unknown {
-  if (!isCode(error, 'invalid') || !/\s/.test(command.trim())) return error;
+  if (!hasErrorCode(error, 'invalid') || !/\s/.test(command.trim())) return error;
   const hint = '"command" is a single executable: put its arguments in "args"';
   return new AppError('invalid', `${error.message}; ${hint}`, { cause: error });
 }

@@ -6,11 +6,11 @@ import type { LogConfig } from '@serai/api';
 import { AppError } from '#base';
 import { readBootId } from '#supervisor';
 import type { TaskStart } from '../contract.ts';
-import type { Reach } from './container/driver-network.ts';
+import type { ContainerAddressing } from './container/driver-network.ts';
 import type { UsedImage } from './image/image-store.ts';
 
 /** The stored data with which the docker driver reattaches to a task. */
-export interface Handle {
+export interface DockerHandle {
   readonly version: 1;
   readonly containerId: string;
   readonly taskName: string;
@@ -18,7 +18,7 @@ export interface Handle {
   readonly image: UsedImage;
   readonly logs: LogConfig;
   /** Missing in handles from older agents. */
-  readonly reach?: Reach | undefined;
+  readonly reach?: ContainerAddressing | undefined;
   /** The boot in which the container was started. */
   readonly bootId: string;
   /** Set if Nomad created the container, which then lacks our labels: the time up to which its output is in the log files, in Unix seconds. */
@@ -29,25 +29,25 @@ export interface Handle {
 export function adoptedContainer(
   containerId: string,
   of: Pick<TaskStart, 'taskName' | 'logs'> & { readonly atMs: number },
-): Handle {
+): DockerHandle {
   const image = { id: '', name: '', isReplaceable: false };
   const adoptedAt = (of.atMs / 1000).toFixed(3);
-  return { ...handleOf({ containerId, tty: false, image }, of), adoptedAt };
+  return { ...dockerHandleOf({ containerId, tty: false, image }, of), adoptedAt };
 }
 
 /** Builds the task handle for a container that this driver started. */
-export function handleOf(
-  of: Pick<Handle, 'containerId' | 'tty' | 'image' | 'reach'>,
+export function dockerHandleOf(
+  of: Pick<DockerHandle, 'containerId' | 'tty' | 'image' | 'reach'>,
   { taskName, logs }: Pick<TaskStart, 'taskName' | 'logs'>,
-): Handle {
+): DockerHandle {
   const { containerId, tty, image, reach } = of;
   return { version: 1, containerId, taskName, tty, image, logs, reach, bootId: readBootId() };
 }
 
 /** Validates a stored Docker task handle. @throws AppError `not-found` */
-export function readHandle(handle: unknown): Handle {
+export function parseDockerHandle(handle: unknown): DockerHandle {
   if (typeof handle === 'object' && handle !== null && 'containerId' in handle && 'version' in handle) {
-    const known = handle as Handle;
+    const known = handle as DockerHandle;
     if (known.version === 1 && typeof known.containerId === 'string') return known;
   }
   throw new AppError('not-found', 'the task has no valid handle to reattach to');

@@ -4,18 +4,18 @@
 import { AppError } from '#base';
 import {
   type ConfigOf,
-  readConfig,
+  parseDriverConfig,
   required,
   stringField,
   stringListField,
 } from '../config/config-schema.ts';
 import type { DriverFactory } from '../driver-factory.ts';
 import { IsolatedDriver } from '../isolated/isolated-driver.ts';
-import { readPlugin, taskFields } from '../isolated/isolation-config.ts';
+import { parseIsolationPlugin, isolationTaskFields } from '../isolated/isolation-config.ts';
 
 const name = 'exec';
 /** The schema of an exec task's `config` block. */
-export const fields = { command: required(stringField()), args: stringListField(), ...taskFields };
+export const fields = { command: required(stringField()), args: stringListField(), ...isolationTaskFields };
 type ExecConfig = ConfigOf<typeof fields>;
 
 /** The task driver that runs a command in a sandbox. */
@@ -23,7 +23,7 @@ export class ExecDriver extends IsolatedDriver {
   readonly name = name;
 
   parseConfig(config: Readonly<Record<string, unknown>>): ExecConfig {
-    const parsed = readConfig(`config of driver ${name}`, fields, config);
+    const parsed = parseDriverConfig(`config of driver ${name}`, fields, config);
     if (parsed.command === '')
       throw new AppError('invalid', `"command" in config of driver ${name} must not be empty`);
     this.checkIsolation(parsed);
@@ -37,4 +37,4 @@ export class ExecDriver extends IsolatedDriver {
 }
 
 /** Creates the exec driver. */
-export const execDriver: DriverFactory = (config, deps) => new ExecDriver(readPlugin(name, config), deps);
+export const execDriver: DriverFactory = (config, deps) => new ExecDriver(parseIsolationPlugin(name, config), deps);

@@ -22,7 +22,7 @@ net_bind_service setfcap setgid setpcap setuid sys_chroot`.split(/\s+/);
 const ordinary: readonly string[] = ['net_bind_service'];
 
 /** A sandboxed task's `cap_add` and `cap_drop`, with what the client allows. */
-export interface CapabilityWish {
+export interface CapabilityRequest {
   /** The plugin's `allow_caps`. */
   readonly allowed: readonly string[];
   readonly add: readonly string[];
@@ -36,11 +36,11 @@ export interface CapabilityWish {
  * Returns a sandboxed task's Linux capabilities, in lowercase and without `CAP_`. @throws AppError `denied` that names
  * those not allowed, or `invalid` for an unknown name
  */
-export function capabilitiesOf(wish: CapabilityWish, driver: string): string[] {
-  const allowed = capabilitySet(wish.allowed, 'allow_caps');
-  const add = capabilitySet(wish.add, 'cap_add');
-  const drop = capabilitySet(wish.drop, 'cap_drop');
-  const wanted = wish.add.some(isAll) ? allowed : add;
+export function sandboxCapabilities(request: CapabilityRequest, driver: string): string[] {
+  const allowed = capabilitySet(request.allowed, 'allow_caps');
+  const add = capabilitySet(request.add, 'cap_add');
+  const drop = capabilitySet(request.drop, 'cap_drop');
+  const wanted = request.add.some(isAll) ? allowed : add;
   const refused = [...wanted].filter((name) => !allowed.has(name));
   if (refused.length > 0)
     throw new AppError(
@@ -49,13 +49,13 @@ export function capabilitiesOf(wish: CapabilityWish, driver: string): string[] {
         `this client allows them with plugin "${driver}" { config { allow_caps = [...] } }`,
     );
   const asRoot = rootCapabilities.filter((name) => wanted.has(name));
-  if (asRoot.length > 0 && !wish.mayBeRoot)
+  if (asRoot.length > 0 && !request.mayBeRoot)
     throw new AppError(
       'denied',
       `driver ${driver} does not allow the root-equivalent capabilities ${asRoot.join(', ')}: ` +
         `this client allows them, and root, with ${settingForUser('root')}`,
     );
-  const base = (wish.isRoot ? defaultCapabilities : ordinary).filter((name) => allowed.has(name));
+  const base = (request.isRoot ? defaultCapabilities : ordinary).filter((name) => allowed.has(name));
   return known.filter((name) => wanted.has(name) || (base.includes(name) && !drop.has(name)));
 }
 

@@ -7,9 +7,9 @@ import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { AppError } from '#base';
 import type { Supervisor } from '#supervisor';
-import { prepareContainer, runtimeComplaint } from './container-runtime.ts';
+import { prepareContainer, lastRuntimeError } from './container-runtime.ts';
 import { helperPath, ociConfig } from './oci-config.ts';
-import { callFilter } from './seccomp/call-filter.ts';
+import { compileSeccompFilter } from './seccomp/call-filter.ts';
 
 const nobody = { uid: 65_534, gid: 65_534, groups: [] };
 const limits = {
@@ -32,7 +32,7 @@ export async function tryContainer(
   try {
     await Promise.all([mkdir(rootDir), mkdir(stateDir)]);
     const { helper, cgroup } = await supervisor.forRuntime(label);
-    const callRules = callFilter([], process.arch);
+    const seccompFilter = compileSeccompFilter([], process.arch);
     const config = ociConfig({
       rootDir,
       helper,
@@ -46,9 +46,9 @@ export async function tryContainer(
       hostIpc: false,
       cgroup: cgroup?.name,
       limits,
-      callRules,
+      seccompFilter,
     });
-    const container = await prepareContainer(stateDir, { runtime, config, callRules, noPivotRoot });
+    const container = await prepareContainer(stateDir, { runtime, config, seccompFilter, noPivotRoot });
     // The helper always exists, and exits immediately without a specification.
     const program = { command: helperPath, args: ['probe'], env: {}, workDir: '/' };
     const task = await supervisor.launch({
@@ -57,12 +57,12 @@ export async function tryContainer(
       ...program,
       cgroup: label,
       container,
-      callRules,
+      seccompFilter,
     });
     await task.wait();
     await supervisor.forget(task);
   } catch (error) {
-    const reason = (await runtimeComplaint(stateDir)) || AppError.from(error).message;
+    const reason = (await lastRuntimeError(stateDir)) || AppError.from(error).message;
     const hint = basename(runtime) === 'runc' ? '' : '; runc may work: install it (apt install runc)';
     throw new AppError('unavailable', `${runtime} can't create containers on this host: ${reason}${hint}`, {
       cause: error,

@@ -17,7 +17,7 @@ const files = {
   log: 'runtime.log',
   config: 'config.json',
   process: 'process.json',
-  callRules: 'call-rules',
+  seccompFilter: 'call-rules',
   pid: 'init.pid',
 };
 /** Maximum length in characters of a container runtime's error message that is shown to users. The rest is cut off. */
@@ -43,13 +43,13 @@ export async function prepareContainer(
   {
     runtime,
     config,
-    callRules = '',
+    seccompFilter = '',
     noPivotRoot,
   }: {
     readonly runtime: string;
     readonly config: unknown;
     /** The seccomp filter, encoded as in `ProcessSpec`. */
-    readonly callRules: string | undefined;
+    readonly seccompFilter: string | undefined;
     readonly noPivotRoot: boolean;
   },
 ): Promise<ContainerRuntime> {
@@ -58,7 +58,7 @@ export async function prepareContainer(
   await Promise.all([
     writeFile(join(stateDir, files.config), JSON.stringify(config), { mode: 0o600 }),
     writeFile(join(stateDir, files.process), JSON.stringify(process), { mode: 0o600 }),
-    writeFile(join(stateDir, files.callRules), callRules, { mode: 0o600 }),
+    writeFile(join(stateDir, files.seccompFilter), seccompFilter, { mode: 0o600 }),
   ]);
   return [
     ...commonArguments(stateDir, runtime),
@@ -77,7 +77,7 @@ export async function prepareContainer(
  * Returns the runtime command that starts another process in a container, with the caller's file descriptors 0 to 3
  * like the first process.
  */
-export function besideContainer(stateDir: string, runtime: string): ContainerRuntime {
+export function containerExecCommand(stateDir: string, runtime: string): ContainerRuntime {
   return [
     ...commonArguments(stateDir, runtime),
     'exec',
@@ -91,8 +91,8 @@ export function besideContainer(stateDir: string, runtime: string): ContainerRun
 }
 
 /** Reads the seccomp filter that `prepareContainer` stored, so that exec sessions get the task's restrictions. */
-export async function callRulesOf(stateDir: string): Promise<string | undefined> {
-  return (await readFile(join(stateDir, files.callRules), 'latin1')) || undefined;
+export async function readSeccompFilter(stateDir: string): Promise<string | undefined> {
+  return (await readFile(join(stateDir, files.seccompFilter), 'latin1')) || undefined;
 }
 
 /** Removes the runtime's files of a container in which nothing runs anymore. */
@@ -104,7 +104,7 @@ export async function removeContainer(stateDir: string): Promise<void> {
 }
 
 /** Returns the OCI runtime's last logged error on one line, or '' if there is none. */
-export async function runtimeComplaint(stateDir: string): Promise<string> {
+export async function lastRuntimeError(stateDir: string): Promise<string> {
   const text = await readFile(join(stateDir, files.log), 'utf8').catch(() => '');
   const errors = [...text.matchAll(/^.*level=(?:error|fatal)\b.*?msg="((?:[^"\\]|\\.)*)"/gm)];
   const last = errors.at(-1)?.[1] ?? text.trim().split('\n').at(-1) ?? '';

@@ -13,17 +13,17 @@ import type {
   TaskStart,
 } from '../contract.ts';
 import type { DriverDependencies } from '../driver-factory.ts';
-import { candidatesOf, makeExecutable } from '../supervised/command-path.ts';
+import { commandCandidates, makeExecutable } from '../supervised/command-path.ts';
 import {
-  type BesideProgram,
-  type BesideTask,
-  type Program,
+  type ExecProcessSpec,
+  type ExecTarget,
+  type TaskProcess,
   SupervisedDriver,
 } from '../supervised/supervised-driver.ts';
-import { capabilitiesOf } from './capabilities.ts';
+import { sandboxCapabilities } from './capabilities.ts';
 import { type IsolationConfig, type IsolationPlugin, taskIsolation } from './isolation-config.ts';
 import { coveredTargets } from './mount-points.ts';
-import { hostPathOf, rootFolders } from './root-mounts.ts';
+import { hostPathOf, hostMounts } from './root-mounts.ts';
 import { explainStartFailure, Sandbox, type SandboxSpec } from './sandbox.ts';
 
 /** The task's own directories as it sees them. */
@@ -77,13 +77,13 @@ export abstract class IsolatedDriver extends SupervisedDriver {
   }
 
   override async start(task: TaskStart, context?: StartContext): Promise<StartedTask> {
-    const covered = await coveredTargets(task.paths.taskDir, rootFolders(this.deps.chroot ?? {}).mounts);
+    const covered = await coveredTargets(task.paths.taskDir, hostMounts(this.deps.chroot ?? {}).mounts);
     if (covered.length > 0)
       context?.tell(`The host's ${covered.join(', ')} hides the task's own files there: put them in local/`);
     return await super.start(task).catch((error: unknown) => explainStartFailure(error, task.paths.stateDir));
   }
 
-  protected override async programOf(task: TaskStart, cgroup: string): Promise<Program> {
+  protected override async processOf(task: TaskStart, cgroup: string): Promise<TaskProcess> {
     const config = task.config as IsolationConfig;
     const args = await this.commandOf(config);
     const user = task.user ?? (await lookUpIdentity(sandboxUser));
@@ -92,20 +92,20 @@ export abstract class IsolatedDriver extends SupervisedDriver {
       [command].flat().map((path) => hostPathOf(path, task.paths)),
       task.paths,
     );
-    const { mounts, masked } = rootFolders(this.deps.chroot ?? {});
+    const { mounts, masked } = hostMounts(this.deps.chroot ?? {});
     const container = await this.#sandbox.prepare(task, {
       user,
       cgroup,
-      folders: { mounts: [...mounts, ...(await this.ownMounts())], masked },
+      directories: { mounts: [...mounts, ...(await this.ownMounts())], masked },
       ...this.#privileges(config, { isRoot: user.uid === 0 }),
     });
     return { command, args, workDir: config.work_dir || inside.taskDir, identity: user, ...container };
   }
 
-  protected override async besideOf(
+  protected override async execProcessOf(
     request: TaskExec,
-    { stateDir, isAdopted }: BesideTask,
-  ): Promise<BesideProgram> {
+    { stateDir, isAdopted }: ExecTarget,
+  ): Promise<ExecProcessSpec> {
     if (isAdopted)
       throw new AppError(
         'unsupported',
@@ -139,13 +139,13 @@ export abstract class IsolatedDriver extends SupervisedDriver {
       isRoot,
       mayBeRoot: allowsRoot(this.#users),
     };
-    return { hostPids, hostIpc, capabilities: capabilitiesOf(request, this.name) };
+    return { hostPids, hostIpc, capabilities: sandboxCapabilities(request, this.name) };
   }
 }
 
 /** The paths at which the command may be, as the task sees them. */
 function commandsOf(command: string, env: Readonly<Record<string, string>>): string | [string, ...string[]] {
   if (command.startsWith('/')) return command;
-  const [first = command, ...others] = candidatesOf(command, { ...inside, env });
+  const [first = command, ...others] = commandCandidates(command, { ...inside, env });
   return [first, ...others];
 }

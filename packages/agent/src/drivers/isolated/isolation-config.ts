@@ -5,9 +5,9 @@ import { AppError } from '#base';
 import {
   boolField,
   type ConfigOf,
-  type Field,
+  type ConfigField,
   intField,
-  readConfig,
+  parseDriverConfig,
   stringField,
   stringListField,
 } from '../config/config-schema.ts';
@@ -30,7 +30,7 @@ export interface TaskIsolation {
   readonly capDrop: readonly string[];
 }
 
-const capsField: Field<readonly string[]> = { ...stringListField(), fallback: defaultCapabilities };
+const capsField: ConfigField<readonly string[]> = { ...stringListField(), fallback: defaultCapabilities };
 
 const pluginFields = {
   enabled: boolField(true),
@@ -43,7 +43,7 @@ const pluginFields = {
 };
 
 /** The isolation keys that sandboxed drivers accept in a task's `config`, in addition to their own. */
-export const taskFields = {
+export const isolationTaskFields = {
   pid_mode: stringField(),
   ipc_mode: stringField(),
   cap_add: stringListField(),
@@ -54,12 +54,12 @@ export const taskFields = {
 /** The parsed plugin block of the exec or java driver. */
 export type IsolationPlugin = ConfigOf<typeof pluginFields>;
 /** The isolation keys of a sandboxed task's `config` block. */
-export type IsolationConfig = ConfigOf<typeof taskFields>;
+export type IsolationConfig = ConfigOf<typeof isolationTaskFields>;
 
 /** Parses the plugin block of the exec or java driver. @throws AppError `invalid` */
-export function readPlugin(name: string, config: PluginConfig): IsolationPlugin {
+export function parseIsolationPlugin(name: string, config: PluginConfig): IsolationPlugin {
   const what = `config of plugin ${name}`;
-  const plugin = readConfig(what, pluginFields, config);
+  const plugin = parseDriverConfig(what, pluginFields, config);
   capabilitySet(plugin.allow_caps, 'allow_caps');
   for (const key of ['default_pid_mode', 'default_ipc_mode'] as const) isHost(plugin[key], { key, what });
   return plugin;

@@ -3,26 +3,26 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { AllocatedTaskResources, make } from '@serai/api';
-import { boundingSet, capabilitiesOf, defaultCapabilities } from './capabilities.ts';
-import { behindLink, maskedPaths, withMountsBelow } from './root-mounts.ts';
-import { limitsOf } from './task-resources.ts';
+import { boundingSet, sandboxCapabilities, defaultCapabilities } from './capabilities.ts';
+import { resolverTargetMount, maskedPaths, withMountsBelow } from './root-mounts.ts';
+import { containerLimitsOf } from './task-resources.ts';
 
 const usual = { allowed: defaultCapabilities, add: [], drop: [], isRoot: false, mayBeRoot: true };
 
 test('who is not root gets ports below 1024 and what the job adds; root gets what is allowed', () => {
-  assert.deepEqual(capabilitiesOf(usual, 'exec'), ['net_bind_service']);
-  assert.deepEqual(capabilitiesOf({ ...usual, drop: ['ALL'], add: ['CAP_Chown'] }, 'exec'), ['chown']);
-  assert.deepEqual(capabilitiesOf({ ...usual, allowed: [] }, 'exec'), []);
-  const root = capabilitiesOf({ ...usual, isRoot: true, drop: ['mknod'] }, 'exec');
+  assert.deepEqual(sandboxCapabilities(usual, 'exec'), ['net_bind_service']);
+  assert.deepEqual(sandboxCapabilities({ ...usual, drop: ['ALL'], add: ['CAP_Chown'] }, 'exec'), ['chown']);
+  assert.deepEqual(sandboxCapabilities({ ...usual, allowed: [] }, 'exec'), []);
+  const root = sandboxCapabilities({ ...usual, isRoot: true, drop: ['mknod'] }, 'exec');
   assert.deepEqual(
     root.toSorted(),
     defaultCapabilities.filter((name) => name !== 'mknod'),
   );
   assert.throws(
-    () => capabilitiesOf({ ...usual, add: ['sys_admin'] }, 'exec'),
+    () => sandboxCapabilities({ ...usual, add: ['sys_admin'] }, 'exec'),
     /does not allow .* sys_admin/,
   );
-  assert.deepEqual(capabilitiesOf({ ...usual, allowed: ['chown', 'kill'], add: ['all'] }, 'exec'), [
+  assert.deepEqual(sandboxCapabilities({ ...usual, allowed: ['chown', 'kill'], add: ['all'] }, 'exec'), [
     'chown',
     'kill',
   ]);
@@ -30,8 +30,8 @@ test('who is not root gets ports below 1024 and what the job adds; root gets wha
 
 test('root-equivalent capabilities need a client that allows root, whatever allow_caps says', () => {
   const request = { ...usual, allowed: ['all'], mayBeRoot: false };
-  assert.throws(() => capabilitiesOf({ ...request, add: ['setuid'] }, 'exec'), /root-equivalent .* setuid/);
-  assert.deepEqual(capabilitiesOf({ ...request, add: ['net_raw'] }, 'exec'), ['net_bind_service', 'net_raw']);
+  assert.throws(() => sandboxCapabilities({ ...request, add: ['setuid'] }, 'exec'), /root-equivalent .* setuid/);
+  assert.deepEqual(sandboxCapabilities({ ...request, add: ['net_raw'] }, 'exec'), ['net_bind_service', 'net_raw']);
 });
 
 test("the agent's files are masked wherever a host directory would show them", () => {
@@ -76,21 +76,21 @@ test('what is mounted below a folder is mounted again in the task', () => {
 });
 
 test('names resolve also where /etc/resolv.conf is a link to another folder', () => {
-  const folders = [
+  const directories = [
     ['/etc', '/etc'],
     ['/run/systemd/resolve', '/run/systemd/resolve'],
   ] as const;
-  const sources = (resolver: string): string[] => behindLink(resolver, folders).map(({ source }) => source);
+  const sources = (resolver: string): string[] => resolverTargetMount(resolver, directories).map(({ source }) => source);
   assert.deepEqual(sources('/etc/resolv.conf'), []);
   assert.deepEqual(sources('/run/systemd/resolve/stub-resolv.conf'), []);
   assert.deepEqual(sources('/run/NetworkManager/resolv.conf'), ['/run/NetworkManager/resolv.conf']);
   // a task without the machine's /etc has no such link
-  assert.deepEqual(behindLink('/run/NetworkManager/resolv.conf', [['/usr', '/usr']]), []);
+  assert.deepEqual(resolverTargetMount('/run/NetworkManager/resolv.conf', [['/usr', '/usr']]), []);
 });
 
 test('a limit on memory is the most a task may have; what it asked for is what it is pushed back to', () => {
   const of = (CpuShares: number, MemoryMB: number, MemoryMaxMB: number) =>
-    limitsOf(
+    containerLimitsOf(
       make(AllocatedTaskResources, {
         Cpu: { CpuShares, ReservedCores: [1, 3] },
         Memory: { MemoryMB, MemoryMaxMB },

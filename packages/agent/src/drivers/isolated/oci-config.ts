@@ -2,7 +2,7 @@
 // Builds a task container's OCI runtime configuration (version 1.0). Pure. The result is written to a file, so it contains
 // neither the task's environment nor its arguments.
 
-import type { Identity } from '#supervisor';
+import type { UserIdentity } from '#supervisor';
 import type { Mount, NetworkNamespace } from '../contract.ts';
 import { runtimeProfile } from './seccomp/call-policy.ts';
 
@@ -40,7 +40,7 @@ export interface ContainerSpec {
   readonly rootDir: string;
   /** Host path of the supervisor helper. */
   readonly helper: string;
-  readonly user: Pick<Identity, 'uid' | 'gid' | 'groups'>;
+  readonly user: Pick<UserIdentity, 'uid' | 'gid' | 'groups'>;
   /** Lowercase, without `CAP_`. */
   readonly capabilities: readonly string[];
   readonly mounts: readonly Mount[];
@@ -54,7 +54,7 @@ export interface ContainerSpec {
   readonly cgroup: string | undefined;
   readonly limits: ContainerLimits;
   /** The seccomp filter that the helper installs. Undefined on an unsupported architecture. */
-  readonly callRules: string | undefined;
+  readonly seccompFilter: string | undefined;
 }
 
 const maskedProc =
@@ -98,7 +98,7 @@ export function ociConfig(spec: ContainerSpec): unknown {
         },
         ...(limits.processes > 0 ? { pids: { limit: limits.processes } } : {}),
       },
-      ...(spec.callRules === undefined ? {} : { seccomp: runtimeProfile(spec.capabilities) }),
+      ...(spec.seccompFilter === undefined ? {} : { seccomp: runtimeProfile(spec.capabilities) }),
       rootfsPropagation: rootPropagation(spec.mounts),
       maskedPaths: [...maskedProc, ...spec.masked],
       readonlyPaths: readOnlyProc,

@@ -9,7 +9,7 @@ import type { Mount, TaskPaths } from '../contract.ts';
 import { isWithin } from './mount-points.ts';
 
 /** The default host directories, the same as in Nomad. */
-const defaultFolders = [
+const defaultDirectories = [
   '/bin',
   '/etc',
   '/lib',
@@ -36,7 +36,7 @@ const secretPaths = [
 const resolverFile = '/etc/resolv.conf';
 
 /** The host directories that are mounted in a sandbox, and the paths that are hidden in them. */
-export interface RootFolders {
+export interface HostMounts {
   readonly mounts: readonly Mount[];
   /** Hidden from all users in the task. */
   readonly masked: readonly string[];
@@ -46,21 +46,21 @@ export interface RootFolders {
  * Returns the host directories to mount in a sandbox. `chroot` is the client's `chroot_env` (source to destination),
  * and the defaults apply if it is empty.
  */
-export function rootFolders(chroot: Readonly<Record<string, string>>): RootFolders {
+export function hostMounts(chroot: Readonly<Record<string, string>>): HostMounts {
   const own = Object.entries(chroot);
-  const wanted = own.length > 0 ? own : defaultFolders.map((path) => [path, path] as const);
+  const wanted = own.length > 0 ? own : defaultDirectories.map((path) => [path, path] as const);
   const there = wanted.map(([source]) => existsSync(source));
   const missing = own.find((_, index) => !there[index]);
   if (missing)
     throw new AppError('invalid', `${missing[0]} of "chroot_env" in the client block is not on this machine`);
-  const folders = wanted.filter((_, index) => there[index]);
+  const directories = wanted.filter((_, index) => there[index]);
   const mountPoints = parseMountInfo(readFileSync('/proc/self/mountinfo', 'utf8')).map(
     ({ mountPoint }) => mountPoint,
   );
-  const mounts = withMountsBelow(folders, mountPoints);
+  const mounts = withMountsBelow(directories, mountPoints);
   const resolver = existsSync(resolverFile) ? realpathSync(resolverFile) : resolverFile;
   return {
-    mounts: [...mounts, ...behindLink(resolver, folders)],
+    mounts: [...mounts, ...resolverTargetMount(resolver, directories)],
     // Directories that the operator lists are exposed in full.
     masked: own.length > 0 ? [] : secretPaths,
   };
@@ -89,10 +89,10 @@ export function hostPathOf(path: string, { taskDir, sharedDir }: TaskPaths): str
  * only one. Pure.
  */
 export function withMountsBelow(
-  folders: readonly (readonly [string, string])[],
+  directories: readonly (readonly [string, string])[],
   mountPoints: readonly string[],
 ): Mount[] {
-  return folders.flatMap(([source, target]) => {
+  return directories.flatMap(([source, target]) => {
     const below = mountPoints.filter((path) => path.startsWith(`${source}/`));
     return [
       readOnly(source, target),
@@ -108,8 +108,8 @@ function readOnly(source: string, target: string): Mount {
 /**
  * Returns a mount for the target of a symlinked /etc/resolv.conf, if the task sees the link but not the target. Pure.
  */
-export function behindLink(resolver: string, folders: readonly (readonly [string, string])[]): Mount[] {
+export function resolverTargetMount(resolver: string, directories: readonly (readonly [string, string])[]): Mount[] {
   const sees = (path: string): boolean =>
-    folders.some(([source, target]) => source === target && path.startsWith(`${source}/`));
+    directories.some(([source, target]) => source === target && path.startsWith(`${source}/`));
   return sees(resolverFile) && !sees(resolver) ? [readOnly(resolver, resolver)] : [];
 }

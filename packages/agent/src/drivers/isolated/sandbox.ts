@@ -5,25 +5,25 @@
 import { readFileSync, statSync } from 'node:fs';
 import { mkdir } from 'node:fs/promises';
 import { AppError } from '#base';
-import type { Identity } from '#supervisor';
+import type { UserIdentity } from '#supervisor';
 import type { Mount, TaskStart } from '../contract.ts';
 import type { DriverDependencies } from '../driver-factory.ts';
-import { type BesideProgram, cgroupName, type Program } from '../supervised/supervised-driver.ts';
+import { type ExecProcessSpec, cgroupName, type TaskProcess } from '../supervised/supervised-driver.ts';
 import { boundingSet } from './capabilities.ts';
 import { tryContainer } from './container-probe.ts';
 import {
-  besideContainer,
-  callRulesOf,
+  containerExecCommand,
+  readSeccompFilter,
   findRuntime,
   prepareContainer,
   removeContainer,
-  runtimeComplaint,
+  lastRuntimeError,
 } from './container-runtime.ts';
 import { checkMountPoints } from './mount-points.ts';
 import { type ContainerDevice, ociConfig } from './oci-config.ts';
-import { maskedPaths, type RootFolders } from './root-mounts.ts';
-import { callFilter } from './seccomp/call-filter.ts';
-import { limitsOf } from './task-resources.ts';
+import { maskedPaths, type HostMounts } from './root-mounts.ts';
+import { compileSeccompFilter } from './seccomp/call-filter.ts';
+import { containerLimitsOf } from './task-resources.ts';
 
 export interface SandboxOptions {
   readonly noPivotRoot: boolean;
@@ -33,12 +33,12 @@ export interface SandboxOptions {
 
 /** What a driver decides about the container of one task. */
 export interface SandboxSpec {
-  readonly user: Identity;
+  readonly user: UserIdentity;
   readonly cgroup: string;
   /** Lower case, without `CAP_`. */
   readonly capabilities: readonly string[];
   /** What the task sees of the host. */
-  readonly folders: RootFolders;
+  readonly directories: HostMounts;
   readonly hostPids: boolean;
   readonly hostIpc: boolean;
 }
@@ -51,7 +51,7 @@ export class Sandbox {
   #runtime: string | undefined;
   /** The runtime that has created a container on this host. */
   #proven: string | undefined;
-  #lastRules: { readonly of: string; readonly callRules: string | undefined } | undefined;
+  #lastRules: { readonly of: string; readonly seccompFilter: string | undefined } | undefined;
 
   constructor(options: SandboxOptions, deps: DriverDependencies) {
     this.#options = options;
@@ -74,9 +74,9 @@ export class Sandbox {
   }
 
   /** Writes the container's configuration, and returns how the supervisor starts it. */
-  async prepare(task: TaskStart, spec: SandboxSpec): Promise<Pick<Program, 'container' | 'callRules'>> {
+  async prepare(task: TaskStart, spec: SandboxSpec): Promise<Pick<TaskProcess, 'container' | 'seccompFilter'>> {
     const { paths } = task;
-    const { user, folders, hostPids, hostIpc } = spec;
+    const { user, directories, hostPids, hostIpc } = spec;
     const { noPivotRoot, pidsLimit } = this.#options;
     const shared: Mount = {
       source: paths.sharedDir,
@@ -84,7 +84,7 @@ export class Sandbox {
       readOnly: false,
       propagation: 'private',
     };
-    const mounts = { host: folders.mounts, task: [shared, ...task.mounts] };
+    const mounts = { host: directories.mounts, task: [shared, ...task.mounts] };
     const [runtime, own] = await Promise.all([
       this.#findRuntime(),
       this.#deps.supervisor.forRuntime(spec.cgroup),
@@ -93,31 +93,31 @@ export class Sandbox {
     ]);
     const bounding = boundingSet(readFileSync('/proc/self/status', 'latin1'));
     const capabilities = spec.capabilities.filter((name) => bounding.has(name));
-    const callRules = this.#callRules(capabilities);
+    const seccompFilter = this.#seccompFilter(capabilities);
     const config = ociConfig({
       rootDir: paths.taskDir,
       helper: own.helper,
       user,
       capabilities,
       mounts: [...mounts.host, ...mounts.task],
-      masked: [...folders.masked, ...maskedPaths(this.#deps.privatePaths ?? [], folders.mounts)],
+      masked: [...directories.masked, ...maskedPaths(this.#deps.privatePaths ?? [], directories.mounts)],
       devices: task.devices.map(deviceOf),
       network: task.network,
       hostPids,
       hostIpc,
       cgroup: own.cgroup?.name,
-      limits: limitsOf(task.resources, { processes: pidsLimit, noSwap: own.cgroup?.canLimitSwap ?? false }),
-      callRules,
+      limits: containerLimitsOf(task.resources, { processes: pidsLimit, noSwap: own.cgroup?.canLimitSwap ?? false }),
+      seccompFilter,
     });
-    const container = await prepareContainer(paths.stateDir, { runtime, config, callRules, noPivotRoot });
-    return { container, callRules };
+    const container = await prepareContainer(paths.stateDir, { runtime, config, seccompFilter, noPivotRoot });
+    return { container, seccompFilter };
   }
 
   /** Returns how the supervisor starts another process in a task's container. */
-  async enter(stateDir: string): Promise<Pick<BesideProgram, 'runtime' | 'callRules'>> {
+  async enter(stateDir: string): Promise<Pick<ExecProcessSpec, 'runtime' | 'seccompFilter'>> {
     return {
-      runtime: besideContainer(stateDir, await this.#findRuntime()),
-      callRules: await callRulesOf(stateDir),
+      runtime: containerExecCommand(stateDir, await this.#findRuntime()),
+      seccompFilter: await readSeccompFilter(stateDir),
     };
   }
 
@@ -127,11 +127,11 @@ export class Sandbox {
   }
 
   /** Caches the last filter, because nearly all tasks have the same capabilities. */
-  #callRules(capabilities: readonly string[]): string | undefined {
+  #seccompFilter(capabilities: readonly string[]): string | undefined {
     const of = capabilities.join();
     if (this.#lastRules?.of !== of)
-      this.#lastRules = { of, callRules: callFilter(capabilities, process.arch) };
-    return this.#lastRules.callRules;
+      this.#lastRules = { of, seccompFilter: compileSeccompFilter(capabilities, process.arch) };
+    return this.#lastRules.seccompFilter;
   }
 
   async #findRuntime(): Promise<string> {
@@ -144,7 +144,7 @@ export class Sandbox {
 export async function explainStartFailure(error: unknown, stateDir: string): Promise<never> {
   const failure = AppError.from(error);
   if (failure.context?.['step'] !== 'runtime') throw error;
-  const reason = (await runtimeComplaint(stateDir)) || failure.message;
+  const reason = (await lastRuntimeError(stateDir)) || failure.message;
   throw new AppError('unavailable', `the task's container could not be created: ${reason}`, { cause: error });
 }
 

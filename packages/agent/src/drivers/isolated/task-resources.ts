@@ -11,7 +11,7 @@ const minShares = 2;
 const maxShares = 262_144;
 
 /** Converts a task's allocated CPU and memory to cgroup limits. */
-export function limitsOf(
+export function containerLimitsOf(
   resources: AllocatedTaskResources,
   { processes, noSwap }: Pick<ContainerLimits, 'processes' | 'noSwap'>,
 ): ContainerLimits {

@@ -6,11 +6,11 @@ import { realpath } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { promisify } from 'node:util';
 import { AppError } from '#base';
-import { type ConfigOf, readConfig, stringField, stringListField } from '../config/config-schema.ts';
+import { type ConfigOf, parseDriverConfig, stringField, stringListField } from '../config/config-schema.ts';
 import type { Mount } from '../contract.ts';
 import type { DriverFactory } from '../driver-factory.ts';
 import { IsolatedDriver } from '../isolated/isolated-driver.ts';
-import { readPlugin, taskFields } from '../isolated/isolation-config.ts';
+import { parseIsolationPlugin, isolationTaskFields } from '../isolated/isolation-config.ts';
 import { findInPath } from '../supervised/command-path.ts';
 import { type JavaVersion, parseJavaVersion } from './java-version.ts';
 
@@ -24,7 +24,7 @@ export const fields = {
   jar_path: stringField(),
   jvm_options: stringListField(),
   args: stringListField(),
-  ...taskFields,
+  ...isolationTaskFields,
 };
 type JavaConfig = ConfigOf<typeof fields>;
 
@@ -40,7 +40,7 @@ export class JavaDriver extends IsolatedDriver {
   #java: Java | undefined;
 
   parseConfig(config: Readonly<Record<string, unknown>>): JavaConfig {
-    const parsed = readConfig(`config of driver ${name}`, fields, config);
+    const parsed = parseDriverConfig(`config of driver ${name}`, fields, config);
     if (parsed.jar_path === '' && parsed.class === '')
       throw new AppError('invalid', `config of driver ${name} needs "jar_path" or "class"`);
     this.checkIsolation(parsed);
@@ -103,4 +103,4 @@ export class JavaDriver extends IsolatedDriver {
 }
 
 /** Creates the java driver. */
-export const javaDriver: DriverFactory = (config, deps) => new JavaDriver(readPlugin(name, config), deps);
+export const javaDriver: DriverFactory = (config, deps) => new JavaDriver(parseIsolationPlugin(name, config), deps);

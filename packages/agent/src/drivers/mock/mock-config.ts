@@ -7,7 +7,7 @@ import {
   type ConfigOf,
   durationField,
   intField,
-  readConfig,
+  parseDriverConfig,
   stringField,
   stringMapField,
 } from '../config/config-schema.ts';
@@ -58,7 +58,7 @@ export type MockConfig = ConfigOf<typeof fields>;
 
 /** Parses a mock task's `config` block. @throws AppError `invalid` */
 export function readMockConfig(config: Readonly<Record<string, unknown>>): MockConfig {
-  return readConfig('config of driver mock_driver', fields, config);
+  return parseDriverConfig('config of driver mock_driver', fields, config);
 }
 
 /** Parses the mock driver's `fs_isolation` plugin setting. */

@@ -8,7 +8,7 @@ import { type TestContext, test } from 'node:test';
 import { AllocatedTaskResources, LogConfig, zero } from '@serai/api';
 import { AppError, type Logger, nullLogger } from '#base';
 import { VirtualClock } from '#testing';
-import { bareSetup, type TaskStart } from '../contract.ts';
+import { emptyTaskSetup, type TaskStart } from '../contract.ts';
 import { MockDriver } from './mock-driver.ts';
 
 const never = new AbortController().signal;
@@ -30,7 +30,7 @@ function taskOf(driver: MockDriver, config: Record<string, unknown>, allocDir = 
     userName: '',
     ports: [],
     dns: null,
-    ...bareSetup,
+    ...emptyTaskSetup,
     config: driver.parseConfig(config),
     paths: {
       sharedDir: join(allocDir, 'alloc'),

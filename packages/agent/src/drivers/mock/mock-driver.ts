@@ -5,7 +5,7 @@ import { dirname, join, relative } from 'node:path';
 import { CpuStats, MemoryStats, make, ResourceUsage, TaskResourceUsage } from '@serai/api';
 import { AppError, type Clock, type Logger, SafeDir } from '#base';
 import { signalNumber } from '#supervisor';
-import { boolField, readConfig, stringField } from '../config/config-schema.ts';
+import { boolField, parseDriverConfig, stringField } from '../config/config-schema.ts';
 import type {
   DriverCapabilities,
   DriverFingerprint,
@@ -179,7 +179,7 @@ export class MockDriver implements TaskDriver {
 /** Creates the mock driver. */
 export const mockDriver: DriverFactory = (config, deps) => {
   const fields = { enabled: boolField(), fs_isolation: stringField() };
-  const { enabled, fs_isolation } = readConfig(`config of plugin ${name}`, fields, config);
+  const { enabled, fs_isolation } = parseDriverConfig(`config of plugin ${name}`, fields, config);
   return new MockDriver({ enabled, fsIsolation: readIsolation(fs_isolation) }, deps);
 };
 

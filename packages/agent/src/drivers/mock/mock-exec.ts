@@ -3,7 +3,7 @@
 
 import { PassThrough } from 'node:stream';
 import { AppError, type Clock } from '#base';
-import { durationField, intField, readConfig, stringField } from '../config/config-schema.ts';
+import { durationField, intField, parseDriverConfig, stringField } from '../config/config-schema.ts';
 import type { ExecSession, ExitResult, TerminalSize } from '../contract.ts';
 
 const sigkill = 9;
@@ -27,7 +27,7 @@ export class MockExec implements ExecSession {
   #over = false;
 
   constructor(command: Readonly<Record<string, string>>, clock: Clock) {
-    const config = readConfig('exec_command in config of driver mock_driver', fields, command);
+    const config = parseDriverConfig('exec_command in config of driver mock_driver', fields, command);
     for (const stream of [this.stdin, this.stdout, this.stderr]) stream.on('error', () => {});
     this.stdout.write(config.stdout_string);
     this.stderr.write(config.stderr_string);

@@ -2,13 +2,13 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type MachineSpec, machineArguments } from './qemu-arguments.ts';
+import { type VirtualMachineSpec, qemuArguments } from './qemu-arguments.ts';
 import { readQemuConfig, readQemuPlugin } from './qemu-config.ts';
 
 const plugin = readQemuPlugin({});
 
-function lineOf(config: Readonly<Record<string, unknown>>, more: Partial<MachineSpec> = {}): string {
-  return machineArguments({
+function lineOf(config: Readonly<Record<string, unknown>>, more: Partial<VirtualMachineSpec> = {}): string {
+  return qemuArguments({
     emulator: '/usr/bin/qemu-system-x86_64',
     config: readQemuConfig({ image_path: 'local/x.img', ...config }, plugin),
     image: { path: '/data/x.img' },

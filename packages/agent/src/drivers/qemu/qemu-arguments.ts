@@ -4,7 +4,7 @@
 import type { AllocatedPortMapping } from '@serai/api';
 import { AppError } from '#base';
 import type { QemuConfig } from './qemu-config.ts';
-import type { Image } from './qemu-image.ts';
+import type { QemuImage } from './qemu-image.ts';
 
 /**
  * Path of QEMU's monitor socket. It is relative to the task directory, where QEMU starts, so that it never exceeds the
@@ -13,10 +13,10 @@ import type { Image } from './qemu-image.ts';
 export const monitorSocket = 'secrets/qemu-monitor.sock';
 const agentSocket = 'secrets/qemu-agent.sock';
 
-export interface MachineSpec {
+export interface VirtualMachineSpec {
   readonly emulator: string;
   readonly config: QemuConfig;
-  readonly image: Image;
+  readonly image: QemuImage;
   readonly name: string;
   readonly memoryMegabytes: number;
   /** Number of reserved cores. With 0, QEMU's default of one applies. */
@@ -27,7 +27,7 @@ export interface MachineSpec {
 }
 
 /** Returns the QEMU command line for a virtual machine. */
-export function machineArguments(spec: MachineSpec): [string, ...string[]] {
+export function qemuArguments(spec: VirtualMachineSpec): [string, ...string[]] {
   const { config, image } = spec;
   return [
     spec.emulator,
@@ -71,7 +71,7 @@ function machineType({ accelerator, args, machine_type }: QemuConfig): string[] 
   ];
 }
 
-function network({ config, ports, hasNetwork }: MachineSpec): string[] {
+function network({ config, ports, hasNetwork }: VirtualMachineSpec): string[] {
   const forwards = Object.entries(config.port_map).flatMap(([label, guestPort]) => {
     const port = ports.find((each) => each.Label === label);
     if (!port)

@@ -6,7 +6,7 @@ import { deniedQemuArgument } from '#model';
 import {
   boolField,
   type ConfigOf,
-  readConfig,
+  parseDriverConfig,
   required,
   stringField,
   stringListField,
@@ -48,7 +48,7 @@ export type QemuConfig = ConfigOf<typeof fields>;
 
 /** Parses the qemu driver's plugin block. @throws AppError `invalid` */
 export function readQemuPlugin(config: PluginConfig): QemuPlugin {
-  return readConfig(`config of plugin ${name}`, pluginFields, config);
+  return parseDriverConfig(`config of plugin ${name}`, pluginFields, config);
 }
 
 /**
@@ -56,7 +56,7 @@ export function readQemuPlugin(config: PluginConfig): QemuPlugin {
  */
 export function readQemuConfig(config: Readonly<Record<string, unknown>>, plugin: QemuPlugin): QemuConfig {
   const what = `config of driver ${name}`;
-  const parsed = readConfig(what, fields, config);
+  const parsed = parseDriverConfig(what, fields, config);
   if (parsed.image_path === '') throw new AppError('invalid', `"image_path" in ${what} must not be empty`);
   checkOneOf(parsed.accelerator, accelerators, `"accelerator" in ${what}`);
   checkOneOf(parsed.drive_interface, interfaces, `"drive_interface" in ${what}`);

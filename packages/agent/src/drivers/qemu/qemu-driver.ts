@@ -6,18 +6,18 @@ import { realpath, stat } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { AppError } from '#base';
 import { qemuArgsAttribute, sandboxUser, userAttributes, userPolicy } from '#model';
-import { type Identity, lookUpIdentity } from '#supervisor';
+import { type UserIdentity, lookUpIdentity } from '#supervisor';
 import type { DriverCapabilities, StartedTask, TaskStart } from '../contract.ts';
 import type { DriverDependencies, DriverFactory } from '../driver-factory.ts';
 import { defaultPidsLimit } from '../isolated/isolation-config.ts';
 import { explainStartFailure, Sandbox } from '../isolated/sandbox.ts';
-import { type Program, SupervisedDriver } from '../supervised/supervised-driver.ts';
-import { machineArguments } from './qemu-arguments.ts';
+import { type TaskProcess, SupervisedDriver } from '../supervised/supervised-driver.ts';
+import { qemuArguments } from './qemu-arguments.ts';
 import { type QemuConfig, type QemuPlugin, readQemuConfig, readQemuPlugin } from './qemu-config.ts';
-import { findImage, giveImage, type Image, pinImage, sandboxedImage } from './qemu-image.ts';
+import { findImage, chownImage, type QemuImage, pinImage, sandboxedImage } from './qemu-image.ts';
 import { powerDown } from './qemu-monitor.ts';
-import { emulatorVersion, findEmulator, kvmRuns } from './qemu-program.ts';
-import { qemuFolders, withOverhead } from './qemu-sandbox.ts';
+import { emulatorVersion, findEmulator, probeKvm } from './qemu-program.ts';
+import { qemuHostMounts, withQemuOverhead } from './qemu-sandbox.ts';
 
 const name = 'qemu';
 const kvmDevice = '/dev/kvm';
@@ -32,7 +32,7 @@ export class QemuDriver extends SupervisedDriver {
   /** Undefined: QEMU sees the host's files. */
   readonly #sandbox: Sandbox | undefined;
   /** Task directories by task ID, which contain the monitor sockets. */
-  readonly #folders = new Map<string, string>();
+  readonly #directories = new Map<string, string>();
   #version: { readonly path: string; readonly text: string } | undefined;
   #kvm: Promise<boolean> | undefined;
 
@@ -62,23 +62,23 @@ export class QemuDriver extends SupervisedDriver {
     const started = await super
       .start(task)
       .catch((error: unknown) => explainStartFailure(error, task.paths.stateDir));
-    this.#folders.set(task.id, task.paths.taskDir);
+    this.#directories.set(task.id, task.paths.taskDir);
     return started;
   }
 
   override async recover(task: Pick<TaskStart, 'id' | 'paths'>, handle: unknown): Promise<boolean> {
     const runs = await super.recover(task, handle);
-    this.#folders.set(task.id, task.paths.taskDir);
+    this.#directories.set(task.id, task.paths.taskDir);
     return runs;
   }
 
   /** With `graceful_shutdown`, sends an ACPI power-down and gives the guest until the timeout. */
   override async stop(taskId: string, options: { signal: string; timeoutMs: number }): Promise<void> {
-    const folder = this.#folders.get(taskId);
+    const directory = this.#directories.get(taskId);
     const timeout = new AbortController();
     const timer = this.deps.clock.after(options.timeoutMs, () => timeout.abort());
     try {
-      if (folder !== undefined && (await powerDown(folder, timeout.signal))) {
+      if (directory !== undefined && (await powerDown(directory, timeout.signal))) {
         await this.wait(taskId, timeout.signal);
         return;
       }
@@ -94,7 +94,7 @@ export class QemuDriver extends SupervisedDriver {
 
   override async destroy(taskId: string): Promise<void> {
     await super.destroy(taskId);
-    this.#folders.delete(taskId);
+    this.#directories.delete(taskId);
   }
 
   protected override async detect(): Promise<Readonly<Record<string, string>>> {
@@ -119,14 +119,14 @@ export class QemuDriver extends SupervisedDriver {
     await this.#sandbox?.remove(taskId, stateDir);
   }
 
-  protected override async programOf(task: TaskStart, cgroup: string): Promise<Program> {
+  protected override async processOf(task: TaskStart, cgroup: string): Promise<TaskProcess> {
     const config = task.config as QemuConfig;
     const [emulator] = await this.commandOf(config);
     const user = task.user ?? (this.defaultUser === '' ? null : await lookUpIdentity(this.defaultUser));
     const usesKvm = config.accelerator === 'kvm';
     if (usesKvm) await this.#checkKvm(emulator);
     const memoryMegabytes = task.resources.Memory.MemoryMB || usualMemory;
-    const args = machineArguments({
+    const args = qemuArguments({
       emulator,
       config,
       image: await this.#image(task, user),
@@ -143,12 +143,12 @@ export class QemuDriver extends SupervisedDriver {
     const command = await realpath(emulator);
     const devices = [...task.devices, ...(usesKvm ? [kvmDevice] : [])];
     const container = await this.#sandbox.prepare(
-      { ...task, devices, resources: withOverhead(task.resources, memoryMegabytes) },
+      { ...task, devices, resources: withQemuOverhead(task.resources, memoryMegabytes) },
       {
         user,
         cgroup,
         capabilities: [],
-        folders: qemuFolders(dirname(dirname(command)), this.#plugin.image_paths),
+        directories: qemuHostMounts(dirname(dirname(command)), this.#plugin.image_paths),
         hostPids: false,
         hostIpc: false,
       },
@@ -158,12 +158,12 @@ export class QemuDriver extends SupervisedDriver {
     return { command, args, env, workDir: '/', identity: user, ...container };
   }
 
-  async #image(task: TaskStart, user: Identity | null): Promise<Image> {
+  async #image(task: TaskStart, user: UserIdentity | null): Promise<QemuImage> {
     const { paths } = task;
     const { image_paths: allowed, args_allowlist } = this.#plugin;
     const isSandboxed = this.#sandbox !== undefined;
     const found = await findImage((task.config as QemuConfig).image_path, { paths, allowed, isSandboxed });
-    if (found.inAlloc !== undefined && user) await giveImage(found.inAlloc, paths, user);
+    if (found.inAlloc !== undefined && user) await chownImage(found.inAlloc, paths, user);
     if (isSandboxed) return sandboxedImage(found);
     // A job that may pass any argument can name any file without the help of its image.
     if (found.inAlloc === undefined || args_allowlist.includes('*')) return { path: found.path };
@@ -172,7 +172,7 @@ export class QemuDriver extends SupervisedDriver {
 
   /** @throws AppError when virtual machines don't run with KVM on this host. */
   async #checkKvm(emulator: string): Promise<void> {
-    this.#kvm ??= kvmRuns(emulator, this.deps.clock);
+    this.#kvm ??= probeKvm(emulator, this.deps.clock);
     if (!(await this.#kvm))
       throw new AppError(
         'unsupported',
@@ -181,7 +181,7 @@ export class QemuDriver extends SupervisedDriver {
   }
 }
 
-async function withKvmGroup(user: Identity): Promise<Identity> {
+async function withKvmGroup(user: UserIdentity): Promise<UserIdentity> {
   const { gid } = await stat(kvmDevice);
   return { ...user, groups: [...user.groups, gid] };
 }

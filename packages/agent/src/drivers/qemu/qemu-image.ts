@@ -4,14 +4,14 @@
 import { realpath } from 'node:fs/promises';
 import { basename, dirname, join, relative, resolve } from 'node:path';
 import { AppError, SafeDir } from '#base';
-import type { Identity } from '#supervisor';
+import type { UserIdentity } from '#supervisor';
 import type { TaskPaths, TaskStart } from '../contract.ts';
 import { isWithin } from '../isolated/mount-points.ts';
 import { hostPathOf } from '../isolated/root-mounts.ts';
 import { headerBytes, selfContainedFormat } from './image-format.ts';
 
 /** The disk image that is passed to QEMU. */
-export interface Image {
+export interface QemuImage {
   /** Absolute, as QEMU sees it. */
   readonly path: string;
   /** Absent: QEMU detects the format. */
@@ -35,8 +35,8 @@ export async function findImage(
   where: { readonly paths: TaskPaths; readonly allowed: readonly string[]; readonly isSandboxed: boolean },
 ): Promise<FoundImage> {
   const { paths, allowed, isSandboxed } = where;
-  const folders = (await Promise.all(allowed.map(existing))).filter((folder) => folder !== undefined);
-  const isListed = (file: string): boolean => folders.some((folder) => isWithin(file, folder));
+  const directories = (await Promise.all(allowed.map(existing))).filter((directory) => directory !== undefined);
+  const isListed = (file: string): boolean => directories.some((directory) => isWithin(file, directory));
   const wanted = resolve(paths.taskDir, path);
   const onHost = await existing(wanted);
   if (onHost !== undefined && isListed(onHost)) return { path: onHost };
@@ -54,7 +54,7 @@ export async function findImage(
 }
 
 /** Makes the task's user the owner of an image that the task brings, so that the guest can write to it. */
-export async function giveImage(inAlloc: string, paths: TaskPaths, { uid, gid }: Identity): Promise<void> {
+export async function chownImage(inAlloc: string, paths: TaskPaths, { uid, gid }: UserIdentity): Promise<void> {
   await using file = await new SafeDir(dirname(paths.sharedDir)).openRead(inAlloc);
   const { nlink, uid: owner } = await file.stat();
   // Another hard link to it may be anywhere on the disk.
@@ -62,7 +62,7 @@ export async function giveImage(inAlloc: string, paths: TaskPaths, { uid, gid }:
 }
 
 /** Returns the path of an image inside the sandbox. */
-export function sandboxedImage({ path, inAlloc }: FoundImage): Image {
+export function sandboxedImage({ path, inAlloc }: FoundImage): QemuImage {
   if (inAlloc === undefined) return { path };
   return { path: inAlloc.startsWith('alloc/') ? `/${inAlloc}` : inAlloc.slice(inAlloc.indexOf('/')) };
 }
@@ -72,7 +72,7 @@ export function sandboxedImage({ path, inAlloc }: FoundImage): Image {
  * format, so that it opens what was checked.
  * @throws AppError `denied` for an image that can refer to other files.
  */
-export async function pinImage(inAlloc: string, { paths, taskName, siblings }: TaskStart): Promise<Image> {
+export async function pinImage(inAlloc: string, { paths, taskName, siblings }: TaskStart): Promise<QemuImage> {
   const allocDir = new SafeDir(dirname(paths.sharedDir));
   const pinned = `.image-${taskName}`;
   await allocDir.remove(pinned, { recursive: true });

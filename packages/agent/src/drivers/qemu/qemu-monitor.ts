@@ -27,15 +27,15 @@ export async function powerDown(taskDir: string, signal: AbortSignal): Promise<b
     return await new Promise<boolean>((resolve) => {
       const socket = connect({ path: `/proc/self/fd/${fd}`, signal });
       let text = '';
-      let isTold = false;
+      let isSent = false;
       socket.on('error', () => resolve(false));
       socket.on('data', (data: Buffer) => {
         text = (text + data.toString('latin1')).slice(-maxGreetingLength);
-        if (isTold || !text.includes(prompt)) return;
-        isTold = true;
+        if (isSent || !text.includes(prompt)) return;
+        isSent = true;
         socket.end('system_powerdown\n');
       });
-      socket.on('close', () => resolve(isTold));
+      socket.on('close', () => resolve(isSent));
     });
   } finally {
     closeSync(fd);

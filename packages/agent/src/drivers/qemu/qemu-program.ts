@@ -45,7 +45,7 @@ export async function emulatorVersion(path: string): Promise<string> {
  * Tests whether KVM really works, by booting diskless firmware under a timeout. /dev/kvm may exist and still hang
  * guests, as in some nested virtual machines.
  */
-export async function kvmRuns(emulator: string, clock: Clock): Promise<boolean> {
+export async function probeKvm(emulator: string, clock: Clock): Promise<boolean> {
   const tells = ['-chardev', 'stdio,id=tell', '-device', 'isa-debugcon,iobase=0x402,chardev=tell'];
   const machine = ['-machine', 'pc', '-accel', 'kvm', '-m', '32', '-display', 'none', '-nodefaults'];
   const child = spawn(emulator, [...machine, ...tells], { stdio: ['ignore', 'pipe', 'ignore'] });

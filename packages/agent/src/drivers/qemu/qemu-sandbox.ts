@@ -5,7 +5,7 @@ import { existsSync, realpathSync } from 'node:fs';
 import { resolve } from 'node:path';
 import type { AllocatedTaskResources } from '@serai/api';
 import type { Mount } from '../contract.ts';
-import { type RootFolders, rootFolders } from '../isolated/root-mounts.ts';
+import { type HostMounts, hostMounts } from '../isolated/root-mounts.ts';
 
 /**
  * Maximum memory in MB that QEMU may use in addition to the guest's, for up to 1 GB of translated code and its own
@@ -22,10 +22,10 @@ const hostPaths =
  * Returns the host directories to mount in QEMU's sandbox. `prefix` is QEMU's installation prefix. `imagePaths` stay as
  * writable as their file permissions allow.
  */
-export function qemuFolders(prefix: string, imagePaths: readonly string[]): RootFolders {
+export function qemuHostMounts(prefix: string, imagePaths: readonly string[]): HostMounts {
   const own = prefix === '/' || `${prefix}/`.startsWith('/usr/') ? [] : [prefix];
   const paths = [...hostPaths, ...own].filter((path) => existsSync(path));
-  const { mounts, masked } = rootFolders(Object.fromEntries(paths.map((path) => [path, path])));
+  const { mounts, masked } = hostMounts(Object.fromEntries(paths.map((path) => [path, path])));
   // An overlay may name its backing file by either path.
   const images = imagePaths
     .filter((path) => existsSync(path))
@@ -37,7 +37,7 @@ export function qemuFolders(prefix: string, imagePaths: readonly string[]): Root
 }
 
 /** The limits of the QEMU process for a guest with this much memory. */
-export function withOverhead(resources: AllocatedTaskResources, guestMb: number): AllocatedTaskResources {
+export function withQemuOverhead(resources: AllocatedTaskResources, guestMb: number): AllocatedTaskResources {
   const most = Math.max(guestMb, resources.Memory.MemoryMaxMB) + maxQemuOverheadMb;
   return { ...resources, Memory: { ...resources.Memory, MemoryMB: guestMb, MemoryMaxMB: most } };
 }

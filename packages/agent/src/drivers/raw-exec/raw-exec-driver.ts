@@ -6,7 +6,7 @@ import { AppError } from '#base';
 import {
   boolField,
   type ConfigOf,
-  readConfig,
+  parseDriverConfig,
   required,
   stringField,
   stringListField,
@@ -14,7 +14,7 @@ import {
 import type { DriverCapabilities, TaskStart } from '../contract.ts';
 import type { DriverFactory } from '../driver-factory.ts';
 import { absolutePathField } from '../supervised/command-path.ts';
-import { type Program, SupervisedDriver } from '../supervised/supervised-driver.ts';
+import { type TaskProcess, SupervisedDriver } from '../supervised/supervised-driver.ts';
 
 const name = 'raw_exec';
 const pluginFields = { enabled: boolField(), no_cgroups: boolField() };
@@ -38,14 +38,14 @@ export class RawExecDriver extends SupervisedDriver {
   };
 
   parseConfig(config: Readonly<Record<string, unknown>>): RawExecConfig {
-    const parsed = readConfig(`config of driver ${name}`, fields, config);
+    const parsed = parseDriverConfig(`config of driver ${name}`, fields, config);
     if (parsed.command === '')
       throw new AppError('invalid', `"command" in config of driver ${name} must not be empty`);
     return parsed;
   }
 
-  protected override async programOf(task: TaskStart, cgroup: string): Promise<Program> {
-    const program = await super.programOf(task, cgroup);
+  protected override async processOf(task: TaskStart, cgroup: string): Promise<TaskProcess> {
+    const program = await super.processOf(task, cgroup);
     return { ...program, workDir: (task.config as RawExecConfig).work_dir || program.workDir };
   }
 
@@ -57,6 +57,6 @@ export class RawExecDriver extends SupervisedDriver {
 
 /** Creates the raw_exec driver. */
 export const rawExecDriver: DriverFactory = (config, deps) => {
-  const { enabled, no_cgroups } = readConfig(`config of plugin ${name}`, pluginFields, config);
+  const { enabled, no_cgroups } = parseDriverConfig(`config of plugin ${name}`, pluginFields, config);
   return new RawExecDriver({ enabled, noCgroups: no_cgroups }, deps);
 };

@@ -5,14 +5,14 @@ import { constants } from 'node:fs';
 import { access, stat } from 'node:fs/promises';
 import { dirname, isAbsolute, join, relative } from 'node:path';
 import { AppError, SafeDir } from '#base';
-import { type Field, stringField } from '../config/config-schema.ts';
+import { type ConfigField, stringField } from '../config/config-schema.ts';
 import type { TaskPaths } from '../contract.ts';
 
 /** The search path for a task without PATH: that of a root shell on Linux. */
 const defaultPath = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
 
 /** The configuration field for a task's `work_dir`: an absolute path, or '' for the task directory. */
-export const absolutePathField: Field<string> = {
+export const absolutePathField: ConfigField<string> = {
   ...stringField(),
   expects: 'an absolute path',
   read: (value) => (typeof value === 'string' && (value === '' || isAbsolute(value)) ? value : undefined),
@@ -51,7 +51,7 @@ export async function findCommand(
   if (command.includes('\0')) throw new AppError('invalid', 'command must not contain a NUL byte');
   if (isAbsolute(command)) return await check(command);
   let refused: string | undefined;
-  for (const candidate of candidatesOf(command, where)) {
+  for (const candidate of commandCandidates(command, where)) {
     const found = await examine(candidate);
     if (found === 'executable') return candidate;
     if (found === 'not executable') refused ??= candidate;
@@ -64,7 +64,7 @@ export async function findCommand(
 }
 
 /** Returns the paths at which a relative command may be, in the order that `findCommand` searches them. */
-export function candidatesOf(
+export function commandCandidates(
   command: string,
   where: { taskDir: string; localDir: string; env: Readonly<Record<string, string>> },
 ): string[] {

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: MPL-2.0
 // Tracks a task's exec sessions, and kills them when the task exits if no cgroup does so.
 
-import type { Session, SupervisedTask } from '#supervisor';
+import type { SupervisorSession, SupervisedTask } from '#supervisor';
 import type { ExecSession } from '../contract.ts';
 
 /** Tracks a task's exec sessions, and kills them when the task exits. */
 export class ExecSessions {
   readonly #process: SupervisedTask;
-  readonly #open = new Set<Session>();
+  readonly #open = new Set<SupervisorSession>();
   /** Watches for the task's exit while any session is open. */
   #watch: AbortController | undefined;
 
@@ -15,7 +15,7 @@ export class ExecSessions {
     this.#process = process;
   }
 
-  add(session: Session): ExecSession {
+  add(session: SupervisorSession): ExecSession {
     this.#open.add(session);
     this.#watchTask();
     const ended = session.wait().finally(() => {

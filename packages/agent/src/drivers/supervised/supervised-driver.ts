@@ -17,7 +17,7 @@ import type {
   TaskStart,
 } from '../contract.ts';
 import type { DriverDependencies } from '../driver-factory.ts';
-import { candidatesOf, findCommand, makeExecutable } from './command-path.ts';
+import { commandCandidates, findCommand, makeExecutable } from './command-path.ts';
 import { ExecSessions } from './exec-sessions.ts';
 import { type CpuSample, resourceUsage } from './resource-usage.ts';
 
@@ -34,19 +34,19 @@ export interface SupervisedOptions {
 }
 
 /** The driver-specific part of a task's launch specification. */
-export type Program = Pick<
+export type TaskProcess = Pick<
   LaunchSpec,
-  'command' | 'args' | 'workDir' | 'identity' | 'network' | 'container' | 'callRules'
+  'command' | 'args' | 'workDir' | 'identity' | 'network' | 'container' | 'seccompFilter'
 > &
   Partial<Pick<LaunchSpec, 'env'>>;
 /** The driver-specific part of an exec session's specification. */
-export type BesideProgram = Pick<
+export type ExecProcessSpec = Pick<
   SessionSpec,
-  'command' | 'workDir' | 'identity' | 'network' | 'cgroupPath' | 'runtime' | 'callRules'
+  'command' | 'workDir' | 'identity' | 'network' | 'cgroupPath' | 'runtime' | 'seccompFilter'
 >;
 
 /** The running task in which an exec session starts. */
-export interface BesideTask {
+export interface ExecTarget {
   readonly stateDir: string;
   readonly cgroup: string | undefined;
   /** Whether Nomad started the task. */
@@ -97,11 +97,11 @@ export abstract class SupervisedDriver implements TaskDriver {
   }
 
   /** Returns the command, working directory, user and network of a task. */
-  protected async programOf(task: TaskStart, _cgroup: string): Promise<Program> {
+  protected async processOf(task: TaskStart, _cgroup: string): Promise<TaskProcess> {
     const args = await this.commandOf(task.config);
     const [command] = args;
     const where = { ...task.paths, env: task.env };
-    await makeExecutable(command.startsWith('/') ? [command] : candidatesOf(command, where), task.paths);
+    await makeExecutable(command.startsWith('/') ? [command] : commandCandidates(command, where), task.paths);
     return {
       command: await findCommand(command, where),
       args,
@@ -112,7 +112,7 @@ export abstract class SupervisedDriver implements TaskDriver {
   }
 
   /** Returns the command, working directory, user and network of an exec session. `command` is not empty. */
-  protected async besideOf(request: TaskExec, task: BesideTask): Promise<BesideProgram> {
+  protected async execProcessOf(request: TaskExec, task: ExecTarget): Promise<ExecProcessSpec> {
     return {
       command: await findCommand(request.command[0] ?? '', { ...request.paths, env: request.env }),
       workDir: request.paths.taskDir,
@@ -149,7 +149,7 @@ export abstract class SupervisedDriver implements TaskDriver {
     this.#checkEnabled();
     if (this.#tasks.has(task.id)) throw new AppError('conflict', `task ${task.id} was already started`);
     const name = cgroupName(task.id);
-    const program = await this.programOf(task, name);
+    const program = await this.processOf(task, name);
     const allocDir = dirname(task.paths.sharedDir);
     const process = await this.deps.supervisor.launch({
       stateDir: task.paths.stateDir,
@@ -253,7 +253,7 @@ export abstract class SupervisedDriver implements TaskDriver {
       label: `${taskId} exec`,
       args: request.command,
       env: request.terminal ? { TERM: defaultTerm, ...request.env } : request.env,
-      ...(await this.besideOf(request, {
+      ...(await this.execProcessOf(request, {
         stateDir,
         cgroup: record.cgroup,
         isAdopted: record.adopted === true,

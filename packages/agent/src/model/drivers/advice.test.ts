@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { DriverInfo, make } from '@serai/api';
-import { type DriverNode, deniedDescription, driverAdvice, isUsable } from './advice.ts';
+import { type DriverNode, deniedDescription, driverAdvice, isDriverUsable } from './advice.ts';
 
 const node = (driver: string, info: Partial<DriverInfo>): DriverNode => ({
   Name: 'n1',
@@ -33,8 +33,8 @@ test('a driver that is not there comes with what to install, and with what the m
 });
 
 test('usable is what is healthy; clients older than driver health have an attribute', () => {
-  assert.ok(isUsable('docker', node('docker', { Detected: true, Healthy: true })));
-  assert.ok(!isUsable('docker', node('docker', { Detected: true, Healthy: false })));
-  assert.ok(isUsable('docker', { Drivers: null, Attributes: { 'driver.docker': '1' } }));
-  assert.ok(!isUsable('constructor', { Drivers: {}, Attributes: {} }));
+  assert.ok(isDriverUsable('docker', node('docker', { Detected: true, Healthy: true })));
+  assert.ok(!isDriverUsable('docker', node('docker', { Detected: true, Healthy: false })));
+  assert.ok(isDriverUsable('docker', { Drivers: null, Attributes: { 'driver.docker': '1' } }));
+  assert.ok(!isDriverUsable('constructor', { Drivers: {}, Attributes: {} }));
 });

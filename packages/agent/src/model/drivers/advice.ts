@@ -33,7 +33,7 @@ export const knownDrivers: Readonly<Record<string, Known>> = {
 /**
  * Whether a node can run tasks of a driver. Clients that predate driver health set only the attribute `driver.<name>`.
  */
-export function isUsable(
+export function isDriverUsable(
   driver: string,
   { Drivers, Attributes }: { readonly Drivers: DriverNode['Drivers']; readonly Attributes?: Attributes },
 ): boolean {

@@ -7,7 +7,7 @@ import { isClientTerminal } from '../alloc.ts';
 type DeviceKind = Pick<NodeDeviceResource, 'Vendor' | 'Type' | 'Name'>;
 
 /** Whether a device matches a requested name, such as `gpu`, `nvidia/gpu` or `nvidia/gpu/Tesla T4`. */
-export function isDevice(asked: string, { Vendor, Type, Name }: DeviceKind): boolean {
+export function matchesDevice(asked: string, { Vendor, Type, Name }: DeviceKind): boolean {
   const [first, second, ...rest] = asked.split('/');
   if (second === undefined) return first === Type;
   return first === Vendor && second === Type && (rest.length === 0 || rest.join('/') === Name);
@@ -24,7 +24,7 @@ export function deviceKey(kind: DeviceKind, id: string): string {
 }
 
 /** Returns the keys of the devices held by allocations that are not client-terminal. */
-export function heldDevices(allocs: Iterable<Allocation>): Set<string> {
+export function devicesInUse(allocs: Iterable<Allocation>): Set<string> {
   const held = new Set<string>();
   for (const alloc of allocs) {
     if (isClientTerminal(alloc)) continue;

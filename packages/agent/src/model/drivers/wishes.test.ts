@@ -2,12 +2,12 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { deniedWish, driverWishes } from './wishes.ts';
+import { deniedPrivilegeRequest, privilegeRequests } from './wishes.ts';
 
 type Config = Readonly<Record<string, unknown>>;
 const denied = (Driver: string, Config: Config, Attributes: Readonly<Record<string, string>> = {}) => {
-  const wish = deniedWish(driverWishes({ Driver, Config }), { Attributes });
-  return wish && `${wish.asked} | ${wish.setting}`;
+  const request = deniedPrivilegeRequest(privilegeRequests({ Driver, Config }), { Attributes });
+  return request && `${request.asked} | ${request.setting}`;
 };
 /** Of a Serai client with the defaults of its drivers. */
 const usual = { 'driver.docker.caps': 'CHOWN,KILL', 'driver.exec.caps': 'chown,kill' };
@@ -25,9 +25,9 @@ test('what is open by default asks for nothing', () => {
     network_mode: 'bridge',
     cap_drop: ['all'],
   };
-  assert.deepEqual(driverWishes({ Driver: 'docker', Config: config }), []);
-  assert.deepEqual(driverWishes({ Driver: 'docker', Config: null }), []);
-  assert.deepEqual(driverWishes({ Driver: 'raw_exec', Config: { privileged: true } }), []);
+  assert.deepEqual(privilegeRequests({ Driver: 'docker', Config: config }), []);
+  assert.deepEqual(privilegeRequests({ Driver: 'docker', Config: null }), []);
+  assert.deepEqual(privilegeRequests({ Driver: 'raw_exec', Config: { privileged: true } }), []);
 });
 
 test('each way out of a container is found, and the setting that opens it', () => {
@@ -97,7 +97,7 @@ test('clients that allow it say so; those of the original say nothing of what th
 test('what only the client can tell is left to it, and odd values are no accident', () => {
   assert.equal(denied('docker', { privileged: '${meta.p}', volumes: ['${meta.dir}:/x'] }, usual), undefined);
   for (const value of [null, 7, 'x', {}, [[]], [null]])
-    driverWishes({
+    privilegeRequests({
       Driver: 'docker',
       Config: { volumes: value, mount: value, devices: value, cap_add: value },
     });

@@ -9,7 +9,7 @@ import { sandboxRequests } from './sandbox-requests.ts';
 type Attributes = Readonly<Record<string, string>>;
 
 /** A task setting, such as `privileged = true`, that a client must explicitly allow. */
-export interface DriverWish {
+export interface PrivilegeRequest {
   readonly driver: string;
   /** The setting as the job has it, for messages. */
   readonly asked: string;
@@ -23,7 +23,7 @@ export interface DriverWish {
   readonly isAllowed: (attributes: Attributes) => boolean;
 }
 
-type Wish = Omit<DriverWish, 'driver'>;
+type Request = Omit<PrivilegeRequest, 'driver'>;
 
 /**
  * Maximum length in characters of a job's value that a message about a privilege request quotes. Longer values are
@@ -35,63 +35,63 @@ const maxShown = 80;
  * Returns a task's privilege requests in job order. Values known only on the client, such as `${node.datacenter}`, are
  * skipped.
  */
-export function driverWishes(
+export function privilegeRequests(
   task: Pick<Task, 'Driver' | 'Config'> & Partial<Pick<Task, 'User'>>,
-): DriverWish[] {
+): PrivilegeRequest[] {
   const { Driver: driver, Config } = task;
   const config = Config ?? {};
-  const wishes =
+  const requests =
     driver === 'docker'
-      ? dockerWishes(config)
+      ? dockerRequests(config)
       : ['exec', 'java'].includes(driver)
-        ? ownRootWishes(driver, config)
+        ? isolationRequests(driver, config)
         : [];
-  return [...wishes, ...sandboxRequests(task)].map((wish) => ({ driver, ...wish }));
+  return [...requests, ...sandboxRequests(task)].map((request) => ({ driver, ...request }));
 }
 
 /** Returns the first privilege request that a node does not allow, or undefined if it allows all. */
-export function deniedWish(
-  wishes: readonly DriverWish[],
+export function deniedPrivilegeRequest(
+  requests: readonly PrivilegeRequest[],
   node: Pick<Node, 'Attributes'>,
-): DriverWish | undefined {
-  return wishes.find((wish) => !wish.isAllowed(node.Attributes ?? {}));
+): PrivilegeRequest | undefined {
+  return requests.find((request) => !request.isAllowed(node.Attributes ?? {}));
 }
 
 type Config = Readonly<Record<string, unknown>>;
 
-function dockerWishes(config: Config): Wish[] {
+function dockerRequests(config: Config): Request[] {
   const privileged = isOn('driver.docker.privileged.enabled');
   const volumes = isOn('driver.docker.volumes.enabled');
   const privilegedSetting = 'allow_privileged = true';
   const volumesSetting = 'volumes { enabled = true }';
-  const wishes: Wish[] = [];
+  const requests: Request[] = [];
   if (isTrue(config['privileged']))
-    wishes.push({ asked: 'privileged = true', setting: privilegedSetting, isAllowed: privileged });
+    requests.push({ asked: 'privileged = true', setting: privilegedSetting, isAllowed: privileged });
   for (const key of ['pid_mode', 'ipc_mode', 'uts_mode', 'userns_mode', 'cgroupns'])
     if (config[key] === 'host')
-      wishes.push({ asked: `${key} = "host"`, setting: privilegedSetting, isAllowed: privileged });
+      requests.push({ asked: `${key} = "host"`, setting: privilegedSetting, isAllowed: privileged });
   if (config['network_mode'] === 'host')
-    wishes.push({
+    requests.push({
       asked: 'network_mode = "host"',
       setting: 'allow_host_network = true',
       isAllowed: (attributes) =>
-        !tellsCapabilities('docker', attributes) || isOn('driver.docker.host_network.enabled')(attributes),
+        !publishesCapabilities('docker', attributes) || isOn('driver.docker.host_network.enabled')(attributes),
     });
-  wishes.push(...capabilityWishes('docker', config), ...networkWishes(config), ...logWishes(config));
+  requests.push(...capabilityRequests('docker', config), ...networkRequests(config), ...logRequests(config));
   for (const path of hostPaths(config))
-    wishes.push({ asked: `the host path ${quoted(path)}`, setting: volumesSetting, isAllowed: volumes });
+    requests.push({ asked: `the host path ${quoted(path)}`, setting: volumesSetting, isAllowed: volumes });
   const [device] = records(config['devices']);
   if (device)
-    wishes.push({
+    requests.push({
       asked: `the device ${quoted(device['host_path'])}`,
       setting: volumesSetting,
       isAllowed: (attributes) => volumes(attributes) || privileged(attributes),
     });
-  return wishes;
+  return requests;
 }
 
-function networkWishes(config: Config): Wish[] {
-  return texts(config['network_mode'])
+function networkRequests(config: Config): Request[] {
+  return strings(config['network_mode'])
     .filter((mode) => /^[\w.-]+$/.test(mode) && !['bridge', 'default', 'host', 'none'].includes(mode))
     .map((name) => ({
       asked: `network_mode = ${quoted(name)}`,
@@ -100,9 +100,9 @@ function networkWishes(config: Config): Wish[] {
     }));
 }
 
-function logWishes(config: Config): Wish[] {
+function logRequests(config: Config): Request[] {
   return records(config['logging'])
-    .flatMap(({ type, driver }) => texts(type || driver || undefined))
+    .flatMap(({ type, driver }) => strings(type || driver || undefined))
     .map((name) => ({
       asked: `the log driver ${quoted(name)}`,
       setting: `allow_log_drivers = [${quoted(name)}]`,
@@ -111,28 +111,28 @@ function logWishes(config: Config): Wish[] {
 }
 
 /** Clients that don't publish the list allow every name. */
-function lists(attribute: string, name: string): Wish['isAllowed'] {
+function lists(attribute: string, name: string): Request['isAllowed'] {
   return (attributes) =>
     (attributes[attribute] ?? '*').split(',').some((each) => each === name || each === '*');
 }
 
 /** Returns the privilege requests of an exec or java task. */
-function ownRootWishes(driver: string, config: Config): Wish[] {
+function isolationRequests(driver: string, config: Config): Request[] {
   const modes = ['pid_mode', 'ipc_mode'].filter((key) => config[key] === 'host');
   return [
     ...modes.map((key) => ({
       asked: `${key} = "host"`,
       setting: 'allow_host_namespaces = true',
       isAllowed: (attributes: Attributes) =>
-        !tellsCapabilities(driver, attributes) ||
+        !publishesCapabilities(driver, attributes) ||
         isOn(`driver.${driver}.host_namespaces.enabled`)(attributes),
     })),
-    ...capabilityWishes(driver, config),
+    ...capabilityRequests(driver, config),
   ];
 }
 
-function capabilityWishes(driver: string, config: Config): Wish[] {
-  return texts(config['cap_add']).map((name) => ({
+function capabilityRequests(driver: string, config: Config): Request[] {
+  return strings(config['cap_add']).map((name) => ({
     asked: `cap_add = [${quoted(name)}]`,
     setting: `allow_caps = [..., ${quoted(name)}]`,
     isAllowed: (attributes) => {
@@ -150,7 +150,7 @@ function capabilityWishes(driver: string, config: Config): Wish[] {
  */
 export const capabilitiesAttribute = (driver: string): string => `driver.${driver}.caps`;
 
-function tellsCapabilities(driver: string, attributes: Attributes): boolean {
+function publishesCapabilities(driver: string, attributes: Attributes): boolean {
   return attributes[capabilitiesAttribute(driver)] !== undefined;
 }
 
@@ -160,7 +160,7 @@ function capabilityName(text: string): string {
 
 /** Returns the absolute mount sources. Relative ones are inside the task directory. */
 function hostPaths(config: Config): string[] {
-  const own = texts(config['volumes']).map((volume) => volume.split(':')[0] ?? '');
+  const own = strings(config['volumes']).map((volume) => volume.split(':')[0] ?? '');
   const binds = [...records(config['mount']), ...records(config['mounts'])].filter(
     ({ type }) => type === 'bind',
   );
@@ -178,7 +178,7 @@ function isTrue(value: unknown): boolean {
   return value === true || value === 1 || (typeof value === 'string' && /^(1|t|true)$/i.test(value));
 }
 
-function texts(value: unknown): string[] {
+function strings(value: unknown): string[] {
   const all = Array.isArray(value) ? value : value === undefined || value === null ? [] : [value];
   return all.filter((each) => typeof each === 'string' && !each.includes('${'));
 }

@@ -5,7 +5,7 @@
 import { AppError, must } from '#base';
 
 /** The configuration of one plugin in a CNI network. */
-export type PluginConfig = Readonly<Record<string, unknown>> & { readonly type: string };
+export type CniPluginConfig = Readonly<Record<string, unknown>> & { readonly type: string };
 
 /** A parsed CNI network configuration. */
 export interface CniNetwork {
@@ -15,7 +15,7 @@ export interface CniNetwork {
   /** Whether the CHECK command must not be used. */
   readonly disableCheck: boolean;
   /** In the order in which ADD runs them. */
-  readonly plugins: readonly PluginConfig[];
+  readonly plugins: readonly CniPluginConfig[];
 }
 
 /** Versions of the protocol whose results are understood, oldest first. */
@@ -27,12 +27,12 @@ const networkName = /^[A-Za-z0-9][A-Za-z0-9_.-]*$/;
 const pluginType = /^[A-Za-z0-9][A-Za-z0-9_.-]*$/;
 
 /** True for a plugin that publishes ports on the node. */
-export function mapsPorts({ capabilities }: PluginConfig): boolean {
+export function mapsPorts({ capabilities }: CniPluginConfig): boolean {
   return isObject(capabilities) && capabilities['portMappings'] === true;
 }
 
 /** Parses a CNI network configuration. @throws AppError `invalid` that names the file and the problem */
-export function parseNetwork(text: string, file: string): CniNetwork {
+export function parseCniNetwork(text: string, file: string): CniNetwork {
   const fail = (what: string): never => {
     throw new AppError('invalid', `${file}: ${what}`);
   };
@@ -49,7 +49,7 @@ export function parseNetwork(text: string, file: string): CniNetwork {
     name,
     cniVersion: chooseVersion(raw) ?? fail(`"cniVersion" must be one of ${knownVersions.join(', ')}`),
     disableCheck: raw['disableCheck'] === true,
-    plugins: plugins as PluginConfig[],
+    plugins: plugins as CniPluginConfig[],
   };
 }
 
@@ -76,13 +76,13 @@ export function isVersionBefore(version: string, other: string): boolean {
 }
 
 /** An allocation's CNI capability arguments, such as `portMappings`. */
-export type Capabilities = Readonly<Record<string, unknown>>;
+export type CniCapabilityArgs = Readonly<Record<string, unknown>>;
 
 /** Returns the JSON for a CNI plugin's standard input. `previous` is the result of the chain so far. */
 export function pluginRequest(
   network: Pick<CniNetwork, 'name' | 'cniVersion'>,
-  plugin: PluginConfig,
-  of: { readonly capabilities: Capabilities; readonly previous: unknown },
+  plugin: CniPluginConfig,
+  of: { readonly capabilities: CniCapabilityArgs; readonly previous: unknown },
 ): string {
   const { capabilities: wanted, ...config } = plugin;
   const runtimeConfig = Object.fromEntries(

@@ -4,7 +4,7 @@
 import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { AppError } from '#base';
-import { type CniNetwork, parseNetwork } from './network-config.ts';
+import { type CniNetwork, parseCniNetwork } from './network-config.ts';
 
 export interface NetworkFiles {
   /** By name. If two files use one name, the first wins. */
@@ -14,16 +14,16 @@ export interface NetworkFiles {
 }
 
 /** Reads all CNI network configurations in a directory, collecting errors instead of throwing. */
-export async function readNetworks(folder: string): Promise<NetworkFiles> {
+export async function readCniNetworks(directory: string): Promise<NetworkFiles> {
   const networks = new Map<string, CniNetwork>();
   const problems: string[] = [];
-  const files = (await readdir(folder).catch(() => [])).filter((name) =>
+  const files = (await readdir(directory).catch(() => [])).filter((name) =>
     /\.(conf|conflist|json)$/.test(name),
   );
   for (const file of files.sort()) {
-    const path = join(folder, file);
+    const path = join(directory, file);
     try {
-      const network = parseNetwork(await readFile(path, 'utf8'), path);
+      const network = parseCniNetwork(await readFile(path, 'utf8'), path);
       if (networks.has(network.name))
         problems.push(`${path}: an earlier file already defines the network "${network.name}"`);
       else networks.set(network.name, network);
@@ -35,13 +35,13 @@ export async function readNetworks(folder: string): Promise<NetworkFiles> {
 }
 
 /** Returns the CNI network with a name. @throws AppError `not-found` that names the directory */
-export async function findNetwork(folder: string, name: string): Promise<CniNetwork> {
-  const { networks, problems } = await readNetworks(folder);
+export async function findCniNetwork(directory: string, name: string): Promise<CniNetwork> {
+  const { networks, problems } = await readCniNetworks(directory);
   const network = networks.get(name);
   if (network) return network;
   const hint = problems.length > 0 ? `; skipped files: ${problems.join('; ')}` : '';
   throw new AppError(
     'not-found',
-    `no .conflist, .conf or .json file in ${folder} describes a CNI network "${name}"${hint}`,
+    `no .conflist, .conf or .json file in ${directory} describes a CNI network "${name}"${hint}`,
   );
 }

@@ -3,22 +3,22 @@
 // of the CNI specification).
 
 import { AppError } from '#base';
-import { type Program, type ProgramEnd, type RunProgram, shortText } from '../program.ts';
+import { type HostCommand, type HostCommandResult, type RunHostCommand, summarizeOutput } from '../program.ts';
 import {
-  type Capabilities,
+  type CniCapabilityArgs,
   type CniNetwork,
   isObject,
   isVersionBefore,
-  type PluginConfig,
+  type CniPluginConfig,
   pluginRequest,
 } from './network-config.ts';
 import { findPlugin } from './plugin-folders.ts';
 
 /** An allocation's attachment to a CNI network. It is stored, because ADD, CHECK and DEL need the same arguments. */
-export interface Attachment {
+export interface CniAttachment {
   readonly allocId: string;
   readonly network: CniNetwork;
-  readonly capabilities: Capabilities;
+  readonly capabilities: CniCapabilityArgs;
   /** The group's `network { cni { args } }`. */
   readonly args: Readonly<Record<string, string>>;
   /** The result of ADD, or null before it has succeeded. */
@@ -31,27 +31,27 @@ export const interfaceName = 'eth0';
 const tryAgainCode = 11;
 
 /** Runs the ADD, CHECK and DEL commands of a CNI network's plugins. */
-export class PluginChain {
-  readonly #folders: readonly string[];
-  readonly #run: RunProgram;
+export class CniPluginChain {
+  readonly #directories: readonly string[];
+  readonly #run: RunHostCommand;
 
-  constructor(options: { readonly folders: readonly string[] }, dependencies: { readonly run: RunProgram }) {
-    this.#folders = options.folders;
+  constructor(options: { readonly directories: readonly string[] }, dependencies: { readonly run: RunHostCommand }) {
+    this.#directories = options.directories;
     this.#run = dependencies.run;
   }
 
   /** Runs ADD and returns the last plugin's result. @throws AppError with the failing plugin's message */
-  async add(attachment: Attachment, namespace: string): Promise<unknown> {
+  async add(attachment: CniAttachment, namespace: string): Promise<unknown> {
     let previous: unknown = null;
     for (const plugin of attachment.network.plugins) {
-      const said = await this.#call('ADD', plugin, { attachment, namespace, previous });
-      previous = parseAnswer(plugin, said);
+      const output = await this.#call('ADD', plugin, { attachment, namespace, previous });
+      previous = parseAnswer(plugin, output);
     }
     return previous;
   }
 
   /** Runs DEL on all plugins, even after a failure, and then throws the first error. `namespace` is empty if it is gone. */
-  async remove(attachment: Attachment, namespace: string): Promise<void> {
+  async remove(attachment: CniAttachment, namespace: string): Promise<void> {
     const knowsResult = !isVersionBefore(attachment.network.cniVersion, '0.4.0');
     const previous = knowsResult ? attachment.result : null;
     let failure: unknown;
@@ -64,7 +64,7 @@ export class PluginChain {
   }
 
   /** Runs CHECK where the network supports it. @throws AppError with the failing plugin's message */
-  async check(attachment: Attachment, namespace: string): Promise<void> {
+  async check(attachment: CniAttachment, namespace: string): Promise<void> {
     const { network, result: previous } = attachment;
     if (network.disableCheck || isVersionBefore(network.cniVersion, '0.4.0')) return;
     for (const plugin of network.plugins) {
@@ -75,23 +75,23 @@ export class PluginChain {
 
   async #call(
     command: string,
-    plugin: PluginConfig,
-    of: { readonly attachment: Attachment; readonly namespace: string; readonly previous: unknown },
+    plugin: CniPluginConfig,
+    of: { readonly attachment: CniAttachment; readonly namespace: string; readonly previous: unknown },
   ): Promise<string> {
     const { allocId, network, capabilities, args } = of.attachment;
-    const program: Program = {
-      file: await findPlugin(this.#folders, plugin.type),
+    const hostCommand: HostCommand = {
+      file: await findPlugin(this.#directories, plugin.type),
       input: pluginRequest(network, plugin, { capabilities, previous: of.previous }),
       env: {
         CNI_COMMAND: command,
         CNI_CONTAINERID: allocId,
         CNI_NETNS: of.namespace,
         CNI_IFNAME: interfaceName,
-        CNI_PATH: this.#folders.join(':'),
+        CNI_PATH: this.#directories.join(':'),
         ...(Object.keys(args).length > 0 && { CNI_ARGS: argumentText(args) }),
       },
     };
-    const end = await this.#run(program);
+    const end = await this.#run(hostCommand);
     if (end.exitCode !== 0) throw pluginFailure(network.name, plugin, end);
     return end.stdout;
   }
@@ -107,13 +107,13 @@ function argumentText(args: Readonly<Record<string, string>>): string {
   return ['IgnoreUnknown=1', ...pairs].join(';');
 }
 
-function parseAnswer({ type }: PluginConfig, text: string): unknown {
+function parseAnswer({ type }: CniPluginConfig, text: string): unknown {
   try {
     return JSON.parse(text);
   } catch (cause) {
     throw new AppError(
       'internal',
-      `CNI plugin "${type}" returned a result that is not JSON: ${shortText(text)}`,
+      `CNI plugin "${type}" returned a result that is not JSON: ${summarizeOutput(text)}`,
       {
         cause,
       },
@@ -121,7 +121,7 @@ function parseAnswer({ type }: PluginConfig, text: string): unknown {
   }
 }
 
-function pluginFailure(network: string, { type }: PluginConfig, end: ProgramEnd): AppError {
+function pluginFailure(network: string, { type }: CniPluginConfig, end: HostCommandResult): AppError {
   const { code, words } = failureWords(end);
   return new AppError(
     code === tryAgainCode ? 'unavailable' : 'internal',
@@ -129,18 +129,18 @@ function pluginFailure(network: string, { type }: PluginConfig, end: ProgramEnd)
   );
 }
 
-function failureWords({ exitCode, stdout, stderr }: ProgramEnd): { code: number | undefined; words: string } {
+function failureWords({ exitCode, stdout, stderr }: HostCommandResult): { code: number | undefined; words: string } {
   try {
     const raw: unknown = JSON.parse(stdout);
     if (isObject(raw) && typeof raw['msg'] === 'string') {
       const details = typeof raw['details'] === 'string' ? raw['details'] : '';
-      const words = shortText([raw['msg'], details].filter((text) => text !== '').join(': '));
+      const words = summarizeOutput([raw['msg'], details].filter((text) => text !== '').join(': '));
       return { code: Number(raw['code']), words };
     }
   } catch {
     // A plugin that crashed prints no JSON.
   }
-  const said = shortText(stderr) || shortText(stdout);
-  const words = exitCode < 0 ? 'it timed out and was killed' : said || `exit code ${exitCode}`;
+  const output = summarizeOutput(stderr) || summarizeOutput(stdout);
+  const words = exitCode < 0 ? 'it timed out and was killed' : output || `exit code ${exitCode}`;
   return { code: undefined, words };
 }

@@ -5,14 +5,14 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { findPlugin, pluginFolders } from './plugin-folders.ts';
+import { findPlugin, cniPluginDirectories } from './plugin-folders.ts';
 
 test('cni_path is a list; the first folder with the plugin counts, and the usual ones come last', async (t) => {
-  const folders = await Promise.all(['a', 'b'].map((name) => mkdtemp(join(tmpdir(), `serai-${name}-`))));
-  t.after(() => Promise.all(folders.map((folder) => rm(folder, { recursive: true, force: true }))));
-  const [first = '', second = ''] = folders;
-  const searched = pluginFolders(`${first}: ${second}:`);
-  assert.deepEqual(searched.slice(0, 2), folders);
+  const directories = await Promise.all(['a', 'b'].map((name) => mkdtemp(join(tmpdir(), `serai-${name}-`))));
+  t.after(() => Promise.all(directories.map((directory) => rm(directory, { recursive: true, force: true }))));
+  const [first = '', second = ''] = directories;
+  const searched = cniPluginDirectories(`${first}: ${second}:`);
+  assert.deepEqual(searched.slice(0, 2), directories);
   assert.ok(searched.includes('/opt/cni/bin'));
   await writeFile(join(first, 'own'), '', { mode: 0o644 });
   await writeFile(join(second, 'own'), '', { mode: 0o755 });

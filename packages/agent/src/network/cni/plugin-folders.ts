@@ -6,36 +6,36 @@ import { join } from 'node:path';
 import { AppError } from '#base';
 
 /** The locations used by the upstream release, Debian and Fedora. */
-const usualFolders = ['/opt/cni/bin', '/usr/lib/cni', '/usr/libexec/cni'];
+const defaultDirectories = ['/opt/cni/bin', '/usr/lib/cni', '/usr/libexec/cni'];
 
 /** Returns the directories to search for CNI plugins: those in `cni_path`, then the usual ones. */
-export function pluginFolders(cniPath: string): readonly string[] {
-  return [...new Set([...cniPath.split(':').flatMap((each) => each.trim() || []), ...usualFolders])];
+export function cniPluginDirectories(cniPath: string): readonly string[] {
+  return [...new Set([...cniPath.split(':').flatMap((each) => each.trim() || []), ...defaultDirectories])];
 }
 
 /** Returns the path of a CNI plugin. @throws AppError `not-found` that says what to install */
-export async function findPlugin(folders: readonly string[], type: string): Promise<string> {
-  for (const folder of folders) {
-    const path = join(folder, type);
+export async function findPlugin(directories: readonly string[], type: string): Promise<string> {
+  for (const directory of directories) {
+    const path = join(directory, type);
     if (await isExecutable(path)) return path;
   }
-  throw new AppError('not-found', missingPlugins([type], folders));
+  throw new AppError('not-found', missingPlugins([type], directories));
 }
 
 /** Returns the error message for missing CNI plugins. */
-export function missingPlugins(types: readonly string[], folders: readonly string[]): string {
+export function missingPlugins(types: readonly string[], directories: readonly string[]): string {
   return (
-    `CNI plugin${types.length > 1 ? 's' : ''} ${types.join(', ')} not found in ${folders.join(', ')}: install the package ` +
+    `CNI plugin${types.length > 1 ? 's' : ''} ${types.join(', ')} not found in ${directories.join(', ')}: install the package ` +
     'containernetworking-plugins, or set cni_path in the client block'
   );
 }
 
 /** Returns the path of each CNI plugin by name. Earlier directories win. */
-export async function listPlugins(folders: readonly string[]): Promise<ReadonlyMap<string, string>> {
+export async function listPlugins(directories: readonly string[]): Promise<ReadonlyMap<string, string>> {
   const found = new Map<string, string>();
-  for (const folder of folders) {
-    for (const name of (await readdir(folder).catch(() => [])).sort()) {
-      const path = join(folder, name);
+  for (const directory of directories) {
+    for (const name of (await readdir(directory).catch(() => [])).sort()) {
+      const path = join(directory, name);
       if (!found.has(name) && (await isExecutable(path))) found.set(name, path);
     }
   }

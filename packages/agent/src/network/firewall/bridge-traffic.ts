@@ -9,7 +9,7 @@
 // Operators' own rules in the chain NOMAD-ADMIN come first.
 
 /** An IP address family. */
-export type Family = 'ipv4' | 'ipv6';
+export type IpFamily = 'ipv4' | 'ipv6';
 
 /** A host port that is forwarded to an allocation. */
 export interface PublishedPort {
@@ -29,7 +29,7 @@ export interface OpenPort {
 
 /** The traffic that the firewall must allow on the allocation bridge, for one address family. */
 export interface BridgeTraffic {
-  readonly family: Family;
+  readonly family: IpFamily;
   /** Eight hex digits that distinguish this agent's rules from another's on the same host. */
   readonly owner: string;
   readonly bridge: string;

@@ -2,37 +2,37 @@
 // Keeps the host's firewall rules in sync with the allocations on the bridge, using iptables or else nft.
 
 import { AppError } from '#base';
-import { mustRun, type RunProgram } from '../program.ts';
-import type { BridgeTraffic, Family } from './bridge-traffic.ts';
-import { forgottenInput, hasRules, iptablesInput } from './iptables-rules.ts';
+import { mustRun, type RunHostCommand } from '../program.ts';
+import type { BridgeTraffic, IpFamily } from './bridge-traffic.ts';
+import { leftoverRulesInput, hasRules, iptablesInput } from './iptables-rules.ts';
 import { nftInput } from './nft-rules.ts';
 
 /** Leaves others' rules alone, and waits up to 30 s for another program that changes some. */
 const restoreArgs = ['--noflush', '--wait=30'];
 
-export interface FirewallParts {
-  readonly run: RunProgram;
+export interface FirewallDependencies {
+  readonly run: RunHostCommand;
   /** Returns the traffic to allow now, or undefined if the family needs no rules. */
-  readonly traffic: (family: Family) => BridgeTraffic | undefined;
+  readonly traffic: (family: IpFamily) => BridgeTraffic | undefined;
 }
 
 export interface FirewallOptions {
   /** Eight hex digits that distinguish this agent's rules from another's. */
   readonly owner: string;
-  readonly families: readonly Family[];
+  readonly families: readonly IpFamily[];
 }
 
 /** Applies the firewall rules for the allocation bridge. */
 export class Firewall {
   readonly #options: FirewallOptions;
-  readonly #parts: FirewallParts;
+  readonly #deps: FirewallDependencies;
   #running: Promise<void> = Promise.resolve();
   /** A queued sync that has not started, so later callers can share it. */
   #next: Promise<void> | undefined;
 
-  constructor(options: FirewallOptions, parts: FirewallParts) {
+  constructor(options: FirewallOptions, deps: FirewallDependencies) {
     this.#options = options;
-    this.#parts = parts;
+    this.#deps = deps;
   }
 
   /** Brings the rules up to date. Concurrent calls are coalesced. */
@@ -51,7 +51,7 @@ export class Firewall {
 
   /** Whether the rules are still installed. Reloading firewalld or nftables removes them. */
   async isIntact(): Promise<boolean> {
-    const { run, traffic } = this.#parts;
+    const { run, traffic } = this.#deps;
     const { owner, families } = this.#options;
     for (const family of families.filter((each) => traffic(each) !== undefined)) {
       const isIpv4 = family === 'ipv4';
@@ -65,10 +65,10 @@ export class Firewall {
 
   /** Removes the rules that CNI plugins left behind for an allocation. */
   async forget(allocId: string): Promise<void> {
-    const { run } = this.#parts;
+    const { run } = this.#deps;
     for (const name of ['iptables', 'ip6tables']) {
       const current = await ifThere(mustRun(run, { file: `${name}-save` }));
-      const input = forgottenInput(current ?? '', allocId);
+      const input = leftoverRulesInput(current ?? '', allocId);
       if (input !== '') await mustRun(run, { file: `${name}-restore`, args: restoreArgs, input });
     }
   }
@@ -77,10 +77,10 @@ export class Firewall {
     for (const family of this.#options.families) await this.#applyFamily(family);
   }
 
-  async #applyFamily(family: Family): Promise<void> {
-    const { run } = this.#parts;
+  async #applyFamily(family: IpFamily): Promise<void> {
+    const { run } = this.#deps;
     const { owner } = this.#options;
-    const traffic = this.#parts.traffic(family);
+    const traffic = this.#deps.traffic(family);
     const name = family === 'ipv4' ? 'iptables' : 'ip6tables';
     const current = await ifThere(mustRun(run, { file: `${name}-save` }));
     if (current === undefined) {

@@ -151,7 +151,7 @@ function removeLines(before: readonly string[], ours: readonly string[]): string
  * Returns the `iptables-restore` input that removes the NAT rules that CNI plugins left for an allocation whose namespace
  * is gone. They are recognized by the allocation ID in their comments.
  */
-export function forgottenInput(current: string, allocId: string): string {
+export function leftoverRulesInput(current: string, allocId: string): string {
   const rules = linesOf(current, 'nat').filter((line) => line.includes(`id: \\"${allocId}\\"`));
   const chains = new Set(rules.flatMap((line) => / -j (CNI-[\w-]+)$/.exec(line)?.[1] ?? []));
   const jumps = rules.filter((line) => [...chains].some((chain) => isJump(line, chain)));

@@ -4,7 +4,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { BridgeTraffic } from './bridge-traffic.ts';
-import { forgottenInput, iptablesInput } from './iptables-rules.ts';
+import { leftoverRulesInput, iptablesInput } from './iptables-rules.ts';
 import { nftInput } from './nft-rules.ts';
 
 const owner = '0123abcd';
@@ -67,10 +67,10 @@ test('rules that a plugin can not find any more are found by the id in their com
     '-A POSTROUTING -s 192.0.2.5/32 -m comment --comment "name: \\"lan\\" id: \\"a2\\"" -j CNI-77',
   ];
   assert.equal(
-    forgottenInput(saved([], nat), 'a1'),
+    leftoverRulesInput(saved([], nat), 'a1'),
     `*nat\n-D POSTROUTING -s 192.0.2.4/32 ${comment} -j CNI-5e0a\n-F CNI-5e0a\n-X CNI-5e0a\nCOMMIT\n`,
   );
-  assert.equal(forgottenInput(saved([], nat), 'a3'), '');
+  assert.equal(leftoverRulesInput(saved([], nat), 'a3'), '');
 });
 
 test('with nft the table is ours and is replaced in one step', () => {

@@ -4,22 +4,22 @@
 
 import { isIP } from 'node:net';
 import { AppError, type Logger } from '#base';
-import type { RunProgram } from '../program.ts';
-import type { Family, PublishedPort } from './bridge-traffic.ts';
+import type { RunHostCommand } from '../program.ts';
+import type { IpFamily, PublishedPort } from './bridge-traffic.ts';
 
 /** Deletes stale UDP conntrack entries when published ports change. */
 export class UdpFlows {
-  readonly #run: RunProgram;
+  readonly #run: RunHostCommand;
   readonly #log: Logger;
   #hasWarned = false;
 
-  constructor(deps: { readonly run: RunProgram; readonly log: Logger }) {
+  constructor(deps: { readonly run: RunHostCommand; readonly log: Logger }) {
     this.#run = deps.run;
     this.#log = deps.log;
   }
 
   /** Deletes the flows to ports that were just published. */
-  async resetPorts(family: Family, ports: readonly PublishedPort[]): Promise<void> {
+  async resetPorts(family: IpFamily, ports: readonly PublishedPort[]): Promise<void> {
     for (const { hostAddress, hostPort } of ports) {
       const address = hostAddress === '' ? [] : ['--orig-dst', hostAddress];
       await this.#delete(family, [...address, '--orig-port-dst', String(hostPort)]);
@@ -31,7 +31,7 @@ export class UdpFlows {
     await this.#delete(isIP(address) === 4 ? 'ipv4' : 'ipv6', ['--orig-src', address]);
   }
 
-  async #delete(family: Family, filter: readonly string[]): Promise<void> {
+  async #delete(family: IpFamily, filter: readonly string[]): Promise<void> {
     try {
       // The exit code is ignored: it is 1 when nothing matched.
       await this.#run({ file: 'conntrack', args: ['-D', '-f', family, '-p', 'udp', ...filter] });

@@ -8,14 +8,14 @@ const host =
   'search a.example b.example\r\nnameserver 192.0.2.1 # first\nnameserver 127.0.0.1\noptions ndots:2\n';
 
 test('the resolvers of the host are taken over, but for those on its loopback', () => {
-  const apart = resolvConf({ host, upstream: '', wanted: null, isApart: true });
+  const apart = resolvConf({ host, upstream: '', wanted: null, isIsolated: true });
   assert.equal(apart.text, 'search a.example b.example\nnameserver 192.0.2.1\noptions ndots:2\n');
-  const same = resolvConf({ host, upstream: '', wanted: null, isApart: false });
+  const same = resolvConf({ host, upstream: '', wanted: null, isIsolated: false });
   assert.match(same.text, /nameserver 127\.0\.0\.1\n/);
 });
 
 test('behind a resolver on the loopback its own servers are asked; without any it is told', () => {
-  const stub = { host: 'nameserver 127.0.0.53\nsearch .\n', wanted: null, isApart: true };
+  const stub = { host: 'nameserver 127.0.0.53\nsearch .\n', wanted: null, isIsolated: true };
   const upstream = 'nameserver 192.0.2.7\nnameserver 2001:db8::7\n';
   assert.equal(resolvConf({ ...stub, upstream }).text, upstream);
   assert.deepEqual(resolvConf({ ...stub, upstream: '' }), { text: '', lost: ['127.0.0.53'] });
@@ -23,7 +23,7 @@ test('behind a resolver on the loopback its own servers are asked; without any i
 
 test('what the group wants replaces the host’s part by part', () => {
   const wanted = { Servers: ['127.0.0.1'], Searches: [], Options: ['rotate'] };
-  const { text, lost } = resolvConf({ host, upstream: '', wanted, isApart: true });
+  const { text, lost } = resolvConf({ host, upstream: '', wanted, isIsolated: true });
   assert.equal(text, 'search a.example b.example\nnameserver 127.0.0.1\noptions rotate\n');
   assert.deepEqual(lost, [], 'a resolver of the group itself');
 });

@@ -11,7 +11,7 @@ export interface ResolverInput {
   /** The group's or its network's DNS settings. Empty fields fall back to the host's. */
   readonly wanted: DNSConfig | null;
   /** Whether the tasks have their own loopback interface. */
-  readonly isApart: boolean;
+  readonly isIsolated: boolean;
 }
 
 export interface Resolver {
@@ -21,11 +21,11 @@ export interface Resolver {
 }
 
 /** Returns the content of /etc/resolv.conf for an allocation. */
-export function resolvConf({ host, upstream, wanted, isApart }: ResolverInput): Resolver {
+export function resolvConf({ host, upstream, wanted, isIsolated }: ResolverInput): Resolver {
   const own = parse(host);
   const given = wanted?.Servers ?? [];
   const usable = (servers: readonly string[]): readonly string[] =>
-    isApart ? servers.filter((server) => !isLoopback(server)) : servers;
+    isIsolated ? servers.filter((server) => !isLoopback(server)) : servers;
   const fromHost = usable(own.servers);
   const servers = given.length > 0 ? given : fromHost.length > 0 ? fromHost : usable(parse(upstream).servers);
   const searches = wanted?.Searches?.length ? wanted.Searches : own.searches;

@@ -4,7 +4,7 @@
 
 import type { Allocation, Job, Node, TaskGroup } from '@serai/api';
 import { matchesAnyGlob } from '#base';
-import { isUsable } from '#model';
+import { isDriverUsable } from '#model';
 import type { NodeCheck } from '../feasible/constraint.ts';
 import { groupChecks } from '../feasible/group-checks.ts';
 import { allPools } from '../place/candidates.ts';
@@ -157,7 +157,7 @@ function refusals(checks: readonly NodeCheck[], node: Node, group: TaskGroup): O
       return [{ kind: reason.startsWith('driver ') ? 'driver' : 'constraint', text: reason }];
     const names = new Set((group.Tasks ?? []).map(({ Driver }) => Driver));
     return [...names]
-      .filter((name) => !isUsable(name, node))
+      .filter((name) => !isDriverUsable(name, node))
       .map((text): Obstacle => ({ kind: 'driver', text }));
   });
 }

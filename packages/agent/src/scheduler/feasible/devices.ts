@@ -10,7 +10,7 @@ import type {
   RequestedDevice,
   TaskGroup,
 } from '@serai/api';
-import { deviceKey, isDevice } from '#model';
+import { deviceKey, matchesDevice } from '#model';
 import { comparisonOf } from './operators.ts';
 
 export interface DeviceAsk {
@@ -55,7 +55,7 @@ function choose(
 ): AllocatedDeviceResource | undefined {
   let best: { readonly score: number; readonly device: AllocatedDeviceResource } | undefined;
   for (const kind of node.NodeResources?.Devices ?? []) {
-    if (!isDevice(asked.Name, kind)) continue;
+    if (!matchesDevice(asked.Name, kind)) continue;
     if (!(asked.Constraints ?? []).every((rule) => matches(rule, kind))) continue;
     const free = (kind.Instances ?? []).filter(
       ({ ID, Healthy }) => Healthy && !taken.has(deviceKey(kind, ID)),

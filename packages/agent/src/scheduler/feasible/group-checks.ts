@@ -2,7 +2,7 @@
 // Everything a node must offer before its free resources matter: constraints, drivers, host volumes, devices, networks.
 
 import type { Constraint, Job, Node, TaskGroup, VolumeRequest } from '@serai/api';
-import { deniedWish, driverWishes, isUsable } from '#model';
+import { deniedPrivilegeRequest, privilegeRequests, isDriverUsable } from '#model';
 import { constraintChecks, type NodeCheck } from './constraint.ts';
 import { deviceAsks, giveDevices } from './devices.ts';
 import { missingHostNetwork, missingNetwork } from './network.ts';
@@ -39,19 +39,19 @@ function driverCheck(group: TaskGroup): NodeCheck {
   const drivers = [...new Set((group.Tasks ?? []).map((task) => task.Driver))];
   return {
     unique: false,
-    refuse: (node) => (drivers.every((name) => isUsable(name, node)) ? undefined : 'missing drivers'),
+    refuse: (node) => (drivers.every((name) => isDriverUsable(name, node)) ? undefined : 'missing drivers'),
   };
 }
 
 /** What tasks ask of their drivers has to be allowed there; the driver looks at it again. */
 function wishChecks(group: TaskGroup): readonly NodeCheck[] {
-  const wishes = (group.Tasks ?? []).flatMap(driverWishes);
+  const wishes = (group.Tasks ?? []).flatMap(privilegeRequests);
   if (wishes.length === 0) return [];
   return [
     {
       unique: false,
       refuse: (node) => {
-        const denied = deniedWish(wishes, node);
+        const denied = deniedPrivilegeRequest(wishes, node);
         return denied && `driver ${denied.driver}: ${denied.asked} is not allowed`;
       },
     },

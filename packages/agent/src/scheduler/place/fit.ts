@@ -2,7 +2,7 @@
 // Does one more allocation of a group fit on a node, and what would it get there?
 
 import type { AllocatedPortMapping, AllocatedResources, NetworkResource, Node, Port } from '@serai/api';
-import { allocatedResourcesTotal, heldDevices } from '#model';
+import { allocatedResourcesTotal, devicesInUse } from '#model';
 import { type GivenDevices, giveDevices } from '../feasible/devices.ts';
 import { hostNetworkOf } from '../feasible/network.ts';
 import { targetReader } from '../feasible/target.ts';
@@ -69,7 +69,7 @@ export class GroupFit {
     const { devices } = this.ask;
     if (devices.length === 0) return noDevices;
     const node = this.#proposal.fleet.rows[row];
-    return node && giveDevices(node.node, devices, heldDevices(this.#proposal.allocsOf(row)));
+    return node && giveDevices(node.node, devices, devicesInUse(this.#proposal.allocsOf(row)));
   }
 
   #portsExhausted(row: number): string | undefined {

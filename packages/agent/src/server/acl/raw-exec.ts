@@ -2,7 +2,7 @@
 // Finds who can run raw_exec tasks, and thereby control a node, without a management token.
 
 import type { Acl } from '#acl';
-import { allowsDriver, allowsPool, isUsable } from '#model';
+import { allowsDriver, allowsPool, isDriverUsable } from '#model';
 import { disableRawExec, type RawExecExposure, someNames } from '#posture';
 import { isTokenExpired, rolesOf, type StateReader } from '#state';
 import { PolicyRights } from '../authz/policy-rights.ts';
@@ -11,7 +11,7 @@ type Reach = Omit<RawExecExposure, 'submitters'>;
 
 /** Namespaces whose jobs can be placed on a node with raw_exec. Nodes that are down count: they may come back. */
 function reachingNamespaces(state: StateReader): Reach[] {
-  const nodes = [...state.nodes()].filter((node) => isUsable('raw_exec', node));
+  const nodes = [...state.nodes()].filter((node) => isDriverUsable('raw_exec', node));
   if (nodes.length === 0) return [];
   const pools = [...new Set(nodes.map(({ NodePool }) => NodePool))];
   return [...state.list('namespaces')].flatMap((namespace) => {

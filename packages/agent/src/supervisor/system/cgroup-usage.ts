@@ -10,7 +10,7 @@ export interface CpuTimes {
 }
 
 /** A cgroup's memory statistics in bytes. */
-export interface MemoryUse {
+export interface CgroupMemoryUsage {
   /** Everything that counts toward the limit. */
   readonly usage: number;
   readonly maxUsage: number;
@@ -24,13 +24,13 @@ export interface MemoryUse {
 export interface CgroupUsage {
   /** Undefined if the controller is not enabled. The same applies to `memory`. */
   readonly cpu: CpuTimes | undefined;
-  readonly memory: MemoryUse | undefined;
+  readonly memory: CgroupMemoryUsage | undefined;
   readonly throttledPeriods: number;
   readonly throttledMs: number;
 }
 
 /** The contents of a cgroup's statistics files. A missing file is an empty string. */
-export interface CgroupTexts {
+export interface CgroupFileContents {
   /** cpu.stat of version 2 */
   readonly cpu: string;
   /** cpuacct.stat and cpu.stat of version 1 */
@@ -54,7 +54,7 @@ export function cpuTimesOf(text: string): CpuTimes | undefined {
 }
 
 /** Parses the statistics files of a v1 or v2 cgroup. */
-export function cgroupUsage({ cpu, legacyCpu, memory }: CgroupTexts): CgroupUsage {
+export function cgroupUsage({ cpu, legacyCpu, memory }: CgroupFileContents): CgroupUsage {
   const limits = parseCounters(legacyCpu.limits === '' ? cpu : legacyCpu.limits);
   const throttledNs = limits.get('throttled_time') ?? (limits.get('throttled_usec') ?? 0) * 1000;
   return {
@@ -71,7 +71,7 @@ function legacyTimesOf(text: string): CpuTimes | undefined {
   return ticks.size === 0 ? undefined : { userMs: toMs('user'), systemMs: toMs('system') };
 }
 
-function memoryOf({ stat, usage, max }: CgroupTexts['memory']): MemoryUse {
+function memoryOf({ stat, usage, max }: CgroupFileContents['memory']): CgroupMemoryUsage {
   const counters = parseCounters(stat);
   // The names differ between v1 and v2.
   const either = (legacy: string, unified: string): number =>

@@ -8,7 +8,7 @@ import type { Readable } from 'node:stream';
 import { suite, type TestContext, test } from 'node:test';
 import { AppError, type ErrorCode } from '#base';
 import {
-  bareSetup,
+  emptyTaskSetup,
   type ExitResult,
   type StartedTask,
   type TaskDriver,
@@ -244,7 +244,7 @@ function stopAndSignal(harness: DriverHarness): void {
 function beside(harness: DriverHarness): void {
   const request = (sandbox: TaskSandbox, more: Partial<TaskExec> = {}): TaskExec => ({
     command: ['cat'],
-    ...bareSetup,
+    ...emptyTaskSetup,
     paths: { taskDir: join(sandbox.allocDir, 'web'), localDir: join(sandbox.allocDir, 'web', 'local') },
     ...more,
   });

@@ -9,7 +9,7 @@ import { join } from 'node:path';
 import type { TestContext } from 'node:test';
 import { AllocatedTaskResources, LogConfig, make, zero } from '@serai/api';
 import { nullLogger, systemClock } from '#base';
-import { bareSetup, type TaskDriver, type TaskStart } from '#drivers';
+import { emptyTaskSetup, type TaskDriver, type TaskStart } from '#drivers';
 import { detectCgroups, Supervisor, type SupervisorOptions } from '#supervisor';
 
 export type TaskOverrides = Partial<Omit<TaskStart, 'config' | 'logs'>> & {
@@ -66,7 +66,7 @@ export class TaskSandbox {
       userName: '',
       ports: [],
       dns: null,
-      ...bareSetup,
+      ...emptyTaskSetup,
       paths,
       resources: zero(AllocatedTaskResources),
       ...overrides,

@@ -10,12 +10,12 @@ import { Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { AllocatedMemoryResources, AllocatedTaskResources, LogConfig, make, zero } from '@serai/api';
 import { readTar, tarEnd } from '#base';
-import { bareSetup, type TaskStart } from '#drivers';
-import { checkPermissions } from '../../../src/drivers/docker/config/permissions.ts';
+import { emptyTaskSetup, type TaskStart } from '#drivers';
+import { checkDockerPermissions } from '../../../src/drivers/docker/config/permissions.ts';
 import { parsePluginConfig } from '../../../src/drivers/docker/config/plugin-config.ts';
 import { fields, parseTaskConfig } from '../../../src/drivers/docker/config/task-config.ts';
-import { createRequest } from '../../../src/drivers/docker/container/create-request.ts';
-import { mountsOf } from '../../../src/drivers/docker/container/mounts.ts';
+import { containerCreateRequest } from '../../../src/drivers/docker/container/create-request.ts';
+import { containerMounts } from '../../../src/drivers/docker/container/mounts.ts';
 import { tarFile, untaggedArchive } from '../../../src/drivers/docker/image/image-archive.ts';
 import { parseImage } from '../../../src/drivers/docker/image/image-reference.ts';
 import {
@@ -34,7 +34,7 @@ type Host = Readonly<Record<string, unknown>>;
 
 const allocId = '1c3a8b9e-0000-4000-8000-000000000001';
 const task: TaskStart = {
-  ...bareSetup,
+  ...emptyTaskSetup,
   id: `${allocId}/web/1`,
   allocId,
   taskName: 'web',
@@ -64,10 +64,10 @@ const task: TaskStart = {
 function run(given: Config, settings: Config): Host {
   const config = parseTaskConfig({ image: 'app:1', ...given });
   const plugin = parsePluginConfig(settings);
-  checkPermissions({ config, plugin, task });
+  checkDockerPermissions({ config, plugin, task });
   const { name: image } = parseImage(config.image);
-  const mounts = mountsOf(config, { task, plugin });
-  return createRequest({ task, config, plugin, image, mounts, isPodman: true, coreMhz: 2000 })[
+  const mounts = containerMounts(config, { task, plugin });
+  return containerCreateRequest({ task, config, plugin, image, mounts, isPodman: true, coreMhz: 2000 })[
     'HostConfig'
   ] as Host;
 }

@@ -15,7 +15,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { AllocatedTaskResources, LogConfig, zero } from '@serai/api';
 import { nullLogger } from '#base';
-import { bareSetup, type DriverFactory, type TaskPaths } from '#drivers';
+import { emptyTaskSetup, type DriverFactory, type TaskPaths } from '#drivers';
 import type { LaunchSpec, Supervisor } from '#supervisor';
 import { VirtualClock } from '#testing';
 import type { Config } from './verdicts.ts';
@@ -49,7 +49,7 @@ export async function dryStart(factory: DriverFactory, config: Config, plugin: C
     } as unknown as Supervisor;
     const driver = factory(plugin, { supervisor, clock: new VirtualClock(), log: nullLogger, coreMhz: 1000 });
     await driver.start({
-      ...bareSetup,
+      ...emptyTaskSetup,
       id: 'alloc/web/0',
       allocId: 'alloc',
       taskName: 'web',

@@ -34,7 +34,7 @@ for (const name of registry.names) {
     const { table } = (await import(file)) as { readonly table: OptionTable<unknown> };
     // The driver lists its options when it rejects an unknown one, which shows that the table has the real schema.
     assert.throws(() => registry.get(name).parseConfig({ '?': true }), {
-      message: new RegExp(`; known are ${Object.keys(table.schema).join(', ')}$`),
+      message: new RegExp(`; valid keys are ${Object.keys(table.schema).join(', ')}$`),
     });
     checkCoverage(table);
     for (const option of Object.keys(table.verdicts)) await t.test(option, () => checkVerdict(table, option));

@@ -3,7 +3,7 @@
 // namespace, on a node with default plugin settings. Each `<driver>.table.ts` in this directory exports a `table`.
 
 import assert from 'node:assert/strict';
-import type { Fields } from '../../../src/drivers/config/config-schema.ts';
+import type { ConfigFields } from '../../../src/drivers/config/config-schema.ts';
 
 export type Config = Readonly<Record<string, unknown>>;
 type Some<T> = readonly [T, ...T[]];
@@ -22,7 +22,7 @@ export type Attempt<Outcome> =
 
 export interface OptionTable<Outcome> {
   /** The schema that the driver's `parseConfig` reads. */
-  readonly schema: Fields;
+  readonly schema: ConfigFields;
   /**
    * Runs the driver's real checks on a task config, and returns what the driver would pass to its runtime. It adds the
    * required options that `config` lacks, and throws what the driver throws.
@@ -59,7 +59,7 @@ export function confined<Outcome>(
 }
 
 /** Lists the options of a schema, with those of nested blocks in place of the block. */
-export function optionsOf(schema: Fields): string[] {
+export function optionsOf(schema: ConfigFields): string[] {
   return Object.entries(schema).flatMap(([key, { fields }]) =>
     fields ? optionsOf(fields).map((option) => `${key}.${option}`) : [key],
   );

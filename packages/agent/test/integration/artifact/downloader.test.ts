@@ -7,8 +7,8 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { nullLogger, systemClock, systemRandom } from '#base';
 import { Supervisor } from '#supervisor';
-import { Downloader, type DownloaderOptions, type DownloadPlace } from '../../../src/artifact/index.ts';
-import { walled } from '../../../src/artifact/sandbox.ts';
+import { ArtifactDownloader, type DownloaderOptions, type DownloadTarget } from '../../../src/artifact/index.ts';
+import { sandboxedFetcher } from '../../../src/artifact/sandbox.ts';
 import { makeFolder, makeRepository, openSite } from './site.ts';
 
 const isRoot = process.getuid?.() === 0;
@@ -17,7 +17,7 @@ const order = { options: {}, headers: {}, mode: 'any', fileName: '', insecure: f
 
 interface Scene {
   readonly directory: string;
-  get(source: string, place?: Partial<DownloadPlace>): Promise<void>;
+  get(source: string, place?: Partial<DownloadTarget>): Promise<void>;
 }
 
 function scene(t: TestContext, options: Partial<DownloaderOptions> = {}): Scene {
@@ -28,7 +28,7 @@ function scene(t: TestContext, options: Partial<DownloaderOptions> = {}): Scene 
     { cacheDir: join(root, 'helper') },
     { clock: systemClock, log: nullLogger },
   );
-  const downloader = new Downloader(
+  const downloader = new ArtifactDownloader(
     {
       stateDir: join(root, 'state'),
       limits: { downloadBytes: 1e6, unpackedBytes: 1e6, files: 100 },
@@ -93,7 +93,7 @@ test("without the wall, git reads the agent's home only if the operator passes H
 test('what is wrong is told as it is; what takes too long is ended', async (t) => {
   const site = await openSite(t, { '/slow': () => {} });
   const { get } = scene(t);
-  await assert.rejects(get(`${site.url}/nothing`), /\/nothing answers 404: there is no such file/);
+  await assert.rejects(get(`${site.url}/nothing`), /\/nothing returned 404: there is no such file/);
   const impatient = scene(t, { timeouts: { httpMs: 1_500, gitMs: 1, s3Ms: 1 } });
   await assert.rejects(
     impatient.get(`${site.url}/slow`),
@@ -156,7 +156,7 @@ test('behind the wall there is nothing of the node but its programs', {
     { clock: systemClock, log: nullLogger },
   );
   const session = await supervisor.open(
-    walled({
+    sandboxedFetcher({
       mountPoint: folder('mount'),
       directory: folder('given'),
       program: join(root, 'program'),

@@ -9,10 +9,10 @@ import { BlockList } from 'node:net';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { gzipSync } from 'node:zlib';
-import { Budget } from '../../../src/artifact/fetch/budget.ts';
-import { checkSize } from '../../../src/artifact/fetch/git.ts';
+import { DownloadBudget } from '../../../src/artifact/fetch/budget.ts';
+import { checkRepositorySize } from '../../../src/artifact/fetch/git.ts';
 import { downloadText } from '../../../src/artifact/fetch/http-download.ts';
-import type { FetchOrder } from '../../../src/artifact/protocol.ts';
+import type { FetchRequest } from '../../../src/artifact/protocol.ts';
 import { get, type Item, mib, names, tar } from './in-process.ts';
 import { makeFolder, makeRepository, openSite } from './site.ts';
 
@@ -41,7 +41,7 @@ test('the mode says what is made of a file or an archive', async (t) => {
     '/read.me.bz2': fixture('read.me.bz2'),
     '/app.jar': 'jar',
   });
-  const one = async (path: string, order: Partial<FetchOrder> = {}): Promise<string[]> =>
+  const one = async (path: string, order: Partial<FetchRequest> = {}): Promise<string[]> =>
     names(await get(t, site.url + path, order));
   assert.deepEqual(await one('/app.jar?token=x'), ['app.jar']);
   assert.deepEqual(await one('/app.jar', { mode: 'file' }), ['wanted']);
@@ -268,9 +268,9 @@ test('the size of a repository includes names that are not UTF-8, and its entrie
   const odd = Buffer.concat([Buffer.from(`${folder}/`), Buffer.of(0xff)]);
   mkdirSync(odd);
   writeFileSync(Buffer.concat([odd, Buffer.from('/file')]), 'four');
-  const budget = new Budget({ downloadBytes: mib, unpackedBytes: 0, files: 0 });
-  assert.equal(await checkSize(folder, budget), 4);
-  await assert.rejects(checkSize(folder, budget, 2), /more than 2 files and directories/);
+  const budget = new DownloadBudget({ downloadBytes: mib, unpackedBytes: 0, files: 0 });
+  assert.equal(await checkRepositorySize(folder, budget), 4);
+  await assert.rejects(checkRepositorySize(folder, budget, 2), /more than 2 files and directories/);
 });
 
 test('a denied address is not contacted: directly, by name or after a redirect', async (t) => {

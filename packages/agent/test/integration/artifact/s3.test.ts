@@ -9,7 +9,7 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { systemClock } from '#base';
 import { fetchArtifact } from '../../../src/artifact/fetch/fetch.ts';
-import { credentialsFor } from '../../../src/artifact/fetch/s3.ts';
+import { s3CredentialsFor } from '../../../src/artifact/fetch/s3.ts';
 import { makeFolder, openSite } from './site.ts';
 
 const keyId = 'AKIDEXAMPLE';
@@ -98,7 +98,7 @@ test("the node's keys go only to Amazon S3 and the operator's endpoint, and are 
     AWS_ENDPOINT_URL: 'https://store.test:9000/',
   };
   const used = (store: string, options: Record<string, string> = {}): string =>
-    Object.values(credentialsFor(new URL(store), new Map(Object.entries(options)), env)).join();
+    Object.values(s3CredentialsFor(new URL(store), new Map(Object.entries(options)), env)).join();
   for (const store of [
     'https://s3.amazonaws.com',
     'https://b.s3.eu-north-1.amazonaws.com',

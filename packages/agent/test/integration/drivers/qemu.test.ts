@@ -22,7 +22,7 @@ import { type TestContext, test } from 'node:test';
 import { systemClock } from '#base';
 import { qemuDriver, type TaskDriver, type TaskStart } from '#drivers';
 import { VirtualClock } from '#testing';
-import { kvmRuns } from '../../../src/drivers/qemu/qemu-program.ts';
+import { probeKvm } from '../../../src/drivers/qemu/qemu-program.ts';
 import { noContainers, opener } from '../../conformance/drivers/shell-tasks.ts';
 import { eventually, TaskSandbox } from '../../conformance/drivers/task-sandbox.ts';
 
@@ -187,15 +187,15 @@ test('KVM counts only when a machine comes to its end with it in time', async (t
     return join(folder, name);
   };
   assert.equal(
-    await kvmRuns(
+    await probeKvm(
       program('good', 'echo SeaBIOS; printf "No bootable "; echo device.; exec sleep 1000'),
       systemClock,
     ),
     true,
   );
-  assert.equal(await kvmRuns(program('refused', 'exit 1'), systemClock), false);
+  assert.equal(await probeKvm(program('refused', 'exit 1'), systemClock), false);
   const clock = new VirtualClock();
-  const hangs = kvmRuns(program('hangs', 'echo SeaBIOS; exec sleep 1000'), clock);
+  const hangs = probeKvm(program('hangs', 'echo SeaBIOS; exec sleep 1000'), clock);
   await clock.advance(11_000);
   assert.equal(await hangs, false);
 });

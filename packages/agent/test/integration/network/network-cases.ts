@@ -11,14 +11,14 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { AllocatedPortMapping, make } from '@serai/api';
 import { AppError, nullLogger, systemClock, systemRandom } from '#base';
-import type { NamespaceMaker } from '#drivers';
+import type { NetworkNamespaceManager } from '#drivers';
 import {
   AllocNetworks,
   type GroupNetwork,
-  type NetworkMachine,
+  type NetworkHost,
   type NetworkOptions,
   type NetworkRequest,
-  networkMachine,
+  networkHost,
 } from '#network';
 import { hostAddress, neighbour } from './network-box.ts';
 
@@ -29,8 +29,8 @@ const other = '22222222-2222-4222-8222-222222222222';
 
 interface SetUp {
   readonly options?: Partial<NetworkOptions>;
-  readonly machine?: Partial<NetworkMachine>;
-  readonly maker?: NamespaceMaker;
+  readonly machine?: Partial<NetworkHost>;
+  readonly maker?: NetworkNamespaceManager;
 }
 
 /** An agent on this machine; each call of `agent` is a new life of it. */
@@ -47,7 +47,7 @@ function setUp(t: TestContext, { options, machine, maker }: SetUp = {}) {
         ...options,
       },
       {
-        machine: { ...networkMachine, ...machine },
+        machine: { ...networkHost, ...machine },
         random: systemRandom,
         log: nullLogger,
         makerOf: () => maker,
@@ -127,9 +127,9 @@ function call(path: string, at: string): string | undefined {
 
 const host = '/proc/self/ns/net';
 
-const withoutIptables: NetworkMachine['run'] = async (program) => {
+const withoutIptables: NetworkHost['run'] = async (program) => {
   if (/^ip6?tables/.test(program.file)) throw new AppError('not-found', 'not on this machine');
-  return await networkMachine.run(program);
+  return await networkHost.run(program);
 };
 
 const published = (HostIP: string, Value: number): Partial<NetworkRequest> => ({
@@ -167,7 +167,7 @@ test('a published port answers everywhere, and nothing else of an allocation doe
   assert.equal(call(ns, '127.0.0.1:7070'), undefined);
 });
 
-for (const [tool, run] of Object.entries({ iptables: networkMachine.run, nft: withoutIptables }))
+for (const [tool, run] of Object.entries({ iptables: networkHost.run, nft: withoutIptables }))
   test(`${tool}: a port on the loopback is closed to a machine that routes 127.0.0.1 to the node`, async (t) => {
     const networks = await setUp(t, { machine: { run } }).agent();
     const group = await networks.setUp(request(published('127.0.0.1', 8080)));
@@ -218,7 +218,7 @@ test('a UDP peer that keeps its socket reaches the allocation that replaces anot
 });
 
 test("a namespace that a container driver adopts has Docker's defaults for low ports and ping", async (t) => {
-  const maker: NamespaceMaker = {
+  const maker: NetworkNamespaceManager = {
     mayAdopt: true,
     adopt: async ({ path, hostname }) => ({ path, hostname, holder: 'holder' }),
     create: () => assert.fail('it adopts'),

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import type { Readable } from 'node:stream';
 import { type TestContext, test } from 'node:test';
 import { AppError } from '#base';
-import { bareSetup, type ExecSession, type RawExecDriver, type TaskExec } from '#drivers';
+import { emptyTaskSetup, type ExecSession, type RawExecDriver, type TaskExec } from '#drivers';
 import { detectCgroups, lookUpIdentity } from '#supervisor';
 import { eventually, processesWith } from '../../conformance/drivers/task-sandbox.ts';
 import { isRoot, rawExec } from './fixture.ts';
@@ -34,7 +34,7 @@ async function besideTask(t: TestContext, options: { noCgroups?: boolean } = {})
   const taskDir = join(sandbox.allocDir, 'web');
   const paths = { taskDir, localDir: join(taskDir, 'local') };
   const exec: Beside['exec'] = async (command, more = {}) => {
-    const session = await driver.exec(taskId, { command, ...bareSetup, paths, ...more });
+    const session = await driver.exec(taskId, { command, ...emptyTaskSetup, paths, ...more });
     t.after(() => session.kill());
     return session;
   };

@@ -16,7 +16,7 @@ import { dirname, join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { decode, make, Node, TaskArtifact } from '@serai/api';
 import { AppError, systemRandom } from '#base';
-import { bareSetup } from '#drivers';
+import { emptyTaskSetup } from '#drivers';
 import { FakeDriver, mockTask, VirtualClock } from '#testing';
 import type { TaskDownloads } from '../../artifacts/task-downloads.ts';
 import { AllocDir } from '../../task/alloc-dir.ts';
@@ -73,7 +73,7 @@ async function scene(t: TestContext, get: Get = pretend, inspect = true) {
     };
     // The hook uses nothing else.
     await hook.prestart?.(context as unknown as TaskContext, {
-      ...bareSetup,
+      ...emptyTaskSetup,
       env: { VERSION: '7' },
       user: { uid: 65_534, gid: 65_534, name: 'nobody', groups: [], home: '/' },
     });

@@ -5,7 +5,7 @@ import { createHash } from 'node:crypto';
 import { lstat, readFile } from 'node:fs/promises';
 import { join, posix } from 'node:path';
 import type { TaskArtifact } from '@serai/api';
-import { fetchedName, shownSource } from '#artifact';
+import { fetchResultName, redactedSource } from '#artifact';
 import { AppError, type Clock, SafeDir, Semaphore, writeFileAtomic } from '#base';
 import type { TaskSetup } from '#drivers';
 import { adopt } from '../../artifacts/adopt.ts';
@@ -52,7 +52,7 @@ export const artifactsHook = ({ artifacts, clock }: ArtifactNeeds): TaskHook => 
     await dir.mkdir(`${room}/${workName}`, { recursive: true, mode: 0o700 });
     const tell = (text: string): void => context.emit(taskEvents.downloading(text));
     await slots.run(context.signal, async () => {
-      const progress = followProgress(shownSource(source), { clock, tell });
+      const progress = followProgress(redactedSource(source), { clock, tell });
       await artifacts.downloader
         .get(
           {
@@ -100,7 +100,7 @@ export const artifactsHook = ({ artifacts, clock }: ArtifactNeeds): TaskHook => 
           const owner = ownerOf(artifact) ?? undefined;
           const inspect = artifacts?.inspect ?? true;
           const secret = await adopt(dir, {
-            from: `${room}/${workName}/${fetchedName}`,
+            from: `${room}/${workName}/${fetchResultName}`,
             to,
             secrets,
             owner,
@@ -161,7 +161,7 @@ async function forgetLostSecrets(done: Set<string>, { allocDir, task }: TaskCont
 
 function failed({ GetterSource }: TaskArtifact, reason: unknown): AppError {
   const cause = AppError.from(reason);
-  return new AppError(cause.code, `artifact ${shownSource(GetterSource)}: ${cause.message}`, { cause });
+  return new AppError(cause.code, `artifact ${redactedSource(GetterSource)}: ${cause.message}`, { cause });
 }
 
 async function readDone(path: string): Promise<readonly string[]> {

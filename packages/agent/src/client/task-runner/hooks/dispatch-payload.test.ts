@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { systemRandom } from '#base';
-import { bareSetup } from '#drivers';
+import { emptyTaskSetup } from '#drivers';
 import { mockAlloc, mockBatchJob, mockTask } from '#testing';
 import { AllocDir } from '../../task/alloc-dir.ts';
 import type { TaskContext } from '../task-hook.ts';
@@ -41,7 +41,7 @@ async function scene(t: TestContext): Promise<Scene> {
         task: mockTask({ Name: 'web', DispatchPayload: { File: file } }),
       };
       // The hook uses nothing else.
-      await dispatchPayloadHook.prestart?.(context as unknown as TaskContext, bareSetup);
+      await dispatchPayloadHook.prestart?.(context as unknown as TaskContext, emptyTaskSetup);
     },
   };
 }

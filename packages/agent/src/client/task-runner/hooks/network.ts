@@ -2,7 +2,7 @@
 // Puts a task into the network of its group, with the names that are known there.
 
 import type { Mount } from '#drivers';
-import type { AllocNetworks, TaskFiles } from '#network';
+import type { AllocNetworks, TaskNetworkFiles } from '#network';
 import { taskEvents } from '../../task/task-events.ts';
 import type { TaskHook } from '../task-hook.ts';
 
@@ -26,7 +26,7 @@ export const networkHook = ({ networks }: { readonly networks: AllocNetworks | u
   },
 });
 
-function mountsOf({ hosts, resolvConf }: TaskFiles): Mount[] {
+function mountsOf({ hosts, resolvConf }: TaskNetworkFiles): Mount[] {
   const mount = (source: string | null, target: string, readOnly: boolean): Mount[] =>
     source === null ? [] : [{ source, target, readOnly, propagation: 'private' }];
   // some programs write their own names into the one, as they can with the original

@@ -10,7 +10,7 @@ import { type TestContext, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { make, type Template, Template as TemplateSchema } from '@serai/api';
 import { AppError, Notifier, nullLogger, seededRandom } from '#base';
-import { bareSetup, type ExecSession, type TaskSetup } from '#drivers';
+import { emptyTaskSetup, type ExecSession, type TaskSetup } from '#drivers';
 import type { Dependency, SourceReading, TemplateEvaluator, TemplateSource } from '#template';
 import {
   advanceUntil,
@@ -112,7 +112,7 @@ async function scene(t: TestContext, options: Options) {
   const events: string[] = [];
   const told: string[] = [];
   const setup: TaskSetup & { env: TaskSetup['env'] } = {
-    ...bareSetup,
+    ...emptyTaskSetup,
     env: { NOMAD_META_name: 'app' },
     ...options.setup,
   };

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { decode, make, Node, TaskGroup, VolumeMount } from '@serai/api';
-import { bareSetup, type Mount } from '#drivers';
+import { emptyTaskSetup, type Mount } from '#drivers';
 import { FakeDriver, FakeHost, fakeAlloc, mockTask } from '#testing';
 import type { TaskContext } from '../task-hook.ts';
 import { volumeMountsHook } from './volume-mounts.ts';
@@ -46,7 +46,7 @@ async function mounted(scene: Scene): Promise<readonly Mount[] | undefined> {
     mounts: { mounted: (_: string, name: string) => ({ path: `/csi/${name}`, readOnly: false }) },
   };
   // The hook uses nothing else.
-  return (await volumeMountsHook({ host, csi }).prestart?.(context as unknown as TaskContext, bareSetup))
+  return (await volumeMountsHook({ host, csi }).prestart?.(context as unknown as TaskContext, emptyTaskSetup))
     ?.mounts;
 }
 

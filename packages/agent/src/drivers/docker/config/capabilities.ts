@@ -65,7 +65,7 @@ export function capabilityName(text: string): string {
 }
 
 /** A container's `cap_add` and `cap_drop`, with the capabilities that the client allows. */
-export interface CapabilityWish {
+export interface CapabilityRequest {
   /** The client's `allow_caps`, normalized by `capabilityName`. */
   readonly allowed: readonly string[];
   readonly add: readonly string[];
@@ -76,7 +76,7 @@ export interface CapabilityWish {
  * Returns a container's effective Linux capabilities after `cap_add` and `cap_drop`. @throws AppError `denied` if the
  * client does not allow one, or `invalid` for an unknown name
  */
-export function capabilitiesOf({ allowed, add, drop }: CapabilityWish): readonly string[] {
+export function containerCapabilities({ allowed, add, drop }: CapabilityRequest): readonly string[] {
   const allowsAll = allowed.includes('ALL');
   const added = add.map(capabilityName);
   const dropped = drop.map(capabilityName);

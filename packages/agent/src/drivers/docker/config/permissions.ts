@@ -48,16 +48,16 @@ const safeSysctls = [
 ];
 
 /** Name of the container that holds a group's network namespace. */
-export const holderName = (allocId: string): string => `serai-network-${allocId}`;
+export const pauseContainerName = (allocId: string): string => `serai-network-${allocId}`;
 
 /**
  * Whether a device node belongs to an NVIDIA GPU. Those also need the driver's libraries, and NVIDIA's runtime mounts
  * both.
  */
-export const isNvidia = (node: string): boolean => node.startsWith('/dev/nvidia');
+export const isNvidiaDevice = (node: string): boolean => node.startsWith('/dev/nvidia');
 
 /** Checks a Docker task's configuration against what this client allows. @throws AppError `denied` */
-export function checkPermissions(request: Request): void {
+export function checkDockerPermissions(request: Request): void {
   checkRuntime(request);
   checkLimits(request);
   // A privileged container can do all of the following anyway.
@@ -82,7 +82,7 @@ const isListed = (list: readonly string[], name: string): boolean =>
 function checkRuntime({ config: { runtime }, plugin, task }: Request): void {
   if (runtime === '' || plugin.allow_runtimes.includes(runtime)) return;
   // NVIDIA's runtime mounts the cards that the environment names, so it is only for tasks that were assigned some.
-  if (runtime === plugin.nvidia_runtime && task.devices.some(isNvidia)) return;
+  if (runtime === plugin.nvidia_runtime && task.devices.some(isNvidiaDevice)) return;
   deny(`the runtime ${quoted(runtime)}`, `allow_runtimes = [${quoted(runtime)}]`);
 }
 
@@ -123,7 +123,7 @@ function checkIsolation({ config, plugin, task }: Request): void {
 /** True for `container:<task>-<allocation>` of the same allocation. The network holder is the agent's, not a task. */
 function isSibling(mode: string, allocId: string): boolean {
   const [, name = ''] = /^container:([\w.-]+)$/.exec(mode) ?? [];
-  return name.endsWith(`-${allocId}`) && name !== holderName(allocId);
+  return name.endsWith(`-${allocId}`) && name !== pauseContainerName(allocId);
 }
 
 function checkNetwork({ config, plugin, task }: Request): void {

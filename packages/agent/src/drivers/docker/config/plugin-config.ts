@@ -8,7 +8,7 @@ import {
   type ConfigOf,
   durationField,
   intField,
-  readConfig,
+  parseDriverConfig,
   stringField,
   stringListField,
   stringMapField,
@@ -74,7 +74,7 @@ export type DockerPluginConfig = ConfigOf<typeof fields>;
 
 /** Parses the Docker driver's plugin configuration. @throws AppError `invalid` */
 export function parsePluginConfig(config: PluginConfig): DockerPluginConfig {
-  const parsed = readConfig(what, fields, config);
+  const parsed = parseDriverConfig(what, fields, config);
   const allow_caps = parsed.allow_caps.map(capabilityName);
   const wrong = allow_caps.find((name) => name !== 'ALL' && !allCapabilities.includes(name));
   if (wrong !== undefined)

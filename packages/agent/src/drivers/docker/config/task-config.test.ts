@@ -4,8 +4,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { AllocatedTaskResources, zero } from '@serai/api';
 import { AppError } from '#base';
-import { capabilitiesOf, defaultCapabilities } from './capabilities.ts';
-import { checkPermissions } from './permissions.ts';
+import { containerCapabilities, defaultCapabilities } from './capabilities.ts';
+import { checkDockerPermissions } from './permissions.ts';
 import { parsePluginConfig } from './plugin-config.ts';
 import { parseTaskConfig } from './task-config.ts';
 
@@ -14,7 +14,7 @@ type Config = Readonly<Record<string, unknown>>;
 
 function refusal(config: Config, plugin: Config = {}, devices: readonly string[] = []): string | undefined {
   try {
-    checkPermissions({
+    checkDockerPermissions({
       config: parseTaskConfig({ image: 'a:1', ...config }),
       plugin: parsePluginConfig(plugin),
       task: { allocId, devices, network: null, resources: zero(AllocatedTaskResources) },
@@ -87,7 +87,7 @@ test('a task that was assigned an NVIDIA card may name the NVIDIA runtime', () =
 
 test('capabilities: few, changed only within what the operator allows, in any spelling', () => {
   const of = (add: readonly string[], drop: readonly string[] = [], allowed = defaultCapabilities) =>
-    capabilitiesOf({ add, drop, allowed });
+    containerCapabilities({ add, drop, allowed });
   assert.deepEqual(of([]), [...defaultCapabilities].sort());
   assert.ok(!of([]).includes('NET_RAW'));
   assert.deepEqual(of(['cap_chown', 'Kill'], ['all']), ['CHOWN', 'KILL']);

@@ -9,7 +9,7 @@ import {
   type ConfigOf,
   durationField,
   intField,
-  readConfig,
+  parseDriverConfig,
   required,
   stringField,
   stringListField,
@@ -127,7 +127,7 @@ const mountTypes = ['bind', 'tmpfs', 'volume'];
 
 /** Parses a Docker task's `config` block. @throws AppError `invalid` */
 export function parseTaskConfig(config: Readonly<Record<string, unknown>>): DockerTaskConfig {
-  const parsed = readConfig(what, fields, config);
+  const parsed = parseDriverConfig(what, fields, config);
   if (parsed.image.trim() === '')
     throw new AppError('invalid', `missing key "image" in ${what}: it must name an image, like "redis:7"`);
   for (const { type } of [...parsed.mount, ...parsed.mounts])

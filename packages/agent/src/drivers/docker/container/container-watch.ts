@@ -4,12 +4,12 @@
 
 import { AppError, type Clock, type Logger } from '#base';
 import type { EngineClient } from '../engine/engine-client.ts';
-import { isCode } from '../engine/engine-error.ts';
+import { hasErrorCode } from '../engine/engine-error.ts';
 import { jsonLines } from '../engine/frames.ts';
 import type { ContainerEvent, ContainerInspect } from '../engine/objects.ts';
 
 /** Interval in milliseconds at which containers are polled while there is no event stream. */
-const lookMs = 500;
+const pollIntervalMs = 500;
 /** Interval in milliseconds of a timer whose only purpose is to keep the process alive. */
 const holdMs = 3_600_000;
 /** Delay in milliseconds before a killed container is inspected again, since OOM kills are often reported late. */
@@ -20,7 +20,7 @@ const killedExitCode = 137;
 const reconnectMs = 500;
 
 /** How a container exited. */
-export interface ContainerEnd {
+export interface ContainerExit {
   readonly exitCode: number;
   readonly oomKilled: boolean;
   /** Why the exit status is unknown. */
@@ -28,7 +28,7 @@ export interface ContainerEnd {
 }
 
 interface Watched {
-  readonly ended: PromiseWithResolvers<ContainerEnd>;
+  readonly ended: PromiseWithResolvers<ContainerExit>;
   /** Whether an OOM event was received. */
   outOfMemory: boolean;
   /** Whether the driver killed it, or has already waited for a late OOM event. */
@@ -36,7 +36,7 @@ interface Watched {
 }
 
 /** Reports when Docker containers exit. */
-export class ContainerWatch {
+export class ContainerWatcher {
   readonly #engine: EngineClient;
   readonly #clock: Clock;
   readonly #log: Logger;
@@ -61,17 +61,17 @@ export class ContainerWatch {
   }
 
   /** Watches a container, and resolves when it exits. Never rejects. */
-  add(containerId: string): Promise<ContainerEnd> {
+  add(containerId: string): Promise<ContainerExit> {
     const known = this.#watched.get(containerId);
     if (known) return known.ended.promise;
-    const watched = { ended: Promise.withResolvers<ContainerEnd>(), outOfMemory: false, reasonKnown: false };
+    const watched = { ended: Promise.withResolvers<ContainerExit>(), outOfMemory: false, reasonKnown: false };
     this.#watched.set(containerId, watched);
     this.#running ??= this.#run();
     return watched.ended.promise;
   }
 
   /** Inspects a watched container now, and reports its exit if it has stopped. */
-  async look(containerId: string): Promise<void> {
+  async inspect(containerId: string): Promise<void> {
     const watched = this.#watched.get(containerId);
     if (!watched) return;
     try {
@@ -84,12 +84,12 @@ export class ContainerWatch {
       if (State.ExitCode === killedExitCode && !oomKilled && !watched.reasonKnown) {
         watched.reasonKnown = true;
         await this.#clock.sleep(lateReasonMs);
-        return await this.look(containerId);
+        return await this.inspect(containerId);
       }
       this.#end(containerId, { exitCode: State.ExitCode, oomKilled });
     } catch (error) {
       // It is inspected again when the daemon is back.
-      if (!isCode(error, 'not-found')) return;
+      if (!hasErrorCode(error, 'not-found')) return;
       this.#end(containerId, {
         exitCode: -1,
         oomKilled: false,
@@ -119,7 +119,7 @@ export class ContainerWatch {
     }
   }
 
-  #end(containerId: string, end: ContainerEnd): void {
+  #end(containerId: string, end: ContainerExit): void {
     this.#watched.get(containerId)?.ended.resolve(end);
     this.#watched.delete(containerId);
   }
@@ -144,7 +144,7 @@ export class ContainerWatch {
     this.#stream = new AbortController();
     const { isPodman } = await this.#engine.info();
     // Podman sends no response until the first event, and its filter calls the event `died` instead of `die`.
-    const looks = isPodman ? this.#clock.every(lookMs, () => this.#lookAll(), { unref: true }) : undefined;
+    const looks = isPodman ? this.#clock.every(pollIntervalMs, () => this.#inspectAll(), { unref: true }) : undefined;
     if (isPodman) this.#connected.resolve();
     try {
       const stream = await this.#engine.open('GET', '/events', {
@@ -155,7 +155,7 @@ export class ContainerWatch {
       });
       looks?.cancel();
       this.#connected.resolve();
-      this.#lookAll();
+      this.#inspectAll();
       for await (const event of jsonLines(stream)) this.#take(event as ContainerEvent);
     } finally {
       looks?.cancel();
@@ -167,11 +167,11 @@ export class ContainerWatch {
     const watched = this.#watched.get(id);
     if (!watched) return;
     if (Action === 'oom') watched.outOfMemory = true;
-    else void this.look(id);
+    else void this.inspect(id);
   }
 
-  #lookAll(): void {
-    for (const id of [...this.#watched.keys()]) void this.look(id);
+  #inspectAll(): void {
+    for (const id of [...this.#watched.keys()]) void this.inspect(id);
   }
 
   async #pause(): Promise<void> {

@@ -6,14 +6,14 @@ import type { TaskStart } from '../../contract.ts';
 import type { DockerPluginConfig } from '../config/plugin-config.ts';
 import type { DockerTaskConfig } from '../config/task-config.ts';
 import type { EngineClient } from '../engine/engine-client.ts';
-import { isCode } from '../engine/engine-error.ts';
+import { hasErrorCode } from '../engine/engine-error.ts';
 import type { ContainerInspect } from '../engine/objects.ts';
 import type { UsedImage } from '../image/image-store.ts';
-import { createRequest } from './create-request.ts';
+import { containerCreateRequest } from './create-request.ts';
 import { withExtraHosts } from './hosts-file.ts';
 import { containerName, stateDirLabel, taskIdLabel } from './labels.ts';
-import { checkSources } from './mount-sources.ts';
-import { mountsOf } from './mounts.ts';
+import { checkMountSources } from './mount-sources.ts';
+import { containerMounts } from './mounts.ts';
 
 /**
  * Maximum number of times that a container with a conflicting name is removed to create a new one. After that, the
@@ -40,16 +40,16 @@ export class Containers {
   async create(task: TaskStart, image: UsedImage): Promise<string> {
     const config = task.config as DockerTaskConfig;
     const { plugin } = this.#options;
-    const mounts = mountsOf(config, { task, plugin });
+    const mounts = containerMounts(config, { task, plugin });
     const binds = await withExtraHosts(mounts.binds, { task, config });
     const { isPodman } = await this.#engine.info();
     const input = { ...this.#options, task, config, isPodman, mounts: { ...mounts, binds } };
-    const body = createRequest({ ...input, image: image.id });
-    await checkSources(binds, task.paths);
+    const body = containerCreateRequest({ ...input, image: image.id });
+    await checkMountSources(binds, task.paths);
     const id = await this.#createFrom(image, containerName(task.taskName, task.allocId), body);
     try {
       // A container left by an earlier start was running until now, and could have swapped a source for a link.
-      await checkSources(binds, task.paths);
+      await checkMountSources(binds, task.paths);
     } catch (error) {
       await this.remove(id);
       throw error;
@@ -62,10 +62,10 @@ export class Containers {
     if (image.name !== image.id) {
       try {
         const id = await this.createAs(name, { ...body, Image: image.name });
-        if ((await this.look(id)).Image === image.id) return id;
+        if ((await this.inspect(id)).Image === image.id) return id;
         await this.remove(id);
       } catch (error) {
-        if (!isCode(error, 'not-found')) throw error;
+        if (!hasErrorCode(error, 'not-found')) throw error;
       }
     }
     return await this.createAs(name, body);
@@ -81,7 +81,7 @@ export class Containers {
         });
         return created.Id;
       } catch (error) {
-        if (!isCode(error, 'conflict') || conflicts === maxConflicts) throw error;
+        if (!hasErrorCode(error, 'conflict') || conflicts === maxConflicts) throw error;
         this.#log.warn('removing a container left by an earlier start', { container: name });
         await this.remove(name);
       }
@@ -93,13 +93,13 @@ export class Containers {
     containerId: string,
     of: { readonly taskId: string; readonly stateDir: string },
   ): Promise<ContainerInspect> {
-    const container = await this.look(containerId);
+    const container = await this.inspect(containerId);
     const labels = container.Config.Labels ?? {};
     if (labels[taskIdLabel] === of.taskId && labels[stateDirLabel] === of.stateDir) return container;
     throw new AppError('not-found', 'its container belongs to another task; the directory may be a copy');
   }
 
-  async look(containerId: string): Promise<ContainerInspect> {
+  async inspect(containerId: string): Promise<ContainerInspect> {
     const what = 'inspecting the task container';
     return await this.#engine.call<ContainerInspect>('GET', `/containers/${containerId}/json`, { what });
   }
@@ -113,7 +113,7 @@ export class Containers {
       });
     } catch (error) {
       // It is gone, or is already being removed.
-      if (!isCode(error, 'not-found', 'conflict')) throw error;
+      if (!hasErrorCode(error, 'not-found', 'conflict')) throw error;
     }
   }
 }

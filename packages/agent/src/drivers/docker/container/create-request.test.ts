@@ -10,18 +10,18 @@ import {
   make,
   zero,
 } from '@serai/api';
-import { bareSetup, type TaskStart } from '../../contract.ts';
+import { emptyTaskSetup, type TaskStart } from '../../contract.ts';
 import { parsePluginConfig } from '../config/plugin-config.ts';
 import { parseTaskConfig } from '../config/task-config.ts';
-import { createRequest } from './create-request.ts';
+import { containerCreateRequest } from './create-request.ts';
 import { containerName } from './labels.ts';
-import { mountsOf } from './mounts.ts';
+import { containerMounts } from './mounts.ts';
 import { isDangling } from './sweeper.ts';
 
 type Config = Readonly<Record<string, unknown>>;
 
 const task: TaskStart = {
-  ...bareSetup,
+  ...emptyTaskSetup,
   id: 'a/web/1',
   allocId: 'a',
   taskName: 'web',
@@ -48,11 +48,11 @@ const task: TaskStart = {
 };
 
 function requestOf(config: Config, plugin: Config = {}, overrides: Partial<TaskStart> = {}) {
-  const place = { task: { ...task, ...overrides }, plugin: parsePluginConfig(plugin) };
+  const context = { task: { ...task, ...overrides }, plugin: parsePluginConfig(plugin) };
   const parsed = parseTaskConfig({ image: 'app:1', ...config });
-  const mounts = mountsOf(parsed, place);
-  const body = createRequest({
-    ...place,
+  const mounts = containerMounts(parsed, context);
+  const body = containerCreateRequest({
+    ...context,
     config: parsed,
     image: 'id',
     mounts,
@@ -181,7 +181,7 @@ test('privileges: none new, unless a capability was given or the job says so', (
 });
 
 test('containers that are swept: of unknown allocations, and old ones that no task leads to', () => {
-  const place = {
+  const context = {
     isKnown: (id: string) => id === 'known',
     isOurs: (id: string) => id === 'ours',
     isRecorded: (allocId: string, taskId: string) => allocId === 'known' && taskId === 'recovering',
@@ -196,12 +196,12 @@ test('containers that are swept: of unknown allocations, and old ones that no ta
     Created,
     Labels: { 'com.hashicorp.nomad.alloc_id': alloc, ...(taskId ? { 'serai.task_id': taskId } : {}) },
   });
-  assert.equal(isDangling(of('other', 'ours'), place), true);
-  assert.equal(isDangling(of('other'), place), true);
-  assert.equal(isDangling(of('known'), place), false);
-  assert.equal(isDangling(of('known', 'ours'), place), false);
-  assert.equal(isDangling(of('known', 'recovering'), place), false, 'old, but not recovered yet');
-  assert.equal(isDangling(of('known', 'lost'), place), true);
-  assert.equal(isDangling(of('known', 'lost', 900), place), false);
-  assert.equal(isDangling(of('other', 'lost', 0, 'exited'), { ...place, keepsEnded: true }), false);
+  assert.equal(isDangling(of('other', 'ours'), context), true);
+  assert.equal(isDangling(of('other'), context), true);
+  assert.equal(isDangling(of('known'), context), false);
+  assert.equal(isDangling(of('known', 'ours'), context), false);
+  assert.equal(isDangling(of('known', 'recovering'), context), false, 'old, but not recovered yet');
+  assert.equal(isDangling(of('known', 'lost'), context), true);
+  assert.equal(isDangling(of('known', 'lost', 900), context), false);
+  assert.equal(isDangling(of('other', 'lost', 0, 'exited'), { ...context, keepsEnded: true }), false);
 });

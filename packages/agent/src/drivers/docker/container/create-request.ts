@@ -3,14 +3,14 @@
 
 import { AppError } from '#base';
 import type { TaskStart } from '../../contract.ts';
-import { capabilitiesOf } from '../config/capabilities.ts';
-import { isNvidia } from '../config/permissions.ts';
+import { containerCapabilities } from '../config/capabilities.ts';
+import { isNvidiaDevice } from '../config/permissions.ts';
 import type { DockerPluginConfig } from '../config/plugin-config.ts';
 import type { DockerDevice, DockerTaskConfig } from '../config/task-config.ts';
 import { engineMounts } from './engine-mounts.ts';
-import { labelsOf } from './labels.ts';
+import { containerLabels } from './labels.ts';
 import type { ContainerMounts } from './mounts.ts';
-import { networkingOf } from './networking.ts';
+import { containerNetworking } from './networking.ts';
 
 const megabyte = 1024 * 1024;
 /** The daemon's log only buffers output until the agent has copied it to the task's log files. */
@@ -32,9 +32,9 @@ export interface CreateInput {
  * Builds the body of Docker's create request for a task. @throws AppError if the configuration is invalid or not
  * allowed on this client
  */
-export function createRequest(input: CreateInput): Readonly<Record<string, unknown>> {
+export function containerCreateRequest(input: CreateInput): Readonly<Record<string, unknown>> {
   const { task, config, plugin } = input;
-  const network = networkingOf(config, task);
+  const network = containerNetworking(config, task);
   const command = [...(config.command === '' ? [] : [config.command]), ...config.args];
   return {
     Image: input.image,
@@ -46,7 +46,7 @@ export function createRequest(input: CreateInput): Readonly<Record<string, unkno
     Tty: config.tty,
     OpenStdin: config.interactive,
     ...(config.healthchecks.disable ? { Healthcheck: { Test: ['NONE'] } } : {}),
-    Labels: labelsOf(task, { own: config.labels, extra: plugin.extra_labels }),
+    Labels: containerLabels(task, { own: config.labels, extra: plugin.extra_labels }),
     ...network.container,
     HostConfig: {
       ...hostConfig(input),
@@ -67,7 +67,7 @@ function hostConfig({
 }: CreateInput): Readonly<Record<string, unknown>> {
   const optional = {
     Init: config.init || undefined,
-    Runtime: config.runtime || (task.devices.some(isNvidia) ? plugin.nvidia_runtime : undefined),
+    Runtime: config.runtime || (task.devices.some(isNvidiaDevice) ? plugin.nvidia_runtime : undefined),
     Isolation: config.isolation || undefined,
     ShmSize: config.shm_size || undefined,
     IpcMode: config.ipc_mode || undefined,
@@ -84,7 +84,7 @@ function hostConfig({
     Devices: [
       ...config.devices.map(deviceOf),
       ...task.devices
-        .filter((node) => !isNvidia(node))
+        .filter((node) => !isNvidiaDevice(node))
         .map((host_path) => deviceOf({ host_path, container_path: '', cgroup_permissions: 'rw' })),
     ],
     LogConfig: loggingOf(config, plugin),
@@ -153,7 +153,7 @@ function securityOf(config: DockerTaskConfig, plugin: DockerPluginConfig): Reado
   const pids = config.pids_limit === 0 ? plugin.pids_limit : config.pids_limit;
   const limits = pids > 0 ? { PidsLimit: pids } : {};
   if (privileged) return { ...limits, Privileged: true, SecurityOpt: config.security_opt };
-  const capabilities = capabilitiesOf({ allowed: plugin.allow_caps, add, drop });
+  const capabilities = containerCapabilities({ allowed: plugin.allow_caps, add, drop });
   // A task that adds capabilities may rely on file capabilities, which no-new-privileges would block.
   const says = config.security_opt.some((option) => option.startsWith('no-new-privileges'));
   const options = says || add.length > 0 ? [] : ['no-new-privileges'];

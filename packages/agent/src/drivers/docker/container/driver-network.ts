@@ -6,7 +6,7 @@ import type { DockerTaskConfig } from '../config/task-config.ts';
 import type { ContainerInspect } from '../engine/objects.ts';
 
 /** A job's settings for addressing a container in a Docker network, stored with the task's handle. */
-export interface Reach {
+export interface ContainerAddressing {
   /** `advertise_ipv6_address` */
   readonly ipv6: boolean;
   /** `port_map` */
@@ -17,15 +17,15 @@ export interface Reach {
 const defaultNetworks = ['bridge', 'default', 'podman'];
 
 /** Extracts the address settings from a Docker task's configuration. */
-export function reachOf({ advertise_ipv6_address: ipv6, port_map }: DockerTaskConfig): Reach {
+export function addressingOf({ advertise_ipv6_address: ipv6, port_map }: DockerTaskConfig): ContainerAddressing {
   const ports = Object.entries(port_map).map(([label, port]) => [label, Number(port)] as const);
   return { ipv6, ports: Object.fromEntries(ports) };
 }
 
 /** Returns a container's address and ports in its Docker network, or a string that says why it has none. */
-export function networkOf(
+export function containerNetworkOf(
   { NetworkSettings }: Pick<ContainerInspect, 'NetworkSettings'>,
-  { ipv6, ports }: Reach = { ipv6: false, ports: {} },
+  { ipv6, ports }: ContainerAddressing = { ipv6: false, ports: {} },
 ): DriverNetwork | string {
   const all = Object.entries(NetworkSettings?.Networks ?? {});
   for (const [name, { IPAddress, GlobalIPv6Address }] of all) {

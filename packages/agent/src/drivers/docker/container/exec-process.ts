@@ -9,17 +9,17 @@ import { AppError, type Clock } from '#base';
 import { processesOfSession } from '#supervisor';
 import type { ExecSession, ExitResult, TaskExec, TerminalSize } from '../../contract.ts';
 import type { EngineClient } from '../engine/engine-client.ts';
-import { isCode } from '../engine/engine-error.ts';
+import { hasErrorCode } from '../engine/engine-error.ts';
 import { FrameReader } from '../engine/frames.ts';
 import type { ContainerInspect } from '../engine/objects.ts';
 
 /** Interval in milliseconds between polls of an exec process. */
-const lookMs = 10;
+const pollIntervalMs = 10;
 /**
  * Maximum number of polls of a Docker exec process, for its exit status or to resize its terminal. If no exit status
  * appears, the process is treated as killed.
  */
-const maxLooks = 500;
+const maxPolls = 500;
 const killedCode = 137;
 const notStartedCode = 126;
 
@@ -120,7 +120,7 @@ class ExecProcess implements ExecSession {
   /** Resizes the terminal, retrying until the process has started. */
   async size({ rows, columns }: TerminalSize): Promise<void> {
     const { engine, clock } = this.#deps;
-    for (let look = 0; look < maxLooks && !this.#of.socket.destroyed; look++) {
+    for (let poll = 0; poll < maxPolls && !this.#of.socket.destroyed; poll++) {
       try {
         await engine.call('POST', `/exec/${this.#of.id}/resize`, {
           what: 'resizing the terminal',
@@ -128,8 +128,8 @@ class ExecProcess implements ExecSession {
         });
         return;
       } catch (error) {
-        if (isCode(error, 'not-found') || !(await this.#isRunning())) return;
-        await clock.sleep(lookMs);
+        if (hasErrorCode(error, 'not-found') || !(await this.#isRunning())) return;
+        await clock.sleep(pollIntervalMs);
       }
     }
   }
@@ -177,16 +177,16 @@ class ExecProcess implements ExecSession {
 
   /** Returns undefined if the process was killed with its container. */
   async #exitCode(): Promise<number | undefined> {
-    for (let look = 0; look < maxLooks; look++) {
+    for (let poll = 0; poll < maxPolls; poll++) {
       try {
         const { Running, ExitCode } = await this.#inspect();
         if (!Running && ExitCode !== null) return (await this.#wasCut(ExitCode)) ? undefined : ExitCode;
       } catch (error) {
-        if (isCode(error, 'not-found', 'unavailable')) return undefined;
+        if (hasErrorCode(error, 'not-found', 'unavailable')) return undefined;
         throw AppError.from(error);
       }
       if (this.#killed) return undefined;
-      await this.#deps.clock.sleep(lookMs);
+      await this.#deps.clock.sleep(pollIntervalMs);
     }
     return undefined;
   }

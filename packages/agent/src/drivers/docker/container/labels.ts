@@ -3,7 +3,7 @@
 
 import { AppError, matchesAnyGlob } from '#base';
 import type { TaskStart } from '../../contract.ts';
-import { holderName } from '../config/permissions.ts';
+import { pauseContainerName } from '../config/permissions.ts';
 
 /** The container label that holds the ID of the task start that created it. */
 export const taskIdLabel = 'serai.task_id';
@@ -37,7 +37,7 @@ function extraLabels(task: TaskStart): Readonly<Record<string, string>> {
  * Returns the labels of a task's container. @throws AppError `invalid` if a label in the job misrepresents the
  * container's owner
  */
-export function labelsOf(
+export function containerLabels(
   task: TaskStart,
   { own, extra }: { readonly own: Readonly<Record<string, string>>; readonly extra: readonly string[] },
 ): Record<string, string> {
@@ -76,5 +76,5 @@ export function ownerLabels(of: {
 export function containerName(taskName: string, allocId: string): string {
   const name = `${taskName.replace(/[^A-Za-z0-9_.-]/g, '_').replace(/^[^A-Za-z0-9]/, 'x')}-${allocId}`;
   // Creating a container removes one of the same name, which must never be the holder of the group's network.
-  return name === holderName(allocId) ? `task-${name}` : name;
+  return name === pauseContainerName(allocId) ? `task-${name}` : name;
 }

@@ -14,7 +14,7 @@ const directoryMode = 0o777;
  * Verifies the bind mount sources inside an allocation's directory. @throws AppError `denied` if a path contains a
  * symlink, or `not-found`
  */
-export async function checkSources(binds: readonly BindMount[], paths: TaskPaths): Promise<void> {
+export async function checkMountSources(binds: readonly BindMount[], paths: TaskPaths): Promise<void> {
   const allocDir = new SafeDir(dirname(paths.sharedDir));
   for (const { inside, create, source } of binds) {
     if (inside === undefined) continue;

@@ -37,7 +37,7 @@ export interface ContainerMounts {
   readonly others: readonly EngineMount[];
 }
 
-interface Place {
+interface MountContext {
   readonly task: TaskStart;
   readonly plugin: DockerPluginConfig;
 }
@@ -58,9 +58,9 @@ const propagation: Readonly<Record<Mount['propagation'], string>> = {
 /**
  * Returns all mounts of a task's container. @throws AppError `denied` if this client does not allow one, or `invalid`
  */
-export function mountsOf(config: DockerTaskConfig, place: Place): ContainerMounts {
-  const { paths, mounts } = place.task;
-  const label = place.plugin.volumes.selinuxlabel;
+export function containerMounts(config: DockerTaskConfig, context: MountContext): ContainerMounts {
+  const { paths, mounts } = context.task;
+  const label = context.plugin.volumes.selinuxlabel;
   const labels = label === '' ? [] : [label];
   const own = [
     [paths.sharedDir, '/alloc'],
@@ -83,14 +83,14 @@ export function mountsOf(config: DockerTaskConfig, place: Place): ContainerMount
   ];
   const others: EngineMount[] = [];
   for (const volume of config.volumes) {
-    const added = volumeOf(volume, config.volume_driver, place);
+    const added = volumeOf(volume, config.volume_driver, context);
     if ('Type' in added) others.push(added);
     else binds.push({ ...added, options: [...added.options, ...labels] });
   }
   for (const mount of [...config.mount, ...config.mounts]) {
     checkPaths(mount);
-    if (mount.type === 'bind') binds.push(bindOf(mount, place));
-    else others.push(mount.type === 'tmpfs' ? tmpfsOf(mount) : namedVolume(mount, place));
+    if (mount.type === 'bind') binds.push(bindOf(mount, context));
+    else others.push(mount.type === 'tmpfs' ? tmpfsOf(mount) : namedVolume(mount, context));
   }
   return { binds, others };
 }
@@ -108,7 +108,7 @@ function checkPaths({ source, target }: Pick<DockerMount, 'source' | 'target'>):
 }
 
 /** Parses a `volumes` entry: `source:target[:options]`. */
-function volumeOf(text: string, driver: string, place: Place): BindMount | EngineMount {
+function volumeOf(text: string, driver: string, context: MountContext): BindMount | EngineMount {
   const [source = '', target = '', mode = '', ...rest] = text.split(':');
   if (source === '' || !isAbsolute(target) || rest.length > 0)
     throw new AppError(
@@ -119,10 +119,10 @@ function volumeOf(text: string, driver: string, place: Place): BindMount | Engin
   const options = mode.split(',').filter((option) => option !== '');
   if (driver === '' || isAbsolute(source)) {
     for (const option of options)
-      if (!safeOptions.includes(option)) allowVolumes(`the mount option ${JSON.stringify(option)}`, place);
-    return { ...bindSource(source, place), target, options, create: true };
+      if (!safeOptions.includes(option)) allowVolumes(`the mount option ${JSON.stringify(option)}`, context);
+    return { ...bindSource(source, context), target, options, create: true };
   }
-  allowVolumes(`the volume driver ${JSON.stringify(driver)}`, place);
+  allowVolumes(`the volume driver ${JSON.stringify(driver)}`, context);
   return {
     Type: 'volume',
     Source: source,
@@ -132,7 +132,7 @@ function volumeOf(text: string, driver: string, place: Place): BindMount | Engin
   };
 }
 
-function bindOf(mount: DockerMount, place: Place): BindMount {
+function bindOf(mount: DockerMount, context: MountContext): BindMount {
   const { propagation: wanted } = mount.bind_options;
   if (wanted !== '' && !propagationModes.includes(wanted))
     throw new AppError(
@@ -140,7 +140,7 @@ function bindOf(mount: DockerMount, place: Place): BindMount {
       `"propagation" of a mount must be one of ${propagationModes.join(', ')}, not ${JSON.stringify(wanted)}`,
     );
   return {
-    ...bindSource(mount.source, place),
+    ...bindSource(mount.source, context),
     target: mount.target,
     options: [...(mount.readonly ? ['ro'] : []), ...(wanted === '' ? [] : [wanted])],
     create: false,
@@ -148,18 +148,18 @@ function bindOf(mount: DockerMount, place: Place): BindMount {
 }
 
 /** Resolves a mount source. Relative paths, such as `local/x` or `../alloc/x`, start at the task directory. */
-function bindSource(source: string, place: Place): Pick<BindMount, 'source' | 'inside'> {
-  const { taskDir, sharedDir } = place.task.paths;
+function bindSource(source: string, context: MountContext): Pick<BindMount, 'source' | 'inside'> {
+  const { taskDir, sharedDir } = context.task.paths;
   const path = normalize(isAbsolute(source) ? source : join(taskDir, source)).replace(/(?<=.)\/$/, '');
   const allocDir = dirname(sharedDir);
-  if (path.startsWith(`${sharedDir}/`) && place.task.siblings > 0)
+  if (path.startsWith(`${sharedDir}/`) && context.task.siblings > 0)
     allowVolumes(
       `${JSON.stringify(source)}, which other tasks of the group could replace with a symbolic link; the container has it at /alloc`,
-      place,
+      context,
     );
   if ([taskDir, sharedDir].some((dir) => path === dir || path.startsWith(`${dir}/`)))
     return { source: path, inside: path.slice(allocDir.length + 1) };
-  allowVolumes(`the host path ${JSON.stringify(source)}`, place);
+  allowVolumes(`the host path ${JSON.stringify(source)}`, context);
   return { source: path, inside: undefined };
 }
 
@@ -169,11 +169,11 @@ function tmpfsOf({ target, readonly, tmpfs_options: { size, mode } }: DockerMoun
 }
 
 /** Builds a volume mount. An anonymous volume is private to the container, so it needs no permission. */
-function namedVolume(mount: DockerMount, place: Place): EngineMount {
+function namedVolume(mount: DockerMount, context: MountContext): EngineMount {
   const { driver_config: driver, no_copy, labels } = mount.volume_options;
-  if (mount.source !== '') allowVolumes(`the volume ${JSON.stringify(mount.source)}`, place);
+  if (mount.source !== '') allowVolumes(`the volume ${JSON.stringify(mount.source)}`, context);
   const hasDriver = driver.name !== '' || Object.keys(driver.options).length > 0;
-  if (hasDriver) allowVolumes(`a volume with "driver_config"`, place);
+  if (hasDriver) allowVolumes(`a volume with "driver_config"`, context);
   return {
     Type: 'volume',
     Target: mount.target,
@@ -188,7 +188,7 @@ function namedVolume(mount: DockerMount, place: Place): EngineMount {
 }
 
 /** Requires `volumes.enabled`. Like host paths, named volumes outlive the allocation and are shared between jobs. */
-function allowVolumes(asked: string, { plugin }: Place): void {
+function allowVolumes(asked: string, { plugin }: MountContext): void {
   if (plugin.volumes.enabled) return;
   throw new AppError(
     'denied',

@@ -4,7 +4,7 @@
 import { AppError } from '#base';
 import type { TaskStart } from '../../contract.ts';
 import type { DockerTaskConfig } from '../config/task-config.ts';
-import { type PortBindings, portsOf } from './ports.ts';
+import { type PortBindings, containerPorts } from './ports.ts';
 
 const defaultMode = 'default';
 
@@ -20,7 +20,7 @@ export interface Networking {
  * Returns a container's network settings. @throws AppError `invalid` for options that have no effect in its network
  * mode
  */
-export function networkingOf(config: DockerTaskConfig, task: TaskStart): Networking {
+export function containerNetworking(config: DockerTaskConfig, task: TaskStart): Networking {
   if (task.network) return groupNetwork(config, task.network.holder);
   const mode = config.network_mode === '' ? defaultMode : config.network_mode;
   const shares = mode === 'host' || mode.startsWith('container:');
@@ -34,7 +34,7 @@ export function networkingOf(config: DockerTaskConfig, task: TaskStart): Network
     return { container: {}, host: { NetworkMode: mode }, networkingConfig: {}, env: {} };
   if (shares || mode === 'none')
     return { container: hostnameOf(config), host: { ...host, ...dns }, networkingConfig: {}, env: {} };
-  const ports = portsOf(config, task);
+  const ports = containerPorts(config, task);
   return {
     container: {
       ...hostnameOf(config),

@@ -3,7 +3,7 @@
 
 import type { AllocatedPortMapping } from '@serai/api';
 import { AppError } from '#base';
-import { nearest } from '../../config/config-schema.ts';
+import { closestMatch } from '../../config/config-schema.ts';
 import type { TaskStart } from '../../contract.ts';
 import type { DockerTaskConfig } from '../config/task-config.ts';
 
@@ -22,7 +22,7 @@ const protocols = ['tcp', 'udp'];
  * Returns a container's exposed ports, port bindings and port environment variables. @throws AppError `invalid` for an
  * unknown port label
  */
-export function portsOf(config: DockerTaskConfig, task: TaskStart): PortBindings {
+export function containerPorts(config: DockerTaskConfig, task: TaskStart): PortBindings {
   const exposed: Record<string, object> = {};
   const bindings: Record<string, { HostIp: string; HostPort: string }[]> = {};
   const env: Record<string, string> = {};
@@ -77,7 +77,7 @@ function portOf(known: readonly AllocatedPortMapping[], label: string): Allocate
   const port = known.find(({ Label }) => Label === label);
   if (port) return port;
   const labels = known.map(({ Label }) => Label);
-  const near = nearest(label, labels);
+  const near = closestMatch(label, labels);
   const hint = near === undefined ? `it has ${labels.join(', ') || 'no ports'}` : `did you mean "${near}"?`;
   throw new AppError('invalid', `port ${JSON.stringify(label)} is not in the group's network block; ${hint}`);
 }

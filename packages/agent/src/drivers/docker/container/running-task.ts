@@ -5,47 +5,47 @@ import type { TaskResourceUsage } from '@serai/api';
 import { AppError, type Clock, type Logger } from '#base';
 import type { ExitResult, TaskStart } from '../../contract.ts';
 import type { EngineClient } from '../engine/engine-client.ts';
-import { isCode } from '../engine/engine-error.ts';
+import { hasErrorCode } from '../engine/engine-error.ts';
 import type { ContainerInspect, ContainerStats } from '../engine/objects.ts';
 import type { UsedImage } from '../image/image-store.ts';
 import { LogCollector } from '../logs/log-collector.ts';
-import type { ContainerWatch } from './container-watch.ts';
+import type { ContainerWatcher } from './container-watch.ts';
 import type { Containers } from './containers.ts';
-import type { Reach } from './driver-network.ts';
-import { type CpuSample, noSample, usageOf } from './usage.ts';
+import type { ContainerAddressing } from './driver-network.ts';
+import { type CpuSample, noSample, containerUsageOf } from './usage.ts';
 
 const defaultStopSignal = 'SIGTERM';
 
-export interface RunningTaskOptions {
+export interface DockerTaskOptions {
   readonly containerId: string;
   readonly tty: boolean;
   readonly image: UsedImage;
-  readonly reach?: Reach | undefined;
+  readonly reach?: ContainerAddressing | undefined;
   readonly task: Pick<TaskStart, 'id' | 'taskName' | 'paths' | 'logs'>;
   readonly collectsLogs: boolean;
   /** For a container adopted from Nomad: the time up to which its output is already in the log files, in Unix seconds. */
   readonly adoptedAt?: string | undefined;
 }
 
-export interface RunningTaskDependencies {
+export interface DockerTaskDependencies {
   readonly engine: EngineClient;
   readonly clock: Clock;
   readonly log: Logger;
-  readonly watch: ContainerWatch;
+  readonly watch: ContainerWatcher;
   readonly containers: Containers;
   readonly coreMhz: number;
 }
 
 /** A task's Docker container, with its exit status and log collection. */
-export class RunningTask {
-  readonly #options: RunningTaskOptions;
-  readonly #deps: RunningTaskDependencies;
+export class DockerTask {
+  readonly #options: DockerTaskOptions;
+  readonly #deps: DockerTaskDependencies;
   readonly #logs: LogCollector | undefined;
   readonly #gone = Promise.withResolvers<ExitResult>();
   #lastCpu: CpuSample = noSample;
   #hasEnded = false;
 
-  constructor(options: RunningTaskOptions, deps: RunningTaskDependencies) {
+  constructor(options: DockerTaskOptions, deps: DockerTaskDependencies) {
     this.#options = options;
     this.#deps = deps;
     this.#logs = options.collectsLogs ? new LogCollector(options, deps) : undefined;
@@ -60,7 +60,7 @@ export class RunningTask {
   get image(): UsedImage {
     return this.#options.image;
   }
-  get reach(): Reach | undefined {
+  get reach(): ContainerAddressing | undefined {
     return this.#options.reach;
   }
   get hasEnded(): boolean {
@@ -91,7 +91,7 @@ export class RunningTask {
   async attach(): Promise<void> {
     await this.#logs?.resume();
     this.#follow();
-    await this.#deps.watch.look(this.containerId);
+    await this.#deps.watch.inspect(this.containerId);
   }
 
   /** Resolves when it has ended and its output is in the log files, or known to be lost. Rejects only when aborted. */
@@ -112,7 +112,7 @@ export class RunningTask {
     if (this.#hasEnded) return;
     const wanted = signal === '' ? await this.#stopSignal() : signal;
     await this.signal(wanted).catch((error: unknown) => {
-      if (!isCode(error, 'not-found')) throw error;
+      if (!hasErrorCode(error, 'not-found')) throw error;
     });
     const late = new AbortController();
     const timer = this.#deps.clock.after(timeoutMs, () => late.abort());
@@ -137,7 +137,7 @@ export class RunningTask {
         query: { signal },
       });
     } catch (error) {
-      if (isCode(error, 'not-found', 'conflict')) throw new AppError('not-found', gone, { cause: error });
+      if (hasErrorCode(error, 'not-found', 'conflict')) throw new AppError('not-found', gone, { cause: error });
       throw error;
     }
   }
@@ -151,7 +151,7 @@ export class RunningTask {
           query: { stream: false, 'one-shot': true },
         });
     const now = { atMs: clock.monotonicMs(), nowNs: clock.nowNs() };
-    const { usage, sample } = usageOf(stats, { ...now, last: this.#lastCpu, coreMhz });
+    const { usage, sample } = containerUsageOf(stats, { ...now, last: this.#lastCpu, coreMhz });
     this.#lastCpu = sample;
     return usage;
   }

@@ -27,7 +27,7 @@ interface ClientView {
 }
 
 /** What decides whether a container is dangling. */
-export interface SweepPlace extends ClientView {
+export interface SweepContext extends ClientView {
   readonly isOurs: (taskId: string) => boolean;
   readonly nowMs: number;
   /** Grace period in milliseconds for a container of a known allocation, which may still be starting. */
@@ -37,18 +37,18 @@ export interface SweepPlace extends ClientView {
 }
 
 /** Whether a container belongs to this node but to no current task, and so should be removed. Pure. */
-export function isDangling({ Labels, State, Created }: ContainerSummary, place: SweepPlace): boolean {
+export function isDangling({ Labels, State, Created }: ContainerSummary, context: SweepContext): boolean {
   const allocId = Labels?.[allocIdLabel] ?? '';
   const taskId = Labels?.[taskIdLabel];
-  if (place.keepsEnded && State === 'exited') return false;
-  if (!place.isKnown(allocId)) return true;
+  if (context.keepsEnded && State === 'exited') return false;
+  if (!context.isKnown(allocId)) return true;
   // A pause container has no task ID, and lives as long as its allocation.
-  if (taskId === undefined || place.isOurs(taskId) || place.isRecorded(allocId, taskId)) return false;
-  return place.nowMs - Created * 1000 > place.graceMs;
+  if (taskId === undefined || context.isOurs(taskId) || context.isRecorded(allocId, taskId)) return false;
+  return context.nowMs - Created * 1000 > context.graceMs;
 }
 
 /** Periodically removes this node's dangling Docker containers. */
-export class Sweeper {
+export class ContainerSweeper {
   readonly #gc: DockerPluginConfig['gc'];
   readonly #deps: SweeperDependencies;
   #timer: { cancel(): void } | undefined;
@@ -78,8 +78,8 @@ export class Sweeper {
         what: 'listing the containers of this node',
         query: { all: true, filters },
       });
-      const place = { ...client, isOurs, nowMs: clock.nowMs(), graceMs, keepsEnded: !this.#gc.container };
-      for (const container of all.filter((each) => isDangling(each, place))) {
+      const context = { ...client, isOurs, nowMs: clock.nowMs(), graceMs, keepsEnded: !this.#gc.container };
+      for (const container of all.filter((each) => isDangling(each, context))) {
         const of = { container: container.Names?.[0] ?? container.Id, dry_run: isDry };
         log.warn('removing a dangling container', of);
         if (isDry) continue;

@@ -30,7 +30,7 @@ export interface UsageContext {
 }
 
 /** Converts container statistics to resource usage, and returns the CPU sample for the next call. */
-export function usageOf(
+export function containerUsageOf(
   stats: ContainerStats,
   { atMs, nowNs, last, coreMhz }: UsageContext,
 ): { readonly usage: TaskResourceUsage; readonly sample: CpuSample } {

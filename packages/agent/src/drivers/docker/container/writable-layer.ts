@@ -16,7 +16,7 @@ export async function writableLayerBytes(
   containerId: string,
   device: number,
 ): Promise<number> {
-  const call = { what: 'measuring the container', answerMs: layerSizeTimeoutMs };
+  const call = { what: 'measuring the container', responseTimeoutMs: layerSizeTimeoutMs };
   const { DockerRootDir: root } = await engine.call<SystemInfo>('GET', '/info', call);
   if (!root || (await stat(root)).dev !== device) return 0;
   const path = `/containers/${containerId}/json`;

@@ -24,7 +24,7 @@ export interface TlsFiles {
 }
 
 /** The parsed address of a Docker daemon. */
-export interface Endpoint {
+export interface DockerEndpoint {
   /** The address as configured, for messages. */
   readonly text: string;
   readonly at:
@@ -33,7 +33,7 @@ export interface Endpoint {
 }
 
 /** Parses a Docker endpoint: a socket path or a URL. @throws AppError `invalid` */
-export function parseEndpoint(text: string, tls: TlsFiles): Endpoint {
+export function parseDockerEndpoint(text: string, tls: TlsFiles): DockerEndpoint {
   const trimmed = text.trim();
   if (trimmed.startsWith('/')) return { text: trimmed, at: { kind: 'socket', path: trimmed } };
   const [, scheme = '', rest = ''] = /^([a-z]+):\/\/(.*)$/i.exec(trimmed) ?? [];

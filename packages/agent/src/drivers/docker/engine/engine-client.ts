@@ -14,17 +14,17 @@ import {
   readBody,
   upgradeHttp,
 } from '#base';
-import { type Endpoint, readTlsFiles, type TlsFiles } from './endpoint.ts';
-import { answerError, connectionError } from './engine-error.ts';
+import { type DockerEndpoint, readTlsFiles, type TlsFiles } from './endpoint.ts';
+import { responseError, connectionError } from './engine-error.ts';
 
 /** The newest version that this client was written for; daemons from 20.10 (1.41) on work. */
 const wantedVersion = '1.44';
 /** Maximum size in bytes of a Docker API response that is buffered whole. Larger ones fail the request. */
-const maxAnswerBytes = 32 * 1024 * 1024;
+const maxResponseBytes = 32 * 1024 * 1024;
 /** Maximum number of concurrent Docker API requests, excluding streams. Further ones wait. */
 const maxRequests = 64;
 /** Default timeout in milliseconds for Docker API calls that need no significant work from the daemon. */
-export const defaultAnswerMs = 60_000;
+export const defaultResponseTimeoutMs = 60_000;
 
 /** The version and platform of a Docker or Podman daemon. */
 export interface EngineInfo {
@@ -36,7 +36,7 @@ export interface EngineInfo {
 }
 
 /** Options of one Docker Engine API request. */
-export interface Call {
+export interface EngineRequest {
   /** The operation for error messages, such as "starting the container". */
   readonly what: string;
   readonly query?: Readonly<Record<string, string | number | boolean | undefined>>;
@@ -48,10 +48,10 @@ export interface Call {
   /** If set, the request does not keep the process alive. */
   readonly isBackground?: boolean;
   /** Timeout for the response, or 0 for none. */
-  readonly answerMs?: number;
+  readonly responseTimeoutMs?: number;
 }
 
-interface VersionAnswer {
+interface VersionResponse {
   readonly Version?: string;
   readonly ApiVersion?: string;
   readonly MinAPIVersion?: string;
@@ -62,14 +62,14 @@ interface VersionAnswer {
 
 /** A client for the Docker Engine API. It negotiates the API version on first use. */
 export class EngineClient {
-  readonly endpoint: Endpoint;
+  readonly endpoint: DockerEndpoint;
   readonly #clock: Clock;
   readonly #tls: TlsFiles;
   readonly #pool = new HttpPool({ maxSockets: maxRequests, maxFreeSockets: 8 });
   #info: Promise<EngineInfo & { readonly api: string }> | undefined;
 
   constructor(
-    options: { readonly endpoint: Endpoint; readonly tls: TlsFiles },
+    options: { readonly endpoint: DockerEndpoint; readonly tls: TlsFiles },
     deps: { readonly clock: Clock },
   ) {
     this.endpoint = options.endpoint;
@@ -88,19 +88,19 @@ export class EngineClient {
   }
 
   /** Sends a request and returns the JSON response, or undefined if it is empty. @throws AppError */
-  async call<T>(method: 'GET' | 'POST' | 'DELETE', path: string, call: Call): Promise<T> {
+  async call<T>(method: 'GET' | 'POST' | 'DELETE', path: string, call: EngineRequest): Promise<T> {
     const response = await this.#send(method, path, call);
     const text = await readAll(response, call.what, this.endpoint);
     return (text.trim() === '' ? undefined : JSON.parse(text)) as T;
   }
 
   /** Opens a streaming response. The caller must read or destroy it. */
-  async open(method: 'GET' | 'POST', path: string, call: Call): Promise<HttpStream> {
-    return await this.#send(method, path, { answerMs: 0, ...call }, { isStream: true });
+  async open(method: 'GET' | 'POST', path: string, call: EngineRequest): Promise<HttpStream> {
+    return await this.#send(method, path, { responseTimeoutMs: 0, ...call }, { isStream: true });
   }
 
   /** Upgrades the connection for a process's input and output. `head` has the bytes that arrived with the response. */
-  async upgrade(path: string, call: Call): Promise<HttpUpgrade> {
+  async upgrade(path: string, call: EngineRequest): Promise<HttpUpgrade> {
     const { api } = await this.#negotiated();
     const headers = { ...call.headers, Connection: 'Upgrade', Upgrade: 'tcp' };
     const result = await upgradeHttp(await this.#request('POST', `/v${api}${path}`, { ...call, headers }));
@@ -119,9 +119,9 @@ export class EngineClient {
   }
 
   async #ask(): Promise<EngineInfo & { readonly api: string }> {
-    const call: Call = { what: 'reading the Docker version', answerMs: 10_000 };
+    const call: EngineRequest = { what: 'reading the Docker version', responseTimeoutMs: 10_000 };
     const response = await this.#answer('GET', '/version', call, false);
-    const answer = JSON.parse(await readAll(response, call.what, this.endpoint)) as VersionAnswer;
+    const answer = JSON.parse(await readAll(response, call.what, this.endpoint)) as VersionResponse;
     return {
       api: chooseVersion(answer),
       version: answer.Version ?? '',
@@ -131,13 +131,13 @@ export class EngineClient {
     };
   }
 
-  async #send(method: string, path: string, call: Call, { isStream = false } = {}): Promise<HttpStream> {
+  async #send(method: string, path: string, call: EngineRequest, { isStream = false } = {}): Promise<HttpStream> {
     const { api } = await this.#negotiated();
     return await this.#answer(method, `/v${api}${path}`, call, isStream);
   }
 
-  async #answer(method: string, path: string, call: Call, isStream: boolean): Promise<HttpStream> {
-    const { answerMs: ms = defaultAnswerMs } = call;
+  async #answer(method: string, path: string, call: EngineRequest, isStream: boolean): Promise<HttpStream> {
+    const { responseTimeoutMs: ms = defaultResponseTimeoutMs } = call;
     const late = (): AppError =>
       new AppError('timeout', `${call.what} failed: Docker did not respond within ${ms / 1000} s`);
     const request: HttpRequest = {
@@ -159,12 +159,12 @@ export class EngineClient {
     }
   }
 
-  async #errorOf(response: HttpStream, { what }: Call): Promise<AppError> {
+  async #errorOf(response: HttpStream, { what }: EngineRequest): Promise<AppError> {
     const body = await readAll(response, what, this.endpoint);
-    return answerError(what, { status: response.statusCode ?? 0, body });
+    return responseError(what, { status: response.statusCode ?? 0, body });
   }
 
-  async #request(method: string, route: string, call: Call): Promise<HttpRequest> {
+  async #request(method: string, route: string, call: EngineRequest): Promise<HttpRequest> {
     const { at } = this.endpoint;
     const path = route + queryOf(call.query);
     return {
@@ -187,17 +187,17 @@ export class EngineClient {
   }
 }
 
-function queryOf(query: Call['query'] = {}): string {
+function queryOf(query: EngineRequest['query'] = {}): string {
   const known = Object.entries(query).filter(([, value]) => value !== undefined);
   const text = Object.fromEntries(known.map(([key, value]) => [key, String(value)]));
   return known.length === 0 ? '' : `?${new URLSearchParams(text).toString()}`;
 }
 
-async function readAll(response: HttpStream, what: string, endpoint: Endpoint): Promise<string> {
+async function readAll(response: HttpStream, what: string, endpoint: DockerEndpoint): Promise<string> {
   const tooLarge = (): AppError =>
-    new AppError('limit', `${what} failed: the response has more than ${maxAnswerBytes} bytes`);
+    new AppError('limit', `${what} failed: the response has more than ${maxResponseBytes} bytes`);
   try {
-    return (await readBody(response, { maxBytes: maxAnswerBytes, error: tooLarge })).toString('utf8');
+    return (await readBody(response, { maxBytes: maxResponseBytes, error: tooLarge })).toString('utf8');
   } catch (error) {
     throw connectionError(error, endpoint);
   }

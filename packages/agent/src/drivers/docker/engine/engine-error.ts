@@ -2,7 +2,7 @@
 // Converts Docker API and connection failures into errors whose code says whether a retry may help.
 
 import { AppError, type ErrorCode } from '#base';
-import type { Endpoint } from './endpoint.ts';
+import type { DockerEndpoint } from './endpoint.ts';
 
 /** Maximum length of a Docker error message that is shown, in characters. The rest is cut off. */
 const maxShownBytes = 2_000;
@@ -33,7 +33,7 @@ function codeOf(status: number, message: string): ErrorCode {
  * Creates the error for a Docker response with status 400 or higher. `what` names the operation: "creating the
  * container".
  */
-export function answerError(
+export function responseError(
   what: string,
   answer: { readonly status: number; readonly body: string },
 ): AppError {
@@ -62,7 +62,7 @@ function messageOf(body: string): string {
 }
 
 /** Creates the error for a Docker daemon that was unreachable or dropped the connection. */
-export function connectionError(error: unknown, { text }: Endpoint): AppError {
+export function connectionError(error: unknown, { text }: DockerEndpoint): AppError {
   if (error instanceof AppError) return error;
   const code = error instanceof Error && 'code' in error ? String(error.code) : '';
   const cause = { cause: error };
@@ -83,6 +83,6 @@ export function connectionError(error: unknown, { text }: Endpoint): AppError {
 }
 
 /** Whether an error is an AppError with one of the codes. */
-export function isCode(error: unknown, ...codes: readonly ErrorCode[]): error is AppError {
+export function hasErrorCode(error: unknown, ...codes: readonly ErrorCode[]): error is AppError {
   return error instanceof AppError && codes.includes(error.code);
 }

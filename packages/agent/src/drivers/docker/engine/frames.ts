@@ -13,7 +13,7 @@ const stderrMark = 2;
 const maxFrameBytes = 16 * 1024 * 1024;
 
 /** A chunk of a container's standard output or standard error. */
-export interface Frame {
+export interface OutputFrame {
   readonly kind: 'stdout' | 'stderr';
   readonly data: Buffer;
 }
@@ -22,10 +22,10 @@ export interface Frame {
 export class FrameReader {
   #rest: Buffer = Buffer.alloc(0);
 
-  push(chunk: Buffer): Frame[] {
+  push(chunk: Buffer): OutputFrame[] {
     let at = 0;
     const all = this.#rest.length === 0 ? chunk : Buffer.concat([this.#rest, chunk]);
-    const frames: Frame[] = [];
+    const frames: OutputFrame[] = [];
     while (all.length - at >= headBytes) {
       const length = all.readUInt32BE(at + 4);
       if (length > maxFrameBytes || (all[at] ?? 0) > stderrMark)
@@ -43,7 +43,7 @@ export class FrameReader {
   }
 
   /** Discards an incomplete last frame. */
-  end(): Frame[] {
+  end(): OutputFrame[] {
     return [];
   }
 }

@@ -5,8 +5,8 @@
 import { readFile } from 'node:fs/promises';
 import { AppError, type Logger } from '#base';
 import type { DockerTaskConfig } from '../config/task-config.ts';
-import { askHelper, type RegistryLogin } from './credential-helper.ts';
-import { hubHost, hubIndex, type ImageReference } from './image-reference.ts';
+import { runCredentialHelper, type RegistryLogin } from './credential-helper.ts';
+import { dockerHubHost, dockerHubIndex, type ImageReference } from './image-reference.ts';
 
 /** The plugin's `auth` block: where the node's registry credentials come from. */
 export interface CredentialSources {
@@ -34,13 +34,13 @@ interface DockerConfigFile {
  * Returns the credentials for pulling an image, or undefined for an anonymous pull. @throws AppError `denied` if a
  * configured source fails or its helper has nothing for this registry, unless the task sets `auth_soft_fail`
  */
-export async function findLogin(
+export async function findRegistryLogin(
   image: ImageReference,
   task: Pick<DockerTaskConfig, 'auth' | 'auth_soft_fail'>,
   { sources, log }: { readonly sources: CredentialSources; readonly log: Logger },
 ): Promise<RegistryLogin | undefined> {
   const { username, password, server_address } = task.auth;
-  const server = image.registry === hubHost ? hubIndex : image.registry;
+  const server = image.registry === dockerHubHost ? dockerHubIndex : image.registry;
   if (username !== '' || password !== '')
     return { username, password, serveraddress: server_address === '' ? server : server_address };
   try {
@@ -71,9 +71,9 @@ async function fromFile(path: string, server: string): Promise<RegistryLogin | u
       `"auth.config" of plugin "docker" can't be read: ${path}: ${AppError.from(error).message}`,
     );
   }
-  const helper = valueFor(file.credHelpers, server) ?? file.credsStore ?? '';
-  const asked = helper === '' ? undefined : await askHelper(helper, server);
-  return asked ?? loginOf(valueFor(file.auths, server), server);
+  const helper = registryEntry(file.credHelpers, server) ?? file.credsStore ?? '';
+  const asked = helper === '' ? undefined : await runCredentialHelper(helper, server);
+  return asked ?? loginOf(registryEntry(file.auths, server), server);
 }
 
 /** Converts an `auths` entry of Docker's configuration file to registry credentials. */
@@ -89,7 +89,7 @@ export function loginOf(entry: LoginEntry | undefined, serveraddress: string): R
 }
 
 /** Looks up a registry in a map from Docker's configuration file, whose keys are hosts or, from old versions, URLs. */
-export function valueFor<T>(entries: Readonly<Record<string, T>> | undefined, server: string): T | undefined {
+export function registryEntry<T>(entries: Readonly<Record<string, T>> | undefined, server: string): T | undefined {
   if (!entries) return undefined;
   if (Object.hasOwn(entries, server)) return entries[server];
   const wanted = hostOf(server);
@@ -98,11 +98,11 @@ export function valueFor<T>(entries: Readonly<Record<string, T>> | undefined, se
 
 function hostOf(address: string): string {
   const host = address.replace(/^https?:\/\//i, '').split('/')[0] ?? '';
-  return host === 'index.docker.io' ? hubHost : host;
+  return host === 'index.docker.io' ? dockerHubHost : host;
 }
 
 async function fromHelper(helper: string, server: string): Promise<RegistryLogin> {
-  const found = await askHelper(helper, server);
+  const found = await runCredentialHelper(helper, server);
   if (found) return found;
   throw new AppError(
     'denied',

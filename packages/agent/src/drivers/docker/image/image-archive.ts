@@ -8,9 +8,9 @@ import { pipeline, Readable } from 'node:stream';
 import { json } from 'node:stream/consumers';
 import { createGunzip, createZstdDecompress } from 'node:zlib';
 import { AppError, readTar, tarEnd, tarHeader, tarPadding } from '#base';
-import type { Call, EngineClient } from '../engine/engine-client.ts';
+import type { EngineRequest, EngineClient } from '../engine/engine-client.ts';
 import { jsonLines } from '../engine/frames.ts';
-import { type ImageReference, parseImage, shortName } from './image-reference.ts';
+import { type ImageReference, parseImage, shortImageName } from './image-reference.ts';
 
 /** Maximum number of entries in an image archive, which has up to four per layer. Archives with more are rejected. */
 const maxImageArchiveEntries = 10_000;
@@ -38,7 +38,7 @@ interface Wanted {
 export async function loadImage(
   engine: EngineClient,
   archive: Iterable<Buffer> | AsyncIterable<Buffer>,
-  call: Pick<Call, 'what' | 'signal'>,
+  call: Pick<EngineRequest, 'what' | 'signal'>,
 ): Promise<string> {
   const stream = Readable.from(archive, { objectMode: false });
   try {
@@ -111,7 +111,7 @@ export async function* untaggedArchive(file: FileHandle, wanted: Wanted): AsyncG
 
 function itemOf(manifest: readonly (ManifestItem | null)[], { image, what }: Wanted): ManifestItem {
   const isWanted = (tag: unknown): boolean =>
-    typeof tag === 'string' && shortName(parseImage(tag)) === shortName(image);
+    typeof tag === 'string' && shortImageName(parseImage(tag)) === shortImageName(image);
   const tagged = manifest.find((item) => listOf(item?.RepoTags).some(isWanted));
   if (tagged) return tagged;
   // An image that was saved by its ID or digest has no tag to compare.

@@ -7,11 +7,11 @@ import type { StartContext, TaskStart } from '../../contract.ts';
 import type { DockerPluginConfig } from '../config/plugin-config.ts';
 import type { DockerTaskConfig } from '../config/task-config.ts';
 import type { EngineClient } from '../engine/engine-client.ts';
-import { findLogin } from './credentials.ts';
+import { findRegistryLogin } from './credentials.ts';
 import { loadImage, untaggedArchive } from './image-archive.ts';
 import { ImageOwners } from './image-owners.ts';
 import { ImagePuller } from './image-puller.ts';
-import { type ImageReference, isIdPrefix, isMoving, parseImage } from './image-reference.ts';
+import { type ImageReference, isIdPrefix, isMutableTag, parseImage } from './image-reference.ts';
 import { ImageStore, type UsedImage } from './image-store.ts';
 
 /**
@@ -80,7 +80,7 @@ export class ImageProvider {
       return await this.#used(id, id);
     }
     const cached = await this.#cached(image, request.task.owner.namespace);
-    if (cached !== undefined && !config.force_pull && !isMoving(image))
+    if (cached !== undefined && !config.force_pull && !isMutableTag(image))
       return await this.#used(cached, image.name);
     try {
       return await this.#used(await this.#pull(image, request), image.name);
@@ -119,7 +119,7 @@ export class ImageProvider {
 
   /** Returns the image's ID. */
   async #pull(image: ImageReference, { task, config, context }: ImageRequest): Promise<string> {
-    const login = await findLogin(image, config, { sources: this.#plugin.auth, log: this.#log });
+    const login = await findRegistryLogin(image, config, { sources: this.#plugin.auth, log: this.#log });
     const isPrivate = config.auth.username !== '' || config.auth.password !== '';
     const details = { image: image.name };
     context.tell('Downloading image', details);
@@ -130,7 +130,7 @@ export class ImageProvider {
         image,
         login,
         timeoutMs: config.image_pull_timeout,
-        silenceMs: this.#plugin.pull_activity_timeout,
+        stallTimeoutMs: this.#plugin.pull_activity_timeout,
         signal: context.signal,
         tell: (message) => context.tell(message, details),
       });

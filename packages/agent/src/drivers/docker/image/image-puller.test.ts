@@ -23,7 +23,7 @@ function begin(timeoutMs: number) {
     image: parseImage('big/image:1'),
     login: undefined,
     timeoutMs,
-    silenceMs: 2 * minuteMs,
+    stallTimeoutMs: 2 * minuteMs,
     signal: new AbortController().signal,
     tell: () => {},
   });

@@ -9,7 +9,7 @@ import type { ImageReference } from './image-reference.ts';
 import { PullProgress } from './pull-progress.ts';
 
 /** Interval in milliseconds between progress events of a pull. It is long because a task keeps only ten events. */
-const tellMs = 120_000;
+const progressIntervalMs = 120_000;
 /** Longest interval in milliseconds between checks for a stalled pull. */
 const lookMs = 10_000;
 
@@ -18,7 +18,7 @@ export interface PullRequest {
   readonly login: RegistryLogin | undefined;
   readonly timeoutMs: number;
   /** Longest time without progress while downloading, or 0 for no limit. */
-  readonly silenceMs: number;
+  readonly stallTimeoutMs: number;
   readonly signal: AbortSignal;
   readonly tell: (message: string) => void;
 }
@@ -92,7 +92,7 @@ export class ImagePuller {
         signal: abort.signal,
       });
       for await (const line of jsonLines(stream)) {
-        limits.heard();
+        limits.onActivity();
         const { error } = line as { error?: string };
         if (error) throw pullError(image.name, error);
         progress.add(line);
@@ -105,28 +105,28 @@ export class ImagePuller {
   }
 
   #limits(
-    { image, timeoutMs, silenceMs, tell }: PullRequest,
+    { image, timeoutMs, stallTimeoutMs, tell }: PullRequest,
     { progress, abort }: { readonly progress: PullProgress; readonly abort: AbortController },
-  ): { heard(): void; reached(): AppError | undefined; cancel(): void } {
+  ): { onActivity(): void; reached(): AppError | undefined; cancel(): void } {
     const clock = this.#clock;
     let reached: AppError | undefined;
-    let heardMs = clock.monotonicMs();
+    let lastActivityMs = clock.monotonicMs();
     const end = (why: string): void => {
       reached ??= new AppError('timeout', `pulling ${image.name} failed: ${why}; ${progress.text}`);
       abort.abort();
     };
     const timers = [
       clock.after(timeoutMs, () => end(`it took longer than image_pull_timeout, ${timeoutMs / 1000} s`)),
-      clock.every(tellMs, () => tell(`Downloading image: ${progress.text}`)),
-      clock.every(Math.max(50, Math.min(silenceMs / 4, lookMs)), () => {
-        const silentMs = clock.monotonicMs() - heardMs;
-        if (silenceMs > 0 && silentMs > silenceMs && !progress.isFetched)
-          end(`no progress within pull_activity_timeout, ${silenceMs / 1000} s`);
+      clock.every(progressIntervalMs, () => tell(`Downloading image: ${progress.text}`)),
+      clock.every(Math.max(50, Math.min(stallTimeoutMs / 4, lookMs)), () => {
+        const silentMs = clock.monotonicMs() - lastActivityMs;
+        if (stallTimeoutMs > 0 && silentMs > stallTimeoutMs && !progress.isFetched)
+          end(`no progress within pull_activity_timeout, ${stallTimeoutMs / 1000} s`);
       }),
     ];
     return {
-      heard: () => {
-        heardMs = clock.monotonicMs();
+      onActivity: () => {
+        lastActivityMs = clock.monotonicMs();
       },
       reached: () => reached,
       cancel: () => {

@@ -8,8 +8,8 @@ import { test } from 'node:test';
 import { nullLogger } from '#base';
 import { parseTaskConfig } from '../config/task-config.ts';
 import { authHeader } from './credential-helper.ts';
-import { findLogin, loginOf, valueFor } from './credentials.ts';
-import { hubIndex, isMoving, parseImage } from './image-reference.ts';
+import { findRegistryLogin, loginOf, registryEntry } from './credentials.ts';
+import { dockerHubIndex, isMutableTag, parseImage } from './image-reference.ts';
 import { PullProgress } from './pull-progress.ts';
 
 const digest = `sha256:${'0a'.repeat(32)}`;
@@ -29,8 +29,8 @@ test('names of images as people write them', () => {
     const found = parseImage(text);
     assert.deepEqual([found.registry, found.repository, found.tag], [registry, repository, tag]);
   }
-  assert.equal(isMoving(parseImage('app')), true);
-  assert.equal(isMoving(parseImage(`app:latest@${digest}`)), false);
+  assert.equal(isMutableTag(parseImage('app')), true);
+  assert.equal(isMutableTag(parseImage(`app:latest@${digest}`)), false);
   for (const text of ['', 'a b', 'app:', 'app@sha256:12', 'app:1:2@x@y', '../x?y'])
     assert.throws(() => parseImage(text), /"image" must be like "redis:7"/, text);
 });
@@ -50,16 +50,16 @@ test('credentials of a registry are found under each key that docker has ever wr
     ['registry.test', 'registry.test'],
     ['https://registry.test', 'registry.test'],
     ['https://registry.test/v1/', 'registry.test'],
-    [hubIndex, hubIndex],
-    ['docker.io', hubIndex],
-    ['https://index.docker.io/v1/', hubIndex],
+    [dockerHubIndex, dockerHubIndex],
+    ['docker.io', dockerHubIndex],
+    ['https://index.docker.io/v1/', dockerHubIndex],
   ] as const)
-    assert.deepEqual(loginOf(valueFor({ 'other.test': {}, [key]: { auth } }, server), server), {
+    assert.deepEqual(loginOf(registryEntry({ 'other.test': {}, [key]: { auth } }, server), server), {
       username: 'ann',
       password: 'pa:ss',
       serveraddress: server,
     });
-  assert.equal(valueFor({ 'registry.test': 1 }, 'registry.test.evil'), undefined);
+  assert.equal(registryEntry({ 'registry.test': 1 }, 'registry.test.evil'), undefined);
   assert.equal(loginOf({ auth: '' }, 'x'), undefined);
 });
 
@@ -83,7 +83,7 @@ test('whose word counts: the task, then the file, then the helper; one that fail
   });
   const find = async (image: string, task: Record<string, unknown> = {}, sources = {}) =>
     (
-      await findLogin(parseImage(image), parseTaskConfig({ image, ...task }), {
+      await findRegistryLogin(parseImage(image), parseTaskConfig({ image, ...task }), {
         sources: { config, helper: 'serai-test', ...sources },
         log: nullLogger,
       })

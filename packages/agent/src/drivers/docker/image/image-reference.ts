@@ -4,9 +4,9 @@
 import { AppError } from '#base';
 
 /** Host of Docker Hub, the registry for image names that specify none. */
-export const hubHost = 'docker.io';
+export const dockerHubHost = 'docker.io';
 /** The server address under which Docker stores Docker Hub credentials. */
-export const hubIndex = 'https://index.docker.io/v1/';
+export const dockerHubIndex = 'https://index.docker.io/v1/';
 /** Other host names of Docker Hub. */
 const hubNames = ['index.docker.io', 'registry-1.docker.io', 'registry.hub.docker.com'];
 
@@ -52,12 +52,12 @@ export function parseImage(text: string): ImageReference {
   const [first = '', ...rest] = repository.split('/');
   // This is how the docker command distinguishes a registry host from an account name.
   const isHost = rest.length > 0 && (/[.:]/.test(first) || first === 'localhost');
-  const registry = isHost && !hubNames.includes(first) ? first : hubHost;
+  const registry = isHost && !hubNames.includes(first) ? first : dockerHubHost;
   return { name, registry, repository, tag: tag === '' && digest === '' ? 'latest' : tag, digest };
 }
 
 /** The name without the parts that engines add or leave out, for comparing names. */
-export function shortName({ repository, tag }: ImageReference): string {
+export function shortImageName({ repository, tag }: ImageReference): string {
   return `${repository.replace(/^((index\.)?docker\.io|localhost)\//, '').replace(/^library\//, '')}:${tag}`;
 }
 
@@ -68,6 +68,6 @@ export function isIdPrefix({ name }: ImageReference, id: string): boolean {
 }
 
 /** Whether an image reference is the mutable tag `latest` without a digest, so that a local copy may be outdated. */
-export function isMoving({ tag, digest }: ImageReference): boolean {
+export function isMutableTag({ tag, digest }: ImageReference): boolean {
   return digest === '' && tag === 'latest';
 }

@@ -3,7 +3,7 @@
 
 import { AppError, type Clock, type Logger } from '#base';
 import type { EngineClient } from '../engine/engine-client.ts';
-import { isCode } from '../engine/engine-error.ts';
+import { hasErrorCode } from '../engine/engine-error.ts';
 import type { ImageInspect } from '../engine/objects.ts';
 import type { ImageOwners } from './image-owners.ts';
 
@@ -61,7 +61,7 @@ export class ImageStore {
         what: `inspecting the image ${name}`,
       });
     } catch (error) {
-      if (isCode(error, 'not-found')) return undefined;
+      if (hasErrorCode(error, 'not-found')) return undefined;
       throw error;
     }
   }

@@ -9,15 +9,15 @@ import { join } from 'node:path';
 import { AppError, type Clock, type Logger, writeFileAtomic } from '#base';
 import type { TaskStart } from '../../contract.ts';
 import type { EngineClient } from '../engine/engine-client.ts';
-import { isCode } from '../engine/engine-error.ts';
-import { type Frame, FrameReader } from '../engine/frames.ts';
-import { splitTime } from './log-time.ts';
-import { PlaceKeeper, type ReadingPlace, startPlace } from './reading-place.ts';
-import { type LogPlace, RotatedLog } from './rotated-log.ts';
+import { hasErrorCode } from '../engine/engine-error.ts';
+import { type OutputFrame, FrameReader } from '../engine/frames.ts';
+import { splitTimestamp } from './log-time.ts';
+import { ReadPositionTracker, type ReadPosition, startPosition } from './reading-place.ts';
+import { type LogPosition, RotatedLog } from './rotated-log.ts';
 import { TerminalLines } from './terminal-lines.ts';
 
 /** Interval in milliseconds between checkpoints of the read position. */
-const noteMs = 1_000;
+const checkpointIntervalMs = 1_000;
 /** Between two attempts to reach a daemon that went away, in milliseconds. */
 const reconnectMs = 500;
 /**
@@ -29,12 +29,12 @@ const megabyte = 1024 * 1024;
 
 /** The read position, and the matching positions in the log files. */
 interface Progress {
-  readonly reading: ReadingPlace;
-  readonly stdout: LogPlace;
-  readonly stderr: LogPlace;
+  readonly reading: ReadPosition;
+  readonly stdout: LogPosition;
+  readonly stderr: LogPosition;
 }
 
-type Note = Progress & { readonly containerId: string };
+type Checkpoint = Progress & { readonly containerId: string };
 
 const StoredLogPosition = struct('position', { index: int, sizeBytes: int });
 const StoredCheckpoint = struct('checkpoint', {
@@ -58,15 +58,15 @@ export class LogCollector {
   readonly #engine: EngineClient;
   readonly #clock: Clock;
   readonly #log: Logger;
-  readonly #files: Readonly<Record<Frame['kind'], RotatedLog>>;
+  readonly #files: Readonly<Record<OutputFrame['kind'], RotatedLog>>;
   /** Bytes of upcoming frames that are already in the files. */
   readonly #written = { stdout: 0, stderr: 0 };
   readonly #stop = new AbortController();
-  #keeper = new PlaceKeeper(startPlace);
+  #tracker = new ReadPositionTracker(startPosition);
   #done: Progress | undefined;
-  #noting: Promise<void> | undefined;
+  #checkpointing: Promise<void> | undefined;
   /** Triggers the pending checkpoint immediately. */
-  #noteNow: () => void = () => {};
+  #checkpointNow: () => void = () => {};
   /** Resolved when reading has started, or never will. */
   readonly #begun = Promise.withResolvers<void>();
   #running: Promise<void> | undefined;
@@ -81,7 +81,7 @@ export class LogCollector {
     deps: { readonly engine: EngineClient; readonly clock: Clock; readonly log: Logger },
   ) {
     this.#source = source;
-    this.#keeper = new PlaceKeeper({ ...startPlace, since: source.adoptedAt ?? '' });
+    this.#tracker = new ReadPositionTracker({ ...startPosition, since: source.adoptedAt ?? '' });
     this.#engine = deps.engine;
     this.#clock = deps.clock;
     this.#log = deps.log;
@@ -99,9 +99,9 @@ export class LogCollector {
   /** Opens the log files and loads the last checkpoint. */
   async prepare(): Promise<void> {
     for (const file of Object.values(this.#files)) await file.open();
-    const note = await this.#readNote();
-    this.#done = note ?? this.#progress;
-    if (!note) await this.#writeNote();
+    const checkpoint = await this.#readCheckpoint();
+    this.#done = checkpoint ?? this.#progress;
+    if (!checkpoint) await this.#writeCheckpoint();
   }
 
   /** Continues for a container that is already running. A failure loses its output, but not the container. */
@@ -143,8 +143,8 @@ export class LogCollector {
   }
 
   async #close(): Promise<void> {
-    this.#noteNow();
-    await this.#noting;
+    this.#checkpointNow();
+    await this.#checkpointing;
     for (const file of Object.values(this.#files))
       await file.close().catch((error: unknown) => this.#fail(error));
   }
@@ -168,8 +168,8 @@ export class LogCollector {
         await Promise.race([this.#last.promise, this.#pause()]);
       } catch (error) {
         signal.throwIfAborted();
-        if (isCode(error, 'unsupported')) return await this.#sayUnreadable();
-        if (isCode(error, 'not-found')) return;
+        if (hasErrorCode(error, 'unsupported')) return await this.#sayUnreadable();
+        if (hasErrorCode(error, 'not-found')) return;
         // The daemon went away, the disk is full, or the task has replaced the log directory.
         if (this.#isLast && ++finalAttempts >= maxFinalLogAttempts) throw error;
         this.#log.debug('output of a container was interrupted', { reason: AppError.from(error).message });
@@ -183,19 +183,19 @@ export class LogCollector {
     const line = Buffer.from(
       'The output of this task is not here: its logging driver sends it elsewhere, and Docker cannot read it back.\n',
     );
-    for (const file of Object.values(this.#files)) if (file.place.sizeBytes === 0) await file.write(line);
+    for (const file of Object.values(this.#files)) if (file.position.sizeBytes === 0) await file.write(line);
   }
 
   async #read(): Promise<void> {
     const { containerId, tty } = this.#source;
-    const { reading: place, ...done } = this.#done ?? this.#progress;
+    const { reading: position, ...done } = this.#done ?? this.#progress;
     // Resume from the checkpoint, and skip what was written to the files after it.
-    this.#keeper = new PlaceKeeper(place);
+    this.#tracker = new ReadPositionTracker(position);
     for (const kind of ['stdout', 'stderr'] as const)
       this.#written[kind] = await this.#files[kind].bytesSince(done[kind]);
     const stream = await this.#engine.open('GET', `/containers/${containerId}/logs`, {
       what: 'reading the output of the container',
-      query: { follow: 1, stdout: 1, stderr: 1, timestamps: 1, since: place.since || undefined },
+      query: { follow: 1, stdout: 1, stderr: 1, timestamps: 1, since: position.since || undefined },
       signal: this.#stop.signal,
       isBackground: true,
     });
@@ -204,11 +204,11 @@ export class LogCollector {
     await this.#take(reader.end());
   }
 
-  async #take(frames: readonly Frame[]): Promise<void> {
-    const parts: Record<Frame['kind'], Buffer[]> = { stdout: [], stderr: [] };
+  async #take(frames: readonly OutputFrame[]): Promise<void> {
+    const parts: Record<OutputFrame['kind'], Buffer[]> = { stdout: [], stderr: [] };
     for (const { kind, data } of frames) {
-      const line = splitTime(data);
-      if (!line || !this.#keeper.take(line.time)) continue;
+      const line = splitTimestamp(data);
+      if (!line || !this.#tracker.take(line.time)) continue;
       const known = Math.min(this.#written[kind], line.text.length);
       this.#written[kind] -= known;
       if (known < line.text.length) parts[kind].push(line.text.subarray(known));
@@ -217,46 +217,46 @@ export class LogCollector {
       if (parts[kind].length > 0) await this.#files[kind].write(Buffer.concat(parts[kind]));
     if (this.#written.stdout > 0 || this.#written.stderr > 0) return;
     this.#done = this.#progress;
-    this.#noteSoon();
+    this.#scheduleCheckpoint();
   }
 
   get #progress(): Progress {
     const { stdout, stderr } = this.#files;
-    return { reading: this.#keeper.place, stdout: stdout.place, stderr: stderr.place };
+    return { reading: this.#tracker.position, stdout: stdout.position, stderr: stderr.position };
   }
 
-  #noteSoon(): void {
-    this.#noting ??= this.#note().catch((error: unknown) => {
+  #scheduleCheckpoint(): void {
+    this.#checkpointing ??= this.#checkpoint().catch((error: unknown) => {
       this.#log.warn('failed to save the read position in the output of a container', { error });
     });
   }
 
-  async #note(): Promise<void> {
+  async #checkpoint(): Promise<void> {
     const due = Promise.withResolvers<void>();
-    const timer = this.#clock.after(noteMs, due.resolve, { unref: true });
-    this.#noteNow = due.resolve;
+    const timer = this.#clock.after(checkpointIntervalMs, due.resolve, { unref: true });
+    this.#checkpointNow = due.resolve;
     await due.promise;
     timer.cancel();
-    this.#noting = undefined;
-    await this.#writeNote();
+    this.#checkpointing = undefined;
+    await this.#writeCheckpoint();
   }
 
-  async #writeNote(): Promise<void> {
-    const note: Note = { ...(this.#done ?? this.#progress), containerId: this.#source.containerId };
+  async #writeCheckpoint(): Promise<void> {
+    const checkpoint: Checkpoint = { ...(this.#done ?? this.#progress), containerId: this.#source.containerId };
     // The log files that this position refers to are not synced either.
-    await writeFileAtomic(this.#notePath, JSON.stringify(note), { durable: false });
+    await writeFileAtomic(this.#checkpointPath, JSON.stringify(checkpoint), { durable: false });
   }
 
-  async #readNote(): Promise<Note | undefined> {
+  async #readCheckpoint(): Promise<Checkpoint | undefined> {
     try {
-      const note = decode(StoredCheckpoint, JSON.parse(await readFile(this.#notePath, 'utf8')));
-      return note.containerId === this.#source.containerId ? note : undefined;
+      const checkpoint = decode(StoredCheckpoint, JSON.parse(await readFile(this.#checkpointPath, 'utf8')));
+      return checkpoint.containerId === this.#source.containerId ? checkpoint : undefined;
     } catch {
       return undefined;
     }
   }
 
-  get #notePath(): string {
+  get #checkpointPath(): string {
     return join(this.#source.task.paths.stateDir, 'output');
   }
 

@@ -13,7 +13,7 @@ export interface StampedLine {
 }
 
 /** Splits the leading timestamp from a line of Docker log output. Returns undefined if it has none. */
-export function splitTime(line: Buffer): StampedLine | undefined {
+export function splitTimestamp(line: Buffer): StampedLine | undefined {
   const end = line.subarray(0, maxTimeBytes).indexOf(space);
   if (end < 0) return undefined;
   const time = parseLogTime(line.toString('latin1', 0, end));

@@ -5,7 +5,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import { parseLogTime } from './log-time.ts';
-import { PlaceKeeper, startPlace } from './reading-place.ts';
+import { ReadPositionTracker, startPosition } from './reading-place.ts';
 
 test('interrupted anywhere, any number of times: nothing twice, nothing lost', () => {
   const gap = fc.oneof(fc.constant(0), fc.integer({ min: 1, max: 900 }), fc.integer({ min: 900, max: 5000 }));
@@ -17,13 +17,13 @@ test('interrupted anywhere, any number of times: nothing twice, nothing lost', (
         return { time: parseLogTime(new Date(ms).toISOString()) ?? '', index };
       });
       const got: number[] = [];
-      let place = startPlace;
+      let position = startPosition;
       for (const cut of [...cuts, Number.POSITIVE_INFINITY]) {
-        const keeper = new PlaceKeeper(place);
+        const tracker = new ReadPositionTracker(position);
         // as the daemon answers: everything from that time on
-        const sent = lines.filter(({ time }) => time >= place.since).slice(0, cut);
-        for (const { time, index } of sent) if (keeper.take(time)) got.push(index);
-        place = keeper.place;
+        const sent = lines.filter(({ time }) => time >= position.since).slice(0, cut);
+        for (const { time, index } of sent) if (tracker.take(time)) got.push(index);
+        position = tracker.position;
       }
       assert.deepEqual(
         got,
@@ -34,9 +34,9 @@ test('interrupted anywhere, any number of times: nothing twice, nothing lost', (
 });
 
 test('what the daemon has dropped meanwhile is not counted against what is new', () => {
-  const before = new PlaceKeeper(startPlace);
+  const before = new ReadPositionTracker(startPosition);
   for (const second of ['01', '01', '01']) before.take(`17664567${second}.000000000`);
-  const after = new PlaceKeeper(before.place);
+  const after = new ReadPositionTracker(before.position);
   assert.equal(after.take('1766456702.000000000'), true);
   assert.equal(after.take('1766456702.000000000'), true);
 });

@@ -7,7 +7,7 @@
 const overlapSeconds = 1;
 
 /** A resumable position in a container's output. */
-export interface ReadingPlace {
+export interface ReadPosition {
   /** The time to resume from. Empty for the start. */
   readonly since: string;
   /** Number of frames already read since that time. */
@@ -17,24 +17,24 @@ export interface ReadingPlace {
 }
 
 /** The position at the start of a container's output. */
-export const startPlace: ReadingPlace = { since: '', seen: 0, last: '' };
+export const startPosition: ReadPosition = { since: '', seen: 0, last: '' };
 
 /** Advances the position in a container's output, and recognizes frames that were already read. */
-export class PlaceKeeper {
-  #place: ReadingPlace;
+export class ReadPositionTracker {
+  #position: ReadPosition;
   /** The next resume time, once it is older than the overlap. */
   #next: { readonly since: string; seen: number } | undefined;
   #left: number;
   readonly #until: string;
 
-  constructor(place: ReadingPlace) {
-    this.#place = place;
-    this.#left = place.seen;
-    this.#until = place.last;
+  constructor(position: ReadPosition) {
+    this.#position = position;
+    this.#left = position.seen;
+    this.#until = position.last;
   }
 
-  get place(): ReadingPlace {
-    return this.#place;
+  get position(): ReadPosition {
+    return this.#position;
   }
 
   /** Records a frame's timestamp. Returns false if the frame was already read. */
@@ -50,17 +50,17 @@ export class PlaceKeeper {
   }
 
   #count(time: string): void {
-    const { since, seen, last } = this.#place;
+    const { since, seen, last } = this.#position;
     const next = this.#next;
     if (next && time >= next.since) next.seen += 1;
-    this.#place = {
+    this.#position = {
       since: since === '' ? time : since,
       // The daemon does not resend frames from before `since`.
       seen: time >= since ? seen + 1 : seen,
       last: time > last ? time : last,
     };
     if (next && Number(time) - Number(next.since) > overlapSeconds) {
-      this.#place = { since: next.since, seen: next.seen, last: this.#place.last };
+      this.#position = { since: next.since, seen: next.seen, last: this.#position.last };
       this.#next = undefined;
     }
     // This is the first frame with this timestamp.

@@ -15,7 +15,7 @@ const logMode = 0o644;
 const maxSkips = 64;
 
 /** A position in a rotated log: the file's number and size. */
-export interface LogPlace {
+export interface LogPosition {
   readonly index: number;
   readonly sizeBytes: number;
 }
@@ -34,7 +34,7 @@ export class RotatedLog {
   readonly #dir: SafeDir;
   readonly #path: string;
   #file: FileHandle | undefined;
-  #place: LogPlace = { index: 0, sizeBytes: 0 };
+  #position: LogPosition = { index: 0, sizeBytes: 0 };
 
   constructor(options: RotatedLogOptions) {
     this.#options = options;
@@ -44,8 +44,8 @@ export class RotatedLog {
     this.#path = relative(root, options.logDir);
   }
 
-  get place(): LogPlace {
-    return this.#place;
+  get position(): LogPosition {
+    return this.#position;
   }
 
   /** Opens the newest file for appending. */
@@ -55,25 +55,25 @@ export class RotatedLog {
   }
 
   /** Returns the number of bytes written after a position. */
-  async bytesSince(place: LogPlace): Promise<number> {
-    const later = (await this.#files()).filter(({ index }) => index >= place.index);
+  async bytesSince(position: LogPosition): Promise<number> {
+    const later = (await this.#files()).filter(({ index }) => index >= position.index);
     const bytes = later.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
-    return Math.max(0, later[0]?.index === place.index ? bytes - place.sizeBytes : bytes);
+    return Math.max(0, later[0]?.index === position.index ? bytes - position.sizeBytes : bytes);
   }
 
   async write(data: Buffer): Promise<void> {
     let rest = data;
     while (rest.length > 0) {
-      const room = this.#options.maxFileBytes - this.#place.sizeBytes;
+      const room = this.#options.maxFileBytes - this.#position.sizeBytes;
       if (room <= 0) {
-        await this.#openFile(this.#place.index + 1);
+        await this.#openFile(this.#position.index + 1);
         continue;
       }
       const part = rest.subarray(0, partOf(rest, room));
       await this.#file?.appendFile(part);
-      this.#place = { index: this.#place.index, sizeBytes: this.#place.sizeBytes + part.length };
+      this.#position = { index: this.#position.index, sizeBytes: this.#position.sizeBytes + part.length };
       rest = rest.subarray(part.length);
-      if (rest.length > 0) await this.#openFile(this.#place.index + 1);
+      if (rest.length > 0) await this.#openFile(this.#position.index + 1);
     }
   }
 
@@ -95,7 +95,7 @@ export class RotatedLog {
         throw error;
       }
       const { size } = await this.#file.stat();
-      this.#place = { index, sizeBytes: size };
+      this.#position = { index, sizeBytes: size };
       await this.#removeOld(index);
       return;
     }
@@ -109,7 +109,7 @@ export class RotatedLog {
       if (index <= newest - maxFiles) await this.#dir.remove(this.#pathOf(index)).catch(() => {});
   }
 
-  async #files(): Promise<LogPlace[]> {
+  async #files(): Promise<LogPosition[]> {
     const prefix = `${this.#options.name}.`;
     return (await this.#dir.list(this.#path))
       .filter(({ name, kind }) => kind === 'file' && name.startsWith(prefix))

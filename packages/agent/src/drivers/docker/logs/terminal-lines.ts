@@ -2,8 +2,8 @@
 // Parses the output of a container with a terminal, which has no frames: each line starts with a timestamp, and so does
 // each part of a long line that the daemon split.
 
-import type { Frame } from '../engine/frames.ts';
-import { splitTime } from './log-time.ts';
+import type { OutputFrame } from '../engine/frames.ts';
+import { splitTimestamp } from './log-time.ts';
 
 const newline = 0x0a;
 /** The size in bytes at which the daemon splits long lines. */
@@ -15,9 +15,9 @@ const timeBytes = 40;
 export class TerminalLines {
   #rest: Buffer = Buffer.alloc(0);
 
-  push(chunk: Buffer): Frame[] {
+  push(chunk: Buffer): OutputFrame[] {
     let rest = this.#rest.length === 0 ? chunk : Buffer.concat([this.#rest, chunk]);
-    const frames: Frame[] = [];
+    const frames: OutputFrame[] = [];
     for (let length = pieceLength(rest); length > 0; length = pieceLength(rest)) {
       frames.push({ kind: 'stdout', data: rest.subarray(0, length) });
       rest = rest.subarray(length);
@@ -27,7 +27,7 @@ export class TerminalLines {
   }
 
   /** Returns the incomplete last line. */
-  end(): Frame[] {
+  end(): OutputFrame[] {
     const rest = this.#rest;
     this.#rest = Buffer.alloc(0);
     return rest.length > 0 ? [{ kind: 'stdout', data: rest }] : [];
@@ -39,6 +39,6 @@ function pieceLength(data: Buffer): number {
   const end = data.indexOf(newline) + 1;
   const cut = data.indexOf(' ') + 1 + cutBytes;
   const isCut =
-    cut < (end > 0 ? end : data.length - timeBytes) && splitTime(data.subarray(cut)) !== undefined;
+    cut < (end > 0 ? end : data.length - timeBytes) && splitTimestamp(data.subarray(cut)) !== undefined;
   return isCut ? cut : end;
 }

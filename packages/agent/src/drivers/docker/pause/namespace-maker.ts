@@ -4,18 +4,18 @@
 
 import { existsSync, readlinkSync, statSync } from 'node:fs';
 import { AppError, type Clock, type Logger } from '#base';
-import type { NamespaceMaker, NetworkNamespace } from '../../contract.ts';
-import { holderName } from '../config/permissions.ts';
+import type { NetworkNamespaceManager, NetworkNamespace } from '../../contract.ts';
+import { pauseContainerName } from '../config/permissions.ts';
 import type { DockerPluginConfig } from '../config/plugin-config.ts';
 import type { Containers } from '../container/containers.ts';
 import { allocIdLabel, nodeIdLabel } from '../container/labels.ts';
 import type { EngineClient } from '../engine/engine-client.ts';
-import { findLogin } from '../image/credentials.ts';
+import { findRegistryLogin } from '../image/credentials.ts';
 import { loadImage } from '../image/image-archive.ts';
 import { ImagePuller } from '../image/image-puller.ts';
 import { parseImage } from '../image/image-reference.ts';
 import type { ImageStore } from '../image/image-store.ts';
-import { networkPath, pauseImage, pausePath } from './pause-program.ts';
+import { pauseNetworkPath, pauseImage, pausePath } from './pause-program.ts';
 
 /** Shown by `docker images`. The agent never looks its image up by this tag, which others can move. */
 const ownTag = { repo: 'serai/pause', tag: '3' };
@@ -25,9 +25,9 @@ const adoptPauseMs = 2;
 /** The pause container needs no privileges. */
 const nobody = '65534:65534';
 
-type AdoptRequest = Parameters<NamespaceMaker['adopt']>[0];
+type AdoptRequest = Parameters<NetworkNamespaceManager['adopt']>[0];
 
-export interface MakerDependencies {
+export interface PauseContainerDependencies {
   readonly engine: EngineClient;
   readonly containers: Containers;
   readonly images: ImageStore;
@@ -37,9 +37,9 @@ export interface MakerDependencies {
 }
 
 /** Manages the pause containers that hold the network namespaces of groups with Docker tasks. */
-export class PauseContainers implements NamespaceMaker {
+export class PauseContainers implements NetworkNamespaceManager {
   readonly #plugin: DockerPluginConfig;
-  readonly #deps: MakerDependencies;
+  readonly #deps: PauseContainerDependencies;
   readonly #puller: ImagePuller;
   #mayAdopt = true;
   /** ID of the image that this agent has loaded. */
@@ -47,7 +47,7 @@ export class PauseContainers implements NamespaceMaker {
   /** Shared by the groups that start at the same time. */
   #loading: Promise<string> | undefined;
 
-  constructor(plugin: DockerPluginConfig, deps: MakerDependencies) {
+  constructor(plugin: DockerPluginConfig, deps: PauseContainerDependencies) {
     this.#plugin = plugin;
     this.#deps = deps;
     this.#puller = new ImagePuller(deps);
@@ -70,18 +70,18 @@ export class PauseContainers implements NamespaceMaker {
           // This spares Docker from creating a namespace, which is the slowest step. The process leaves the host's immediately.
           NetworkMode: 'host',
           CapAdd: ['SYS_ADMIN'],
-          Mounts: [{ Type: 'bind', Source: path, Target: networkPath, ReadOnly: true }],
+          Mounts: [{ Type: 'bind', Source: path, Target: pauseNetworkPath, ReadOnly: true }],
         },
       });
-      await this.#untilIn(path, (await this.#deps.containers.look(id)).State.Pid);
-      return { path, holder: holderName(allocId), hostname };
+      await this.#untilIn(path, (await this.#deps.containers.inspect(id)).State.Pid);
+      return { path, holder: pauseContainerName(allocId), hostname };
     } catch (error) {
       const failure = AppError.from(error);
       // An unreachable daemon does not show that adoption is unsupported.
       if (failure.code === 'unavailable' && failure.context?.['status'] === undefined) throw error;
       this.#mayAdopt = false;
       log.info('Docker creates the network namespaces of groups itself', { reason: failure.message });
-      await this.#deps.containers.remove(holderName(allocId));
+      await this.#deps.containers.remove(pauseContainerName(allocId));
       return null;
     }
   }
@@ -94,16 +94,16 @@ export class PauseContainers implements NamespaceMaker {
       user: isOwn ? nobody : undefined,
       host: { NetworkMode: 'none' },
     });
-    const { NetworkSettings, State } = await this.#deps.containers.look(id);
+    const { NetworkSettings, State } = await this.#deps.containers.inspect(id);
     const path = NetworkSettings?.SandboxKey || `/proc/${State.Pid}/ns/net`;
-    return { path, holder: holderName(allocId), hostname };
+    return { path, holder: pauseContainerName(allocId), hostname };
   }
 
   /** Restarts a pause container that has stopped, such as with the daemon. Returns whether it did. */
   async revive(allocId: string, { path, holder, hostname }: NetworkNamespace): Promise<boolean> {
     if (holder === null || !existsSync(path)) return false;
     const { containers } = this.#deps;
-    const isThere = await containers.look(holder).then(
+    const isThere = await containers.inspect(holder).then(
       ({ State }) => State.Running,
       () => false,
     );
@@ -122,7 +122,7 @@ export class PauseContainers implements NamespaceMaker {
     },
   ): Promise<string> {
     const { engine, containers, nodeId } = this.#deps;
-    const id = await containers.createAs(holderName(of.allocId), {
+    const id = await containers.createAs(pauseContainerName(of.allocId), {
       Image: image,
       ...(of.user === undefined ? {} : { Entrypoint: [pausePath], User: of.user }),
       Hostname: of.hostname,
@@ -155,7 +155,7 @@ export class PauseContainers implements NamespaceMaker {
   }
 
   async destroy(allocId: string, namespace: NetworkNamespace | null): Promise<void> {
-    await this.#deps.containers.remove(namespace?.holder ?? holderName(allocId));
+    await this.#deps.containers.remove(namespace?.holder ?? pauseContainerName(allocId));
   }
 
   /** Returns the ID that the daemon computed from the image's content, which is the same for each load. */
@@ -187,9 +187,9 @@ export class PauseContainers implements NamespaceMaker {
     const nobodys = { username: '', password: '', email: '', server_address: '' };
     await this.#puller.pull({
       image,
-      login: await findLogin(image, { auth: nobodys, auth_soft_fail: true }, { sources, log }),
+      login: await findRegistryLogin(image, { auth: nobodys, auth_soft_fail: true }, { sources, log }),
       timeoutMs,
-      silenceMs: this.#plugin.pull_activity_timeout,
+      stallTimeoutMs: this.#plugin.pull_activity_timeout,
       signal: new AbortController().signal,
       tell: () => {},
     });

@@ -7,14 +7,14 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { systemClock } from '#base';
-import { pauseImage, pauseProgram } from './pause-program.ts';
+import { pauseImage, readPauseBinary } from './pause-program.ts';
 
 /** Runs it until it sleeps in a call to the kernel, then ends it. */
 async function sleeps(t: TestContext, arch: string, emulator: readonly string[]): Promise<void> {
   const directory = mkdtempSync(join(tmpdir(), 'serai-pause-'));
   t.after(() => rmSync(directory, { recursive: true }));
   const path = join(directory, 'pause');
-  writeFileSync(path, await pauseProgram(arch), { mode: 0o755 });
+  writeFileSync(path, await readPauseBinary(arch), { mode: 0o755 });
   const [command = '', ...args] = [...emulator, path];
   const child = spawn(command, args, { stdio: 'ignore' });
   const ended = new Promise((resolve) => child.once('exit', (code, signal) => resolve(signal ?? code)));
@@ -42,5 +42,5 @@ test('… and on the other one', { skip }, (t) => sleeps(t, 'arm64', [emulator])
 
 test('the image is the same each time; for another architecture there is none', async () => {
   assert.deepEqual(await pauseImage('amd64'), await pauseImage('amd64'));
-  await assert.rejects(pauseProgram('riscv64'), /set "infra_image" of plugin "docker"/);
+  await assert.rejects(readPauseBinary('riscv64'), /set "infra_image" of plugin "docker"/);
 });

@@ -11,7 +11,7 @@ import { archiveEnd, tarFile } from '../image/image-archive.ts';
 /** Path of the binary in the pause image. */
 export const pausePath = '/pause';
 /** Path in the pause container at which the network namespace to join is mounted. */
-export const networkPath = '/network';
+export const pauseNetworkPath = '/network';
 
 /** Node's names of architectures, by the names that the daemon reports. */
 const architectures: Readonly<Record<string, string>> = { amd64: 'x64', arm64: 'arm64' };
@@ -19,7 +19,7 @@ const architectures: Readonly<Record<string, string>> = { amd64: 'x64', arm64: '
 /**
  * Reads the pause container's binary for an architecture. @throws AppError `unsupported` if this installation has none
  */
-export async function pauseProgram(arch: string): Promise<Buffer> {
+export async function readPauseBinary(arch: string): Promise<Buffer> {
   try {
     return await readFile(
       join(installPaths.native, 'prebuilt', `serai-pause-${architectures[arch] ?? arch}`),
@@ -35,7 +35,7 @@ export async function pauseProgram(arch: string): Promise<Buffer> {
 
 /** An image archive, in the format of `docker save`, that contains only the program. */
 export async function pauseImage(arch: string): Promise<Buffer> {
-  const layer = Buffer.concat([tarFile(pausePath.slice(1), await pauseProgram(arch), 0o755), tarEnd]);
+  const layer = Buffer.concat([tarFile(pausePath.slice(1), await readPauseBinary(arch), 0o755), tarEnd]);
   const config = {
     architecture: arch,
     os: 'linux',

@@ -2,8 +2,8 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { callFilter } from './call-filter.ts';
-import { callNumber } from './call-numbers.ts';
+import { compileSeccompFilter } from './call-filter.ts';
+import { syscallNumber } from './call-numbers.ts';
 import { runtimeProfile } from './call-policy.ts';
 
 const machines = { x86_64: 0xc000003e, x86: 0x40000003, arm64: 0xc00000b7, arm: 0x40000028 } as const;
@@ -37,14 +37,14 @@ function call(
   { machine = 'x86_64' as keyof typeof machines, caps = ['net_bind_service'], argument = 0 } = {},
 ): string {
   const arch = machine.startsWith('x86') ? 'x64' : 'arm64';
-  const number = callNumber(name, machine) ?? assert.fail(`${machine} has no ${name}`);
-  return ask(callFilter(caps, arch) ?? '', { number, machine: machines[machine], argument });
+  const number = syscallNumber(name, machine) ?? assert.fail(`${machine} has no ${name}`);
+  return ask(compileSeccompFilter(caps, arch) ?? '', { number, machine: machines[machine], argument });
 }
 
 test('programs do what programs do, on each kind of machine; what reaches out of a container is refused', () => {
   for (const machine of ['x86_64', 'x86', 'arm64', 'arm'] as const) {
     for (const name of ['read', 'futex', 'execve', 'openat', 'mmap2', 'getrandom'])
-      if (callNumber(name, machine) !== undefined) assert.equal(call(name, { machine }), 'allow', name);
+      if (syscallNumber(name, machine) !== undefined) assert.equal(call(name, { machine }), 'allow', name);
     for (const name of [
       'mount',
       'unshare',
@@ -79,12 +79,12 @@ test('the first argument decides where it has to', () => {
 });
 
 test('newer calls than are known are not there; another kind of machine, or of numbers, is refused', () => {
-  const filter = callFilter([], 'x64') ?? '';
+  const filter = compileSeccompFilter([], 'x64') ?? '';
   assert.equal(ask(filter, { number: 999, machine: machines.x86_64 }), 'ENOSYS');
   // the numbers of x32 programs
   assert.equal(ask(filter, { number: 0x40000000, machine: machines.x86_64 }), 'ENOSYS');
   assert.equal(ask(filter, { number: 0, machine: machines.arm64 }), 'EPERM');
-  assert.equal(callFilter([], 'mips'), undefined);
+  assert.equal(compileSeccompFilter([], 'mips'), undefined);
   // the kernel takes 4,096 instructions
   assert.ok(filter.length / 16 < 1000);
 });

@@ -4,8 +4,8 @@
 // Each architecture's call numbers are split into ranges with one verdict each, and a tree of comparisons finds the
 // range in about eight steps.
 
-import { type CallMachine, callNumber } from './call-numbers.ts';
-import { type CallPolicy, callPolicy } from './call-policy.ts';
+import { type SyscallArchitecture, syscallNumber } from './call-numbers.ts';
+import { type SyscallPolicy, syscallPolicy } from './call-policy.ts';
 
 interface Instruction {
   readonly code: number;
@@ -61,7 +61,7 @@ const byArgument: Readonly<Record<string, readonly Instruction[]>> = {
 };
 
 /** The AUDIT_ARCH_* values for each host architecture, which also runs 32-bit binaries. */
-const machinesOf: Readonly<Record<string, readonly (readonly [CallMachine, number])[]>> = {
+const machinesOf: Readonly<Record<string, readonly (readonly [SyscallArchitecture, number])[]>> = {
   x64: [
     ['x86_64', 0xc000003e],
     ['x86', 0x40000003],
@@ -76,10 +76,10 @@ const machinesOf: Readonly<Record<string, readonly (readonly [CallMachine, numbe
  * Returns a task's seccomp filter as the supervisor reads it: 8 bytes per instruction, in hex. Returns undefined for an
  * unsupported architecture.
  */
-export function callFilter(capabilities: readonly string[], arch: string): string | undefined {
+export function compileSeccompFilter(capabilities: readonly string[], arch: string): string | undefined {
   const machines = machinesOf[arch];
   if (!machines) return undefined;
-  const policy = callPolicy(capabilities);
+  const policy = syscallPolicy(capabilities);
   const parts = machines.flatMap(([machine, number]) => {
     const part = [load(place.number), ...tree(rangesOf(policy, machine))];
     return [load(place.machine), ifEqual(number, 1, 0), jump(part.length), ...part];
@@ -87,10 +87,10 @@ export function callFilter(capabilities: readonly string[], arch: string): strin
   return hexOf([...parts, ...refuse]);
 }
 
-function rangesOf({ allowed, makesNamespaces }: CallPolicy, machine: CallMachine): Range[] {
+function rangesOf({ allowed, makesNamespaces }: SyscallPolicy, machine: SyscallArchitecture): Range[] {
   const answers = new Map<number, readonly Instruction[]>();
   const set = (name: string, answer: readonly Instruction[]): void => {
-    const number = callNumber(name, machine);
+    const number = syscallNumber(name, machine);
     if (number !== undefined) answers.set(number, answer);
   };
   for (const name of allowed) set(name, allow);

@@ -101,9 +101,9 @@ vhangup:153:111:58:111 vmsplice:278:316:75:343 wait4:61:114:260:114 waitid:247:2
 writev:20:146:66:146`;
 
 /** The architectures in the system call table, in column order. */
-export const machines = ['x86_64', 'x86', 'arm64', 'arm'] as const;
+export const syscallArchitectures = ['x86_64', 'x86', 'arm64', 'arm'] as const;
 /** An architecture with its own system call numbers. */
-export type CallMachine = (typeof machines)[number];
+export type SyscallArchitecture = (typeof syscallArchitectures)[number];
 
 const numbers: ReadonlyMap<string, readonly string[]> = new Map(
   table.split(/\s+/).map((entry) => {
@@ -113,7 +113,7 @@ const numbers: ReadonlyMap<string, readonly string[]> = new Map(
 );
 
 /** Returns a system call's number on an architecture, or undefined if it does not exist there. */
-export function callNumber(name: string, machine: CallMachine): number | undefined {
-  const text = numbers.get(name)?.[machines.indexOf(machine)] ?? '';
+export function syscallNumber(name: string, machine: SyscallArchitecture): number | undefined {
+  const text = numbers.get(name)?.[syscallArchitectures.indexOf(machine)] ?? '';
   return text === '' ? undefined : Number(text);
 }

@@ -68,7 +68,7 @@ const never =
 swapoff swapon userfaultfd`);
 
 /** The system calls that a sandboxed task may make. */
-export interface CallPolicy {
+export interface SyscallPolicy {
   /** Allowed with any arguments. */
   readonly allowed: readonly string[];
   /** Whether `clone` may create namespaces. */
@@ -76,7 +76,7 @@ export interface CallPolicy {
 }
 
 /** Returns the allowed system calls for a task with these capabilities. */
-export function callPolicy(capabilities: readonly string[]): CallPolicy {
+export function syscallPolicy(capabilities: readonly string[]): SyscallPolicy {
   const extra = names(...capabilities.map((name) => byCapability[name] ?? ''));
   return { allowed: [...always, ...extra], makesNamespaces: capabilities.includes('sys_admin') };
 }
@@ -87,7 +87,7 @@ export function callPolicy(capabilities: readonly string[]): CallPolicy {
  * Names unknown to an architecture are ignored.
  */
 export function runtimeProfile(capabilities: readonly string[]): unknown {
-  const allowed = new Set(callPolicy(capabilities).allowed);
+  const allowed = new Set(syscallPolicy(capabilities).allowed);
   const forbidden = names(...Object.values(byCapability)).filter((name) => !allowed.has(name));
   return {
     defaultAction: 'SCMP_ACT_ALLOW',

@@ -8,7 +8,7 @@ import { make, TaskState } from '@serai/api';
 import { AppError, nullLogger, systemRandom } from '#base';
 import { AllocStore, emptySetup, type TaskRecord } from '#client';
 import type { DriverRegistry } from '#drivers';
-import { adoptedContainer, bareSetup, type TaskSetup } from '#drivers';
+import { adoptedContainer, emptyTaskSetup, type TaskSetup } from '#drivers';
 import { type AdoptedTask, childOf, endHelper, helperOf, lookUpIdentity } from '#supervisor';
 import { byExecutor, definitionOf, obstacleOf } from './blockers.ts';
 import { type NomadAlloc, type NomadTask, readNomadState } from './nomad-state.ts';
@@ -154,7 +154,7 @@ function containerOf(of: NomadAlloc, { driver, name }: NomadTask, atMs: number):
 
 async function setupOf({ env, user }: NomadTask): Promise<TaskSetup> {
   const identity = user === '' ? null : await lookUpIdentity(user).catch(() => null);
-  return { ...bareSetup, env, user: identity };
+  return { ...emptyTaskSetup, env, user: identity };
 }
 
 /** Kills the executor first, so that it cannot report the task's exit. */

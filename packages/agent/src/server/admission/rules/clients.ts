@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 import type { Job, Node, Task, TaskGroup } from '@serai/api';
 import { matchesAnyGlob } from '#base';
-import { deniedWish, deviceKind, driverAdvice, driverWishes, isUsable } from '#model';
+import { deniedPrivilegeRequest, deviceKind, driverAdvice, privilegeRequests, isDriverUsable } from '#model';
 import { hasDevices } from '#scheduler';
 import type { StateReader } from '#state';
 import type { AdmissionRule, Findings } from '../rule.ts';
@@ -33,16 +33,16 @@ export const clients: AdmissionRule = {
 
 /** Checks one task, stopping at the first suitable client. */
 function lookFor(task: Task, { job, state }: { readonly job: Job; readonly state: StateReader }): Findings {
-  const wishes = driverWishes(task);
+  const wishes = privilegeRequests(task);
   const others: Node[] = [];
-  let denied: { readonly node: Node; readonly wish: NonNullable<ReturnType<typeof deniedWish>> } | undefined;
+  let denied: { readonly node: Node; readonly wish: NonNullable<ReturnType<typeof deniedPrivilegeRequest>> } | undefined;
   for (const node of state.nodes()) {
     if (!mayUse(job, node)) continue;
-    if (!isUsable(task.Driver, node)) {
+    if (!isDriverUsable(task.Driver, node)) {
       if (others.length < maxOthers) others.push(node);
       continue;
     }
-    const wish = deniedWish(wishes, node);
+    const wish = deniedPrivilegeRequest(wishes, node);
     if (!wish) return {};
     denied ??= { node, wish };
   }

@@ -3,7 +3,7 @@
 
 import { type NodeListStub, routes } from '@serai/api';
 import { type ExampleDriver, exampleDrivers } from '#jobspec';
-import { driverAdvice, isUsable } from '#model';
+import { driverAdvice, isDriverUsable } from '#model';
 import type { CommandContext } from '../../../command.ts';
 import { connect } from '../../../connection/api.ts';
 import type { Flags } from '../../../flags.ts';
@@ -39,7 +39,7 @@ export function driverFor(nodes: readonly SeenNode[]): ExampleChoice {
   const ready = nodes.filter(({ Status }) => Status === 'ready');
   const counts = exampleDrivers.map((driver) => ({
     driver,
-    count: ready.filter((node) => isUsable(driver, node)).length,
+    count: ready.filter((node) => isDriverUsable(driver, node)).length,
   }));
   const isolated = counts.filter(({ driver }) => driver !== 'raw_exec').sort((a, b) => b.count - a.count);
   const found = [...isolated, ...counts].find(({ count }) => count > 0);

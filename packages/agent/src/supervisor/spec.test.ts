@@ -79,7 +79,7 @@ test('what can not be said to a process is refused', () => {
   refuses({ command: 'true' }, /command "true" must be an absolute path/);
   refuses({ workDir: '' }, /working directory/);
   refuses({ stateDir: 'x' }, /state directory/);
-  refuses({ args: [] }, /name of the program/);
+  refuses({ args: [] }, /the command name/);
   refuses({ args: ['a\0b'] }, /argument must not contain a NUL/);
   refuses({ env: { A: 'x\0y' } }, /environment variable "A"/);
   refuses({ env: { 'A\0B': 'x' } }, /must not contain a NUL/);
@@ -136,7 +136,7 @@ test('a session says whether it has a terminal, and how large', () => {
     'C/cg/x',
     'atrue',
   ]);
-  assert.throws(() => encodeSession({ ...program, args: [] }), /the name of the program/);
+  assert.throws(() => encodeSession({ ...program, args: [] }), /the command name/);
   assert.throws(() => encodeSession({ ...program, args: ['a\0b'] }), /NUL byte/);
 });
 

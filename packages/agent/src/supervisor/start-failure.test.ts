@@ -22,7 +22,7 @@ test('each step is told in words, with what it was about', () => {
   const cases: readonly [string, number, string, RegExp][] = [
     ['exec', ENOENT, 'invalid', /^can't execute "\/opt\/tool": it does not exist, or the interpreter/],
     ['exec', EACCES, 'invalid', /permission denied \(is it an executable file/],
-    ['exec', ENOEXEC, 'invalid', /not a program for this machine/],
+    ['exec', ENOEXEC, 'invalid', /neither a binary for this host/],
     ['exec', E2BIG, 'invalid', /arguments and environment are too long/],
     ['exec', EIO, 'invalid', /i\/o error \(EIO\)$/],
     [

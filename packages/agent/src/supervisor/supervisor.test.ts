@@ -64,7 +64,7 @@ test('an answer that makes no sense is an error', async (t) => {
     await failsWith(
       'internal',
       withHelper(t, `head -c 8 > /dev/null; echo "${answer}"`).supervisor.launch(withHelper(t, '').spec),
-      /makes no sense/,
+      /invalid reply/,
     );
 });
 

@@ -76,7 +76,7 @@ test('what is found but not executable is told, unless a later place has it', as
   const { find, put, base } = fixture(t);
   const env = { PATH: `${base}/bin:${base}/bin2` };
   put('bin/tool', 0o644);
-  await assert.rejects(find('tool', env), /bin\/tool" is not executable: make it so with chmod \+x/);
+  await assert.rejects(find('tool', env), /bin\/tool" is not executable: run chmod \+x on it/);
   const path = put('bin2/tool');
   assert.equal(await find('tool', env), path);
 });

@@ -54,8 +54,8 @@ test('the mode says what is made of a file or an archive', async (t) => {
     one('/app.jar', { mode: 'dir' }),
     /one file: mode = "dir" is for archives and directories/,
   );
-  await assert.rejects(one('/app.zip', { mode: 'file' }), /for one file, and this holds several/);
-  await assert.rejects(one('/app.zip//nothing'), /"\/\/nothing" of .* is not there/);
+  await assert.rejects(one('/app.zip', { mode: 'file' }), /exactly one file, but the artifact has several/);
+  await assert.rejects(one('/app.zip//nothing'), /"\/\/nothing" of .* does not exist/);
 });
 
 test('a checksum is compared before anything is unpacked', async (t) => {
@@ -70,7 +70,7 @@ test('a checksum is compared before anything is unpacked', async (t) => {
   for (const checksum of [`sha256:${digest}`, digest.toUpperCase(), `file:${site.url}/sums`])
     assert.ok((await get(t, source, { options: { checksum } })).length > 0);
   const wrong = { options: { checksum: `sha256:${'0'.repeat(64)}` } };
-  await assert.rejects(get(t, source, wrong), new RegExp(`its sha256 is ${digest}, the checksum says 000`));
+  await assert.rejects(get(t, source, wrong), new RegExp(`its sha256 is ${digest}, expected 000`));
   await assert.rejects(
     get(t, source, { options: { checksum: `file:${site.url}/none` } }),
     /no checksum for app.tar.gz/,
@@ -99,7 +99,7 @@ test('headers go to the site that the job names, and to no other', async (t) => 
   assert.deepEqual(seen, ['site hush', 'other undefined']);
   await assert.rejects(get(t, `${site.url}/local`), /redirects to a URL that is not HTTP or HTTPS/);
   await assert.rejects(get(t, `${site.url}/loop`), /redirects more than 10 times/);
-  await assert.rejects(get(t, `${site.url}/closed?key=hush`), /closed answers 403: it wants another token/);
+  await assert.rejects(get(t, `${site.url}/closed?key=hush`), /closed returned 403: check the credentials/);
 });
 
 test('limits end a download that has no end, and an archive that grows without one; the error names the key', async (t) => {
@@ -152,7 +152,7 @@ test('no name and no link of an archive leads out of it', async (t) => {
   const site = await openSite(t);
   for (const [index, items] of hostile.entries()) {
     site.pages.set('/a.tar', await tar(...items));
-    await assert.rejects(get(t, `${site.url}/a.tar`), /leads out of it/, `archive ${index}`);
+    await assert.rejects(get(t, `${site.url}/a.tar`), /points outside it/, `archive ${index}`);
   }
   site.pages.set('/a.tar', await tar([{ name: '/abs', mode: 0o6755 }, 'x'], link('same', 'abs', 'link')));
   const content = await get(t, `${site.url}/a.tar`);
@@ -184,7 +184,7 @@ test('a repository is cloned at a branch, tag or commit', async (t) => {
   assert.equal(readFileSync(join(await get(t, source), 'dir/file'), 'utf8'), 'two');
   for (const ref of ['v1', commits[0] ?? '', (commits[0] ?? '').slice(0, 8)])
     assert.equal(readFileSync(join(await get(t, `${source}//dir?ref=${ref}`), 'file'), 'utf8'), 'one', ref);
-  await assert.rejects(get(t, `${source}?ref=--upload-pack=x`), /no name of a branch/);
+  await assert.rejects(get(t, `${source}?ref=--upload-pack=x`), /not a valid branch/);
   const tiny = { limits: { downloadBytes: 100, unpackedBytes: 0, files: 0 } };
   await assert.rejects(
     get(t, source, tiny),
@@ -199,7 +199,7 @@ test('a repository is cloned at a branch, tag or commit', async (t) => {
     );
   await assert.rejects(get(t, `${source}?ref=nowhere`), /git failed to clone .*nowhere/);
   await assert.rejects(get(t, source, { options: { sshkey: 'eA==' } }), /private key in base64/);
-  await assert.rejects(get(t, source, { options: { checksum: '0'.repeat(32) } }), /name a commit/);
+  await assert.rejects(get(t, source, { options: { checksum: '0'.repeat(32) } }), /pin a commit/);
 });
 
 /** Looks for the key of the host as ssh does, with the words that it has, then runs the command here. */

@@ -84,9 +84,9 @@ test('objects and folders of a store are read with signed requests', async (t) =
   const wrong = { ...keys, aws_access_key_secret: 'wrong' };
   await assert.rejects(
     get(t, `s3::${site.url}/bucket/dir/deep/b`, wrong),
-    /answers 403: it wants another token or key/,
+    /returned 403: check the credentials/,
   );
-  await assert.rejects(get(t, `s3::${site.url}/bucket/x`, { aws_access_key_id: keyId }), /two parts/);
+  await assert.rejects(get(t, `s3::${site.url}/bucket/x`, { aws_access_key_id: keyId }), /need both/);
   await assert.rejects(get(t, `s3::${site.url}/key`, keys), /s3::https:\/\/<host>\/<bucket>\/<key>/);
 });
 

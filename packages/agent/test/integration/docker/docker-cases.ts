@@ -113,7 +113,7 @@ test('links that a task leaves do not lead a mount out of its directory', async 
   symlinkSync('/etc', join(local, 'out'));
   for (const volume of ['local/out:/x', 'local/out/passwd:/x', '../web/local/out:/x'])
     await assert.rejects(docker.begin({ volumes: [volume] }), /symbolic link/);
-  await assert.rejects(docker.begin({ command: 'sleep 10' }), /"sleep 10".*write its arguments into "args"/);
+  await assert.rejects(docker.begin({ command: 'sleep 10' }), /"sleep 10".*put its arguments in "args"/);
   // what is missing is made, as docker does
   assert.equal((await docker.run('touch /data/x', { volumes: ['local/data:/data'] })).exitCode, 0);
   assert.ok(existsSync(join(local, 'data', 'x')));

@@ -281,7 +281,7 @@ test('capabilities and namespaces of the machine are given only where the node a
     wants({ cap_add: ['NET_ADMIN'] }),
     /does not allow the capabilities net_admin: .*allow_caps/,
   );
-  await assert.rejects(wants({ cap_add: ['flying'] }), /"flying" in "cap_add" is no capability/);
+  await assert.rejects(wants({ cap_add: ['flying'] }), /"flying" in "cap_add" is not a capability/);
   await assert.rejects(wants({ pid_mode: 'host' }), /allow_host_namespaces = true/);
   await assert.rejects(wants({ pid_mode: 'hots' }), /must be "private" or "host", not "hots"/);
   const { output } = await wants(
@@ -327,7 +327,7 @@ test('a node without what a driver needs says what to install', async (t) => {
   for (const [make, hint] of [
     [execDriver, /install runc \(apt install runc/],
     [javaDriver, /install runc/],
-    [qemuDriver, /no program "qemu-system-\w+" in the PATH of the agent: install QEMU/],
+    [qemuDriver, /no "qemu-system-\w+" binary in the PATH of the agent: install QEMU/],
   ] as const) {
     const { health, description, attributes } = await opener(make)(sandbox).fingerprint(never);
     assert.equal(health, 'undetected');

@@ -117,15 +117,15 @@ test('what can not be executed is explained', async (t) => {
     ['./no-such-program', /^command ".\/no-such-program" was not found in the task's directory$/],
     ['/no/such/program', /^command "\/no\/such\/program" was not found$/],
     [taskDir, /was not found$/],
-    ['/etc/passwd', /is not executable: make it so with chmod \+x$/],
+    ['/etc/passwd', /is not executable: run chmod \+x on it$/],
     // A file that the task brings is made executable, so it gets as far as exec.
-    [file('plain', 'x', 0o644), /not a program for this machine/],
+    [file('plain', 'x', 0o644), /neither a binary for this host/],
     [
       file('no-interpreter', '#!/no/such/interpreter\n'),
       /the interpreter or loader it names does not exist$/,
     ],
-    [file('no-header', 'echo x\n'), /not a program for this machine, nor a script that starts with "#!"$/],
-    [file('empty', ''), /not a program for this machine/],
+    [file('no-header', 'echo x\n'), /neither a binary for this host nor a script that starts with "#!"$/],
+    [file('empty', ''), /neither a binary for this host/],
   ];
   for (const [command, pattern] of cases)
     await assert.rejects(run([command]), (error: unknown) => {

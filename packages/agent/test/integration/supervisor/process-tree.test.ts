@@ -147,7 +147,7 @@ test('a copy of a private directory leads to nothing, and leaves the original al
   execFileSync('cp', ['-a', task.paths.stateDir, copy]);
   const other = openDriver(sandbox);
   const copied = { ...task, paths: { ...task.paths, stateDir: copy } };
-  await assert.rejects(other.recover(copied, handle), /does not run on this machine/);
+  await assert.rejects(other.recover(copied, handle), /is not running on this host/);
   await driver.signal(task.id, 'SIGTERM');
   assert.equal((await driver.wait(task.id, never)).signal, 15);
   await run(['/bin/true']);

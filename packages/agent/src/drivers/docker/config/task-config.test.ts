@@ -110,7 +110,7 @@ test('mistakes in a job are named with what was meant', () => {
     [{ image: 'a', mount: [{ type: 'bnd', target: '/x' }] }, /must be bind, tmpfs, volume, not "bnd"/],
     [{ image: 'a', mount: [{ source: 'x' }] }, /missing key "target" in "mount" in config of driver docker/],
     [{ image: 'a', auth: [{ usrname: 'x' }] }, /unknown key "usrname" in "auth".*did you mean "username"\?/],
-    [{ image: 'a', ports: ['a'], port_map: [{ a: 1 }] }, /"ports" and "port_map".*exclude each other/],
+    [{ image: 'a', ports: ['a'], port_map: [{ a: 1 }] }, /"ports" and "port_map".*are mutually exclusive/],
     [{ image: 'a', cpu_cfs_period: 5 }, /"cpu_cfs_period".*must be a whole number from 1000 to 1000000/],
   ] as const)
     assert.throws(() => parseTaskConfig(config), message);

@@ -138,7 +138,7 @@ test('files of the host are closed, those of the task are not', () => {
   }
   // what several tasks write to may be another thing when the daemon looks
   const shared = { volumes: ['../alloc/data:/data'] };
-  assert.throws(() => requestOf(shared, {}, { siblings: 1 }), /could replace by a link.*has it at \/alloc/);
+  assert.throws(() => requestOf(shared, {}, { siblings: 1 }), /could replace with a symbolic link.*has it at \/alloc/);
   assert.ok(requestOf(shared, open, { siblings: 1 }));
   assert.ok(requestOf({ volumes: ['../alloc:/shared', 'local/x:/x'] }, {}, { siblings: 1 }));
   assert.throws(() => requestOf({ volumes: ['/x'] }), /must be like "local\/site.conf:\/etc\/site.conf"/);

@@ -94,12 +94,12 @@ test('whose word counts: the task, then the file, then the helper; one that fail
   assert.equal(await find('helped.test/a'), 'helper');
   await assert.rejects(
     find('public.test/a'),
-    /helper "serai-test".*knows nothing of public.test.*auth_soft_fail = true/,
+    /helper "serai-test".*has no credentials for public.test.*auth_soft_fail = true/,
   );
   assert.equal(await find('public.test/a', { auth_soft_fail: true }), undefined);
   await assert.rejects(
     find('a', {}, { helper: 'missing' }),
-    /docker-credential-missing gave no credentials.*PATH/,
+    /docker-credential-missing returned no credentials.*PATH/,
   );
   assert.equal(await find('known.test/a', {}, { helper: 'docker-credential-serai-test' }), 'file');
 });

@@ -167,7 +167,7 @@ export interface StartContext {
   /** Aborted when the task is no longer wanted. Work that can't be interrupted may continue. */
   readonly signal: AbortSignal;
   /** Reports progress as a task event. */
-  readonly tell: (message: string, details?: Readonly<Record<string, string>>) => void;
+  readonly report: (message: string, details?: Readonly<Record<string, string>>) => void;
 }
 
 /** The result of starting a task: the handle with which to recover it. */

@@ -3,9 +3,9 @@
 
 export {
   boolField,
+  type ConfigField,
   type ConfigOf,
   durationField,
-  type ConfigField,
   intField,
   parseDriverConfig,
   required,
@@ -15,7 +15,7 @@ export {
 } from './config/config-schema.ts';
 export * from './contract.ts';
 export * from './devices/device.ts';
-export * from './devices/device-scout.ts';
+export * from './devices/device-detector.ts';
 export { parsePluginConfig as parseDockerPlugin } from './docker/config/plugin-config.ts';
 export * from './docker/docker-driver.ts';
 export { adoptedContainer } from './docker/docker-handle.ts';

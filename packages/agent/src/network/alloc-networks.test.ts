@@ -133,12 +133,12 @@ test('at its start an agent sweeps up after allocations that are gone, and leave
 test('rules that another program has removed are put back; without allocations there are none', async (t) => {
   const { machine, agent } = await setUp(t);
   const networks = await agent();
-  await networks.mend();
+  await networks.restoreFirewall();
   assert.equal(machine.rules, '');
   await networks.setUp(request());
   const before = machine.rules;
   machine.rules = 'table ip firewalld';
-  await networks.mend();
+  await networks.restoreFirewall();
   assert.equal(machine.rules, before);
 });
 

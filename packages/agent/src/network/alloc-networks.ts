@@ -6,19 +6,25 @@ import { createHash } from 'node:crypto';
 import { join } from 'node:path';
 import type { AllocatedPortMapping, AllocNetworkStatus, DNSConfig } from '@serai/api';
 import { AppError, type Logger, type Random } from '#base';
-import type { NetworkNamespaceManager, NetworkNamespace } from '#drivers';
+import type { NetworkNamespace, NetworkNamespaceManager } from '#drivers';
 import { type BridgeOptions, bridgeNetwork, configureBridgeFiltering } from './bridge-network.ts';
 import { networkStatusOf } from './cni/attachment-result.ts';
 import { type CniNetwork, mapsPorts } from './cni/network-config.ts';
 import { findCniNetwork } from './cni/network-files.ts';
-import { interfaceName, CniPluginChain } from './cni/plugin-chain.ts';
-import { cniPluginDirectories } from './cni/plugin-folders.ts';
+import { CniPluginChain, interfaceName } from './cni/plugin-chain.ts';
+import { cniPluginDirectories } from './cni/plugin-directories.ts';
+import { KeyedMutex, settleAll, WarmUpSemaphore } from './concurrency.ts';
 import type { BridgeTraffic, IpFamily } from './firewall/bridge-traffic.ts';
 import { Firewall } from './firewall/firewall.ts';
 import { UdpFlows } from './firewall/udp-flows.ts';
-import { WarmUpSemaphore, KeyedMutex, settleAll } from './lanes.ts';
-import type { NetworkHost } from './machine.ts';
-import { isClientNamespace, makeNamespace, namespacePath, removeNamespace, setNamespaceSysctls } from './namespaces.ts';
+import {
+  isClientNamespace,
+  makeNamespace,
+  namespacePath,
+  removeNamespace,
+  setNamespaceSysctls,
+} from './namespaces.ts';
+import type { NetworkHost } from './network-host.ts';
 import { type NetworkRecord, NetworkRecordStore, placeholderRecord } from './network-record.ts';
 import { freeHostPorts, readListeners } from './node-listeners.ts';
 import { type HostPort, hostPorts, openPorts, portMappings, publishedPorts } from './ports.ts';
@@ -149,11 +155,9 @@ export class AllocNetworks {
   }
 
   /** Restores the firewall rules if another program has removed them. Call it periodically. */
-  async mend(): Promise<void> {
+  async restoreFirewall(): Promise<void> {
     if (await this.#firewall.isIntact()) return;
-    this.#deps.log.warn(
-      'restoring firewall rules for allocations that another program removed',
-    );
+    this.#deps.log.warn('restoring firewall rules for allocations that another program removed');
     await this.#firewall.sync();
   }
 
@@ -214,11 +218,12 @@ export class AllocNetworks {
     await makeNamespace(this.#deps.machine.run, namespace.path);
     if (driver === null) return await this.#connect(record);
     // Docker creates none of this namespace, so its defaults are set here. They are in place before any task starts.
-    await setNamespaceSysctls(this.#deps.machine.run, namespace.path, containerParameters).catch((error: unknown) =>
-      this.#deps.log.warn('containers need capabilities for low ports and ping in this network', {
-        alloc_id: allocId,
-        error,
-      }),
+    await setNamespaceSysctls(this.#deps.machine.run, namespace.path, containerParameters).catch(
+      (error: unknown) =>
+        this.#deps.log.warn('containers need capabilities for low ports and ping in this network', {
+          alloc_id: allocId,
+          error,
+        }),
     );
     const adopting = this.#deps.makerOf(driver)?.adopt({ allocId, hostname, path: namespace.path });
     const connecting = this.#connect(record);

@@ -4,8 +4,8 @@
 
 import { type CniNetwork, isObject } from './cni/network-config.ts';
 import type { CniAttachment } from './cni/plugin-chain.ts';
-import type { NetworkHost } from './machine.ts';
-import { mustRun } from './program.ts';
+import { mustRun } from './host-command.ts';
+import type { NetworkHost } from './network-host.ts';
 
 /** The name, subnets and hairpin mode of the bridge for allocations. */
 export interface BridgeOptions {

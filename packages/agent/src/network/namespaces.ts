@@ -3,7 +3,7 @@
 
 import { rm, statfs } from 'node:fs/promises';
 import { basename, join } from 'node:path';
-import { mustRun, type RunHostCommand } from './program.ts';
+import { mustRun, type RunHostCommand } from './host-command.ts';
 
 const namespaceDirectory = '/run/netns';
 /** Identifies Serai's namespaces in `ip netns`. */

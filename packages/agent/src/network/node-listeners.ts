@@ -5,7 +5,7 @@
 import { endianness } from 'node:os';
 import type { AllocatedPortMapping } from '@serai/api';
 import { AppError, formatIp, unmapIp } from '#base';
-import type { NetworkHost } from './machine.ts';
+import type { NetworkHost } from './network-host.ts';
 import { type HostPort, hostPorts } from './ports.ts';
 
 /** A socket on the host that accepts TCP or UDP traffic. */

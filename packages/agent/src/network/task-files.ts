@@ -4,9 +4,9 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { AllocNetworkStatus, DNSConfig } from '@serai/api';
-import type { NetworkHost } from './machine.ts';
 import { hostsFile } from './names/hosts-file.ts';
 import { resolvConf } from './names/resolv-conf.ts';
+import type { NetworkHost } from './network-host.ts';
 
 /** systemd-resolved's upstream servers. /etc/resolv.conf may list only its local stub. */
 const upstreamServers = '/run/systemd/resolve/resolv.conf';

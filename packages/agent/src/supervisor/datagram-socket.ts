@@ -4,8 +4,8 @@
 
 import { type ChildProcess, spawn } from 'node:child_process';
 import { AppError } from '#base';
-import { helperArgv0 } from './answer.ts';
 import { type HelperBinaryOptions, locateHelper } from './helper-binary.ts';
+import { helperArgv0 } from './start-reply.ts';
 
 export interface DatagramSocketOptions extends HelperBinaryOptions {
   /** Absolute path of the socket. */
@@ -59,7 +59,8 @@ export class DatagramSocket {
     this.#child = child;
     const gone = (): void => {
       if (this.#child === child) this.#child = undefined;
-      for (const waiter of this.#waiters.splice(0)) waiter.reject(this.#failure('its helper process has exited'));
+      for (const waiter of this.#waiters.splice(0))
+        waiter.reject(this.#failure('its helper process has exited'));
     };
     child.on('error', gone).on('exit', gone);
     child.stdin.on('error', () => {});

@@ -9,8 +9,8 @@ import { connect, type Socket } from 'node:net';
 import { join } from 'node:path';
 import type { Duplex } from 'node:stream';
 import { AppError, type Clock } from '#base';
-import { helperArgv0, parseStartReply } from './answer.ts';
 import type { ProcessSpec } from './spec.ts';
+import { helperArgv0, parseStartReply } from './start-reply.ts';
 
 export interface LauncherOptions {
   /** Path of the launcher binary. */

@@ -3,9 +3,9 @@
 
 import type { Duplex, Readable, Writable } from 'node:stream';
 import { AppError, type Clock } from '#base';
-import { maxSupervisorReplyBytes, startTimeoutError, parseStartReply } from './answer.ts';
 import type { Launcher } from './launcher.ts';
-import { type SessionSpec, type TerminalSize, clampTerminalSize } from './spec.ts';
+import { clampTerminalSize, type SessionSpec, type TerminalSize } from './spec.ts';
+import { maxSupervisorReplyBytes, parseStartReply, startTimeoutError } from './start-reply.ts';
 import { decodeStatus } from './state-files.ts';
 
 /** How the process of a supervisor session exited. */

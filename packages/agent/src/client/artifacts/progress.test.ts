@@ -10,7 +10,7 @@ const mib = 1024 * 1024;
 test('a long download is told after 10, 30 and 90 seconds, also when nothing comes', async () => {
   const clock = new VirtualClock();
   const told: string[] = [];
-  const { update, stop } = followProgress('x', { clock, tell: (text) => told.push(text) });
+  const { update, stop } = followProgress('x', { clock, report: (text) => told.push(text) });
   await clock.advance(9_999);
   assert.deepEqual(told, []);
   await clock.advance(1);

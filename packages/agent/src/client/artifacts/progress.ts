@@ -14,17 +14,17 @@ export interface Progress {
   readonly totalBytes: number | null;
 }
 
-/** Periodically reports a download's progress through `tell` until `stop` is called. */
+/** Periodically reports a download's progress through `report` until `stop` is called. */
 export function followProgress(
   name: string,
-  { clock, tell }: { readonly clock: Clock; readonly tell: (text: string) => void },
+  { clock, report }: { readonly clock: Clock; readonly report: (text: string) => void },
 ): { readonly update: (progress: Progress) => void; readonly stop: () => void } {
   let latest: Progress | undefined;
   const tellAfter = (ms: number): ReturnType<Clock['after']> =>
     clock.after(
       ms === firstMs ? ms : ms - ms / factor,
       () => {
-        tell(`${name}: ${textOf(latest)} after ${ms / 1000} s`);
+        report(`${name}: ${textOf(latest)} after ${ms / 1000} s`);
         timer = tellAfter(ms * factor);
       },
       { unref: true },

@@ -25,7 +25,7 @@ export function buildNetworks(
     networks,
     fingerprinters: networkFingerprinters(new NetworkDetector(options, machine), {
       log,
-      mend: () => networks.mend(),
+      restoreFirewall: () => networks.restoreFirewall(),
     }),
   };
 }

@@ -10,8 +10,8 @@ import type { Fingerprint, Fingerprinter } from '../fingerprint/fingerprinter.ts
 const networksPeriodMs = 15_000;
 
 export function networkFingerprinters(
-  scout: NetworkDetector,
-  { log, mend }: { readonly log: Logger; readonly mend: () => Promise<void> },
+  detector: NetworkDetector,
+  { log, restoreFirewall }: { readonly log: Logger; readonly restoreFirewall: () => Promise<void> },
 ): readonly Fingerprinter[] {
   const told = new Set<string>();
   let isFirst = true;
@@ -19,8 +19,8 @@ export function networkFingerprinters(
     name: 'bridge',
     periodMs: networksPeriodMs,
     detect: async ({ options }) => {
-      const { bridgeProblem } = await scout.look();
-      await mend().catch((error: unknown) =>
+      const { bridgeProblem } = await detector.detect();
+      await restoreFirewall().catch((error: unknown) =>
         log.error('the rules of the bridge could not be looked at', { error }),
       );
       if (bridgeProblem !== '') return { attributes: { [bridgeProblemAttribute]: bridgeProblem } };
@@ -35,9 +35,9 @@ export function networkFingerprinters(
     name: 'cni',
     periodMs: networksPeriodMs,
     detect: async () => {
-      const { cniNetworks, problems } = await scout.look();
+      const { cniNetworks, problems } = await detector.detect();
       // a start doesn't wait for a dozen programs
-      const versions = isFirst ? {} : await scout.versions();
+      const versions = isFirst ? {} : await detector.versions();
       isFirst = false;
       for (const problem of problems.filter((each) => !told.has(each)))
         log.warn('a CNI network can not be used', { problem });

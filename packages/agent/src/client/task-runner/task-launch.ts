@@ -52,8 +52,8 @@ export class TaskLaunch {
     const request = startRequest(context, setup, random);
     const { signal, emit } = context;
     signal.throwIfAborted();
-    const tell: StartContext['tell'] = (text, details) => emit(taskEvents.driver(text, details));
-    await process.start(context.driver, { request, setup, context: { signal, tell } });
+    const report: StartContext['report'] = (text, details) => emit(taskEvents.driver(text, details));
+    await process.start(context.driver, { request, setup, context: { signal, report } });
   }
 
   /**
@@ -124,7 +124,7 @@ export class TaskLaunch {
       paths: allocDir.taskPaths(taskName),
       log,
       signal: wishes.signal,
-      emit: (event) => machine.tell(event),
+      emit: (event) => machine.report(event),
       redact: (values) => this.#parts.redactor.add(values),
       first: !machine.hasStarted,
     };

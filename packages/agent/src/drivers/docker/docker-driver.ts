@@ -24,7 +24,7 @@ import { type DockerPluginConfig, parsePluginConfig } from './config/plugin-conf
 import { type DockerTaskConfig, parseTaskConfig } from './config/task-config.ts';
 import { ContainerWatcher } from './container/container-watch.ts';
 import { Containers } from './container/containers.ts';
-import { containerNetworkOf, addressingOf } from './container/driver-network.ts';
+import { addressingOf, containerNetworkOf } from './container/driver-network.ts';
 import { openExec } from './container/exec-process.ts';
 import { DockerTask } from './container/running-task.ts';
 import { ContainerSweeper } from './container/sweeper.ts';
@@ -37,10 +37,10 @@ import { hasErrorCode } from './engine/engine-error.ts';
 import type { ContainerInspect } from './engine/objects.ts';
 import { ImageProvider } from './image/image-provider.ts';
 import type { UsedImage } from './image/image-store.ts';
-import { PauseContainers } from './pause/namespace-maker.ts';
+import { PauseContainers } from './pause/pause-containers.ts';
 
 const name = 'docker';
-const unattended: StartContext = { signal: new AbortController().signal, tell: () => {} };
+const unattended: StartContext = { signal: new AbortController().signal, report: () => {} };
 /** The exit code that the daemon reports for a container that was lost in a reboot. */
 const lostExitCode = 255;
 
@@ -83,7 +83,10 @@ export class DockerDriver implements TaskDriver {
   constructor(plugin: DockerPluginConfig, deps: DriverDependencies) {
     this.#plugin = plugin;
     this.#deps = deps;
-    const endpoint = parseDockerEndpoint(plugin.endpoint || localEndpoint(process.env['DOCKER_HOST']), plugin.tls);
+    const endpoint = parseDockerEndpoint(
+      plugin.endpoint || localEndpoint(process.env['DOCKER_HOST']),
+      plugin.tls,
+    );
     this.#engine = new EngineClient({ endpoint, tls: plugin.tls }, deps);
     const parts = { engine: this.#engine, clock: deps.clock, log: deps.log };
     this.#watch = new ContainerWatcher(parts);

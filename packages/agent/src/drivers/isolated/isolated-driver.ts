@@ -79,7 +79,7 @@ export abstract class IsolatedDriver extends SupervisedDriver {
   override async start(task: TaskStart, context?: StartContext): Promise<StartedTask> {
     const covered = await coveredTargets(task.paths.taskDir, hostMounts(this.deps.chroot ?? {}).mounts);
     if (covered.length > 0)
-      context?.tell(`The host's ${covered.join(', ')} hides the task's own files there: put them in local/`);
+      context?.report(`The host's ${covered.join(', ')} hides the task's own files there: put them in local/`);
     return await super.start(task).catch((error: unknown) => explainStartFailure(error, task.paths.stateDir));
   }
 

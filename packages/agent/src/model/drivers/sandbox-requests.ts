@@ -13,7 +13,7 @@ import {
 
 /** A privilege request for a task's user or QEMU arguments. */
 export interface SandboxRequest {
-  readonly asked: string;
+  readonly description: string;
   readonly setting: string;
   /** `setting` is a complete block of the agent's configuration, not a key of the plugin's `config`. */
   readonly isAgentSetting?: boolean;
@@ -42,7 +42,7 @@ function userRequests(driver: string, user: string): SandboxRequest[] {
   if (user === '' || user.includes('${')) return [];
   return [
     {
-      asked: `user = ${JSON.stringify(shown(user))}`,
+      description: `user = ${JSON.stringify(shown(user))}`,
       setting: settingForUser(shown(user)),
       advice: adviceForUser(driver, shown(user)),
       isAgentSetting: true,
@@ -69,7 +69,7 @@ function capabilityRequests(driver: string, added: readonly string[]): SandboxRe
   if (found === undefined) return [];
   return [
     {
-      asked: `the root-equivalent cap_add = [${JSON.stringify(shown(found))}]`,
+      description: `the root-equivalent cap_add = [${JSON.stringify(shown(found))}]`,
       setting: settingForUser('root'),
       isAgentSetting: true,
       isAllowed: (attributes) => allowsRoot(publishedUserPolicy(driver, attributes)),
@@ -82,7 +82,7 @@ function qemuRequests(args: readonly string[]): SandboxRequest[] {
   const unusual = deniedQemuArgument(args, []);
   return [
     {
-      asked: `the QEMU ${unusual === undefined ? 'arguments' : 'argument'} ${JSON.stringify(shown(unusual ?? args.join(' ')))}`,
+      description: `the QEMU ${unusual === undefined ? 'arguments' : 'argument'} ${JSON.stringify(shown(unusual ?? args.join(' ')))}`,
       setting: 'args_allowlist = [...]',
       isAllowed: (attributes) => {
         const list = attributes[qemuArgsAttribute] ?? '*';

@@ -3,16 +3,21 @@
 // of the CNI specification).
 
 import { AppError } from '#base';
-import { type HostCommand, type HostCommandResult, type RunHostCommand, summarizeOutput } from '../program.ts';
+import {
+  type HostCommand,
+  type HostCommandResult,
+  type RunHostCommand,
+  summarizeOutput,
+} from '../host-command.ts';
 import {
   type CniCapabilityArgs,
   type CniNetwork,
+  type CniPluginConfig,
   isObject,
   isVersionBefore,
-  type CniPluginConfig,
   pluginRequest,
 } from './network-config.ts';
-import { findPlugin } from './plugin-folders.ts';
+import { findPlugin } from './plugin-directories.ts';
 
 /** An allocation's attachment to a CNI network. It is stored, because ADD, CHECK and DEL need the same arguments. */
 export interface CniAttachment {
@@ -35,7 +40,10 @@ export class CniPluginChain {
   readonly #directories: readonly string[];
   readonly #run: RunHostCommand;
 
-  constructor(options: { readonly directories: readonly string[] }, dependencies: { readonly run: RunHostCommand }) {
+  constructor(
+    options: { readonly directories: readonly string[] },
+    dependencies: { readonly run: RunHostCommand },
+  ) {
     this.#directories = options.directories;
     this.#run = dependencies.run;
   }
@@ -129,7 +137,10 @@ function pluginFailure(network: string, { type }: CniPluginConfig, end: HostComm
   );
 }
 
-function failureWords({ exitCode, stdout, stderr }: HostCommandResult): { code: number | undefined; words: string } {
+function failureWords({ exitCode, stdout, stderr }: HostCommandResult): {
+  code: number | undefined;
+  words: string;
+} {
   try {
     const raw: unknown = JSON.parse(stdout);
     if (isObject(raw) && typeof raw['msg'] === 'string') {

@@ -2,9 +2,9 @@
 // Keeps the host's firewall rules in sync with the allocations on the bridge, using iptables or else nft.
 
 import { AppError } from '#base';
-import { mustRun, type RunHostCommand } from '../program.ts';
+import { mustRun, type RunHostCommand } from '../host-command.ts';
 import type { BridgeTraffic, IpFamily } from './bridge-traffic.ts';
-import { leftoverRulesInput, hasRules, iptablesInput } from './iptables-rules.ts';
+import { hasRules, iptablesInput, leftoverRulesInput } from './iptables-rules.ts';
 import { nftInput } from './nft-rules.ts';
 
 /** Leaves others' rules alone, and waits up to 30 s for another program that changes some. */

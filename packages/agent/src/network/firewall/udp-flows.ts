@@ -4,7 +4,7 @@
 
 import { isIP } from 'node:net';
 import { AppError, type Logger } from '#base';
-import type { RunHostCommand } from '../program.ts';
+import type { RunHostCommand } from '../host-command.ts';
 import type { IpFamily, PublishedPort } from './bridge-traffic.ts';
 
 /** Deletes stale UDP conntrack entries when published ports change. */

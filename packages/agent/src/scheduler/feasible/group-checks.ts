@@ -52,7 +52,7 @@ function wishChecks(group: TaskGroup): readonly NodeCheck[] {
       unique: false,
       refuse: (node) => {
         const denied = deniedPrivilegeRequest(wishes, node);
-        return denied && `driver ${denied.driver}: ${denied.asked} is not allowed`;
+        return denied && `driver ${denied.driver}: ${denied.description} is not allowed`;
       },
     },
   ];

@@ -57,8 +57,8 @@ export class DockerFixture {
     const { config: _, logs: __, ...rest } = overrides;
     const task = this.sandbox.task(this.driver, { ...rest, config: { image: testImage, ...config } });
     this.#started.push(task.id);
-    const tell = (message: string): void => void this.told.push(message);
-    return { task, ...(await this.driver.start(task, { signal: never, tell })) };
+    const report = (message: string): void => void this.told.push(message);
+    return { task, ...(await this.driver.start(task, { signal: never, report })) };
   }
 
   /** Runs a script to its end. */

@@ -185,7 +185,7 @@ test('a task is told when a directory of the host hides its files', { skip }, as
   for (const name of ['etc', 'usr']) mkdirSync(join(task.paths.taskDir, name));
   writeFileSync(join(task.paths.taskDir, 'etc/app.conf'), '');
   const events: string[] = [];
-  await driver.start(task, { signal: never, tell: (message) => void events.push(message) });
+  await driver.start(task, { signal: never, report: (message) => void events.push(message) });
   await driver.destroy(task.id);
   assert.deepEqual(events, ["The host's /etc hides the task's own files there: put them in local/"]);
 });

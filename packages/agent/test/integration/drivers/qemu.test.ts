@@ -22,7 +22,7 @@ import { type TestContext, test } from 'node:test';
 import { systemClock } from '#base';
 import { qemuDriver, type TaskDriver, type TaskStart } from '#drivers';
 import { VirtualClock } from '#testing';
-import { probeKvm } from '../../../src/drivers/qemu/qemu-program.ts';
+import { probeKvm } from '../../../src/drivers/qemu/qemu-binary.ts';
 import { noContainers, opener } from '../../conformance/drivers/shell-tasks.ts';
 import { eventually, TaskSandbox } from '../../conformance/drivers/task-sandbox.ts';
 

@@ -249,7 +249,7 @@ test('after a kill or a reboot nothing is left of what is gone, and what lives i
   await serve(t, pathOf(after), 80, 'web');
   assert.equal(call(neighbour, `${hostAddress}:8080`), 'web');
   execFileSync('iptables', ['-t', 'nat', '-F']);
-  await second.mend();
+  await second.restoreFirewall();
   assert.equal(call(neighbour, `${hostAddress}:8080`), 'web');
   await second.sweep((allocId) => allocId === web);
   assert.equal(left().leases.length, 1);

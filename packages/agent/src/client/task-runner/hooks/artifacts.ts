@@ -50,9 +50,9 @@ export const artifactsHook = ({ artifacts, clock }: ArtifactNeeds): TaskHook => 
     const dir = new SafeDir(context.allocDir.path);
     await dir.remove(room, { recursive: true });
     await dir.mkdir(`${room}/${workName}`, { recursive: true, mode: 0o700 });
-    const tell = (text: string): void => context.emit(taskEvents.downloading(text));
+    const report = (text: string): void => context.emit(taskEvents.downloading(text));
     await slots.run(context.signal, async () => {
-      const progress = followProgress(redactedSource(source), { clock, tell });
+      const progress = followProgress(redactedSource(source), { clock, report });
       await artifacts.downloader
         .get(
           {

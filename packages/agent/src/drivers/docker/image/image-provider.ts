@@ -88,7 +88,7 @@ export class ImageProvider {
       // A locally built image is in no registry.
       if (cached === undefined || config.force_pull || request.context.signal.aborted) throw error;
       const reason = AppError.from(error).message;
-      request.context.tell(`Using the local image: ${reason}`, { image: image.name });
+      request.context.report(`Using the local image: ${reason}`, { image: image.name });
       return await this.#used(cached, image.name);
     }
   }
@@ -122,7 +122,7 @@ export class ImageProvider {
     const login = await findRegistryLogin(image, config, { sources: this.#plugin.auth, log: this.#log });
     const isPrivate = config.auth.username !== '' || config.auth.password !== '';
     const details = { image: image.name };
-    context.tell('Downloading image', details);
+    context.report('Downloading image', details);
     const pull = { name: image.name, preloaded: await this.#preloaded() };
     if (isPrivate) this.#privatePulls.add(pull);
     try {
@@ -132,7 +132,7 @@ export class ImageProvider {
         timeoutMs: config.image_pull_timeout,
         stallTimeoutMs: this.#plugin.pull_activity_timeout,
         signal: context.signal,
-        tell: (message) => context.tell(message, details),
+        report: (message) => context.report(message, details),
       });
       const id = (await this.store.find(image.name))?.Id;
       if (id === undefined)
@@ -152,7 +152,7 @@ export class ImageProvider {
     await using file = await new SafeDir(allocDir).openRead(
       `${relative(allocDir, task.paths.localDir)}/${path}`,
     );
-    context.tell('Loading image', { archive: config.load });
+    context.report('Loading image', { archive: config.load });
     const what = `the archive ${JSON.stringify(config.load)}`;
     const id = await loadImage(this.#engine, untaggedArchive(file, { image, what }), {
       what: `loading the image from ${JSON.stringify(config.load)}`,

@@ -25,7 +25,7 @@ function begin(timeoutMs: number) {
     timeoutMs,
     stallTimeoutMs: 2 * minuteMs,
     signal: new AbortController().signal,
-    tell: () => {},
+    report: () => {},
   });
   done.catch(() => {});
   const says = (status: string): void => {

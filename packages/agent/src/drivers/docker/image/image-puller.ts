@@ -20,13 +20,13 @@ export interface PullRequest {
   /** Longest time without progress while downloading, or 0 for no limit. */
   readonly stallTimeoutMs: number;
   readonly signal: AbortSignal;
-  readonly tell: (message: string) => void;
+  readonly report: (message: string) => void;
 }
 
 interface Pull {
   readonly done: Promise<void>;
   readonly abort: AbortController;
-  readonly listeners: Set<PullRequest['tell']>;
+  readonly listeners: Set<PullRequest['report']>;
 }
 
 /** Pulls Docker images, sharing one pull between identical concurrent requests. */
@@ -45,8 +45,8 @@ export class ImagePuller {
     const { signal } = request;
     const key = JSON.stringify([request.image.name, request.login ?? null]);
     const pull = this.#running.get(key) ?? this.#begin(key, request);
-    const tell = (message: string): void => request.tell(message);
-    pull.listeners.add(tell);
+    const report = (message: string): void => request.report(message);
+    pull.listeners.add(report);
     const given = Promise.withResolvers<never>();
     const giveUp = (): void => given.reject(new AppError('canceled', 'the image pull was canceled'));
     if (signal.aborted) giveUp();
@@ -55,7 +55,7 @@ export class ImagePuller {
       await Promise.race([pull.done, given.promise]);
     } finally {
       signal.removeEventListener('abort', giveUp);
-      pull.listeners.delete(tell);
+      pull.listeners.delete(report);
       if (pull.listeners.size === 0) {
         // A later request starts a new pull instead of joining this aborted one.
         if (this.#running.get(key) === pull) this.#running.delete(key);
@@ -67,10 +67,10 @@ export class ImagePuller {
   #begin(key: string, request: PullRequest): Pull {
     const abort = new AbortController();
     const listeners: Pull['listeners'] = new Set();
-    const tell = (message: string): void => {
+    const report = (message: string): void => {
       for (const listener of listeners) listener(message);
     };
-    const done = this.#run({ ...request, tell }, abort);
+    const done = this.#run({ ...request, report }, abort);
     done.catch(() => {}); // The waiters receive the error.
     const pull = { done, abort, listeners };
     this.#running.set(key, pull);
@@ -105,7 +105,7 @@ export class ImagePuller {
   }
 
   #limits(
-    { image, timeoutMs, stallTimeoutMs, tell }: PullRequest,
+    { image, timeoutMs, stallTimeoutMs, report }: PullRequest,
     { progress, abort }: { readonly progress: PullProgress; readonly abort: AbortController },
   ): { onActivity(): void; reached(): AppError | undefined; cancel(): void } {
     const clock = this.#clock;
@@ -117,7 +117,7 @@ export class ImagePuller {
     };
     const timers = [
       clock.after(timeoutMs, () => end(`it took longer than image_pull_timeout, ${timeoutMs / 1000} s`)),
-      clock.every(progressIntervalMs, () => tell(`Downloading image: ${progress.text}`)),
+      clock.every(progressIntervalMs, () => report(`Downloading image: ${progress.text}`)),
       clock.every(Math.max(50, Math.min(stallTimeoutMs / 4, lookMs)), () => {
         const silentMs = clock.monotonicMs() - lastActivityMs;
         if (stallTimeoutMs > 0 && silentMs > stallTimeoutMs && !progress.isFetched)

@@ -3,16 +3,16 @@
 // position is saved every second. After an agent crash, output already written past that position is skipped, so
 // nothing is duplicated.
 
-import { decode,int,str,struct } from '@serai/api';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { decode, int, str, struct } from '@serai/api';
 import { AppError, type Clock, type Logger, writeFileAtomic } from '#base';
 import type { TaskStart } from '../../contract.ts';
 import type { EngineClient } from '../engine/engine-client.ts';
 import { hasErrorCode } from '../engine/engine-error.ts';
-import { type OutputFrame, FrameReader } from '../engine/frames.ts';
+import { FrameReader, type OutputFrame } from '../engine/frames.ts';
 import { splitTimestamp } from './log-time.ts';
-import { ReadPositionTracker, type ReadPosition, startPosition } from './reading-place.ts';
+import { type ReadPosition, ReadPositionTracker, startPosition } from './read-position.ts';
 import { type LogPosition, RotatedLog } from './rotated-log.ts';
 import { TerminalLines } from './terminal-lines.ts';
 
@@ -38,10 +38,10 @@ type Checkpoint = Progress & { readonly containerId: string };
 
 const StoredLogPosition = struct('position', { index: int, sizeBytes: int });
 const StoredCheckpoint = struct('checkpoint', {
-containerId: str,
-reading: struct('reading', { since: str, seen: int, last: str }),
-stdout: StoredLogPosition,
-stderr: StoredLogPosition,
+  containerId: str,
+  reading: struct('reading', { since: str, seen: int, last: str }),
+  stdout: StoredLogPosition,
+  stderr: StoredLogPosition,
 });
 
 export interface LogSource {
@@ -242,7 +242,10 @@ export class LogCollector {
   }
 
   async #writeCheckpoint(): Promise<void> {
-    const checkpoint: Checkpoint = { ...(this.#done ?? this.#progress), containerId: this.#source.containerId };
+    const checkpoint: Checkpoint = {
+      ...(this.#done ?? this.#progress),
+      containerId: this.#source.containerId,
+    };
     // The log files that this position refers to are not synced either.
     await writeFileAtomic(this.#checkpointPath, JSON.stringify(checkpoint), { durable: false });
   }

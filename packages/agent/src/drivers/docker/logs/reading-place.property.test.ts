@@ -5,7 +5,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import { parseLogTime } from './log-time.ts';
-import { ReadPositionTracker, startPosition } from './reading-place.ts';
+import { ReadPositionTracker, startPosition } from './read-position.ts';
 
 test('interrupted anywhere, any number of times: nothing twice, nothing lost', () => {
   const gap = fc.oneof(fc.constant(0), fc.integer({ min: 1, max: 900 }), fc.integer({ min: 900, max: 5000 }));

@@ -48,12 +48,12 @@ function lookFor(task: Task, { job, state }: { readonly job: Job; readonly state
   }
   const name = JSON.stringify(task.Name);
   if (denied) {
-    const { asked, driver, setting, isAgentSetting, advice } = denied.wish;
+    const { description, driver, setting, isAgentSetting, advice } = denied.wish;
     const block = isAgentSetting ? setting : `plugin ${JSON.stringify(driver)} { config { ${setting} } }`;
     const node = JSON.stringify(denied.node.Name);
     const fix = advice ?? `its operator can allow it on node ${node}, for one, with ${block}`;
     return {
-      errors: [`task ${name} asks for ${asked}, which no client allows; ${fix}`],
+      errors: [`task ${name} asks for ${description}, which no client allows; ${fix}`],
     };
   }
   if (others.length === 0) return {};

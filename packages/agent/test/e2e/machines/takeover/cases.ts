@@ -179,7 +179,7 @@ async function takeOverAll(cluster: NomadCluster): Promise<void> {
       cluster.run('serai', ports.own, 'alloc', 'exec', id, '/bin/id', '-un').output;
     // The agent recovers its tasks while it registers.
     await eventually('it is recovered', patienceMs, () => !beside().includes('is not running') || undefined);
-    assert.match(beside(), /taken over from Nomad.+serai alloc restart"$/m);
+    assert.match(beside(), /migrated from Nomad.+serai alloc restart"$/m);
     const restarted = cluster.run('serai', ports.own, 'alloc', 'restart', id);
     assert.equal(restarted.code, 0, restarted.output);
     await eventually('it runs again', patienceMs, () => beside() === 'nobody\n' || undefined);

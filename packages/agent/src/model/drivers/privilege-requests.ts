@@ -12,7 +12,7 @@ type Attributes = Readonly<Record<string, string>>;
 export interface PrivilegeRequest {
   readonly driver: string;
   /** The setting as the job has it, for messages. */
-  readonly asked: string;
+  readonly description: string;
   /** The key in the driver's plugin `config` that allows it. */
   readonly setting: string;
   /** `setting` is a complete block of the agent's configuration instead. */
@@ -66,24 +66,24 @@ function dockerRequests(config: Config): Request[] {
   const volumesSetting = 'volumes { enabled = true }';
   const requests: Request[] = [];
   if (isTrue(config['privileged']))
-    requests.push({ asked: 'privileged = true', setting: privilegedSetting, isAllowed: privileged });
+    requests.push({ description: 'privileged = true', setting: privilegedSetting, isAllowed: privileged });
   for (const key of ['pid_mode', 'ipc_mode', 'uts_mode', 'userns_mode', 'cgroupns'])
     if (config[key] === 'host')
-      requests.push({ asked: `${key} = "host"`, setting: privilegedSetting, isAllowed: privileged });
+      requests.push({ description: `${key} = "host"`, setting: privilegedSetting, isAllowed: privileged });
   if (config['network_mode'] === 'host')
     requests.push({
-      asked: 'network_mode = "host"',
+      description: 'network_mode = "host"',
       setting: 'allow_host_network = true',
       isAllowed: (attributes) =>
         !publishesCapabilities('docker', attributes) || isOn('driver.docker.host_network.enabled')(attributes),
     });
   requests.push(...capabilityRequests('docker', config), ...networkRequests(config), ...logRequests(config));
   for (const path of hostPaths(config))
-    requests.push({ asked: `the host path ${quoted(path)}`, setting: volumesSetting, isAllowed: volumes });
+    requests.push({ description: `the host path ${quoted(path)}`, setting: volumesSetting, isAllowed: volumes });
   const [device] = records(config['devices']);
   if (device)
     requests.push({
-      asked: `the device ${quoted(device['host_path'])}`,
+      description: `the device ${quoted(device['host_path'])}`,
       setting: volumesSetting,
       isAllowed: (attributes) => volumes(attributes) || privileged(attributes),
     });
@@ -94,7 +94,7 @@ function networkRequests(config: Config): Request[] {
   return strings(config['network_mode'])
     .filter((mode) => /^[\w.-]+$/.test(mode) && !['bridge', 'default', 'host', 'none'].includes(mode))
     .map((name) => ({
-      asked: `network_mode = ${quoted(name)}`,
+      description: `network_mode = ${quoted(name)}`,
       setting: `allow_networks = [${quoted(name)}]`,
       isAllowed: lists('driver.docker.networks', name),
     }));
@@ -104,7 +104,7 @@ function logRequests(config: Config): Request[] {
   return records(config['logging'])
     .flatMap(({ type, driver }) => strings(type || driver || undefined))
     .map((name) => ({
-      asked: `the log driver ${quoted(name)}`,
+      description: `the log driver ${quoted(name)}`,
       setting: `allow_log_drivers = [${quoted(name)}]`,
       isAllowed: lists('driver.docker.log_drivers', name),
     }));
@@ -121,7 +121,7 @@ function isolationRequests(driver: string, config: Config): Request[] {
   const modes = ['pid_mode', 'ipc_mode'].filter((key) => config[key] === 'host');
   return [
     ...modes.map((key) => ({
-      asked: `${key} = "host"`,
+      description: `${key} = "host"`,
       setting: 'allow_host_namespaces = true',
       isAllowed: (attributes: Attributes) =>
         !publishesCapabilities(driver, attributes) ||
@@ -133,7 +133,7 @@ function isolationRequests(driver: string, config: Config): Request[] {
 
 function capabilityRequests(driver: string, config: Config): Request[] {
   return strings(config['cap_add']).map((name) => ({
-    asked: `cap_add = [${quoted(name)}]`,
+    description: `cap_add = [${quoted(name)}]`,
     setting: `allow_caps = [..., ${quoted(name)}]`,
     isAllowed: (attributes) => {
       const allowed = attributes[capabilitiesAttribute(driver)];

@@ -5,18 +5,18 @@ import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { FakeNetworkMachine } from '#testing';
-import { NetworkDetector, pluginVersion } from './abilities.ts';
+import { NetworkDetector, pluginVersion } from './network-detector.ts';
 
 test('what keeps a machine from bridge networks is said with what to install', async (t) => {
   const machine = await FakeNetworkMachine.create(t);
-  const scout = new NetworkDetector({ cniPath: machine.cniPath, cniConfigDir: machine.cniPath }, machine);
-  assert.equal((await scout.look()).bridgeProblem, '');
+  const detector = new NetworkDetector({ cniPath: machine.cniPath, cniConfigDir: machine.cniPath }, machine);
+  assert.equal((await detector.detect()).bridgeProblem, '');
   machine.missingPrograms.add('iptables-restore').add('nft');
-  assert.match((await scout.look()).bridgeProblem, /install the package iptables or nftables/);
+  assert.match((await detector.detect()).bridgeProblem, /install the package iptables or nftables/);
   machine.missingPrograms.add('ip');
-  assert.match((await scout.look()).bridgeProblem, /install the package iproute2/);
+  assert.match((await detector.detect()).bridgeProblem, /install the package iproute2/);
   machine.isRoot = false;
-  assert.equal((await scout.look()).bridgeProblem, 'the agent does not run as root');
+  assert.equal((await detector.detect()).bridgeProblem, 'the agent does not run as root');
 });
 
 test('networks of the operator are found; a file that is no use is told of, and harms no other', async (t) => {
@@ -30,7 +30,7 @@ test('networks of the operator are found; a file that is no use is told of, and 
   const { cniNetworks, problems } = await new NetworkDetector(
     { cniPath: '', cniConfigDir: dir },
     machine,
-  ).look();
+  ).detect();
   assert.deepEqual(cniNetworks, ['lan']);
   assert.match(
     problems.join('\n'),
@@ -40,8 +40,8 @@ test('networks of the operator are found; a file that is no use is told of, and 
 
 test('versions are those of the plugins, or of the protocol where a distribution has left them out', async (t) => {
   const machine = await FakeNetworkMachine.create(t);
-  const scout = new NetworkDetector({ cniPath: machine.cniPath, cniConfigDir: '' }, machine);
-  assert.equal((await scout.versions())['bridge'], 'v1.1.1');
+  const detector = new NetworkDetector({ cniPath: machine.cniPath, cniConfigDir: '' }, machine);
+  assert.equal((await detector.versions())['bridge'], 'v1.1.1');
   assert.equal(
     pluginVersion('CNI bridge plugin v1.6.2-rc1\nCNI protocol versions supported: 0.4.0'),
     'v1.6.2-rc1',

@@ -5,7 +5,7 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { findPlugin, cniPluginDirectories } from './plugin-folders.ts';
+import { cniPluginDirectories, findPlugin } from './plugin-directories.ts';
 
 test('cni_path is a list; the first folder with the plugin counts, and the usual ones come last', async (t) => {
   const directories = await Promise.all(['a', 'b'].map((name) => mkdtemp(join(tmpdir(), `serai-${name}-`))));

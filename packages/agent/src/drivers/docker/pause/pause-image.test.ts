@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { systemClock } from '#base';
-import { pauseImage, readPauseBinary } from './pause-program.ts';
+import { pauseImage, readPauseBinary } from './pause-image.ts';
 
 /** Runs it until it sleeps in a call to the kernel, then ends it. */
 async function sleeps(t: TestContext, arch: string, emulator: readonly string[]): Promise<void> {

@@ -2,12 +2,12 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { deniedPrivilegeRequest, privilegeRequests } from './wishes.ts';
+import { deniedPrivilegeRequest, privilegeRequests } from './privilege-requests.ts';
 
 type Config = Readonly<Record<string, unknown>>;
 const denied = (Driver: string, Config: Config, Attributes: Readonly<Record<string, string>> = {}) => {
   const request = deniedPrivilegeRequest(privilegeRequests({ Driver, Config }), { Attributes });
-  return request && `${request.asked} | ${request.setting}`;
+  return request && `${request.description} | ${request.setting}`;
 };
 /** Of a Serai client with the defaults of its drivers. */
 const usual = { 'driver.docker.caps': 'CHOWN,KILL', 'driver.exec.caps': 'chown,kill' };

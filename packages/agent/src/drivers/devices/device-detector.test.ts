@@ -5,7 +5,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { nullLogger } from '#base';
 import type { DeviceHost } from './device.ts';
-import { DeviceDetector } from './device-scout.ts';
+import { DeviceDetector } from './device-detector.ts';
 
 const card = (vendor: string, model: string, bus: string): Record<string, string> => ({
   vendor: `${vendor}\n`,

@@ -4,7 +4,7 @@
 
 import { existsSync, readlinkSync, statSync } from 'node:fs';
 import { AppError, type Clock, type Logger } from '#base';
-import type { NetworkNamespaceManager, NetworkNamespace } from '../../contract.ts';
+import type { NetworkNamespace, NetworkNamespaceManager } from '../../contract.ts';
 import { pauseContainerName } from '../config/permissions.ts';
 import type { DockerPluginConfig } from '../config/plugin-config.ts';
 import type { Containers } from '../container/containers.ts';
@@ -15,7 +15,7 @@ import { loadImage } from '../image/image-archive.ts';
 import { ImagePuller } from '../image/image-puller.ts';
 import { parseImage } from '../image/image-reference.ts';
 import type { ImageStore } from '../image/image-store.ts';
-import { pauseNetworkPath, pauseImage, pausePath } from './pause-program.ts';
+import { pauseImage, pauseNetworkPath, pausePath } from './pause-image.ts';
 
 /** Shown by `docker images`. The agent never looks its image up by this tag, which others can move. */
 const ownTag = { repo: 'serai/pause', tag: '3' };
@@ -61,7 +61,8 @@ export class PauseContainers implements NetworkNamespaceManager {
   async adopt({ allocId, hostname, path }: AdoptRequest): Promise<NetworkNamespace | null> {
     const { engine, log } = this.#deps;
     try {
-      if ((await engine.info()).isPodman) throw new AppError('unsupported', 'Podman creates its own network namespaces');
+      if ((await engine.info()).isPodman)
+        throw new AppError('unsupported', 'Podman creates its own network namespaces');
       const id = await this.#start(await this.#makeImage(), {
         allocId,
         hostname,
@@ -149,7 +150,8 @@ export class PauseContainers implements NetworkNamespaceManager {
   async #untilIn(path: string, pid: number): Promise<void> {
     const wanted = `net:[${statSync(path).ino}]`;
     for (let looks = 0; readlinkSync(`/proc/${pid}/ns/net`) !== wanted; looks++) {
-      if (looks === adoptLooks) throw new AppError('timeout', 'the pause container did not enter the network namespace');
+      if (looks === adoptLooks)
+        throw new AppError('timeout', 'the pause container did not enter the network namespace');
       await this.#deps.clock.sleep(adoptPauseMs);
     }
   }
@@ -191,7 +193,7 @@ export class PauseContainers implements NetworkNamespaceManager {
       timeoutMs,
       stallTimeoutMs: this.#plugin.pull_activity_timeout,
       signal: new AbortController().signal,
-      tell: () => {},
+      report: () => {},
     });
     return image.name;
   }

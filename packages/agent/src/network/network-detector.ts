@@ -3,8 +3,8 @@
 
 import { bridgePlugins } from './bridge-network.ts';
 import { readCniNetworks } from './cni/network-files.ts';
-import { listPlugins, missingPlugins, cniPluginDirectories } from './cni/plugin-folders.ts';
-import type { NetworkHost } from './machine.ts';
+import { cniPluginDirectories, listPlugins, missingPlugins } from './cni/plugin-directories.ts';
+import type { NetworkHost } from './network-host.ts';
 
 /** The network modes that this host can provide to allocations. */
 export interface NetworkSupport {
@@ -32,7 +32,7 @@ export class NetworkDetector {
     this.#machine = machine;
   }
 
-  async look(): Promise<NetworkSupport> {
+  async detect(): Promise<NetworkSupport> {
     const directories = cniPluginDirectories(this.#options.cniPath);
     const plugins = await listPlugins(directories);
     const { networks, problems } = await readCniNetworks(this.#options.cniConfigDir);
@@ -79,10 +79,10 @@ export function pluginVersion(said: string): string {
 
 async function machineProblem(machine: NetworkHost): Promise<string | undefined> {
   if (!machine.isRoot) return 'the agent does not run as root';
-  if (!(await machine.hasProgram('ip'))) return 'the "ip" command is missing: install the package iproute2';
-  if (!(await machine.hasProgram('nsenter')))
+  if (!(await machine.hasCommand('ip'))) return 'the "ip" command is missing: install the package iproute2';
+  if (!(await machine.hasCommand('nsenter')))
     return 'the "nsenter" command is missing: install the package util-linux';
-  if (!(await machine.hasProgram('iptables-restore')) && !(await machine.hasProgram('nft')))
+  if (!(await machine.hasCommand('iptables-restore')) && !(await machine.hasCommand('nft')))
     return 'iptables and nft are missing: install the package iptables or nftables';
   return (await lacksBridges(machine)) ? 'the kernel has no module "bridge"' : undefined;
 }

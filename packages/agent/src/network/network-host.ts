@@ -3,8 +3,8 @@
 
 import { access, readdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { commandSearchPath, type RunHostCommand, runHostCommand } from './host-command.ts';
 import { isNamespace } from './namespaces.ts';
-import { commandSearchPath, type RunHostCommand, runHostCommand } from './program.ts';
 
 /** The host commands and kernel files that allocation networking uses. */
 export interface NetworkHost {
@@ -15,7 +15,7 @@ export interface NetworkHost {
   readonly set: (path: string, value: string) => Promise<void>;
   readonly isNamespace: (path: string) => Promise<boolean>;
   readonly exists: (path: string) => Promise<boolean>;
-  readonly hasProgram: (name: string) => Promise<boolean>;
+  readonly hasCommand: (name: string) => Promise<boolean>;
   /** Whether a process with this name is running. */
   readonly isRunning: (name: string) => Promise<boolean>;
   /** Whether the agent may create namespaces. */
@@ -29,7 +29,7 @@ export const networkHost: NetworkHost = {
   set: (path, value) => writeFile(path, value),
   isNamespace,
   exists,
-  hasProgram: async (name) => {
+  hasCommand: async (name) => {
     const found = await Promise.all(commandSearchPath().map((directory) => exists(join(directory, name))));
     return found.includes(true);
   },

@@ -1,15 +1,16 @@
 // SPDX-License-Identifier: MPL-2.0
 // Compares the servers' list of this node's allocations with those that run here. Pure.
 
-/** Allocations by id with the index of the last change that matters to a client (AllocModifyIndex). */
+/** Each allocation's AllocModifyIndex, by ID. */
 export type AllocIndexes = ReadonlyMap<string, number>;
 
+/** The differences between the servers' list of a node's allocations and the client's, as allocation IDs. */
 export interface AllocDiff {
-  /** on the list but not here: fetch and start */
+  /** New on the list, to be fetched and started. */
   readonly added: readonly string[];
-  /** changed since we fetched them: fetch and update */
+  /** Changed since they were fetched. */
   readonly updated: readonly string[];
-  /** not on the list any more: the servers forgot them, so stop and remove */
+  /** No longer on the list, to be stopped and removed. */
   readonly removed: readonly string[];
   readonly unchanged: readonly string[];
 }

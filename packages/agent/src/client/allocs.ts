@@ -22,7 +22,7 @@ export interface AllocsDependencies
   readonly store: AllocStore;
   readonly log: Logger;
   readonly readDisk: ReadDisk;
-  /** another agent runs with this node's identity, and keeps it */
+  /** Whether another agent is registered with this node's identity. */
   readonly isHeldElsewhere: () => boolean;
   readonly sync: {
     update(alloc: Allocation, urgent: boolean): void;
@@ -30,15 +30,16 @@ export interface AllocsDependencies
   };
 }
 
+/** Manages the runners of all allocations on this node. */
 export class Allocs implements NeighbourAllocs {
   readonly #options: AllocsOptions;
   readonly #deps: AllocsDependencies;
   readonly #runners = new Map<string, AllocRunner>();
-  /** being destroyed; still on disk */
+  /** Removals in progress. */
   readonly #destroying = new Map<string, Promise<void>>();
-  /** on the servers' list but ended and removed here: id to AllocModifyIndex. Must not start again. */
+  /** AllocModifyIndex by ID of garbage-collected allocations that the servers still list. They must not start again. */
   readonly #collected = new Map<string, number>();
-  /** by id of the allocation that had the disk */
+  /** Migration tokens, by the ID of the allocation whose disk they grant access to. */
   readonly #diskTokens = new Map<string, string>();
   #stopped = false;
 
@@ -54,14 +55,14 @@ export class Allocs implements NeighbourAllocs {
     return [...this.#runners.values()];
   }
 
-  /** @throws AppError with Nomad's text when it is not here. */
+  /** Returns an allocation's runner. @throws AppError with Nomad's message if it is not on this node */
   get(allocId: string): AllocRunner {
     const runner = this.#runners.get(allocId);
     if (!runner) throw new AppError('not-found', `unknown allocation ID "${allocId}"`);
     return runner;
   }
 
-  /** Goes on with what ran before the client was restarted, and tells the servers how it stands. */
+  /** Restores the allocations from before an agent restart, and reports their status. */
   async restore(): Promise<void> {
     const { records } = await this.#deps.store.load();
     await checkAllocRoot(this.#options, records);
@@ -106,26 +107,26 @@ export class Allocs implements NeighbourAllocs {
     }
   }
 
-  /** The tasks run elsewhere under the same ids: here they end, and begin again when this node is ours after all. */
+  /** Stops all tasks because another agent runs them under the same IDs. They restart if this agent regains the node. */
   suspend(): void {
     for (const { tasks } of this.#runners.values()) for (const task of tasks.values()) task.suspend();
   }
 
-  /** The servers lost sight of this node: each allocation is reported again, also when nothing has changed. */
+  /** Reports every allocation again, even if unchanged, after the servers lost contact with this node. */
   tellAll(): void {
     for (const runner of this.#runners.values()) this.#tellAgain(runner);
   }
 
   /**
-   * The servers are back at an earlier state. What has ended and was removed here is looked at anew: they may want it
-   * stopped, and never heard that it was.
+   * Handles a restore of the servers' state. Garbage-collected allocations are fetched again, since the servers may no
+   * longer know that they stopped.
    */
   rewind(): void {
     this.#collected.clear();
     this.tellAll();
   }
 
-  /** Removes what is left of an allocation that ended, but remembers that it did. */
+  /** Garbage collects a finished allocation, and remembers it so that it is not started again. */
   async collect(allocId: string): Promise<void> {
     const runner = this.#runners.get(allocId);
     if (!runner) return;
@@ -133,7 +134,7 @@ export class Allocs implements NeighbourAllocs {
     await this.#destroy(allocId);
   }
 
-  /** Ends it and removes all traces. A failure is logged; the collector tries again. */
+  /** Stops an allocation and removes its files. A failure is logged, and the garbage collector retries. */
   #destroy(allocId: string): Promise<void> {
     const runner = this.#runners.get(allocId);
     const running = this.#destroying.get(allocId);
@@ -170,7 +171,7 @@ export class Allocs implements NeighbourAllocs {
     await Promise.all(this.runners().map((runner) => this.#destroy(runner.id)));
   }
 
-  /** Its tasks run, or will. */
+  /** Whether an allocation is running or about to run. */
   isAlive(allocId: string): boolean {
     return this.#runners.get(allocId)?.isOver === false;
   }
@@ -194,7 +195,7 @@ export class Allocs implements NeighbourAllocs {
   }
 
   #start(alloc: Allocation): void {
-    // it ended in a former life of this client, and its state was removed
+    // It finished before an agent restart, and its state was removed.
     if (isClientTerminal(alloc)) {
       this.#collected.set(alloc.ID, alloc.AllocModifyIndex);
       return;
@@ -221,7 +222,7 @@ export class Allocs implements NeighbourAllocs {
   }
 
   #onUpdate(runner: AllocRunner, urgent: boolean): void {
-    // found again after the servers had said so
+    // A task may have been recovered after the servers reported the conflict.
     if (this.#deps.isHeldElsewhere()) this.suspend();
     this.#deps.sync.update(allocUpdateOf(runner), urgent);
   }

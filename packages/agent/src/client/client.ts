@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The client as a whole: builds its parts, starts them in order and stops them in reverse.
+// The client's composition root: builds its components, starts them in order and stops them in reverse.
 
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -47,7 +47,7 @@ import { buildVaults, clientFingerprinters } from './vault/build-vaults.ts';
 import { openVolumes } from './volumes/open.ts';
 import type { CsiVolumes } from './volumes/open-csi.ts';
 
-/** The parts that exist while the client runs. */
+/** The components that exist while the client runs. */
 interface Parts {
   readonly identity: NodeIdentity;
   readonly meta: DynamicMeta;
@@ -65,6 +65,7 @@ interface Parts {
   readonly publisher: StatsPublisher;
 }
 
+/** The client role of an agent: registers the node, and runs the allocations that are placed on it. */
 export class Client {
   #options: ClientOptions;
   readonly #deps: ClientDependencies;
@@ -100,7 +101,7 @@ export class Client {
     this.#taskApi = serve && new TaskApi({ serve, log: this.#log.child('task_api') });
   }
 
-  /** Resolves when tasks of a former life are taken over and the loops run; the servers need not be there yet. */
+  /** Restores existing allocations and starts the background loops. It does not wait for the servers. */
   async start(): Promise<void> {
     const { stateDir, allocDir } = this.#options;
     this.#startedMs = this.#deps.clock.nowMs();
@@ -134,7 +135,7 @@ export class Client {
     this.#work.run('disconnect check', (signal) => watchSilence(watched, signal));
   }
 
-  /** `stop` will end all tasks and remove their directories. What the servers still want starts anew with the next client. */
+  /** Makes `stop` kill all tasks and remove their directories. Allocations that are still wanted restart with the next client. */
   endTasksOnStop(): void {
     this.#endsTasks = true;
   }
@@ -147,11 +148,11 @@ export class Client {
   get nodeId(): string {
     return this.#running.identity.nodeId;
   }
-  /** As registered. */
+  /** The node as it is registered. */
   get node(): Node {
     return must(this.#node, 'node of the client');
   }
-  /** Shows the servers that a call is this node's own. Resolves once they know the node. */
+  /** Returns the node's secret for authenticating calls, once the node is registered. */
   async secret(signal: AbortSignal): Promise<string> {
     await this.#running.registration.untilRegistered(signal);
     return this.node.SecretID;
@@ -159,18 +160,18 @@ export class Client {
   get status(): RegistrationStatus {
     return this.#running.registration.status;
   }
-  /** Says to the servers that this node is here, so that they can call it over a connection just made. */
+  /** Sends a heartbeat now, so that the servers can reach this node over a new connection. */
   announce(): void {
     this.#parts?.registration.announce();
   }
-  /** The agent's configuration was read again: the servers are told what it changes of the node. */
+  /** Applies a reloaded configuration, and registers any resulting changes to the node. */
   async reloaded({ vaults, options }: ClientOptions, how: { changesDrivers: boolean }): Promise<void> {
     this.#vaults.configure(vaults);
     this.#options = { ...this.#options, options };
     if ((this.#deps.isHttps?.() ?? false) !== this.#node?.TLSEnabled) this.#nodeChanged();
     if (how.changesDrivers) await this.#parts?.fingerprints.driversChanged();
   }
-  /** For a client of Nomad that shows the token; undefined: it is none of this allocation. */
+  /** Streams an allocation's ephemeral disk to a Nomad client. Returns undefined if the migration token is invalid. */
   movedDisk(allocId: string, token: string): AsyncIterable<Uint8Array> | undefined {
     if (!isMigrateToken(token, allocId, this.node.SecretID)) return undefined;
     const { dir, tasks } = this.#running.allocs.get(allocId);
@@ -183,7 +184,7 @@ export class Client {
     return this.#running.hostStats.latest();
   }
 
-  /** Serves this node's calls on a router: the one that servers reach over our connection, and the local one. */
+  /** Registers the client's RPC endpoints on a router. */
   register(router: Router): void {
     registerClient(router, {
       ...this.#deps,
@@ -387,7 +388,7 @@ export class Client {
     );
   }
 
-  /** Once the servers have said what belongs here: ends what does not. */
+  /** Removes orphaned tasks and networks after the first allocation list from the servers. */
   #sweepOnce(allocs: Allocs): void {
     if (this.#swept) return;
     this.#swept = true;

@@ -20,6 +20,7 @@ export function silenceLimitMs(alloc: Allocation): number | undefined {
   return limit === null || limit <= 0 ? undefined : limit / nsPerMs;
 }
 
+/** Whether an allocation must stop after the client has been disconnected for `silentMs`. */
 export function mustStop(alloc: Allocation, silentMs: number): boolean {
   const limitMs = silenceLimitMs(alloc);
   return limitMs !== undefined && silentMs > limitMs;

@@ -5,7 +5,7 @@
 // Must not know about the server's state, the HTTP layer or how a driver starts a process. It runs on one event loop
 // without locks: operations on one allocation run in order, and allocations are independent of each other.
 
-// Its parts that speak to the servers, for the simulation of whole clusters: they touch no disk and no process.
+// Some components that only talk to the servers are exported for the cluster simulation. They use no disk or process.
 export { type HealthPolicy, healthPolicyOf, healthVerdict } from './alloc-runner/health-verdict.ts';
 export { Client } from './client.ts';
 export { buildConsul } from './consul/build-consul.ts';

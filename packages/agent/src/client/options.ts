@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What the composition root hands to the client: compiled configuration and the things it works with.
+// The options and dependencies that the agent passes to the client.
 
 import type { Socket } from 'node:net';
 import type { Clock, Logger, Metrics, Random, Secret } from '#base';
@@ -16,11 +16,12 @@ import type { HostReader } from './host/host-reader.ts';
 import type { AskNode } from './task/disk-reader.ts';
 import { defaultTemplateSettings, type TemplateSettings } from './templates/settings.ts';
 
+/** A `host_network` block of the client's configuration. */
 export interface HostNetworkOptions {
-  /** addresses inside this network belong to it; empty: by interface */
+  /** Selects addresses by network. If empty, `interface` selects them. */
   readonly cidr: string;
   readonly interface: string;
-  /** like "22,80,8500-8600" */
+  /** For example "22,80,8500-8600". */
   readonly reservedPorts: string;
 }
 
@@ -30,84 +31,83 @@ export interface ReservedOptions {
   readonly cores: readonly number[];
   readonly memoryMb: number;
   readonly diskMb: number;
-  /** like "22,80,8500-8600" */
+  /** For example "22,80,8500-8600". */
   readonly ports: string;
 }
 
+/** Settings of the client's garbage collection of finished allocations. */
 export interface GcOptions {
-  /** between two looks at disk and number of allocations */
+  /** Interval between checks. */
   readonly intervalMs: number;
-  /** terminal allocations go when the disk of allocDir is fuller than this */
+  /** Collects when the allocation disk is fuller than this. */
   readonly diskUsagePercent: number;
   readonly inodeUsagePercent: number;
-  /** … or when more allocations than this are kept */
+  /** Collects when there are more allocations than this. */
   readonly maxAllocs: number;
-  /** destroyed at the same time */
+  /** Number of allocations that are destroyed concurrently. */
   readonly parallelDestroys: number;
 }
 
+/** The configuration of an agent's client role. */
 export interface ClientOptions {
   readonly region: string;
   readonly datacenter: string;
-  /** Name of the node; empty: the host name. */
+  /** Empty for the host name. */
   readonly nodeName: string;
   readonly nodeClass: string;
   readonly nodePool: string;
   readonly meta: Readonly<Record<string, string>>;
   /** `host:port` where this agent's HTTP API can be reached */
   readonly httpAddr: string;
-  /** the region has a catalog of services; left out: none */
+  /** Whether the region has the built-in Consul-compatible catalog. */
   readonly catalog?: boolean | undefined;
   /** Serai's own version, e.g. "0.1.0" */
   readonly version: string;
 
-  /** absolute; node id, secret and what is needed to re-attach to tasks. Made with mode 0700. */
+  /** Absolute path for the node's ID, its secret and the state of its tasks. It is created with mode 0700. */
   readonly stateDir: string;
-  /** absolute; one directory per allocation */
+  /** Absolute path under which each allocation gets a directory. */
   readonly allocDir: string;
 
   readonly reserved: ReservedOptions;
-  /** 0: as detected */
+  /** This and the next three override detected values, unless 0. */
   readonly cpuTotalComputeMhz: number;
-  /** 0: as detected */
   readonly memoryTotalMb: number;
-  /** 0: as detected */
   readonly diskTotalMb: number;
-  /** 0: as detected */
   readonly diskFreeMb: number;
-  /** cores that tasks may reserve; null: all */
+  /** The cores that tasks may reserve. Null for all. */
   readonly reservableCores: readonly number[] | null;
 
-  /** empty: the interface of the default route */
+  /** Empty for the default route's interface. */
   readonly networkInterface: string;
-  /** Mbit/s; 0: as the interface says, else 1000 */
+  /** Overrides the interface's speed, unless 0. */
   readonly networkSpeedMbits: number;
   readonly hostNetworks: Readonly<Record<string, HostNetworkOptions>>;
   readonly hostVolumes: Readonly<Record<string, HostVolumeOptions>>;
-  /** absolute; volumes that are made on request. '': beside `allocDir` */
+  /** Absolute path for dynamic host volumes. Empty for a sibling of `allocDir`. */
   readonly hostVolumesDir: string;
-  /** absolute; programs that make volumes. '': beside `allocDir` */
+  /** Absolute path of the host volume plugins. Empty for a sibling of `allocDir`. */
   readonly hostVolumePluginDir: string;
   readonly minDynamicPort: number;
   readonly maxDynamicPort: number;
   readonly networks: Omit<NetworkOptions, 'stateDir'>;
   readonly cgroupParent: string;
 
-  /** nobody may run programs beside tasks of this node */
+  /** Disables exec sessions in this node's tasks. */
   readonly disableRemoteExec: boolean;
-  /** a task's kill_timeout is cut down to this */
+  /** Upper bound of a task's `kill_timeout`. */
   readonly maxKillTimeoutMs: number;
-  /** jobs with services of provider nomad may be placed here */
+  /** Whether services with the provider `nomad` may be placed here. */
   readonly nomadServiceDiscovery: boolean;
-  /** the `options` map: allow and deny lists of drivers and fingerprints, user.denylist, … */
+  /** The `options` map, with keys such as `driver.allowlist` and `user.denylist`. */
   readonly options: Readonly<Record<string, string>>;
-  /** introduces the node to servers that do not know it; null: the file `intro_token.jwt` in stateDir, if it is there */
+  /** The introduction token for a new node. If null, `intro_token.jwt` in `stateDir` is used if it exists. */
   readonly introToken: Secret | null;
   readonly gc: GcOptions;
   readonly templates: TemplateSettings;
-  /** those that are enabled */
+  /** The enabled Vault clusters. */
   readonly vaults: readonly ClientVaultOptions[];
-  /** secrets without a lease are read again after so long */
+  /** Refresh interval of Vault secrets without a lease. */
   readonly vaultDefaultLeaseMs: number;
 
   /** Dev mode: first heartbeat at once, link-local addresses and loopback allowed. */
@@ -115,7 +115,7 @@ export interface ClientOptions {
   /** Kill all tasks and remove their directories when the client stops (dev mode). */
   readonly destroyAllocsOnStop: boolean;
 
-  /** period of the gauges and of the statistics behind them */
+  /** Interval at which statistics are sampled and gauges are published. */
   readonly collectionIntervalMs: number;
   readonly publishAllocationMetrics: boolean;
   readonly publishNodeMetrics: boolean;
@@ -124,47 +124,48 @@ export interface ClientOptions {
 /** Drivers by name. The drivers module's registry has this shape. */
 export interface TaskDrivers {
   readonly names: readonly string[];
-  /** @throws AppError when there is no such driver on this client. */
+  /** Returns a driver. @throws AppError if this client has none with that name */
   get(name: string): TaskDriver;
 }
 
+/** The services that the agent provides to the client. */
 export interface ClientDependencies {
-  /** to the servers: in process on a server agent, dialled on a client-only agent */
+  /** Calls the servers: in process on a server agent, and over the network otherwise. */
   readonly rpc: RpcCaller;
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Logger;
   readonly metrics: Metrics;
   readonly drivers: TaskDrivers;
-  /** finds processes that were started but never noted; without it only drivers end them */
+  /** Finds orphaned task processes, and runs helper commands. */
   readonly supervisor?: Pick<Supervisor, 'attach' | 'open'>;
-  /** gets what tasks name as artifacts; without it tasks that have some fail */
+  /** Downloads artifacts. Without it, tasks that have any fail. */
   readonly artifacts?: TaskDownloads;
-  /** makes networks of groups; left out: all tasks are on the network of the host */
-  readonly networkMachine?: NetworkHost;
-  /** finds what tasks can ask for with `device`; left out: there are none */
+  /** Enables group networks. Without it, all tasks use the host network. */
+  readonly networkHost?: NetworkHost;
+  /** Detects devices for `device` blocks. Without it, the node has none. */
   readonly devices?: DeviceSource;
-  /** whether the agent's HTTP port speaks TLS at the moment; left out: it does not */
+  /** Whether the agent's HTTP port currently uses TLS. Defaults to false. */
   readonly isHttps?: () => boolean;
-  /** gets connections of tasks to the agent's HTTP API; without it tasks have none */
+  /** Serves a Task API connection. Without it, tasks get no socket. */
   readonly serveTask?: (socket: Socket) => void;
-  /** the server of this agent vouches for its client; left out: there is none */
+  /** Issues an introduction token, on an agent that is also a server. */
   readonly introduce?: (node: { readonly name: string; readonly pool: string }) => string;
-  /** addresses of the region's servers, from their answers; for a caller that dials them */
+  /** Receives the server addresses that the servers report. */
   readonly onServers?: (addresses: readonly string[]) => void;
   /** Renders the templates of tasks. Without it, a template that contains actions fails. */
   readonly templateEvaluator?: TemplateEvaluator;
-  /** where services of provider consul are registered; left out: in our own catalog */
+  /** An external Consul for services with the provider `consul`. Without it, they go to the built-in catalog. */
   readonly consul?: ClientConsul;
-  /** with which templates ask our own catalog; left out: as everybody may */
+  /** Returns the token with which templates query the built-in catalog. Without it, they are anonymous. */
   readonly catalogToken?: () => string;
-  /** opens the way to a vault; left out: over HTTP */
+  /** Creates the client for a Vault cluster. Defaults to HTTP. */
   readonly connectVault?: (server: VaultServer) => VaultCaller;
-  /** how to look at this machine; left out: the real one */
+  /** Defaults to the real host. */
   readonly host?: HostReader;
-  /** what the agent shows of itself; left out: nothing */
+  /** The agent's logs, profiles and host data, for the `Agent.*` endpoints. */
   readonly insight?: AgentInsight;
-  /** the way to other nodes, for disks of clients of Nomad */
+  /** Sends HTTP requests to other nodes, for migrating ephemeral disks from Nomad clients. */
   readonly askNode?: AskNode;
 }
 

@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { AppError, type Logger } from '#base';
 import type { Supervisor } from '#supervisor';
 
+/** Finds and kills task processes that no known allocation owns. */
 export class Orphans {
   readonly #supervisor: Pick<Supervisor, 'attach'> | undefined;
   readonly #log: Logger;
@@ -19,7 +20,7 @@ export class Orphans {
     this.#log = dependencies.log;
   }
 
-  /** Ends what runs from a task's private directory; true: something did. */
+  /** Kills the process that runs from a task's state directory. Returns whether there was one. */
   async reap(taskStateDir: string): Promise<boolean> {
     if (!this.#supervisor) return false;
     const process = await this.#supervisor.attach(taskStateDir).catch((error: unknown) => {
@@ -29,7 +30,7 @@ export class Orphans {
     if (!process) return false;
     const runs = process.isRunning();
     if (runs) {
-      this.#log.warn('ending a process that no allocation knows', { pid: process.pid, dir: taskStateDir });
+      this.#log.warn('killing an orphaned task process', { pid: process.pid, dir: taskStateDir });
       await process.kill();
     }
     process.release();
@@ -37,12 +38,12 @@ export class Orphans {
   }
 
   /**
-   * The same for all allocations that are not known; their private directories go, too. Returns how many tasks ran.
+   * Kills the tasks of all unknown allocations and removes their state directories. Returns how many were running.
    */
   async sweep(root: string, isKnown: (allocId: string) => boolean): Promise<number> {
     let ended = 0;
     for (const allocId of await readdir(root)) {
-      // asked for each anew: allocations arrive meanwhile
+      // Checked for each one, since allocations may arrive meanwhile.
       if (isKnown(allocId)) continue;
       for (const task of await readdir(join(root, allocId)).catch(() => []))
         if (await this.reap(join(root, allocId, task))) ended += 1;

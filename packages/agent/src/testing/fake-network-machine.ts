@@ -66,7 +66,7 @@ export class FakeNetworkMachine implements NetworkHost {
   readonly set: NetworkHost['set'] = async () => {};
   readonly isNamespace: NetworkHost['isNamespace'] = async (path) => this.namespaces.has(path);
   readonly exists: NetworkHost['exists'] = async () => true;
-  readonly hasCommand: NetworkHost['hasProgram'] = async (name) => !this.missingPrograms.has(name);
+  readonly hasCommand: NetworkHost['hasCommand'] = async (name) => !this.missingPrograms.has(name);
 
   readonly isRunning: NetworkHost['isRunning'] = async () => false;
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
-// A named step in the life of an allocation.
+// The interface of allocation hooks, which run at these points:
 //
-//   prerun (in order) → tasks run, watch beside them → prekill (in order) → tasks are stopped → postrun (reverse order)
+//   prerun (in order) → tasks run, with watch alongside → prekill (in order) → tasks are stopped → postrun (reverse order)
 
 import type { Allocation, Job, TaskGroup, TaskState } from '@serai/api';
 import type { Clock, Logger } from '#base';
@@ -11,6 +11,7 @@ import type { AllocDir } from '../task/alloc-dir.ts';
 import type { TaskHappening } from '../task/task-events.ts';
 import type { TaskPhase } from '../task/task-view.ts';
 
+/** A task's lifecycle phase and state, as allocation hooks see it. */
 export interface HookedTask {
   readonly name: string;
   readonly phase: TaskPhase;
@@ -20,37 +21,39 @@ export interface HookedTask {
 
 /** What an allocation's hooks may learn about other allocations, such as its predecessor. */
 export interface NeighbourAllocs {
-  /** Resolves when the allocation's tasks have ended; at once when it is not on this node. */
+  /** Resolves when an allocation's tasks have stopped, or immediately if it is not on this node. */
   untilTerminal(allocId: string, signal: AbortSignal): Promise<void>;
   isLocal(allocId: string): boolean;
-  /** The ephemeral disk of an allocation on another node, once its tasks have ended: a tar archive. */
+  /** Streams the ephemeral disk of an allocation on another node as a tar archive, once its tasks have stopped. */
   readDisk(allocId: string, signal: AbortSignal): AsyncIterable<Uint8Array>;
 }
 
+/** The allocation, services and callbacks that an allocation hook receives. */
 export interface AllocHookContext {
   readonly alloc: Allocation;
   readonly job: Job;
   readonly group: TaskGroup;
-  /** a task of it ran before this client started */
+  /** Whether any of its tasks ran before this client process started. */
   readonly restored: boolean;
   readonly dir: AllocDir;
   readonly neighbours: NeighbourAllocs;
   readonly clock: Clock;
   readonly log: Logger;
-  /** aborted when the allocation is over, detached, or replaced by a newer version of itself (watch) */
+  /** Aborted when the allocation finishes or is detached. For `watch`, also when a new deployment updates it. */
   readonly signal: AbortSignal;
   tasks(): readonly HookedTask[];
-  /** Resolves when the state of a task is another one. */
+  /** Resolves when a task's state changes. */
   nextChange(signal: AbortSignal): Promise<void>;
-  /** Of the services' checks that health depends on; what changes in them is a change as well. */
+  /** Returns the service checks that health depends on. Their changes also resolve `nextChange`. */
   checks(): readonly CheckHealth[];
   emit(event: TaskHappening): void;
   setHealth(healthy: boolean): void;
 }
 
+/** A named step that runs before, during or after an allocation's tasks. */
 export interface AllocHook {
   readonly name: string;
-  /** Returns what it adds. It runs again when the agent came back: what it had added is kept until it says otherwise. */
+  /** Returns additions to the allocation's setup. It runs again after an agent restart, and omitted fields keep their values. */
   prerun?(context: AllocHookContext): Promise<Partial<AllocSetup>>;
   watch?(context: AllocHookContext): Promise<void>;
   prekill?(context: AllocHookContext): Promise<void>;

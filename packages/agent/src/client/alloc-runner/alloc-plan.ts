@@ -1,23 +1,26 @@
 // SPDX-License-Identifier: MPL-2.0
 // The next steps of an allocation, from the states of its tasks. Pure: called again after each change.
 //
-//   prestart (one-shot ones must end well, sidecars must run) → main → poststart → all main ended → poststop
+//   prestart (one-shot tasks must succeed, sidecars must run) → main → poststart → all main tasks dead → poststop
 //
-// A failed task, or the end of the leader, ends all others; poststop tasks run then as well.
+// A failed task or a dead leader stops all others. Poststop tasks run in that case too.
 
 import { type TaskHappening, taskEvents } from '../task/task-events.ts';
 import type { TaskView } from '../task/task-view.ts';
 
+/** A task to start or kill. */
 export type AllocStep =
   | { readonly kind: 'start'; readonly task: string }
   | { readonly kind: 'kill'; readonly task: string; readonly event: TaskHappening | undefined };
 
+/** The state from which an allocation's next steps are planned. */
 export interface AllocView {
   readonly tasks: readonly TaskView[];
-  /** the servers want it gone, or it can't run */
+  /** Whether the allocation must stop. */
   readonly stopping: boolean;
 }
 
+/** Returns the tasks of an allocation to start or kill now, following their lifecycle order. */
 export function allocSteps({ tasks, stopping }: AllocView): AllocStep[] {
   const cause = stopping ? { event: undefined } : endCause(tasks);
   if (cause) return endSteps(tasks, cause.event);
@@ -54,7 +57,7 @@ function mains(tasks: readonly TaskView[]): readonly TaskView[] {
   return tasks.filter((task) => task.phase === 'main');
 }
 
-/** Why the other tasks must end now; undefined: they need not. */
+/** Returns why the remaining tasks must stop now, or undefined if they need not. */
 function endCause(tasks: readonly TaskView[]): { event: TaskHappening } | undefined {
   const failed = tasks.find((task) => task.failed && task.state === 'dead' && task.phase !== 'poststop');
   if (failed) return { event: taskEvents.siblingFailed(failed.name) };
@@ -64,7 +67,7 @@ function endCause(tasks: readonly TaskView[]): { event: TaskHappening } | undefi
   return undefined;
 }
 
-/** The leader ends first, then all others, then the poststop tasks run. */
+/** Stops the leader first, then the other tasks, and then starts the poststop tasks. */
 function endSteps(tasks: readonly TaskView[], event: TaskHappening | undefined): AllocStep[] {
   const others = tasks.filter((task) => task.phase !== 'poststop');
   const leader = others.find((task) => task.leader);
@@ -74,7 +77,7 @@ function endSteps(tasks: readonly TaskView[], event: TaskHappening | undefined):
   const alive = others.filter((task) => task.state !== 'dead');
   if (alive.length > 0) return alive.flatMap(kill);
   const poststop = tasks.filter((task) => task.phase === 'poststop');
-  // an allocation that never ran has nothing to clean up after
+  // An allocation that never ran has nothing to clean up.
   if (!others.some((task) => task.started)) return poststop.flatMap(kill);
   return poststop
     .filter((task) => !task.released && task.state === 'pending')

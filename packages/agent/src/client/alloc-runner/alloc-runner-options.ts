@@ -12,11 +12,11 @@ import type { AllocHook, NeighbourAllocs } from './alloc-hook.ts';
 export interface AllocRunnerOptions {
   readonly region: string;
   readonly allocDir: string;
-  /** parent of the tasks' private state */
+  /** Parent of the tasks' private state directories. */
   readonly taskStateDir: string;
   readonly maxKillTimeoutMs: number;
   readonly alloc: Allocation;
-  /** of a former life of this client */
+  /** The stored state from before an agent restart, if any. */
   readonly record: AllocRecord | undefined;
 }
 
@@ -37,10 +37,10 @@ export interface AllocRunnerDependencies
   readonly store: AllocStore;
   readonly neighbours: NeighbourAllocs;
   readonly services: ServiceBook;
-  /** left out: secrets of tasks are on the disk */
+  /** Without it, task secrets are stored on disk. */
   readonly secrets?: SecretsMounts;
-  /** in the order in which they run */
+  /** In execution order. */
   readonly allocHooks: readonly AllocHook[];
-  /** the servers should hear of it; urgent: at once */
+  /** Called when there is a change to report to the servers. An urgent one is sent immediately. */
   readonly onUpdate: (urgent: boolean) => void;
 }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// One allocation on this node. Thin: the plan (alloc-plan.ts) says what to do, the task runners do it.
+// Runs one allocation on this node. alloc-plan.ts decides the steps, and the task runners carry them out.
 
 import type { Allocation, AllocDeploymentStatus, CheckQueryResult, TaskState } from '@serai/api';
 import { AppError, type Logger, Notifier, TaskSet } from '#base';
@@ -19,6 +19,7 @@ import { afterUpdate, withHealth } from './deployment-status.ts';
 import { prerun, runHooks } from './hook-runs.ts';
 import { RecordKeeper } from './record-keeper.ts';
 
+/** Runs one allocation: its hooks, tasks and services, and the persistence of its state. */
 export class AllocRunner {
   readonly id: string;
   readonly dir: AllocDir;
@@ -34,16 +35,16 @@ export class AllocRunner {
   #setup: AllocSetup;
   #alloc: Allocation;
   #deploymentStatus: AllocDeploymentStatus | null;
-  /** prerun hooks have run: the plan may be carried out */
+  /** Whether the prerun hooks have finished, so that tasks may start. */
   #ready = false;
-  /** prekill hooks have run, or are not wanted */
+  /** Whether the prekill hooks have finished, so that tasks may be killed. */
   #mayKill = false;
   #stopRequested = false;
   #stopping = false;
   #detached = false;
   #copies = 0;
   #watch = new AbortController();
-  /** aborted once it shall end: nothing more has to be waited for before */
+  /** Aborted when the allocation must stop, which cancels any setup in progress. */
   readonly #endWish = new AbortController();
 
   constructor(options: AllocRunnerOptions, dependencies: AllocRunnerDependencies) {
@@ -88,11 +89,11 @@ export class AllocRunner {
   get status(): ClientStatus {
     return this.#tasks.status;
   }
-  /** No task of it will run again. */
+  /** Whether all its tasks are dead. */
   get isOver(): boolean {
     return this.#tasks.areOver;
   }
-  /** Not begun: its predecessor still runs. */
+  /** Whether it has not started yet, typically because its predecessor still runs. */
   get isWaiting(): boolean {
     return !this.#ready && !this.isOver;
   }
@@ -115,7 +116,7 @@ export class AllocRunner {
     this.#work.run('run', (signal) => this.#run(signal));
   }
 
-  /** What the server says now: wanted gone, or changed in place. */
+  /** Applies an update from the servers: a stop, or an in-place change. */
   update(alloc: Allocation): void {
     const before = this.#alloc;
     this.#alloc = alloc;
@@ -129,19 +130,19 @@ export class AllocRunner {
     this.#advance();
   }
 
-  /** The servers had lost sight of it, and see it again: its tasks' histories say so. */
+  /** Adds a "reconnected" event to the running tasks. */
   noteReconnected(): void {
     for (const task of this.#tasks.all) if (task.isRunning) task.addEvent(taskEvents.reconnected());
   }
 
-  /** Ends all tasks, whatever the servers want. */
+  /** Stops all tasks, regardless of the desired status. */
   stop(): void {
     this.#stopRequested = true;
     this.#endWish.abort();
     this.#advance();
   }
 
-  /** Leaves the tasks alone and ends everything here. */
+  /** Shuts the runner down and leaves its tasks running. */
   async detach(): Promise<void> {
     this.#detached = true;
     this.#watch.abort();
@@ -150,7 +151,7 @@ export class AllocRunner {
     await this.#work.stop();
   }
 
-  /** Ends all tasks at once, poststop ones as well, then removes directories and state. */
+  /** Kills all tasks, including poststop ones, and removes the allocation's directories and state. */
   async destroy(): Promise<void> {
     this.#endWish.abort();
     this.#stopRequested = true;
@@ -164,12 +165,12 @@ export class AllocRunner {
     await this.#deps.store.remove(this.id);
   }
 
-  /** Another node takes over its data: until it has all of it this one stays. */
+  /** Whether another node is copying its ephemeral disk, which blocks garbage collection. */
   get isBeingCopied(): boolean {
     return this.#copies > 0;
   }
 
-  /** What moves to another node, once it has ended where that is asked for: a tar archive. */
+  /** Streams the ephemeral disk as a tar archive. With `ended`, it first waits for the tasks to stop. */
   async *copyDisk({ ended, signal }: { ended: boolean; signal: AbortSignal }): AsyncGenerator<Buffer> {
     this.#copies += 1;
     try {
@@ -187,9 +188,9 @@ export class AllocRunner {
     }
   }
 
-  // ── what users ask for ──────────────────────────────────────────────────────────────────────────────────────────
+  // ── user requests ───────────────────────────────────────────────────────────────────────────────────────────────
 
-  /** Starts tasks again: one, those that run (name ""), or all in their order. */
+  /** Restarts one task, the running tasks (empty name), or with `all` every task in lifecycle order. */
   restart(taskName: string, all: boolean): void {
     if (all) {
       if (this.isOver || this.#stopping) throw new AppError('invalid', 'Allocation is not running');
@@ -199,7 +200,7 @@ export class AllocRunner {
     this.#tasks.restart(taskName);
   }
 
-  /** To one task, or to all that run (name ""). */
+  /** Signals one task, or all running tasks if the name is empty. */
   async signal(taskName: string, signal: string): Promise<void> {
     await this.#tasks.signal(taskName, signal);
   }
@@ -262,7 +263,7 @@ export class AllocRunner {
     this.#work.run(`task ${task.name}`, () => task.run());
   }
 
-  /** Looks at all tasks and carries out the next steps. */
+  /** Plans and carries out the next steps. */
   #advance(): void {
     if (!this.#ready || this.#detached) return;
     const wanted = this.#stopRequested || isServerTerminal(this.#alloc);
@@ -305,7 +306,7 @@ export class AllocRunner {
   async #onTaskChange(urgent: boolean): Promise<void> {
     if (this.#detached) return;
     this.#changed.notify();
-    // steps first: a kill of siblings must not wait for the disk
+    // Advance first, so that killing sibling tasks does not wait for the disk.
     if (urgent) this.#advance();
     try {
       await this.#keeper.save();

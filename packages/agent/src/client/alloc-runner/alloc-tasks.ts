@@ -11,6 +11,7 @@ import type { HookedTask } from './alloc-hook.ts';
 import { type AllocStep, isOver } from './alloc-plan.ts';
 import { type ClientStatus, clientStatusOf } from './client-status.ts';
 
+/** The task runners of one allocation, with operations on all of them. */
 export class AllocTasks {
   readonly byName: ReadonlyMap<string, TaskRunner>;
 
@@ -24,7 +25,7 @@ export class AllocTasks {
   get views(): readonly TaskView[] {
     return this.all.map((task) => task.view);
   }
-  /** None will run again. */
+  /** Whether all tasks are dead. */
   get areOver(): boolean {
     return isOver(this.views);
   }
@@ -37,7 +38,7 @@ export class AllocTasks {
   get records(): Record<string, TaskRecord> {
     return Object.fromEntries(this.all.map((task) => [task.name, task.record]));
   }
-  /** As hooks see them. */
+  /** The tasks as allocation hooks see them. */
   get hooked(): readonly HookedTask[] {
     return this.all.map((task) => {
       const { name, phase, sidecar } = task.view;
@@ -45,14 +46,14 @@ export class AllocTasks {
     });
   }
 
-  /** @throws AppError with Nomad's text */
+  /** Returns a task's runner. @throws AppError with Nomad's message */
   get(name: string): TaskRunner {
     const task = this.byName.get(name);
     if (!task) throw new AppError('invalid', `Could not find task runner for task: ${name}`);
     return task;
   }
 
-  /** To those that run: one, or all of them (name ""). */
+  /** Signals one task, or all running tasks if the name is empty. */
   async signal(name: string, signal: string): Promise<void> {
     for (const task of this.#meant(name)) await task.signal(signal);
   }
@@ -62,7 +63,7 @@ export class AllocTasks {
     for (const task of this.#meant(name)) task.restart(reason);
   }
 
-  /** What happened to the allocation is in the history of each. */
+  /** Adds an event to every task that is not dead. */
   addEvent(event: TaskHappening): void {
     for (const task of this.all) if (task.state.State !== 'dead') task.addEvent(event);
   }

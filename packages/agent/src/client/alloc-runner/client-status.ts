@@ -4,6 +4,7 @@
 import type { TaskState } from '@serai/api';
 import type { TaskPhase } from '../task/task-view.ts';
 
+/** An allocation's `ClientStatus` and `ClientDescription`. */
 export interface ClientStatus {
   readonly status: 'pending' | 'running' | 'complete' | 'failed';
   readonly description: string;
@@ -36,7 +37,7 @@ export function clientStatusOf(
   }
   if (running) return said.running;
   if (pending) return said.pending;
-  // everything ended but the poststop tasks, which start in a moment: the allocation is not over
+  // Only poststop tasks remain, and they are about to start, so the allocation is not finished.
   if (waitingForStop) return dead ? said.running : said.pending;
   return said.complete;
 }

@@ -16,6 +16,7 @@ export function afterUpdate(
   return known && told ? { ...known, Canary: told.Canary } : known;
 }
 
+/** Returns an allocation's deployment status with its health set. */
 export function withHealth(
   known: AllocDeploymentStatus | null,
   {

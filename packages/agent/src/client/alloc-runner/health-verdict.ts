@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Healthy: all tasks that should be up have been up, and all checks have passed, for min_healthy_time. Pure.
+// An allocation is healthy once its long-running tasks have run, and its checks have passed, for min_healthy_time. Pure.
 
 import { type Allocation, formatDuration, type Job, type TaskGroup } from '@serai/api';
 import type { CheckHealth } from '../checks/check-runner.ts';
@@ -7,6 +7,7 @@ import type { HookedTask } from './alloc-hook.ts';
 
 const nsPerMs = 1_000_000;
 
+/** The health settings from a group's `update` or `migrate` block. */
 export interface HealthPolicy {
   readonly minHealthyNs: number;
   readonly deadlineNs: number;
@@ -27,22 +28,24 @@ export function healthPolicyOf(alloc: Allocation, job: Job, group: TaskGroup): H
   };
 }
 
+/** Whether an allocation is healthy, unhealthy, or not yet known to be either. */
 export type HealthVerdict =
   | { readonly kind: 'healthy' }
   | { readonly kind: 'unhealthy'; readonly reason: string }
-  /** ask again then, or when a task changes */
+  /** Evaluate again at that time, or when a task changes. */
   | { readonly kind: 'unknown'; readonly againAtMs: number };
 
 export interface HealthInput {
   readonly policy: HealthPolicy;
   readonly tasks: readonly Pick<HookedTask, 'name' | 'phase' | 'sidecar' | 'state'>[];
-  /** those to wait for */
+  /** The checks that must pass. */
   readonly checks: readonly CheckHealth[];
   readonly nowMs: number;
-  /** since when health is watched */
+  /** When health tracking started. */
   readonly beganMs: number;
 }
 
+/** Decides whether an allocation is healthy from its tasks, checks and deadlines. */
 export function healthVerdict({ policy, tasks, checks, nowMs, beganMs }: HealthInput): HealthVerdict {
   const failed = tasks.find(({ state }) => state.Failed);
   if (failed) return { kind: 'unhealthy', reason: 'Unhealthy because of failed task' };
@@ -70,7 +73,7 @@ function lateReason(policy: HealthPolicy, { up, passing }: { up: boolean; passin
   return `Task not running for min_healthy_time of ${formatDuration(policy.minHealthyNs)} by ${deadline}`;
 }
 
-/** One-shot tasks before, after and at the end are not expected to stay. */
+/** Whether a task is expected to keep running, unlike one-shot lifecycle tasks. */
 function isLasting({ phase, sidecar }: Pick<HookedTask, 'phase' | 'sidecar'>): boolean {
   return phase === 'main' || (phase !== 'poststop' && sidecar);
 }

@@ -5,7 +5,7 @@ import { AppError, retryOnResourceExhaustion } from '#base';
 import type { AllocSetup } from '../store/alloc-record.ts';
 import type { AllocHook, AllocHookContext } from './alloc-hook.ts';
 
-/** How long the set-up is tried again while the machine is short of something: then another node may do better. */
+/** Retries of a prerun hook while the host is out of resources. After them, the allocation fails and can be rescheduled. */
 const setupPatience = { attempts: 12, pauseMs: 5_000 };
 
 /**

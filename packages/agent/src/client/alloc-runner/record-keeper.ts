@@ -5,7 +5,7 @@ import type { Clock, Logger, TaskSet } from '#base';
 import type { AllocRecord } from '../store/alloc-record.ts';
 import type { AllocStore } from '../store/alloc-store.ts';
 
-/** Pause before state that no disk would take is written again. */
+/** Delay in milliseconds before a failed write is retried. */
 const saveAgainMs = 5_000;
 
 export interface RecordKeeperParts {
@@ -16,16 +16,17 @@ export interface RecordKeeperParts {
   readonly record: () => AllocRecord;
 }
 
+/** Writes an allocation's record to disk, and retries while that fails. */
 export class RecordKeeper {
   readonly #parts: RecordKeeperParts;
-  /** its state is not on disk, and will be written again */
+  /** Whether a retry is scheduled. */
   #unsaved = false;
 
   constructor(parts: RecordKeeperParts) {
     this.#parts = parts;
   }
 
-  /** Resolves when it is on disk. Rejects when it could not be written; then it is tried again later. */
+  /** Writes the record. On failure, it rejects and schedules a retry. */
   async save(): Promise<void> {
     try {
       await this.#parts.store.save(this.#parts.record());
@@ -35,14 +36,14 @@ export class RecordKeeper {
     }
   }
 
-  /** For those who don't wait for it. */
+  /** Writes the record in the background. */
   saveSoon(): void {
     this.save().catch((error: unknown) => {
       this.#parts.log.error('allocation state could not be stored', { error });
     });
   }
 
-  /** A full disk has room again one day; until then a new agent would not find the tasks. */
+  /** Schedules a retry. Until one succeeds, a restarted agent would not find the tasks. */
   #saveLater(): void {
     if (this.#unsaved) return;
     this.#unsaved = true;

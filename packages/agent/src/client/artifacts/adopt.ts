@@ -6,6 +6,7 @@ import { join, posix } from 'node:path';
 import { symlinkStaysInside, walkTree } from '#artifact';
 import { AppError, SafeDir, type SafeOwner, type SafeStat } from '#base';
 
+/** The source, destination and rules for moving a downloaded artifact into a task's directories. */
 export interface Adoption {
   /** Relative to the allocation directory, in a directory that only the agent can enter. */
   readonly from: string;

@@ -4,11 +4,12 @@
 
 import type { Clock } from '#base';
 
-/** After so long for the first time, then each time after three times as long. */
+/** Delay in milliseconds of the first report. Each later one comes at three times the elapsed time. */
 const firstMs = 10_000;
 const factor = 3;
 const mib = 1024 * 1024;
 
+/** The bytes of an artifact that were downloaded, and the total if known. */
 export interface Progress {
   readonly bytes: number;
   readonly totalBytes: number | null;
@@ -39,7 +40,7 @@ export function followProgress(
 }
 
 function textOf(progress: Progress | undefined): string {
-  if (!progress || progress.bytes === 0) return 'nothing has come';
+  if (!progress || progress.bytes === 0) return 'no data received';
   const { bytes, totalBytes } = progress;
   if (bytes < mib) return 'less than 1 MiB';
   return `${Math.floor(bytes / mib)}${totalBytes === null ? '' : ` of ${Math.ceil(totalBytes / mib)}`} MiB`;

@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: MPL-2.0
-// Builds the artifact downloader that a client uses.
+// The artifact downloader that a client is given.
 
 import type { ArtifactDownloader } from '#artifact';
 
+/** A client's artifact downloader and its inspection setting. */
 export interface TaskDownloads {
   readonly downloader: Pick<ArtifactDownloader, 'get'>;
-  /** links that lead out of the allocation are refused */
+  /** Whether links that point outside the allocation are rejected. */
   readonly inspect: boolean;
 }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// One check of one allocation: tries it at its interval as long as its service is offered, and keeps what it found.
+// Runs one health check of an allocation at its interval while its service is registered.
 
 import { CheckQueryResult, make } from '@serai/api';
 import type { Clock, Semaphore } from '#base';
@@ -8,12 +8,12 @@ import { askRestart, type CheckState, initialState, isAwaited, nextState } from 
 import type { PlannedCheck } from './planned-check.ts';
 import { probe, type ScriptRunner } from './probe.ts';
 
-/** Checks that are tried at the same time on a node; the others wait for their turn. */
+/** Maximum number of health checks that run concurrently on a node. Further ones wait. */
 export const maxChecksAtOnce = 64;
 
-/** What the health of an allocation needs to know of a check. */
+/** A check's contribution to its allocation's health. */
 export interface CheckHealth {
-  /** since when all is well, Unix milliseconds; undefined: it is not */
+  /** Since when it has been healthy, in Unix milliseconds. Undefined while it is not. */
   readonly healthySinceMs: number | undefined;
 }
 
@@ -21,17 +21,18 @@ export interface CheckRunnerDependencies {
   readonly clock: Clock;
   readonly slots: Semaphore;
   readonly runScript: ScriptRunner;
-  /** when the task, or the youngest of all, started; undefined: not all run */
+  /** Returns when a task, or the latest of all tasks, started. Undefined unless they are all running. */
   readonly taskStartedMs: (task: string) => number | undefined;
-  /** check_restart asks for it */
+  /** Restarts a task, as `check_restart` requires. */
   readonly restart: (task: string, reason: string) => void;
   readonly onResult: () => void;
-  /** instead of trying it ourselves */
+  /** If set, fetches the outcome from elsewhere instead of probing. */
   readonly ask?: () => Promise<CheckOutcome>;
-  /** each outcome, for others who keep the state of the check */
+  /** Receives each outcome, such as to forward it to Consul. */
   readonly onOutcome?: (outcome: CheckOutcome) => Promise<void>;
 }
 
+/** Runs one service health check periodically, tracks its state, and applies `check_restart`. */
 export class CheckRunner {
   readonly planned: PlannedCheck;
   readonly #deps: CheckRunnerDependencies;
@@ -47,7 +48,7 @@ export class CheckRunner {
     this.#state = initialState(planned.check, this.#atMs);
   }
 
-  /** undefined: the health of the allocation does not depend on it. */
+  /** The check's health, or undefined if the allocation's health does not depend on it. */
   get health(): CheckHealth | undefined {
     return isAwaited(this.planned.check) ? { healthySinceMs: this.#state.healthySinceMs } : undefined;
   }
@@ -68,7 +69,7 @@ export class CheckRunner {
     });
   }
 
-  /** In Consul's words; a check that was not tried yet is critical. */
+  /** The status in Consul's terms, in which a check that has not run yet is critical. */
   get status(): string {
     return this.#state.kind === 'pending' ? 'critical' : this.#state.kind;
   }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// From what a check found to the state it is in: thresholds, health, restarts. Pure.
+// The state machine of a health check: thresholds, health and restarts. Pure.
 
 import type { ServiceCheck } from '@serai/api';
 import {
@@ -12,18 +12,21 @@ import {
 } from '#checks';
 
 /**
+ * The status of a health check.
+ *
  * pending ──first result──▶ passing ⇄ warning ⇄ critical
  *
- * A result changes the state once it came often enough in a row.
+ * The status changes after enough consecutive identical results.
  */
 export type CheckKind = 'pending' | CheckStatus;
 
+/** A health check's status, with the counters for its thresholds and restarts. */
 export interface CheckState {
   readonly kind: CheckKind;
-  /** since when the state counts as healthy, Unix milliseconds; undefined: it does not */
+  /** Since when it has counted as healthy, in Unix milliseconds. Undefined while it does not. */
   readonly healthySinceMs: number | undefined;
   readonly streak: Streak;
-  /** states in a row that ask for a restart */
+  /** Consecutive unhealthy results that count toward `check_restart`. */
   readonly unhealthy: number;
 }
 
@@ -32,6 +35,7 @@ type Thresholds = Pick<
   'SuccessBeforePassing' | 'FailuresBeforeCritical' | 'OnUpdate' | 'InitialStatus'
 >;
 
+/** Returns a health check's state before its first result. */
 export function initialState(check: Thresholds, nowMs: number): CheckState {
   const kind = initialKind(check.InitialStatus);
   return {
@@ -46,6 +50,7 @@ function initialKind(status: string): CheckKind {
   return status === 'passing' || status === 'warning' || status === 'critical' ? status : 'pending';
 }
 
+/** Returns a health check's state after a result, applying its thresholds. */
 export function nextState(
   state: CheckState,
   outcome: Pick<CheckOutcome, 'status'>,
@@ -58,24 +63,24 @@ export function nextState(
   return { ...state, kind, streak, healthySinceMs };
 }
 
-/** Deployments wait for this; `on_update = "ignore"` is asked before (see `isAwaited`). */
+/** Whether a status satisfies a deployment. Checks with `on_update = "ignore"` are filtered out earlier. */
 function countsAsHealthy(kind: CheckKind, { OnUpdate }: Pick<ServiceCheck, 'OnUpdate'>): boolean {
   return kind === 'passing' || (kind === 'warning' && OnUpdate === 'ignore_warnings');
 }
 
-/** Does the health of an allocation depend on it? */
+/** Whether an allocation's health depends on a check. */
 export function isAwaited({ OnUpdate }: Pick<ServiceCheck, 'OnUpdate'>): boolean {
   return OnUpdate !== 'ignore';
 }
 
 export interface RestartQuestion {
   readonly check: Pick<ServiceCheck, 'CheckRestart'>;
-  /** when the task started last; undefined: it does not run at the moment */
+  /** When the task last started. Undefined while it is not running. */
   readonly taskStartedMs: number | undefined;
   readonly nowMs: number;
 }
 
-/** The state with its restarts counted, and whether the task must start again now. */
+/** Applies `check_restart`: returns the updated state, and whether the task must be restarted now. */
 export function askRestart(
   state: CheckState,
   { check, taskStartedMs, nowMs }: RestartQuestion,
@@ -83,7 +88,7 @@ export function askRestart(
   const policy = check.CheckRestart;
   if (!policy || policy.Limit <= 0) return { state, restart: false };
   const bad = state.kind === 'critical' || (state.kind === 'warning' && !policy.IgnoreWarnings);
-  // A task that just started may take its time; one that does not run is being started anyway.
+  // A task that just started has a grace period, and one that is not running will be started anyway.
   const inGrace = taskStartedMs === undefined || nowMs < taskStartedMs + policy.Grace / 1e6;
   if (!bad || inGrace) return { state: { ...state, unhealthy: 0 }, restart: false };
   const unhealthy = state.unhealthy + 1;

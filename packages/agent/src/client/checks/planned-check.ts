@@ -1,19 +1,20 @@
 // SPDX-License-Identifier: MPL-2.0
-// A check of a service, interpolated and with the address that it asks.
+// The resolved form of a service's health check.
 
 import type { ServiceCheck } from '@serai/api';
 
+/** A service's health check, interpolated and with its address resolved. */
 export interface PlannedCheck {
-  /** changes with everything that is in the check */
+  /** A hash of the check's whole definition. */
   readonly id: string;
   readonly check: ServiceCheck;
   readonly service: string;
-  /** name of the allocation, `job.group[0]`: so Nomad's API has it */
+  /** The allocation's name, such as `job.group[0]`, which Nomad's API reports as the group. */
   readonly group: string;
-  /** of the service of a task; '' for one of the group */
+  /** The task that declares the service. Empty for a group service. */
   readonly task: string;
   readonly address: string;
   readonly port: number;
-  /** which task a script runs in and check_restart restarts; '': all that run */
+  /** The task in which a script runs and which `check_restart` restarts. Empty for all running tasks. */
   readonly target: string;
 }

@@ -27,7 +27,7 @@ export interface ProbeDependencies {
   readonly runScript: ScriptRunner;
 }
 
-/** Any failure is a critical outcome; only an abort of the signal rejects. */
+/** Runs a health check once. Any failure is a critical outcome, and only an abort rejects. */
 export function probe(
   planned: PlannedCheck,
   { clock, runScript }: ProbeDependencies,

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: MPL-2.0
-// Waits for a script in a task: its output, cut to what is kept, and how it ended.
+// Collects the output and exit code of a script check.
 
 import type { Readable } from 'node:stream';
 import { maxCheckOutputBytes, type ScriptResult } from '#checks';
 import type { ExecSession } from '#drivers';
 
-/** Rejects with the signal's reason when aborted; then nothing is left of the script. */
+/** Waits for a script check and returns its exit code and truncated output. On abort, it kills the script and rejects. */
 export async function scriptResult(session: ExecSession, signal: AbortSignal): Promise<ScriptResult> {
   const aborted = Promise.withResolvers<never>();
   const onAbort = (): void => aborted.reject(signal.reason);
@@ -21,12 +21,12 @@ export async function scriptResult(session: ExecSession, signal: AbortSignal): P
     return { exitCode: exit.error === undefined ? exit.exitCode : -1, output: output.text };
   } finally {
     signal.removeEventListener('abort', onAbort);
-    // also what a script leaves behind
+    // This also kills any processes that the script left behind.
     session.kill();
   }
 }
 
-/** Reads on when it has enough: a script must not be held up by a full pipe. */
+/** Collects output up to a limit and discards the rest, so that a script never blocks on a full pipe. */
 class KeptOutput {
   readonly #chunks: Buffer[] = [];
   readonly #ends: Promise<void>[] = [];
@@ -45,7 +45,7 @@ class KeptOutput {
     stream.once('end', () => end.resolve());
   }
 
-  /** Everything that was written has arrived. */
+  /** Resolves when all streams have ended. */
   async settled(): Promise<void> {
     await Promise.all(this.#ends);
   }

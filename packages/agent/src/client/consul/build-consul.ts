@@ -8,11 +8,13 @@ import type { ConsulBook } from '../services/alloc-services.ts';
 import { type ClientConsulOptions, ConsulAgent } from './consul-agent.ts';
 import { ConsulServices } from './consul-services.ts';
 
+/** A client's integration with a local Consul agent: service registration and fingerprinting. */
 export interface ClientConsul extends Startable {
   readonly services: ConsulBook;
   readonly fingerprinter: Fingerprinter;
 }
 
+/** Builds a client's integration with a local Consul agent. */
 export function buildConsul(
   options: ClientConsulOptions,
   dependencies: { readonly clock: Clock; readonly log: Logger },

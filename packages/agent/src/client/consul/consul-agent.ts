@@ -4,16 +4,18 @@
 import { AppError, type Clock, type Secret } from '#base';
 import { type VaultServer, VaultTransport } from '#vault';
 
+/** The address and credentials of the local Consul agent. */
 export interface ClientConsulOptions {
   readonly server: VaultServer;
-  /** '' or null: none */
+  /** The ACL token. Null or empty for none. */
   readonly token: Secret | null;
-  /** `user:password` for a proxy before it; null: none */
+  /** `user:password` for a reverse proxy in front of it, or null. */
   readonly auth: Secret | null;
-  /** for a call, in milliseconds */
+  /** Timeout for one request. */
   readonly timeoutMs: number;
 }
 
+/** An HTTP client for the local Consul agent. */
 export class ConsulAgent {
   readonly #options: ClientConsulOptions;
   readonly #clock: Clock;
@@ -37,7 +39,7 @@ export class ConsulAgent {
     };
   }
 
-  /** @throws AppError `unavailable` without an answer, `invalid` or `denied` when Consul says no */
+  /** Sends a request and returns the JSON response. @throws AppError `unavailable`, or `invalid` or `denied` if Consul rejects it */
   async call(method: 'GET' | 'PUT', path: string, body?: unknown): Promise<unknown> {
     const late = new AbortController();
     const timer = this.#clock.after(this.#options.timeoutMs, () => late.abort());
@@ -53,7 +55,7 @@ export class ConsulAgent {
       const code = status === 403 ? 'denied' : status < 500 ? 'invalid' : 'unavailable';
       const hint =
         status === 403 ? ': give the agent a token, consul { token = "…" }, with service:write' : '';
-      throw new AppError(code, `consul answers ${status}: ${text.trim().slice(0, 500)}${hint}`);
+      throw new AppError(code, `Consul returned ${status}: ${text.trim().slice(0, 500)}${hint}`);
     } finally {
       timer.cancel();
     }

@@ -10,11 +10,11 @@ import type { PlannedService } from '../services/service-plan.ts';
 import type { ConsulAgent } from './consul-agent.ts';
 import { type ConsulRegistration, checkIdOf, consulRegistration, ownPrefix } from './registration.ts';
 
-/** Everything is compared with what Consul has after this. Milliseconds. */
+/** Interval in milliseconds between full reconciliations with Consul. */
 const compareMs = 30_000;
-/** Services that nobody here knows are left alone for so long after the start: their allocations may still be coming back. */
+/** Time in milliseconds after startup during which unknown services are kept, since their allocations may still be restored. */
 const probationMs = 60_000;
-/** States of checks are asked for at most so often, for all of them. Milliseconds. */
+/** Time in milliseconds for which the check results from Consul are cached. */
 const checksAgeMs = 1_000;
 const retryBackoff: Backoff = { minMs: 1_000, maxMs: 30_000 };
 
@@ -23,6 +23,7 @@ interface KnownCheck {
   readonly Output: string;
 }
 
+/** Keeps this node's services registered with the local Consul agent. */
 export class ConsulServices implements ConsulBook {
   readonly #consul: Pick<ConsulAgent, 'call'>;
   readonly #clock: Clock;
@@ -30,9 +31,9 @@ export class ConsulServices implements ConsulBook {
   readonly #work: TaskSet;
   readonly #wake = new Notifier();
   readonly #progress = new Notifier();
-  /** by allocation */
+  /** The desired registrations, by allocation ID. */
   readonly #wanted = new Map<string, readonly ConsulRegistration[]>();
-  /** what Consul took last, by ID */
+  /** The JSON that was last sent to Consul, by service ID. */
   readonly #settled = new Map<string, string>();
   readonly #removals = new Map<string, string>();
   #startMs = 0;
@@ -56,7 +57,7 @@ export class ConsulServices implements ConsulBook {
     await this.#work.stop();
   }
 
-  /** All that the allocation offers from now on. */
+  /** Replaces an allocation's desired services. */
   set(allocId: string, services: readonly PlannedService[]): void {
     const registrations = services.map(consulRegistration);
     const ids = new Set(registrations.map(({ ID }) => ID));
@@ -67,12 +68,12 @@ export class ConsulServices implements ConsulBook {
     this.#wake.notify();
   }
 
-  /** Resolves when Consul has heard that the services of this allocation are gone. */
+  /** Resolves when an allocation's removed services are deregistered from Consul. */
   async untilRemoved(allocId: string, signal: AbortSignal): Promise<void> {
     while ([...this.#removals.values()].includes(allocId)) await this.#progress.next(signal);
   }
 
-  /** What Consul found when it tried the check last. */
+  /** Returns Consul's latest result for a check. */
   async outcome(check: PlannedCheck): Promise<CheckOutcome> {
     const nowMs = this.#clock.monotonicMs();
     if (!this.#checks || nowMs - this.#checks.atMs >= checksAgeMs) {
@@ -84,13 +85,13 @@ export class ConsulServices implements ConsulBook {
     return { status, output: found?.Output ?? 'nomad: the check is not registered in Consul yet' };
   }
 
-  /** Of a check that runs inside a task. Consul hears it in time, or takes the service for sick. */
+  /** Sends the result of a script check to Consul, which marks it critical if its TTL expires. */
   async report(check: PlannedCheck, { status, output }: CheckOutcome): Promise<void> {
     try {
       const path = `agent/check/update/${encodeURIComponent(checkIdOf(check))}`;
       await this.#consul.call('PUT', path, { Status: status, Output: output });
     } catch (error) {
-      this.#log.debug('consul did not take the result of a check', { error: AppError.from(error).message });
+      this.#log.debug('failed to send a check result to Consul', { error: AppError.from(error).message });
     }
   }
 
@@ -103,13 +104,13 @@ export class ConsulServices implements ConsulBook {
         await this.#rest(compareMs, signal);
       } catch (error) {
         if (signal.aborted) return;
-        this.#log.warn('services could not be told to Consul', { error: AppError.from(error).message });
+        this.#log.warn('failed to sync services with Consul', { error: AppError.from(error).message });
         await this.#clock.sleep(backoffMs(retryBackoff, failures++), signal);
       }
     }
   }
 
-  /** Until there is news, or for this time. */
+  /** Waits until there is a change to send, or for `ms`. */
   async #rest(ms: number, signal: AbortSignal): Promise<void> {
     if (this.#removals.size > 0 || this.#news().length > 0) return;
     const end = new AbortController();
@@ -126,14 +127,14 @@ export class ConsulServices implements ConsulBook {
     return all.filter((each) => this.#settled.get(each.ID) !== JSON.stringify(each));
   }
 
-  /** One that is refused is tried again with the next comparison: the others must not suffer for it. */
+  /** Registers a service. A rejection is only logged, so that it does not block the others. */
   async #register(registration: ConsulRegistration): Promise<void> {
     try {
       await this.#consul.call('PUT', 'agent/service/register?replace-existing-checks=true', registration);
     } catch (error) {
       const { code, message } = AppError.from(error);
       if (code !== 'invalid' && code !== 'denied') throw error;
-      this.#log.error('Consul refuses a service', { service: registration.ID, error: message });
+      this.#log.error('Consul rejected a service', { service: registration.ID, error: message });
     }
   }
 
@@ -149,7 +150,7 @@ export class ConsulServices implements ConsulBook {
     }
     for (const ID of [...this.#removals.keys()]) if (!wanted.has(ID)) this.#removals.delete(ID);
     this.#progress.notify();
-    // Somebody may have removed it there.
+    // A service may have been deregistered in Consul by someone else.
     for (const ID of this.#settled.keys()) if (!Object.hasOwn(there, ID)) this.#settled.delete(ID);
     for (const registration of this.#news()) {
       await this.#register(registration);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// A planned service as Consul's agent takes it. Pure.
+// Converts a planned service to a registration for Consul's agent API. Pure.
 
 import { formatDuration, type ServiceCheck } from '@serai/api';
 import type { PlannedCheck } from '../checks/planned-check.ts';
@@ -7,9 +7,10 @@ import type { PlannedService } from '../services/service-plan.ts';
 
 /** Prefix of the Consul service IDs that come from allocations. Only services with it are ever removed. */
 export const ownPrefix = '_nomad-task-';
-/** Longer than an interval by this much, in nanoseconds: a script may take its time. */
+/** Nanoseconds by which a script check's TTL exceeds its interval, to allow for the script's run time. */
 const ttlSlackNs = 31e9;
 
+/** The body of Consul's `PUT /v1/agent/service/register`. */
 export interface ConsulRegistration {
   readonly ID: string;
   readonly Name: string;
@@ -23,8 +24,10 @@ export interface ConsulRegistration {
   readonly Checks: readonly object[];
 }
 
+/** Returns the ID under which a check is registered in Consul. */
 export const checkIdOf = ({ id }: Pick<PlannedCheck, 'id'>): string => `_nomad-check-${id}`;
 
+/** Converts a service and its checks to a Consul registration. */
 export function consulRegistration({
   registration,
   service,
@@ -57,7 +60,7 @@ function taggedAddress(text: string, port: number): { readonly Address: string; 
     : { Address: text, Port: port };
 }
 
-/** Consul asks what it can reach itself; what runs inside a task is told to it, before its time is over. */
+/** Converts a check. Consul runs network checks itself, while script checks become TTL checks that the client updates. */
 function consulCheck(planned: PlannedCheck): object {
   const { check, address, port } = planned;
   const host = address.includes(':') ? `[${address}]:${port}` : `${address}:${port}`;

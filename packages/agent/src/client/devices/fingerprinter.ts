@@ -5,9 +5,10 @@ import { make, NodeDevice, NodeDeviceResource } from '@serai/api';
 import type { Device, DeviceSource } from '#drivers';
 import type { Fingerprinter } from '../fingerprint/fingerprinter.ts';
 
-/** Cards fail, and drivers are installed after the agent. */
+/** Devices can fail, and their drivers can be installed while the agent runs. */
 const devicesPeriodMs = 60_000;
 
+/** Returns the fingerprinter for devices such as GPUs, or none without a device source. */
 export function deviceFingerprinters(source: DeviceSource | undefined): readonly Fingerprinter[] {
   if (!source) return [];
   const detect = async () => ({ devices: byKind(await source.find()) });

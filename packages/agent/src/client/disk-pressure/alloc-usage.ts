@@ -10,7 +10,7 @@ import { type AllocUsage, bytesPerInode, limitOf, maxThresholdBytes } from './ev
 /** Entries that are measured beyond those that an allocation's size allows. With more, it counts as above its size. */
 const maxExtraEntries = maxThresholdBytes / bytesPerInode;
 
-/** Returns undefined for an allocation without a directory or a size. */
+/** Measures an allocation's bytes and inodes on disk. Returns undefined if it has no directory or `ephemeral_disk` size. */
 export async function measureAlloc(
   runner: AllocRunner,
   signal: AbortSignal,

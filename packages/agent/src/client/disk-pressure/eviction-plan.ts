@@ -21,12 +21,14 @@ const minExcessFraction = 0.25;
 
 export type DiskResource = 'bytes' | 'inodes';
 
+/** A disk resource whose free amount is below its threshold. */
 export interface Pressure {
   readonly resource: DiskResource;
   readonly free: number;
   readonly threshold: number;
 }
 
+/** An allocation's measured disk usage and its allowed size. */
 export interface AllocUsage {
   readonly id: string;
   /** The group's `ephemeral_disk` size. */
@@ -37,6 +39,7 @@ export interface AllocUsage {
   readonly complete: boolean;
 }
 
+/** An allocation to evict, and the disk resource that it overuses. */
 export interface Eviction {
   readonly alloc: AllocUsage;
   readonly resource: DiskResource;
@@ -55,6 +58,7 @@ export function pressuresOf(disk: FileSystemUsage): Pressure[] {
   return all.filter(({ free, threshold }) => free < threshold);
 }
 
+/** Converts an `ephemeral_disk` size to a limit in bytes or inodes. */
 export function limitOf(sizeMb: number, resource: DiskResource): number {
   return resource === 'bytes' ? sizeMb * mib : (sizeMb * mib) / bytesPerInode;
 }

@@ -31,6 +31,7 @@ export interface EvictorDependencies {
   readonly events: Pick<NodeEvents, 'add'>;
 }
 
+/** Evicts allocations that exceed their `ephemeral_disk` size when the disk is almost full. */
 export class Evictor {
   readonly #options: Pick<ClientOptions, 'allocDir' | 'options'>;
   readonly #deps: EvictorDependencies;

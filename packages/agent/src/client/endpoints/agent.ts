@@ -6,6 +6,7 @@ import type { Clock } from '#base';
 import { type AgentInsight, type Router, serveHost, serveMonitor, serveProfile } from '#rpc';
 import type { Timed } from './timed.ts';
 
+/** Registers a client's `Agent.*` endpoints: profiles, host data and log streaming. */
 export function registerAgent(
   router: Router,
   deps: {

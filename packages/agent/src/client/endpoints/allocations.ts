@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Allocations.*: what users do with a running allocation.
+// Allocations.*: restart, signal, inspect and garbage collect allocations.
 
 import {
   Allocations_Checks,
@@ -24,6 +24,7 @@ export interface AllocationsDependencies {
   readonly collectAll: () => Promise<void>;
 }
 
+/** Registers a client's `Allocations.*` endpoints, except for exec. */
 export function registerAllocations(router: Router, deps: AllocationsDependencies): void {
   const find = (allocId: string): AllocRunner => {
     if (allocId === '') throw new AppError('invalid', 'must provide a valid alloc id');
@@ -62,7 +63,7 @@ export function registerAllocations(router: Router, deps: AllocationsDependencie
         if (!find(AllocID).isOver)
           throw new AppError(
             'invalid',
-            `allocation "${AllocID}" still runs: only ended ones can be collected`,
+            `allocation "${AllocID}" is still running: only terminal allocations can be garbage collected`,
           );
         await deps.collect(AllocID);
         return make(Allocations_GarbageCollect.reply, {});

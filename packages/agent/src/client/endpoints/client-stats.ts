@@ -4,6 +4,7 @@ import { ClientStats_Stats, type HostStats, make } from '@serai/api';
 import type { Router } from '#rpc';
 import type { Timed } from './timed.ts';
 
+/** Registers the endpoint `ClientStats.Stats`, which returns host statistics. */
 export function registerClientStats(
   router: Router,
   deps: {

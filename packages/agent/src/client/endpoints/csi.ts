@@ -14,6 +14,7 @@ import {
 import type { CsiVolumes } from '../volumes/open-csi.ts';
 import type { Timed } from './timed.ts';
 
+/** Registers the client endpoints that forward the servers' calls to this node's CSI plugins. */
 export function registerCsi(
   router: Router,
   deps: {
@@ -98,7 +99,7 @@ function registerAttaching(router: Router, at: At): void {
         if (!confirmed)
           throw new AppError(
             'invalid',
-            `CSI plugin "${args.PluginID}": volume ${args.VolumeID} can't do that${message === '' ? '' : `: ${message}`}`,
+            `CSI plugin "${args.PluginID}": volume ${args.VolumeID} does not support the requested capabilities${message === '' ? '' : `: ${message}`}`,
           );
         return {};
       }),
@@ -135,7 +136,7 @@ function registerMaking(router: Router, at: At): void {
         if (!volume || volume.id === '')
           throw new AppError(
             'internal',
-            `CSI plugin "${args.PluginID}": CreateVolume answered without a volume`,
+            `CSI plugin "${args.PluginID}": CreateVolume returned no volume`,
           );
         return {
           ExternalVolumeID: volume.id,
@@ -193,7 +194,7 @@ function registerSnapshots(router: Router, at: At): void {
         if (!snapshot)
           throw new AppError(
             'internal',
-            `CSI plugin "${args.PluginID}": CreateSnapshot answered without one`,
+            `CSI plugin "${args.PluginID}": CreateSnapshot returned no snapshot`,
           );
         return snapshotFields(snapshot);
       }),
@@ -220,7 +221,7 @@ function registerSnapshots(router: Router, at: At): void {
     );
 }
 
-/** It may be asked twice. */
+/** Ignores `not-found`, so that a repeated call succeeds. */
 function unlessGone(error: unknown): void {
   if (AppError.from(error).code !== 'not-found') throw error;
 }

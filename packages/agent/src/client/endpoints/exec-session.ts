@@ -20,12 +20,12 @@ export async function serveExec(
 ): Promise<{ readonly exitCode: number }> {
   const giveUp = (): void => {
     session.kill();
-    // a send may be waiting for a caller that does not read
+    // A send may be blocked on a caller that does not read.
     stream.close();
   };
   signal.addEventListener('abort', giveUp, { once: true });
   if (signal.aborted) giveUp();
-  // settles when the stream is closed below, at the latest
+  // This settles at the latest when the stream is closed below.
   const input = takeInput(session, stream).catch(() => session.kill());
   try {
     await Promise.all([
@@ -38,7 +38,7 @@ export async function serveExec(
   } finally {
     signal.removeEventListener('abort', giveUp);
     session.kill();
-    // what is still unread would keep the program's end from being noticed
+    // Unread output would keep the process's exit from being noticed.
     for (const output of [session.stdout, session.stderr]) output.destroy();
     await session.wait();
     stream.close();
@@ -53,11 +53,11 @@ async function takeInput(session: ExecSession, stream: RpcStream): Promise<void>
     if (Stdin?.Data && Stdin.Data.length > 0) await write(session.stdin, Stdin.Data);
     if (Stdin?.Close) session.stdin.end();
   }
-  // nobody looks at it any more
+  // The caller has disconnected.
   session.kill();
 }
 
-/** Resolves when there is room for more, or nobody takes it any more. */
+/** Writes with backpressure. Also resolves if the stream closes. */
 function write(stdin: Writable, data: Uint8Array): Promise<void> {
   if (stdin.destroyed || stdin.writableEnded || stdin.write(data)) return Promise.resolve();
   return new Promise((resolve) => {
@@ -79,13 +79,13 @@ async function giveOutput(kind: 'stdout' | 'stderr', output: Readable, stream: R
       }
     }
   } catch (error) {
-    // a stream that is destroyed under the reader has no more to say
+    // A stream that was destroyed while being read has simply ended.
     if (!output.destroyed) throw error;
   }
   await stream.send(frameOf({ [kind]: { close: true } }));
 }
 
-/** As Nomad writes it: what is zero is left out. */
+/** Formats an exit result as Nomad does, omitting zero values. */
 function resultOf(end: { readonly exitCode: number; readonly signal: number; readonly oomKilled: boolean }) {
   return {
     ...(end.exitCode === 0 ? {} : { exit_code: end.exitCode }),

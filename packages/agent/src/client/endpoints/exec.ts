@@ -15,7 +15,7 @@ import type { Timed } from './timed.ts';
 export const maxExecSessions = 128;
 /** Maximum number of arguments of an exec command, including the command itself. Commands with more are rejected. */
 export const maxExecArguments = 4_096;
-/** Size of a terminal until the caller has told its own. */
+/** The terminal size until the caller sends its own. */
 const firstSize = { rows: 24, columns: 80 };
 
 export interface ExecDependencies {
@@ -28,6 +28,7 @@ export interface ExecDependencies {
 
 type ExecRequest = RequestOf<typeof Allocations_Exec>;
 
+/** Serves `Allocations.Exec`: interactive commands and job actions in tasks. */
 export class ExecEndpoint {
   readonly #deps: ExecDependencies;
   #sessions = 0;
@@ -47,13 +48,13 @@ export class ExecEndpoint {
     if (this.#sessions >= maxExecSessions)
       throw new AppError(
         'limit',
-        `this client already runs ${maxExecSessions} programs for users; try again later`,
+        `this client already runs ${maxExecSessions} exec sessions; try again later`,
       );
     this.#sessions += 1;
     try {
       await this.#run(request, stream, context.signal);
     } catch (error) {
-      // the caller went away: nobody is left to tell
+      // If the caller has disconnected, there is nobody to report the error to.
       if (!context.signal.aborted) throw error;
     } finally {
       this.#sessions -= 1;
@@ -79,16 +80,16 @@ export class ExecEndpoint {
       const { exitCode } = await serveExec(session, stream, signal);
       log.info('task exec session ended', { program: command[0], exit_code: exitCode });
     } catch (error) {
-      log.info('task exec session broken off', { program: command[0] });
+      log.info('task exec session interrupted', { program: command[0] });
       throw error;
     }
   }
 }
 
-/** The program of an action, as the job of the allocation has it: not what a caller says it is. */
+/** Returns an action's command from the allocation's job, never from the request. */
 function actionCommand(alloc: Allocation, { Task, Action, JobID }: ExecRequest): readonly string[] {
   if (JobID !== '' && JobID !== alloc.JobID)
-    throw new AppError('invalid', `allocation "${alloc.ID}" is not of job "${JobID}"`);
+    throw new AppError('invalid', `allocation "${alloc.ID}" does not belong to job "${JobID}"`);
   const task = findTaskGroup(alloc.Job, alloc.TaskGroup)?.Tasks?.find(({ Name }) => Name === Task);
   const action = task?.Actions?.find(({ Name }) => Name === Action);
   if (!action) throw new AppError('not-found', `action "${Action}" not found in task "${Task}"`);

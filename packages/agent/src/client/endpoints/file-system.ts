@@ -33,6 +33,7 @@ export interface FileSystemDependencies {
   readonly runner: (allocId: string) => AllocRunner;
 }
 
+/** Serves `FileSystem.*`: lists, reads and follows the files and logs of allocations. */
 export class FileSystemEndpoint {
   readonly #clock: Clock;
   readonly #runner: (allocId: string) => AllocRunner;
@@ -95,7 +96,7 @@ export class FileSystemEndpoint {
     try {
       await serve(signal);
     } catch (error) {
-      // the reader went away: nobody is left to tell
+      // If the reader has disconnected, there is nobody to report the error to.
       if (!signal.aborted) throw error;
     } finally {
       this.#streams -= 1;
@@ -183,7 +184,7 @@ export class FileSystemEndpoint {
     }
   }
 
-  /** Called while there is nothing to send. */
+  /** Returns a function to call while idle, which sends a heartbeat when one is due. */
   #heartbeat(writer: FrameWriter): () => Promise<void> {
     let lastMs = this.#clock.monotonicMs();
     return async () => {
@@ -195,7 +196,7 @@ export class FileSystemEndpoint {
   }
 }
 
-/** Nomad answers 400, and 404 only for an allocation that is not there. */
+/** Nomad returns 400 for a missing file, and 404 only for a missing allocation. */
 function noSuchFile(error: unknown): never {
   const known = AppError.from(error);
   if (known.code !== 'not-found') throw error;

@@ -5,6 +5,7 @@ import type { Router } from '#rpc';
 import type { HostVolumes } from '#volumes';
 import type { Timed } from './timed.ts';
 
+/** Registers the client endpoints that create and delete dynamic host volumes. */
 export function registerHostVolumes(
   router: Router,
   deps: {

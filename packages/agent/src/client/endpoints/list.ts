@@ -20,6 +20,7 @@ import { registerHostVolumes } from './host-volumes.ts';
 import { registerNodeMeta } from './node-meta.ts';
 import { timer } from './timed.ts';
 
+/** The parts of a client that its RPC endpoints use. */
 export interface ServedClient {
   readonly clock: Clock;
   readonly metrics: Metrics;
@@ -27,7 +28,7 @@ export interface ServedClient {
   readonly insight: AgentInsight;
   readonly disableRemoteExec: boolean;
   readonly nodeId: () => string;
-  /** there once the client has started */
+  /** Available once the client has started. */
   readonly parts: () => {
     readonly allocs: Allocs;
     readonly collector: Collector;
@@ -39,6 +40,7 @@ export interface ServedClient {
   readonly onMetaChange: () => void;
 }
 
+/** Registers all of a client's RPC endpoints. */
 export function registerClient(router: Router, client: ServedClient): void {
   const { clock, metrics, log, insight, parts, nodeId } = client;
   const runner = (allocId: string): AllocRunner => parts().allocs.get(allocId);

@@ -5,6 +5,7 @@ import type { Router } from '#rpc';
 import type { DynamicMeta } from '../node/dynamic-meta.ts';
 import type { Timed } from './timed.ts';
 
+/** Registers the `NodeMeta.*` endpoints, which read and set dynamic node metadata. */
 export function registerNodeMeta(
   router: Router,
   deps: {

@@ -4,6 +4,7 @@ import type { Clock, Metrics } from '#base';
 /** Runs a call and records how long it took under `nomad.client.<name>`, also when it fails. */
 export type Timed = <T>(name: string, work: () => Promise<T> | T) => Promise<T>;
 
+/** Returns a wrapper that records the duration of client RPCs as metrics. */
 export function timer(clock: Pick<Clock, 'monotonicMs'>, metrics: Pick<Metrics, 'sample'>): Timed {
   return async (name, work) => {
     const beganMs = clock.monotonicMs();

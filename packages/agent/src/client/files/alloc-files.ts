@@ -11,14 +11,15 @@ import { formatFileMode } from './file-mode.ts';
 /** Maximum number of entries in one listing of an allocation's directory. More are an error. */
 export const maxFilesListed = 10_000;
 
-/** Of a task: its files are told by name, and read by nobody. */
+/** The task directory whose files can be listed but not read. */
 const secretsName = 'secrets';
-/** Of a task: what the client keeps for itself. */
+/** The task directory that can be neither listed nor read. */
 const privateName = 'private';
 
+/** Lists and reads an allocation's files for the API, without exposing task secrets. */
 export class AllocFiles {
   readonly #root: string;
-  /** listing and stat don't follow links; reading does, as long as they stay inside */
+  /** Listing and stat never follow links. Reading follows those that stay inside the allocation. */
   readonly #strict: SafeDir;
   readonly #inside: SafeDir;
 
@@ -37,7 +38,7 @@ export class AllocFiles {
   async stat(path: string): Promise<AllocFileInfo> {
     refuse(path, [privateName]);
     const entry = await this.#strict.stat(path);
-    // Their kind would be told by their first bytes.
+    // Detecting the content type of a secret would reveal something about its first bytes.
     const readable = entry.kind === 'file' && !isIn(path, [secretsName]);
     return infoOf(entry, readable ? await this.#contentType(path) : '');
   }
@@ -47,7 +48,7 @@ export class AllocFiles {
     refuseSecrets(path);
     const file = await this.#inside.openRead(path);
     try {
-      // a link may lead into a task's secrets: look at what was opened, not at what was asked for
+      // A link may point into a task's secrets, so check the file that was opened, not the requested path.
       const real = await readlink(`/proc/self/fd/${file.fd}`);
       if (real.startsWith(`${this.#root}/`)) refuseSecrets(real.slice(this.#root.length));
       return file;
@@ -73,7 +74,7 @@ function refuse(path: string, names: readonly string[]): void {
   if (isIn(path, names)) throw new AppError('denied', `Reading secret file prohibited: ${path}`);
 }
 
-/** Whether it is one of these directories of a task, or below it. */
+/** Whether a path is in one of the named directories of a task. */
 function isIn(path: string, names: readonly string[]): boolean {
   const second = splitSafePath(path)[1];
   return second !== undefined && names.includes(second);

@@ -8,7 +8,7 @@ export function sniffContentType(head: Uint8Array): string {
   const text = new TextDecoder('utf-8', { fatal: true });
   if (head.includes(0)) return 'application/octet-stream';
   try {
-    // a character that is cut at the end of what we looked at is no fault
+    // A character that is cut off at the end of the sample is not an error.
     text.decode(head, { stream: true });
     return 'text/plain; charset=utf-8';
   } catch {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Reads an open file piece by piece, and goes on as it grows.
+// Reads an open file in chunks, and follows it as it grows.
 
 import { type FSWatcher, watch } from 'node:fs';
 import type { FileHandle } from 'node:fs/promises';
@@ -14,16 +14,18 @@ export const maxPieceBytes = 64 * 1024;
 /** Interval in milliseconds at which a followed file is polled, for file systems without change notifications. */
 export const pollMs = 200;
 
+/** The result of reading from a followed file. */
 export type FilePiece =
-  /** `offset`: position after these bytes */
+  /** `offset` is the position after the data. */
   | { readonly kind: 'data'; readonly data: Buffer; readonly offset: number }
-  /** nothing new: `wait` before asking again */
+  /** There is nothing new. Call `wait` before reading again. */
   | { readonly kind: 'end' }
-  /** shorter than what was read: goes on from its start */
+  /** The file shrank, and reading restarts from its beginning. */
   | { readonly kind: 'truncated' }
-  /** has no name any more and was read to its end */
+  /** The file was unlinked and has been read to its end. */
   | { readonly kind: 'deleted' };
 
+/** Reads an open file and follows it as it grows, like `tail -f`. */
 export class FileFollower {
   readonly #file: FileHandle;
   readonly #clock: Clock;
@@ -31,7 +33,7 @@ export class FileFollower {
   #watcher: FSWatcher | undefined;
   #unwatchable = false;
   #offset: number;
-  /** something changed since the last read */
+  /** Whether the file has changed since the last read. */
   #dirty = false;
 
   constructor(file: FileHandle, offset: number, clock: Clock) {
@@ -60,10 +62,10 @@ export class FileFollower {
     return { kind: nlink === 0 ? 'deleted' : 'end' };
   }
 
-  /** Resolves when there may be something new; rejects when aborted. */
+  /** Resolves when there may be new data. Rejects when aborted. */
   async wait(signal: AbortSignal): Promise<void> {
     if (!this.#watcher && !this.#unwatchable) {
-      // what was written before the watch stood is found by reading once more
+      // The caller reads once more, which finds anything written before the watch started.
       this.#watch();
       return;
     }
@@ -82,7 +84,7 @@ export class FileFollower {
     await this.#file.close();
   }
 
-  /** Watches the open file itself, so that nothing put in its place is looked at. */
+  /** Watches the open file rather than its path, which could be replaced. */
   #watch(): void {
     const changed = (): void => {
       this.#dirty = true;
@@ -90,7 +92,7 @@ export class FileFollower {
     };
     try {
       this.#watcher = watch(`/proc/self/fd/${this.#file.fd}`, { persistent: false }, changed);
-      // out of watches, or the file went: the poll goes on
+      // Polling continues if the watch fails.
       this.#watcher.on('error', () => {});
     } catch {
       this.#watcher = undefined;

@@ -10,7 +10,7 @@ const letters: Readonly<Record<EntryKind, string>> = {
   device: 'D',
 };
 
-/** Kind and permission bits as Go prints them: `-rw-r--r--`, `drwxrwxrwx`, `prw-------`. */
+/** Formats a file's type and permissions as Go does, such as `-rw-r--r--` or `drwxrwxrwx`. */
 export function formatFileMode(kind: EntryKind, mode: number): string {
   const special = `${mode & 0o4000 ? 'u' : ''}${mode & 0o2000 ? 'g' : ''}${mode & 0o1000 && kind !== 'directory' ? 't' : ''}`;
   const sticky = mode & 0o1000 && kind === 'directory' ? 't' : '';

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Pieces of files as frames of a streaming call: plain bytes, or one JSON object each.
+// Sends file chunks as the frames of a streaming RPC: raw bytes, or one JSON object each.
 
 import type { RpcStream } from '#rpc';
 
@@ -10,6 +10,7 @@ export interface FrameFields {
   readonly event?: 'file deleted' | 'file truncated';
 }
 
+/** Writes file chunks and heartbeats to a file system stream, as raw bytes or JSON frames. */
 export class FrameWriter {
   readonly #stream: Pick<RpcStream, 'send'>;
   readonly #plain: boolean;
@@ -19,7 +20,7 @@ export class FrameWriter {
     this.#plain = plain;
   }
 
-  /** Resolves when the other side has room for more. */
+  /** Sends a frame, with backpressure. */
   async write(frame: FrameFields): Promise<void> {
     if (this.#plain) {
       if (frame.data) await this.#stream.send({ Error: null, Payload: frame.data });
@@ -34,7 +35,7 @@ export class FrameWriter {
     await this.#stream.send({ Error: null, Payload: Buffer.from(JSON.stringify(json)) });
   }
 
-  /** `{}`: tells the reader, and us, that the connection still works. */
+  /** Sends an empty frame, so that both sides notice a broken connection. */
   async heartbeat(): Promise<void> {
     if (!this.#plain) await this.#stream.send({ Error: null, Payload: Buffer.from('{}') });
   }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // A task's rotated log: `<task>.stdout.0`, `.1`, …, read as one long file. Pure.
 
+/** One file of a task's rotated log. */
 export interface LogFile {
   readonly name: string;
   readonly index: number;
@@ -20,6 +21,7 @@ export function logFilesOf(
     .sort((a, b) => a.index - b.index);
 }
 
+/** A byte offset in one file of a task's rotated log. */
 export interface LogPosition {
   readonly file: LogFile;
   readonly offset: number;

@@ -1,25 +1,26 @@
 // SPDX-License-Identifier: MPL-2.0
-// Reads a task's log across its rotated files, and follows it into those that come.
+// Reads a task's log across its rotated files, and follows it into new ones.
 
 import { AppError, type Clock, SafeDir } from '#base';
 import { FileFollower, type FilePiece } from './file-follower.ts';
 import { findPosition, type LogFile, logFilesOf } from './log-files.ts';
 
 export interface LogReaderOptions {
-  /** directory of an allocation */
+  /** The allocation's directory. */
   readonly root: string;
   readonly task: string;
   readonly type: 'stdout' | 'stderr';
   readonly origin: 'start' | 'end';
   readonly offset: number;
   readonly follow: boolean;
-  /** the task will write no more: who follows has then seen everything at the end of the last file */
+  /** Whether the task will write no more, which ends following at the end of the last file. */
   readonly isOver?: () => boolean;
 }
 
+/** A chunk of a task's log, with its file and the offset after it. */
 export interface LogPiece {
   readonly data: Buffer;
-  /** relative to the allocation's directory */
+  /** Relative to the allocation's directory. */
   readonly file: string;
   readonly offset: number;
 }
@@ -59,11 +60,11 @@ interface OneFile {
   readonly signal: AbortSignal;
 }
 
-/** Until its end, and when following until there is a newer file. */
+/** Reads one log file to its end or, when following, until a newer file exists. */
 async function* readOne(one: OneFile): AsyncGenerator<LogPiece | undefined> {
   const path = `${logDir}/${one.file.name}`;
   const handle = await one.dir.openRead(path).catch((error: unknown) => {
-    // rotated away between listing and opening: go on with the next
+    // It was rotated away after the listing, so continue with the next.
     if (error instanceof AppError && error.code === 'not-found') return undefined;
     throw error;
   });
@@ -72,12 +73,12 @@ async function* readOne(one: OneFile): AsyncGenerator<LogPiece | undefined> {
   try {
     let rotated = false;
     while (!one.signal.aborted) {
-      // asked first: what the task wrote until then is read below
+      // Checked first, so that the read below sees everything that the task wrote.
       const over = one.options.isOver?.() === true;
       const piece: FilePiece = await follower.next();
       if (piece.kind === 'data') yield { data: piece.data, file: path, offset: piece.offset };
       else if (piece.kind === 'truncated') continue;
-      // what was written between our last read and the rotation has been read now
+      // Anything written between the previous read and the rotation has now been read.
       else if (rotated || piece.kind === 'deleted' || !one.options.follow) return;
       else {
         const files = await listLogs(one.dir, one.options);

@@ -10,9 +10,10 @@ import type { TaskDrivers } from '../options.ts';
 /** Timeout in milliseconds for a driver's fingerprint. After it, the driver is marked unhealthy. */
 export const driverAnswerTimeoutMs = 10_000;
 
+/** A driver's latest health and node attributes. */
 export interface DriverState {
   readonly info: DriverInfo;
-  /** for the node: `driver.raw_exec: "1"` */
+  /** Node attributes, such as `driver.raw_exec: "1"`. */
   readonly attributes: Readonly<Record<string, string>>;
 }
 
@@ -23,6 +24,7 @@ export interface DriverChange {
   readonly description: string;
 }
 
+/** Fingerprints all task drivers, and tracks changes in their health. */
 export class DriverFingerprints {
   readonly #drivers: TaskDrivers;
   /** Denied drivers are never probed: their daemons may not belong to this client. */
@@ -45,7 +47,7 @@ export class DriverFingerprints {
     return this.#states;
   }
 
-  /** Asks all drivers at once. Returns those whose health is another one than last time. */
+  /** Fingerprints all drivers concurrently. Returns those whose health has changed. */
   async refresh(signal: AbortSignal): Promise<readonly DriverChange[]> {
     const { names } = this.#drivers;
     const denied = names.filter((name) => !this.#allowed(name));
@@ -79,7 +81,7 @@ export class DriverFingerprints {
     try {
       const late = new Promise<never>((_, reject) => {
         limit.signal.addEventListener('abort', () =>
-          reject(new AppError('timeout', `no answer within ${driverAnswerTimeoutMs / 1000} s`)),
+          reject(new AppError('timeout', `no response within ${driverAnswerTimeoutMs / 1000} s`)),
         );
       });
       return await Promise.race([driver.fingerprint(AbortSignal.any([signal, limit.signal])), late]);
@@ -92,7 +94,7 @@ export class DriverFingerprints {
   }
 }
 
-/** The servers can say then why nothing is placed. */
+/** Reports a denied driver explicitly, so that the servers can explain why nothing is placed. */
 function deniedState(before: DriverState | undefined, nowIso: string): DriverState {
   if (before?.info.HealthDescription === deniedDescription) return before;
   const info = {
@@ -132,10 +134,10 @@ function stateOf(
       Detected: detected,
       Healthy: healthy,
       HealthDescription: description,
-      // only a change moves it: else each round would register the node again
+      // Updated only on a change. Otherwise every round would register the node again.
       UpdateTime: same ? before.info.UpdateTime : nowIso,
     },
-    // an unhealthy driver disappears from the attributes, so that jobs don't pass the driver check
+    // An unhealthy driver loses its attribute, so that the scheduler's driver check fails.
     attributes: healthy ? { [`driver.${name}`]: '1', ...attributes } : attributes,
   };
 }

@@ -17,11 +17,12 @@ export interface FingerprintDependencies {
   readonly host: HostReader;
   readonly drivers: DriverFingerprints;
   readonly fingerprinters: readonly Fingerprinter[];
-  /** something about the node is different now */
+  /** Called when the fingerprint has changed. */
   readonly onChange: (how?: { readonly isAwaited: boolean }) => void;
   readonly onDriverChange: (change: DriverChange) => void;
 }
 
+/** Runs a client's fingerprinters at startup and periodically, and merges their results. */
 export class FingerprintManager {
   readonly #options: ClientOptions;
   readonly #deps: FingerprintDependencies;
@@ -81,7 +82,7 @@ export class FingerprintManager {
     });
   }
 
-  /** True when the result differs from the last one. A failure keeps the last one. */
+  /** Runs one fingerprinter and returns whether its result changed. A failure keeps the last result. */
   async #detect(index: number): Promise<boolean> {
     const fingerprinter = this.#fingerprinters[index];
     if (!fingerprinter) return false;

@@ -10,7 +10,7 @@ import type { ClientOptions } from '../options.ts';
  * unchanged.
  */
 export interface Fingerprint {
-  /** node attributes, e.g. `kernel.name: "linux"` */
+  /** Node attributes, such as `kernel.name: "linux"`. */
   readonly attributes?: Readonly<Record<string, string>>;
   readonly cpu?: {
     readonly totalMhz: number;
@@ -30,10 +30,11 @@ export interface FingerprintContext {
   readonly options: ClientOptions;
 }
 
+/** Detects one aspect of the host, such as its CPU or network, for the node's registration. */
 export interface Fingerprinter {
-  /** for fingerprint.allowlist and .denylist */
+  /** The name used in `fingerprint.allowlist` and `fingerprint.denylist`. */
   readonly name: string;
-  /** Looked at again after so long; 0: once, at the start. */
+  /** Interval between runs. With 0, it runs only at startup. */
   readonly periodMs: number;
   detect(context: FingerprintContext): Promise<Fingerprint>;
 }

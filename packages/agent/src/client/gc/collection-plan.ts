@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: MPL-2.0
-// Which ended allocations to remove now. Pure.
+// Decides which finished allocations to garbage collect. Pure.
 
 export interface CollectableAlloc {
   readonly id: string;
-  /** no task of it will run again */
+  /** Whether it is finished and may be removed. */
   readonly over: boolean;
-  /** when it ended, Unix milliseconds */
+  /** When it finished, in Unix milliseconds. */
   readonly endedMs: number;
 }
 
@@ -20,8 +20,9 @@ export interface CollectionLimits {
   readonly maxAllocs: number;
 }
 
+/** The allocations to garbage collect, and why. */
 export interface CollectionPlan {
-  /** oldest first */
+  /** Oldest first. */
   readonly ids: readonly string[];
   readonly reason: string;
 }

@@ -25,13 +25,14 @@ export interface CollectorDependencies {
   readonly allocs: Allocs;
 }
 
+/** Garbage collects finished allocations when the disk is too full, there are too many, or a user requests it. */
 export class Collector {
   readonly #options: GcOptions & { readonly allocDir: string };
   readonly #deps: CollectorDependencies;
   readonly #work: TaskSet;
-  /** one round at a time, whoever asked for it */
+  /** Serializes runs. */
   #running: Promise<void> = Promise.resolve();
-  /** a look for room that has not begun: it does for all who ask until then */
+  /** A queued run that has not started, so later callers can share it. */
   #next: Promise<void> | undefined;
 
   constructor(options: GcOptions & { readonly allocDir: string }, dependencies: CollectorDependencies) {
@@ -52,7 +53,7 @@ export class Collector {
     await this.#work.stop();
   }
 
-  /** Removes allocations until disk and number are below their limits, or none is left that may go. */
+  /** Removes finished allocations until disk usage and count are below their limits, or none is left. */
   keepRoom(): Promise<void> {
     this.#next ??= this.#alone(async () => {
       this.#next = undefined;
@@ -102,11 +103,11 @@ export class Collector {
     };
   }
 
-  /** False when nothing could be removed. */
+  /** Removes allocations in parallel. Returns whether any was removed. */
   async #remove(ids: readonly string[]): Promise<boolean> {
     const { allocs } = this.#deps;
     const left = ids.values();
-    // What one takes long for does not hold the others up.
+    // Workers share one iterator, so that a slow removal does not block the others.
     const removeOneByOne = async (): Promise<void> => {
       for (const id of left) await allocs.collect(id);
     };
@@ -115,7 +116,7 @@ export class Collector {
       Math.min(maxParallelDestroys, Math.ceil(ids.length / 4)),
     );
     await Promise.all(Array.from({ length: parallel }, removeOneByOne));
-    // Others may have come meanwhile.
+    // Check these IDs rather than the count, since new allocations may have arrived.
     return ids.some((id) => !allocs.isLocal(id));
   }
 }

@@ -1,15 +1,16 @@
 // SPDX-License-Identifier: MPL-2.0
-// How the client looks at the machine it runs on. Everything below fingerprint/ and stats/ reads through this, so that
-// tests run on fixtures.
+// The client's read-only view of its host. Fingerprinting and statistics go through it, so that tests can use
+// fixtures.
 
+/** An IP address of one of the host's network interfaces. */
 export interface HostAddress {
   readonly interface: string;
   readonly address: string;
-  /** bits of the network part */
+  /** The network prefix length in bits. */
   readonly prefix: number;
   readonly family: 'ipv4' | 'ipv6';
   readonly mac: string;
-  /** loopback */
+  /** Whether it is a loopback address. */
   readonly internal: boolean;
 }
 
@@ -17,26 +18,27 @@ export interface HostAddress {
 export interface FileSystemUsage {
   readonly size: number;
   readonly free: number;
-  /** free for users other than root */
+  /** The space available to non-root users. */
   readonly available: number;
   readonly inodes: number;
   readonly inodesFree: number;
 }
 
+/** Read-only access to the host's files, file systems, addresses and kernel information. */
 export interface HostReader {
-  /** A small file of /proc, /sys or /etc; undefined when it can't be read. */
+  /** Reads a small file in /proc, /sys or /etc. Returns undefined if that fails. */
   readText(path: string): Promise<string | undefined>;
-  /** Names in a directory; empty when it can't be read. */
+  /** Lists a directory. Returns an empty list if that fails. */
   list(path: string): Promise<readonly string[]>;
   usage(path: string): Promise<FileSystemUsage | undefined>;
-  /** Whatever it is; links are followed. */
+  /** Whether a path exists, following symbolic links. */
   exists(path: string): Promise<boolean>;
   addresses(): readonly HostAddress[];
   hostname(): string;
-  /** as `uname -s`, lower case */
+  /** `uname -s`, in lowercase. */
   kernelName(): string;
-  /** as `uname -r` */
+  /** `uname -r`. */
   kernelVersion(): string;
-  /** as `uname -m` */
+  /** `uname -m`. */
   machine(): string;
 }

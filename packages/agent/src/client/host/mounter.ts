@@ -6,7 +6,7 @@ import { readFile } from 'node:fs/promises';
 import { AppError, parseMountInfo } from '#base';
 import type { Supervisor } from '#supervisor';
 
-/** CAP_SYS_ADMIN, as a bit of what /proc tells. */
+/** The bit of CAP_SYS_ADMIN in a capability mask. */
 const mountRight = 1n << 21n;
 
 /** Whether this process has the capability to mount file systems. @param status the contents of /proc/self/status */
@@ -17,6 +17,7 @@ export function mayMount(status: string): boolean {
 
 const programPath = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
 
+/** Mounts and unmounts file systems with the host's `mount` and `umount` commands. */
 export class Mounter {
   readonly #supervisor: Pick<Supervisor, 'open'> | undefined;
   #isAllowed: boolean | undefined;
@@ -26,14 +27,14 @@ export class Mounter {
     this.#supervisor = supervisor;
   }
 
-  /** Root in a container may lack the right. */
+  /** Whether the agent may mount. Root in a container may lack the capability. */
   get canMount(): boolean {
     this.#isAllowed ??=
       this.#supervisor !== undefined && mayMount(readFileSync('/proc/self/status', 'latin1'));
     return this.#isAllowed;
   }
 
-  /** Each a mount of its own; a path that is none is left out. */
+  /** Returns the current mount points, and whether each has shared propagation. */
   async mountPoints(): Promise<ReadonlyMap<string, { readonly isShared: boolean }>> {
     const text = await readFile('/proc/self/mountinfo', 'utf8').catch(() => '');
     return new Map(
@@ -41,7 +42,7 @@ export class Mounter {
     );
   }
 
-  /** What is mounted below it later is seen on both sides of each copy of it. */
+  /** Makes a path a shared mount, so that later mounts below it propagate in both directions. */
   async share(path: string): Promise<void> {
     const known = (await this.mountPoints()).get(path);
     if (known?.isShared) return;
@@ -53,7 +54,7 @@ export class Mounter {
     await this.#run('mount', args);
   }
 
-  /** Also while somebody is still in there: nobody finds it any more then. */
+  /** Unmounts lazily, which succeeds even while the mount is in use. */
   async unmount(path: string): Promise<void> {
     await this.#run('umount', ['-l', path]);
   }

@@ -11,6 +11,7 @@ import type { FileSystemUsage, HostAddress, HostReader } from './host-reader.ts'
  */
 const maxTextBytes = 4 * 1024 * 1024;
 
+/** The HostReader for the real host. */
 export const systemHost: HostReader = {
   readText,
   list: async (path) => {
@@ -33,7 +34,7 @@ export const systemHost: HostReader = {
   machine: () => machine(),
 };
 
-/** Files of /proc tell size 0: read until the end, or the limit. */
+/** Reads to the end or the limit, since files in /proc report a size of 0. */
 async function readText(path: string): Promise<string | undefined> {
   try {
     const file = await open(path, 'r');

@@ -10,16 +10,16 @@ import type { IdentitySigner } from './identity-signer.ts';
 import { askedIdentities, issueIdentities } from './task-identities.ts';
 
 export interface IdentityNeeds {
-  /** signs what tasks may prove about themselves */
+  /** Obtains signed workload identities from the servers. */
   readonly identities: IdentitySigner;
   readonly clock: Clock;
   readonly random: Random;
 }
 
-/** A token is replaced after half of its life, and a random part of a tenth of it. */
+/** A token is renewed after half of its lifetime, plus a jitter of up to a tenth. */
 const renewAt = 0.5;
 const renewSpread = 0.1;
-/** Shortest pause between two attempts, in milliseconds. */
+/** Minimum delay in milliseconds between attempts. */
 const leastPauseMs = 1_000;
 const nsPerMs = 1e6;
 
@@ -42,7 +42,7 @@ export async function renewIdentities(
   const asked = askedIdentities(context.task);
   if (renewAfterMs(asked, 0) === undefined) return;
   const pauseMs = (): number => renewAfterMs(asked, random.float()) ?? leastPauseMs;
-  // how old the tokens of a recovered task are is unknown
+  // The age of a recovered task's tokens is unknown, so they are renewed immediately.
   for (let nextMs = run.recovered ? 0 : pauseMs(); ; ) {
     if (nextMs > 0) await clock.sleep(nextMs, signal);
     try {
@@ -50,8 +50,8 @@ export async function renewIdentities(
       nextMs = pauseMs();
     } catch (error) {
       signal.throwIfAborted();
-      log.warn('identities of the task were not renewed', { reason: AppError.from(error).message });
-      // Several attempts fit before the end of the old ones.
+      log.warn('failed to renew workload identities', { reason: AppError.from(error).message });
+      // This allows several attempts before the old tokens expire.
       nextMs = Math.max(leastPauseMs, pauseMs() / 10);
       continue;
     }
@@ -75,6 +75,6 @@ async function tell(
     for (const signal of new Set(signals.map(({ ChangeSignal }) => ChangeSignal ?? 'SIGHUP')))
       await task.signal(signal);
   } catch (error) {
-    log.warn('the task was not told of its new identity', { reason: AppError.from(error).message });
+    log.warn('failed to notify the task of its renewed identity', { reason: AppError.from(error).message });
   }
 }

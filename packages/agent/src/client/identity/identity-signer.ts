@@ -1,22 +1,24 @@
 // SPDX-License-Identifier: MPL-2.0
-// Asks the servers for the identities of this node's tasks. They are kept with the task alone: in its secrets
-// directory, and in the environment that is stored with its handle.
+// Requests workload identities for this node's tasks from the servers. They are stored only in the task's secrets
+// directory, and in the environment that is recorded with its handle.
 
 import { Alloc_SignIdentities, type Allocation, make, zeroTime } from '@serai/api';
 import { AppError } from '#base';
 import type { RpcCaller } from '#rpc';
 import { defaultIdentityName } from '#secrets';
 
+/** A signed workload identity token of a task. */
 export interface SignedIdentity {
   readonly name: string;
   readonly token: string;
-  /** Unix milliseconds; undefined: it does not expire */
+  /** In Unix milliseconds. Undefined if it does not expire. */
   readonly expiresMs: number | undefined;
 }
 
 /** Timeout in milliseconds for the servers to sign workload identities. After it, the attempt fails. */
 const signTimeoutMs = 10_000;
 
+/** Has the servers sign the workload identities of this node's tasks. */
 export class IdentitySigner {
   readonly #options: { readonly region: string; readonly secretId: () => string };
   readonly #rpc: RpcCaller;
@@ -29,7 +31,7 @@ export class IdentitySigner {
     this.#rpc = dependencies.rpc;
   }
 
-  /** All of them, or an error. */
+  /** Returns all of the named identities. @throws AppError if any is rejected */
   async sign(
     of: {
       readonly alloc: Pick<Allocation, 'ID' | 'SignedIdentities'>;
@@ -49,7 +51,7 @@ export class IdentitySigner {
     const reply = await this.#rpc.call(Alloc_SignIdentities, args, { signal, timeoutMs: signTimeoutMs });
     const [rejected] = reply.Rejections ?? [];
     if (rejected) {
-      throw new AppError('denied', `identity "${rejected.IdentityName}" was refused: ${rejected.Reason}`);
+      throw new AppError('denied', `identity "${rejected.IdentityName}" was rejected: ${rejected.Reason}`);
     }
     return (reply.SignedIdentities ?? []).map(({ IdentityName: name, JWT: token, Expiration }) => ({
       name,
@@ -74,6 +76,6 @@ function given(
   if (token) return { name, token, expiresMs: undefined };
   throw new AppError(
     'unsupported',
-    `identity "${name}" of task "${taskName}": servers of Nomad 1.6 sign the identity "${defaultIdentityName}" alone`,
+    `identity "${name}" of task "${taskName}": servers of Nomad 1.6 sign only the identity "${defaultIdentityName}"`,
   );
 }

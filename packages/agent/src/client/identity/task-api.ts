@@ -15,16 +15,17 @@ export const maxTaskConnections = 32;
 const socketName = 'api.sock';
 const othersMayWrite = 0o002;
 
-/** The task that a socket is of. */
+/** The task that a socket belongs to. */
 type SocketOf = Pick<TaskContext, 'alloc' | 'task'>;
 
 interface OpenSocket {
   readonly server: Server;
-  /** open as long as the socket: closing that removes it by its path, which leads through this */
+  /** Stays open with the socket, because closing the server unlinks a path that goes through this handle. */
   readonly directory: FileHandle;
   readonly connections: Set<Socket>;
 }
 
+/** Serves the agent's HTTP API on a Unix socket in each task's secrets directory. */
 export class TaskApi {
   readonly #serve: (socket: Socket) => void;
   readonly #log: Logger;
@@ -35,13 +36,13 @@ export class TaskApi {
     this.#log = dependencies.log;
   }
 
-  /** Before each start, and when a task is taken back. A task runs without it rather than not at all. */
+  /** Opens a task's socket, before each start and after recovery. A failure is logged, and the task runs without it. */
   async open(of: SocketOf & Pick<TaskContext, 'allocDir'>, owner: SafeOwner | null): Promise<void> {
     const secretsDir = of.allocDir.secretsDir(of.task.Name);
     const key = keyOf(of);
     this.#close(key);
     try {
-      // Through the directory itself: its path may be longer than a socket's may be, and the task may have put a link there.
+      // Use a directory handle: the path may exceed the socket path limit, and the task may have replaced it with a link.
       const flags = constants.O_RDONLY | constants.O_DIRECTORY | constants.O_NOFOLLOW;
       const directory = await open(secretsDir, flags);
       try {
@@ -51,11 +52,11 @@ export class TaskApi {
         throw error;
       }
       if (owner) await lchown(join(selfPath(directory), socketName), owner.uid, owner.gid);
-      // the task's user is not known here, and only it gets to the directory
+      // The task's user is unknown, but only the task can reach this directory.
       else if (((await directory.stat()).mode & othersMayWrite) !== 0)
         await new SafeDir(secretsDir).setAttributes(socketName, { mode: 0o666 });
     } catch (error) {
-      this.#log.warn('a task has no API socket', { task: key, reason: AppError.from(error).message });
+      this.#log.warn('failed to open the Task API socket', { task: key, reason: AppError.from(error).message });
     }
   }
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// The identities that a task asks for in its job: signed, written into its secrets directory, and handed on for its
-// environment.
+// Issues the workload identities that a task's job requests, as files in its secrets directory and as environment
+// variables.
 
 import type { Task, WorkloadIdentity } from '@serai/api';
 import type { TaskSetup } from '#drivers';
@@ -34,7 +34,7 @@ export async function issueIdentities(
   for (const identity of asked) {
     const name = workloadIdentityName(identity);
     const token = signed.find((each) => each.name === name)?.token ?? '';
-    // for the user that the task runs as, and nobody else
+    // Only the task's user may read it.
     const secret = { data: Buffer.from(token), owner: setup.user ?? undefined };
     if (identity.File) await allocDir.writeSecret(task.Name, replace(fileOf(identity)), secret);
     if (identity.Env) env[variableOf(name)] = token;
@@ -42,7 +42,7 @@ export async function issueIdentities(
   return env;
 }
 
-/** `NOMAD_TOKEN` opens this cluster's API; the others are for others. */
+/** `NOMAD_TOKEN` is for this cluster's API. The other identities are for external services. */
 const variableOf = (name: string): string =>
   name === defaultIdentityName ? 'NOMAD_TOKEN' : `NOMAD_TOKEN_${name.replace(/[^A-Za-z0-9_]/g, '_')}`;
 

@@ -7,15 +7,17 @@ import type { Fingerprinter } from '../fingerprint/fingerprinter.ts';
 import type { ClientDependencies, ClientOptions } from '../options.ts';
 import { networkFingerprinters } from './fingerprinters.ts';
 
+/** A client's allocation networking, and the fingerprinters that advertise it. */
 export interface ClientNetworks {
-  /** undefined: all tasks are on the network of the host */
+  /** Undefined if all tasks use the host network. */
   readonly networks: AllocNetworks | undefined;
   readonly fingerprinters: readonly Fingerprinter[];
 }
 
+/** Builds a client's allocation networking. */
 export function buildNetworks(
   { stateDir, networks: options }: ClientOptions,
-  { networkMachine: machine, random, drivers }: ClientDependencies,
+  { networkHost: machine, random, drivers }: ClientDependencies,
   log: Logger,
 ): ClientNetworks {
   if (!machine) return { networks: undefined, fingerprinters: [] };

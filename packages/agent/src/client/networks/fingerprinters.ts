@@ -1,14 +1,15 @@
 // SPDX-License-Identifier: MPL-2.0
-// The networks that groups can have here: the bridge, and those that the operator has described for CNI plugins.
+// Fingerprints the network modes that groups can use on this node: the bridge, and the operator's CNI networks.
 
 import { bridgeProblemAttribute, make, NetworkResource, NodeNetworkResource } from '@serai/api';
 import type { Logger } from '#base';
 import type { NetworkDetector } from '#network';
 import type { Fingerprint, Fingerprinter } from '../fingerprint/fingerprinter.ts';
 
-/** Plugins are often installed after the agent: so soon it sees them. */
+/** Interval in milliseconds between fingerprints. Plugins are often installed while the agent runs. */
 const networksPeriodMs = 15_000;
 
+/** Returns the fingerprinters for bridge and CNI networks. The bridge's also restores lost firewall rules. */
 export function networkFingerprinters(
   detector: NetworkDetector,
   { log, restoreFirewall }: { readonly log: Logger; readonly restoreFirewall: () => Promise<void> },
@@ -21,7 +22,7 @@ export function networkFingerprinters(
     detect: async ({ options }) => {
       const { bridgeProblem } = await detector.detect();
       await restoreFirewall().catch((error: unknown) =>
-        log.error('the rules of the bridge could not be looked at', { error }),
+        log.error('failed to check the firewall rules of the bridge', { error }),
       );
       if (bridgeProblem !== '') return { attributes: { [bridgeProblemAttribute]: bridgeProblem } };
       const { name, hairpinMode } = options.networks.bridge;
@@ -36,11 +37,11 @@ export function networkFingerprinters(
     periodMs: networksPeriodMs,
     detect: async () => {
       const { cniNetworks, problems } = await detector.detect();
-      // a start doesn't wait for a dozen programs
+      // Startup does not wait for a dozen plugins to report their versions.
       const versions = isFirst ? {} : await detector.versions();
       isFirst = false;
       for (const problem of problems.filter((each) => !told.has(each)))
-        log.warn('a CNI network can not be used', { problem });
+        log.warn('skipping an invalid CNI network', { problem });
       for (const problem of problems) told.add(problem);
       const offers = cniNetworks.map((name) => offer(`cni/${name}`, ''));
       return {

@@ -60,7 +60,7 @@ function interpolated(input: GroupNetworkInput): NetworkResource | undefined {
   return network && envOf(input).replace(network);
 }
 
-/** What all tasks of the group have in common. */
+/** Returns the interpolation variables that all tasks of the group share. */
 function envOf({ drivers: _, ...of }: GroupNetworkInput): TaskEnv {
   const paths = { allocDir: '', taskDir: '', secretsDir: '' };
   return buildTaskEnv({ ...of, task: make(Task, {}), paths });
@@ -70,7 +70,7 @@ function hasNames({ DNS: dns }: NetworkResource): boolean {
   return [dns?.Servers, dns?.Searches, dns?.Options].some((list) => (list?.length ?? 0) > 0);
 }
 
-/** The one driver of the group that has to make the namespace itself; null: all can join one by its path. */
+/** Returns the driver that must create the namespace, or null if all of the group's drivers can join one by path. */
 function namespaceDriver({ group, drivers }: GroupNetworkInput, mode: string): string | null {
   const makers = new Set<string>();
   for (const task of group.Tasks ?? []) {
@@ -80,21 +80,21 @@ function namespaceDriver({ group, drivers }: GroupNetworkInput, mode: string): s
       throw new AppError(
         'unsupported',
         `task "${task.Name}" can't join the network "${mode}" of its group: the driver "${driver.name}" has no networks ` +
-          'here; leave out the mode, or take another driver',
+          'here; remove the mode, or use another driver',
       );
   }
   const [first, second] = makers;
   if (second !== undefined)
     throw new AppError(
       'unsupported',
-      `the drivers "${first}" and "${second}" can't share a network: put their tasks into groups of their own`,
+      `the drivers "${first}" and "${second}" can't share a network: put their tasks in separate groups`,
     );
   return first ?? null;
 }
 
 /**
- * `extra_hosts` of docker tasks, as `<name>:<address>`. The tasks of a group share one file, so what one of them names is
- * there for all.
+ * Returns the /etc/hosts lines for the `extra_hosts` of Docker tasks. The group's tasks share one file, so each entry is
+ * visible to all.
  */
 function extraHosts(input: GroupNetworkInput): string[] {
   const { group, node } = input;
@@ -103,7 +103,7 @@ function extraHosts(input: GroupNetworkInput): string[] {
     const given: unknown = replace(Config?.['extra_hosts'] ?? []);
     return (Array.isArray(given) ? given : []).map((entry) => {
       const [, name = '', text = ''] = /^([^:\s]+):(\S+)$/.exec(String(entry)) ?? [];
-      // Docker's own word for the machine
+      // Docker's alias for the host.
       const address = text === 'host-gateway' ? (node.Attributes?.['unique.network.ip-address'] ?? '') : text;
       if (isIP(address) === 0)
         throw new AppError('invalid', `extra_hosts of task "${Name}": "${entry}" is not <name>:<address>`);
@@ -113,7 +113,7 @@ function extraHosts(input: GroupNetworkInput): string[] {
   return [...new Set(lines)];
 }
 
-/** Those that are named by number and reached at the allocation's own address. */
+/** Returns the numeric ports that services advertise on the allocation's own address. */
 function servicePorts(services: readonly Service[]): number[] {
   return services
     .filter(({ AddressMode, PortLabel }) => AddressMode === 'alloc' && /^\d{1,5}$/.test(PortLabel))

@@ -6,9 +6,10 @@ import { make, type Node, Node_Deregister } from '@serai/api';
 import { AppError, type Logger } from '#base';
 import type { RpcCaller } from '#rpc';
 
-/** For the servers to answer, in milliseconds: the agent is about to end. */
+/** Timeout in milliseconds for the call. It is short because the agent is shutting down. */
 const timeoutMs = 5_000;
 
+/** Deregisters a node that has no task drivers when its agent leaves. A failure is only logged. */
 export async function takeNodeBack(
   { ID, Drivers, SecretID }: Pick<Node, 'ID' | 'Drivers' | 'SecretID'>,
   { region }: { readonly region: string },
@@ -19,6 +20,6 @@ export async function takeNodeBack(
   try {
     await rpc.call(Node_Deregister, args, { timeoutMs });
   } catch (error) {
-    log.warn('the servers still know this node', { reason: AppError.from(error).message });
+    log.warn('failed to deregister this node', { reason: AppError.from(error).message });
   }
 }

@@ -10,18 +10,20 @@ export const maxDynamicKeys = 256;
 /** Maximum length in characters of a dynamic node metadata key or value. Longer ones are rejected. */
 export const maxDynamicLength = 1_024;
 
+/** A node's metadata. */
 export type Meta = Readonly<Record<string, string>>;
 /** Changes to a node's metadata. A null value removes a key that the configuration sets. */
 export type MetaChanges = Readonly<Record<string, string | null>>;
 
-/** As for keys of the configuration: what a constraint can name. */
+/** Keys must be usable in a constraint, like those in the configuration. */
 const keyPattern = /^[^\s.${}"]+(\.[^\s.${}"]+)*$/;
 
+/** A node's metadata: the configured values, overlaid with persistent changes made at run time. */
 export class DynamicMeta {
   readonly #path: string;
   readonly #fixed: Meta;
   #dynamic: MetaChanges = {};
-  /** writes one after another */
+  /** Serializes writes. */
   #saving: Promise<void> = Promise.resolve();
 
   constructor(options: { readonly path: string; readonly fixed: Meta }) {
@@ -29,7 +31,7 @@ export class DynamicMeta {
     this.#fixed = options.fixed;
   }
 
-  /** @throws AppError when the file holds something else. */
+  /** Loads the stored changes. @throws AppError if the file is damaged */
   async load(): Promise<void> {
     const text = await readFile(this.#path, 'utf8').catch((error: NodeJS.ErrnoException) => {
       if (error.code === 'ENOENT') return undefined;
@@ -44,18 +46,18 @@ export class DynamicMeta {
   get dynamic(): MetaChanges {
     return this.#dynamic;
   }
-  /** What is registered. */
+  /** The effective metadata, as it is registered. */
   get merged(): Meta {
     const entries = Object.entries({ ...this.#fixed, ...this.#dynamic });
     return Object.fromEntries(entries.flatMap(([key, value]) => (value === null ? [] : [[key, value]])));
   }
 
-  /** True when the node is another one now. Resolves once it is on disk. */
+  /** Applies and persists changes. Returns whether the effective metadata changed. */
   async apply(changes: MetaChanges): Promise<boolean> {
     check(changes);
     const before = JSON.stringify(this.merged);
     const next = Object.entries({ ...this.#dynamic, ...changes }).filter(
-      // A key that the configuration does not have needs no mark that it is gone.
+      // Only a configured key needs a tombstone.
       ([key, value]) => value !== null || Object.hasOwn(this.#fixed, key),
     );
     if (next.length > maxDynamicKeys) {
@@ -90,10 +92,10 @@ function parse(text: string, path: string): MetaChanges {
       if (entries.every(([, item]) => item === null || typeof item === 'string')) return value as MetaChanges;
     }
   } catch {
-    // said below
+    // Reported below.
   }
   throw new AppError(
     'invalid',
-    `${path} holds no metadata of a node; remove it to start without dynamic metadata`,
+    `${path} does not contain valid node metadata; remove it to start without dynamic metadata`,
   );
 }

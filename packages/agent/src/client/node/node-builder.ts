@@ -9,14 +9,15 @@ import type { Fingerprint } from '../fingerprint/fingerprinter.ts';
 import type { ClientOptions } from '../options.ts';
 import type { NodeIdentity } from './node-identity.ts';
 
+/** The configuration, identity and fingerprints from which a node is built. */
 export interface NodeInput {
   readonly options: ClientOptions;
   readonly identity: NodeIdentity;
-  /** of this start of the agent */
+  /** A random ID for this run of the agent. */
   readonly instance: string;
-  /** of the configuration, with what was set since */
+  /** The configured metadata with dynamic changes applied. */
   readonly meta: Readonly<Record<string, string>>;
-  /** Tools that call the node at its HTTPAddr send their token along: over TLS only when this says so. */
+  /** Tools that call the node's HTTPAddr send their token, and use TLS only if this is set. */
   readonly https: boolean;
   readonly fingerprint: Fingerprint;
   readonly volumes: {
@@ -27,6 +28,7 @@ export interface NodeInput {
   readonly drivers: ReadonlyMap<string, DriverState>;
 }
 
+/** Builds the Node object that a client registers. */
 export function buildNode(input: NodeInput): Node {
   const { options, identity, fingerprint, drivers } = input;
   const attributes: Record<string, string> = {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Events of this node ("driver became unhealthy") on their way to the servers.
+// Sends this node's events, such as a driver becoming unhealthy, to the servers.
 
 import type { NodeEvent } from '@serai/api';
 import { make, Node_EmitEvents, NodeEvent as NodeEventSchema } from '@serai/api';
@@ -10,6 +10,7 @@ import { retryMs, spread } from './retry.ts';
 /** Maximum number of node events queued for the servers. The oldest are dropped first, as on the servers. */
 export const maxPendingEvents = 10;
 
+/** A node event to record. */
 export interface NodeEventInput {
   readonly subsystem: 'Driver' | 'Cluster' | 'Storage';
   readonly message: string;
@@ -21,10 +22,11 @@ export interface NodeEventsDependencies {
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Logger;
-  /** resolves once the servers know this node */
+  /** Resolves once the node is registered. */
   readonly registered: (signal: AbortSignal) => Promise<void>;
 }
 
+/** Queues this node's events and sends them to the servers in batches. */
 export class NodeEvents {
   readonly #options: { readonly region: string; readonly nodeId: string; readonly secretId: string };
   readonly #deps: NodeEventsDependencies;

@@ -6,6 +6,7 @@ import { chmod, readFile, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { AppError, makeDurableDirectory, type Random, writeFileAtomic } from '#base';
 
+/** A node's public ID, and the secret with which it authenticates. */
 export interface NodeIdentity {
   readonly nodeId: string;
   readonly secretId: string;
@@ -18,7 +19,7 @@ const uuid = /^[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}$/;
  */
 export async function loadNodeIdentity(stateDir: string, random: Random): Promise<NodeIdentity> {
   await makeDurableDirectory(stateDir, 0o700);
-  // a directory that existed before may be open to others
+  // An existing directory may be accessible to others.
   if (((await stat(stateDir)).mode & 0o077) !== 0) await chmod(stateDir, 0o700);
   return {
     nodeId: await loadId(join(stateDir, 'client-id'), random),
@@ -45,7 +46,7 @@ async function loadId(path: string, random: Random): Promise<string> {
   if (!uuid.test(id))
     throw new AppError(
       'invalid',
-      `${path} holds no node id; remove the file and the node gets a new one (its allocations are then lost)`,
+      `${path} does not contain a valid node ID; remove the file and the node gets a new one (its allocations are then lost)`,
     );
   if (((await stat(path)).mode & 0o077) !== 0) await chmod(path, 0o600);
   return id;

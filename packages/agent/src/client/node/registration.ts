@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Keeps the servers informed that this node exists, what it has and that it is alive.
+// Registers this node with the servers, and keeps it alive with heartbeats.
 //
 //   register (until it works) → heartbeat at the TTL the servers give … → node not found: register again
 
@@ -33,31 +33,32 @@ export interface RegistrationDependencies {
   readonly random: Random;
   readonly log: Logger;
   readonly metrics: Metrics;
-  /** as it is now */
+  /** Returns the current node. */
   readonly node: () => Node;
-  /** it runs allocations of before: servers that do not know it must not let it end them */
+  /** Whether allocations were restored. If so, servers that don't know the node must not accept it as new and stop them. */
   readonly hasAllocs?: () => boolean;
-  /** token by which servers let a node in that they do not know; left out, or '' : none */
+  /** Returns the introduction token for a node that the servers don't know, or ''. */
   readonly introduction?: () => Promise<string>;
-  /** addresses of the region's servers, as the servers tell them */
+  /** Receives the server addresses from each response. */
   readonly onServers: (addresses: readonly string[]) => void;
-  /** the servers had lost sight of this node: they wait to hear what became of its allocations */
+  /** Called after the servers had lost contact with this node, so that its allocations are reported again. */
   readonly onReturned: () => void;
-  /** another agent runs with this node's identity, and keeps it */
+  /** Called when another agent is registered with this node's identity. */
   readonly onRefused?: () => void;
 }
 
-/** What the agent shows of its connection to the servers. */
+/** The state of a client's registration and heartbeats. */
 export interface RegistrationStatus {
   readonly registered: boolean;
-  /** "ready" once a heartbeat was answered */
+  /** `ready` after the first successful heartbeat. */
   readonly nodeStatus: 'initializing' | 'ready';
   readonly heartbeatTtlMs: number;
-  /** Unix milliseconds; undefined: never */
+  /** In Unix milliseconds. Undefined before the first one. */
   readonly lastHeartbeatMs: number | undefined;
   readonly eligibility: string;
 }
 
+/** Registers this node with the servers and sends its heartbeats. */
 export class Registration {
   readonly #options: RegistrationOptions;
   readonly #deps: RegistrationDependencies;
@@ -66,15 +67,15 @@ export class Registration {
   readonly #progress = new Notifier();
   #registered = false;
   #isRefused = false;
-  /** servers have seen this node at least once: calls carry its secret */
+  /** Whether the servers have ever accepted this node, so that calls carry its secret. */
   #known = false;
-  /** the node is another one than the servers know */
+  /** Whether the node has changed since it was registered. */
   #dirty = false;
-  /** it is, and more changes may come in the next seconds */
+  /** Whether an update is scheduled, which later changes will join. */
   #collecting = false;
-  /** a heartbeat is to be sent now */
+  /** Whether a heartbeat must be sent now. */
   #due = false;
-  /** registrations that failed in a row */
+  /** Consecutive failed registrations. */
   #failures = 0;
   #ttlMs = 0;
   #expiresMs: number | undefined;
@@ -98,7 +99,7 @@ export class Registration {
     };
   }
 
-  /** Another agent runs as this node; true until this one is let in. */
+  /** Whether another agent is registered with this node's identity. */
   get isRefused(): boolean {
     return this.#isRefused;
   }
@@ -116,12 +117,12 @@ export class Registration {
   }
 
   /**
-   * The node changed: tell the servers, together with what changes in the next seconds. `isAwaited`: at once, since somebody
-   * waits for it, such as a job for its volume.
+   * Schedules a new registration, batching the changes of the next few seconds. With `isAwaited` it happens almost
+   * immediately, because something such as a job is waiting for it.
    */
   nodeChanged({ isAwaited = false }: { readonly isAwaited?: boolean } = {}): void {
     if (!this.#registered) {
-      // A registration that is under way may have begun with what the node was before.
+      // A registration in progress may have sent the previous version.
       this.#dirty = true;
       return;
     }
@@ -139,14 +140,14 @@ export class Registration {
     });
   }
 
-  /** On a new connection the servers must hear of this node before they can call it. */
+  /** Sends a heartbeat now. The servers can call a node over a new connection only after it has sent one. */
   announce(): void {
     if (!this.#registered) return;
     this.#due = true;
     this.#wake.notify();
   }
 
-  /** The servers don't know this node (any more). */
+  /** Registers again, because the servers no longer know this node. */
   forgotten(): void {
     this.#registered = false;
     this.#wake.notify();
@@ -175,13 +176,13 @@ export class Registration {
           this.#registered ? heartbeatAtMs : Number.POSITIVE_INFINITY,
         );
         const woken = await this.#sleep(dueMs - clock.monotonicMs(), signal);
-        // told anew: what had to wait before need not now
+        // A new change cancels the backoff.
         if (woken) registerAtMs = 0;
       }
     }
   }
 
-  /** Milliseconds until the next try, or until the first heartbeat. */
+  /** Registers once. Returns the milliseconds until the next attempt, or until the first heartbeat. */
   async #register(signal: AbortSignal): Promise<number> {
     const { rpc, random, log, node } = this.#deps;
     this.#dirty = false;
@@ -197,7 +198,7 @@ export class Registration {
         { signal, timeoutMs: callTimeoutMs, patienceMs: serverTimeoutMs },
       );
       const first = !this.#registered;
-      // a node that was known and had to register anew was purged: nothing of it is left on the servers
+      // A known node that had to register again was purged, so the servers have none of its state.
       const purged = first && this.#known;
       this.#registered = true;
       this.#isRefused = false;
@@ -226,17 +227,17 @@ export class Registration {
 
   async #proof({ SecretID }: Node): Promise<string> {
     const { introduction, hasAllocs } = this.#deps;
-    // Refused with its secret, it is a new node to them.
+    // Once the secret was rejected, the node is new to the servers and needs an introduction.
     if (this.#known || (this.#failures === 0 && hasAllocs?.())) return SecretID;
     return (await introduction?.()) ?? '';
   }
 
-  /** Milliseconds until the next try: the other agent may be gone by then, as when a disk moves. */
+  /** Handles an identity conflict, and returns the retry delay. The other agent may go away, such as after a disk move. */
   #refused(failure: AppError): number {
     this.#registered = false;
     this.#isRefused = true;
     this.#deps.log.error(
-      'this node is held by another agent: no task runs here; end that one, or give this machine an identity of its own (docs/guides/clients.md)',
+      'this node is held by another agent: no task runs here; stop the other agent, or give this machine its own identity (docs/guides/clients.md)',
       { error: failure.message, node_id: this.#deps.node().ID },
     );
     this.#deps.onRefused?.();
@@ -272,7 +273,7 @@ export class Registration {
       const failure = AppError.from(error);
       metrics.incr('nomad.client.rpc.request_error');
       log.warn('heartbeat failed', { error: failure.message });
-      // registering again says whether the other one is still there
+      // Registering again shows whether the conflict persists.
       if (hasReason(failure, 'node-not-found', 'node-identity-in-use')) {
         this.#registered = false;
         return 0;
@@ -299,7 +300,7 @@ export class Registration {
     return spread(this.#options.devMode ? Math.min(baseMs, devRetryMs) : baseMs, random);
   }
 
-  /** True when `wake` ended it. */
+  /** Sleeps, and returns whether it was woken early. */
   async #sleep(ms: number, signal: AbortSignal): Promise<boolean> {
     const end = new AbortController();
     const either = AbortSignal.any([signal, end.signal]);

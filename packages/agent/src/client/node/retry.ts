@@ -6,13 +6,13 @@ import { backoffMs, type Random, withJitter } from '#base';
 
 /** The client's base retry delays in milliseconds, by kind of call. Jitter makes them up to twice as long. */
 export const retryMs = {
-  /** no server known or reachable at the start */
+  /** No server is known or reachable. */
   noServer: 1_000,
   register: 15_000,
   heartbeatFar: 15_000,
   heartbeatLate: 1_000,
   heartbeatMax: 25_000,
-  /** doubled by each failure in a row, up to the next one */
+  /** The first delay of an exponential backoff. */
   first: 500,
   allocsMissing: 2_000,
   allocs: 30_000,
@@ -24,6 +24,7 @@ export const retryMs = {
 /** Timeout in milliseconds for one server to accept a client's report. After it, another server is tried. */
 export const reportTimeoutMs = 5_000;
 
+/** Returns a random delay between `baseMs` and twice that. */
 export function spread(baseMs: number, random: Pick<Random, 'float'>): number {
   return withJitter(baseMs, [1, 2], random.float());
 }
@@ -39,11 +40,11 @@ export function retryBackoffMs(maxMs: number, failures: number): number {
 /** Retry delay in milliseconds for a dev agent, which talks only to itself. */
 export const devRetryMs = 250;
 
-/** Just missed: the server's grace period is still running. */
+/** For this many milliseconds after the TTL, the server's grace period may still be running. */
 const justMissedMs = 30_000;
 
 export interface HeartbeatRetryInput {
-  /** end of the last TTL that was granted, on the same clock as now; undefined: there was none */
+  /** When the last TTL expires, on the same clock as `nowMs`. Undefined if none was granted. */
   readonly expiresMs: number | undefined;
   readonly nowMs: number;
   readonly random: Pick<Random, 'float'>;

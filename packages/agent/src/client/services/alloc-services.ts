@@ -28,21 +28,21 @@ export const maxWithdrawMs = 1_000;
 export interface ServiceBook {
   readonly sync: Pick<RegistrationSync, 'set' | 'untilRemoved'>;
   readonly slots: Semaphore;
-  /** the region has a catalog: it is told of all services, and how their checks are */
+  /** Whether the region has the built-in catalog, which also receives the states of checks. */
   readonly catalog?: boolean | undefined;
-  /** takes services of provider consul; left out: they are in the region's catalog, if it has one */
+  /** An external Consul for services with the provider `consul`. Without it, they go to the built-in catalog. */
   readonly consul?: ConsulBook | undefined;
 }
 
 /** Registers this node's services and checks with an external Consul agent. */
 export interface ConsulBook {
-  /** All that the allocation offers from now on. */
+  /** Replaces an allocation's desired services. */
   set(allocId: string, services: readonly PlannedService[]): void;
-  /** Resolves when Consul has heard that the services of this allocation are gone. */
+  /** Resolves when an allocation's removed services are deregistered from Consul. */
   untilRemoved(allocId: string, signal: AbortSignal): Promise<void>;
-  /** What Consul found when it tried the check last. */
+  /** Returns Consul's latest result for a check. */
   outcome(check: PlannedCheck): Promise<CheckOutcome>;
-  /** Of a check that runs inside a task. */
+  /** Sends the result of a script check to Consul. */
   report(check: PlannedCheck, outcome: CheckOutcome): Promise<void>;
 }
 
@@ -53,17 +53,17 @@ export interface ServedAlloc {
   readonly alloc: () => Allocation;
   readonly tasks: () => readonly TaskView[];
   readonly paths: (task: string) => VisiblePaths;
-  /** when the task ('': the youngest of all that last) started; undefined: not all run */
+  /** Returns when a task started, or for '' the latest start of the long-running tasks. Undefined unless they all run. */
   readonly startedMs: (task: string) => number | undefined;
-  /** for a failure: it counts by the restart policy. '': all that run */
+  /** Restarts a task, or for '' all running ones, counting it as a failure under the restart policy. */
   readonly restart: (task: string, reason: string) => void;
   readonly runScript: ScriptRunner;
-  /** as `DriverNetworksParts.never` and `ask` */
+  /** Returns why a task can never have a driver network, if so. */
   readonly neverHasNetwork: (task: string) => string | undefined;
   readonly networkOf: (task: string) => Promise<DriverNetwork | string>;
-  /** among the events of a task; undefined: of all */
+  /** Adds an event to a task, or to all tasks if it is undefined. */
   readonly tell: (task: string | undefined, message: string) => void;
-  /** the result of a check is another one */
+  /** Called when a check has a new result. */
   readonly onCheck: () => void;
 }
 
@@ -73,6 +73,7 @@ export interface AllocServicesDependencies {
   readonly log: Logger;
 }
 
+/** Registers and health-checks one allocation's services as its tasks start and stop. */
 export class AllocServices {
   readonly #served: ServedAlloc;
   readonly #deps: AllocServicesDependencies;
@@ -80,14 +81,14 @@ export class AllocServices {
   readonly #networks: DriverNetworks;
   readonly #checks = new Map<string, CheckRunner>();
   readonly #stopping = new Set<string>();
-  /** what the catalog was told last, by check id */
+  /** The state that was last sent to the catalog, by check ID. */
   readonly #told = new Map<string, ServiceCheckState>();
   #planned: readonly PlannedService[] = [];
-  /** it is being stopped: nothing is offered any more */
+  /** Whether the allocation is stopping, so that nothing is registered. */
   #withdrawn = false;
   #ended = false;
   #hasNewResults = false;
-  /** the servers may know services of it */
+  /** Whether any service was ever registered. */
   #offered = false;
 
   constructor(served: ServedAlloc, dependencies: AllocServicesDependencies) {
@@ -103,7 +104,7 @@ export class AllocServices {
     });
   }
 
-  /** Before the tasks start. @throws AppError when the allocation can't offer what its job says. */
+  /** Resolves the services before the tasks start. @throws AppError if one is invalid */
   prepare(): void {
     this.#planned = this.#plan();
     const [refused] = this.#planned.filter(({ obstacle }) => obstacle);
@@ -112,21 +113,21 @@ export class AllocServices {
     this.evaluate();
   }
 
-  /** The job was changed in place, the canary promoted, an address found. What can't be offered leaves everything as it was. */
+  /** Resolves the services again after an in-place update, a promotion or a new address. On failure, the old ones stay. */
   update(): void {
     try {
       const before = new Set(this.#planned.map(({ obstacle }) => obstacle));
       this.#planned = this.#plan();
       for (const { task, obstacle, registration } of this.#planned)
         if (obstacle && !before.has(obstacle))
-          this.#served.tell(task, `Service "${registration.ServiceName}" is not offered: ${obstacle}`);
+          this.#served.tell(task, `Service "${registration.ServiceName}" is not registered: ${obstacle}`);
     } catch (error) {
-      this.#deps.log.error('changed services can not be offered', { error: AppError.from(error).message });
+      this.#deps.log.error('failed to update services', { error: AppError.from(error).message });
     }
     this.evaluate();
   }
 
-  /** After each change of a task. */
+  /** Updates registrations and checks. Call it after each change of a task. */
   evaluate(): void {
     if (this.#ended || (this.#planned.length === 0 && !this.#offered)) return;
     const tasks = this.#served.tasks();
@@ -143,14 +144,14 @@ export class AllocServices {
     this.#offer(ready);
   }
 
-  /** The allocation ends: resolves when the servers know that it offers nothing, or after a moment. */
+  /** Deregisters all services, and waits briefly for the servers to confirm. */
   async withdraw(signal: AbortSignal): Promise<void> {
     this.#withdrawn = true;
     this.evaluate();
     await this.#untilRemoved(signal);
   }
 
-  /** A task is about to be ended, or started again: the same for its own services. */
+  /** Deregisters the services of a task that is about to stop or restart, and waits briefly for confirmation. */
   async withdrawTask(name: string, signal: AbortSignal): Promise<void> {
     const concerned = this.#planned.some(({ task }) => task === name || task === undefined);
     if (this.#withdrawn || !concerned) return;
@@ -159,13 +160,13 @@ export class AllocServices {
     await this.#untilRemoved(signal);
   }
 
-  /** Ends the checks. The services stay as they are: the tasks may go on without this client. */
+  /** Stops the checks but keeps the registrations, since the tasks may outlive this client. */
   async stop(): Promise<void> {
     this.#ended = true;
     await this.#work.stop();
   }
 
-  /** Nothing is left of the allocation. */
+  /** Deregisters all services and stops the checks. */
   async destroy(): Promise<void> {
     this.#withdrawn = true;
     this.evaluate();
@@ -177,7 +178,7 @@ export class AllocServices {
     return Object.fromEntries([...this.#checks].map(([id, check]) => [id, check.result]));
   }
 
-  /** Of the checks that the health of the allocation depends on; also those whose service is not offered yet. */
+  /** The health of the checks that the allocation's health depends on, including those that are not running yet. */
   get health(): readonly CheckHealth[] {
     const waiting: CheckHealth = { healthySinceMs: undefined };
     return this.#planned
@@ -206,7 +207,7 @@ export class AllocServices {
     return service.Provider === 'consul' && this.#deps.book.consul !== undefined;
   }
 
-  /** The words of a check change often: they are told with its state. */
+  /** Adds check states to a registration. Output changes often, so it is sent only when the status changes. */
   #withChecks({ registration, checks }: PlannedService): PlannedService['registration'] {
     if (!this.#deps.book.catalog || checks.length === 0) return registration;
     const Checks = checks.map(({ id, check }) => {
@@ -241,7 +242,7 @@ export class AllocServices {
       : [];
   }
 
-  /** Those that go on are left alone, so that an update of something else does not begin them anew. */
+  /** Starts and stops check runners. Unchanged checks keep running, so an unrelated update does not reset them. */
   #runChecks(services: readonly PlannedService[]): void {
     const wanted = new Map(
       services.flatMap((service) => service.checks.map((check) => [check.id, { check, service }])),
@@ -282,7 +283,7 @@ export class AllocServices {
     });
   }
 
-  /** Consul tries by itself what it can reach; we hear what it found. Scripts run here, and it hears from us. */
+  /** With an external Consul, network checks run there and are polled, while script checks run here and are reported. */
   #askConsul(check: PlannedCheck, service: PlannedService): Partial<CheckRunnerDependencies> {
     const { consul } = this.#deps.book;
     if (!consul || !this.#isConsuls(service)) return {};

@@ -1,22 +1,22 @@
 // SPDX-License-Identifier: MPL-2.0
-// Where drivers have put the tasks of an allocation: a container has an address of its own, which is another one after
-// each start.
+// Looks up the addresses that drivers assign to an allocation's tasks. A container can get a new one on each
+// start.
 
 import type { Clock, Logger, TaskSet } from '#base';
 import type { DriverNetwork } from '#drivers';
 
-/** Pause before a driver that did not answer is asked again. */
+/** Delay in milliseconds before a failed lookup is retried. */
 const askAgainMs = 2_000;
 
 export interface DriverNetworksParts {
-  /** of a task that runs; a text: why there is nothing to tell */
+  /** Returns a running task's network, or a string that says why it has none. */
   readonly ask: (task: string) => Promise<DriverNetwork | string>;
-  /** why a task never has one, whatever happens; undefined: it may */
+  /** Returns why a task can never have a driver network, if so. */
   readonly never: (task: string) => string | undefined;
   readonly clock: Clock;
   readonly log: Logger;
   readonly work: TaskSet;
-  /** something is known that was not */
+  /** Called when a lookup has finished. */
   readonly onFound: () => void;
 }
 
@@ -25,6 +25,7 @@ interface Found {
   network: DriverNetwork | string | undefined;
 }
 
+/** Looks up and caches the driver network of each of an allocation's tasks. */
 export class DriverNetworks {
   readonly #parts: DriverNetworksParts;
   readonly #found = new Map<string, Found>();
@@ -33,12 +34,12 @@ export class DriverNetworks {
     this.#parts = parts;
   }
 
-  /** undefined: not known yet */
+  /** Returns a task's network or the reason that it has none. Undefined until the lookup has finished. */
   of(task: string): DriverNetwork | string | undefined {
     return this.#parts.never(task) ?? this.#found.get(task)?.network;
   }
 
-  /** Asks once for each start. */
+  /** Starts a lookup, once for each start of the task. */
   look(task: string, startedMs: number | undefined): void {
     if (startedMs === undefined || this.#found.get(task)?.startedMs === startedMs) return;
     if (this.#parts.never(task) !== undefined) return;
@@ -55,7 +56,7 @@ export class DriverNetworks {
         onFound();
         return;
       } catch (error) {
-        log.debug('where a task is reached could not be asked', { task, error });
+        log.debug('failed to look up the address of a task', { task, error });
       }
       await clock.sleep(askAgainMs, signal);
     }

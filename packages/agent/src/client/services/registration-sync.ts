@@ -44,6 +44,7 @@ interface Removal {
   readonly allocId: string;
 }
 
+/** Keeps this node's service registrations in sync with the servers. */
 export class RegistrationSync {
   readonly #options: RegistrationSyncOptions;
   readonly #deps: RegistrationSyncDependencies;
@@ -52,9 +53,9 @@ export class RegistrationSync {
   readonly #progress = new Notifier();
   readonly #wanted = new Map<string, ServiceRegistration>();
   readonly #removals = new Map<string, Removal>();
-  /** what the servers took last, by id, as text; refused ones as well, they would be refused again */
+  /** The JSON that was last sent, by ID. It includes rejected registrations, which would only be rejected again. */
   readonly #settled = new Map<string, string>();
-  /** how often everything was to be said anew */
+  /** Incremented by each full resync. */
   #round = 0;
 
   constructor(options: RegistrationSyncOptions, dependencies: RegistrationSyncDependencies) {
@@ -70,12 +71,12 @@ export class RegistrationSync {
     await this.#work.stop();
   }
 
-  /** Services that this node offers now. */
+  /** Number of services that should be registered. */
   get size(): number {
     return this.#wanted.size;
   }
 
-  /** All that the allocation offers from now on; those it offered before and does not any more are taken back. */
+  /** Replaces an allocation's desired services, deregistering those that are gone. */
   set(allocId: string, registrations: readonly ServiceRegistration[]): void {
     const ids = new Set(registrations.map((registration) => registration.ID));
     for (const known of [...this.#wanted.values()]) {
@@ -90,14 +91,14 @@ export class RegistrationSync {
     this.#wake.notify();
   }
 
-  /** The servers may have forgotten everything. */
+  /** Sends all registrations again, since the servers may have lost them. */
   repeat(): void {
     this.#round += 1;
     this.#settled.clear();
     this.#wake.notify();
   }
 
-  /** Resolves when the servers have heard that these are gone, or can't be told. */
+  /** Resolves when an allocation's pending deregistrations were accepted or rejected. */
   async untilRemoved(allocId: string, signal: AbortSignal): Promise<void> {
     const open = (): boolean => [...this.#removals.values()].some((each) => each.allocId === allocId);
     while (open()) await this.#progress.next(signal);
@@ -117,14 +118,14 @@ export class RegistrationSync {
         failures = 0;
       } catch (error) {
         if (signal.aborted) throw error;
-        log.warn('services could not be told to the servers', { error: AppError.from(error).message });
+        log.warn('failed to sync services with the servers', { error: AppError.from(error).message });
         failures += 1;
         await clock.sleep(spread(retryBackoffMs(retryMs.sync, failures), random), signal);
       }
     }
   }
 
-  /** Until there is something to say. */
+  /** Waits until there is a change or a full resync is due. */
   async #rest(signal: AbortSignal): Promise<void> {
     const { clock, random } = this.#deps;
     if (this.#wanted.size === 0) return await this.#wake.next(signal);
@@ -150,7 +151,7 @@ export class RegistrationSync {
       .filter(({ service, text }) => this.#settled.get(service.ID) !== text);
   }
 
-  /** Removals first: a task may wait for them before it ends. */
+  /** Sends removals first, since a stopping task may be waiting for them. */
   async #flush(signal: AbortSignal): Promise<void> {
     for (const [id, removal] of [...this.#removals]) {
       await this.#remove(id, removal, signal);
@@ -163,13 +164,13 @@ export class RegistrationSync {
     if (batch.length === 0) return;
     const services = batch.map(({ service }) => service);
     if (!(await this.#upsert(services, signal)))
-      // one of them is refused: the others must not suffer for it
+      // Send them one by one, so that a rejected one does not block the others.
       for (const service of services) await this.#upsert([service], signal);
-    // while we were talking the servers may have forgotten it again
+    // A full resync may have been requested during the call.
     if (round === this.#round) for (const { service, text } of batch) this.#settled.set(service.ID, text);
   }
 
-  /** False when the servers refuse what is in it; other failures are worth another try and are thrown. */
+  /** Sends registrations. Returns false if a batch was rejected, and throws on failures that are worth a retry. */
   async #upsert(services: readonly ServiceRegistration[], signal: AbortSignal): Promise<boolean> {
     try {
       await this.#deps.rpc.call(
@@ -182,7 +183,7 @@ export class RegistrationSync {
       const failure = AppError.from(error);
       if (signal.aborted || !isRefusal(failure)) throw error;
       if (services.length === 1)
-        this.#deps.log.error('the servers refuse a service', {
+        this.#deps.log.error('the servers rejected a service', {
           service: services[0]?.ID,
           error: failure.message,
         });
@@ -199,11 +200,11 @@ export class RegistrationSync {
       );
     } catch (error) {
       const failure = AppError.from(error);
-      // the servers remove those of ended allocations themselves
+      // The servers remove the services of finished allocations themselves.
       if (hasReason(failure, 'service-not-found') && !signal.aborted) return;
       // The servers do not know this node's secret until it has registered again, so that refusal is retried.
       if (signal.aborted || !isRefusal(failure) || hasReason(failure, 'token-not-found')) throw error;
-      this.#deps.log.error('the servers refuse to remove a service', { service: ID, error: failure.message });
+      this.#deps.log.error('the servers rejected the removal of a service', { service: ID, error: failure.message });
     }
   }
 
@@ -221,7 +222,7 @@ function firstCall<T extends { readonly text: string }>(news: readonly T[]): rea
   return end < 0 ? news : news.slice(0, end);
 }
 
-/** It would be the same next time. */
+/** Whether an error is permanent, so that a retry would fail too. */
 function isRefusal(error: AppError): boolean {
   return error.code === 'invalid' || error.code === 'denied' || error.code === 'conflict';
 }

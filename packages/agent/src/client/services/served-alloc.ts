@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// An allocation as its services see it, made of what its runner has.
+// Adapts an allocation runner's tasks to the view that its services need.
 
 import type { Allocation, Node, TaskState } from '@serai/api';
 import { AppError } from '#base';
@@ -32,6 +32,7 @@ export interface ServedAllocParts {
   readonly onCheck: () => void;
 }
 
+/** Builds the view of an allocation that its services and checks use. */
 export function servedAlloc(parts: ServedAllocParts): ServedAlloc {
   const { region, node, dir, alloc, tasks, onCheck } = parts;
   return {
@@ -62,7 +63,7 @@ export function servedAlloc(parts: ServedAllocParts): ServedAlloc {
   };
 }
 
-/** One task, or all that last. */
+/** Returns the named task, or all long-running tasks if the name is empty. */
 function targets(tasks: ReadonlyMap<string, ServedTask>, name: string): readonly ServedTask[] {
   if (name !== '') return [...tasks.values()].filter(({ view }) => view.name === name);
   return [...tasks.values()].filter(
@@ -70,7 +71,7 @@ function targets(tasks: ReadonlyMap<string, ServedTask>, name: string): readonly
   );
 }
 
-/** The start of the youngest; undefined while one of them does not run. */
+/** Returns the latest start time, or undefined unless all are running. */
 function startedMs(of: readonly ServedTask[]): number | undefined {
   if (of.length === 0 || !of.every(({ view }) => view.state === 'running')) return undefined;
   return Math.max(...of.map(({ state }) => Date.parse(state.StartedAt)));

@@ -7,22 +7,23 @@ import type { DriverNetwork } from '#drivers';
 
 export interface ServiceAddress {
   readonly address: string;
-  /** 0: the service has no port */
+  /** 0 if the service has no port. */
   readonly port: number;
 }
 
+/** The address mode, port label and networks from which a service's address is resolved. */
 export interface AddressInput {
-  /** auto, host, alloc or driver; a check's empty mode means host */
+  /** auto, host, alloc or driver. Empty means host. */
   readonly mode: string;
-  /** the service's own `address`; wins in mode auto */
+  /** The service's explicit `address`, which wins in auto mode. */
   readonly address: string;
   readonly portLabel: string;
   readonly alloc: Allocation;
-  /** of the task that the service is of; undefined: a service of the group */
+  /** The task that declares the service. Undefined for a group service. */
   readonly task: string | undefined;
-  /** where the driver has put the task; null: into no network of its own */
+  /** The task's driver network, if it has one. */
   readonly driverNetwork: DriverNetwork | null;
-  /** where nothing else says more */
+  /** The fallback address. */
   readonly nodeAddress: string;
 }
 
@@ -44,7 +45,7 @@ export function serviceAddress(input: AddressInput): ServiceAddress {
   }
 }
 
-/** The address of the container, and the port at which it listens. */
+/** Returns the container's own address and port. */
 function driverAddress({ driverNetwork, portLabel, alloc, task }: AddressInput): ServiceAddress {
   if (!driverNetwork)
     throw new AppError(
@@ -75,7 +76,7 @@ function allocAddress({ portLabel, alloc, task }: AddressInput): ServiceAddress 
   return { address, port: mapped ? mapped.inside : portNumber(portLabel) };
 }
 
-/** The task's own network block (the older way) before the group's. */
+/** Returns the task's legacy network blocks, followed by the group's. */
 function networksOf(alloc: Allocation, task: string | undefined): readonly NetworkResource[] {
   const resources = alloc.AllocatedResources;
   const own = task === undefined ? [] : (resources?.Tasks?.[task]?.Networks ?? []);
@@ -85,7 +86,7 @@ function networksOf(alloc: Allocation, task: string | undefined): readonly Netwo
 interface FoundPort {
   readonly address: string;
   readonly port: number;
-  /** where the task itself listens */
+  /** The port on which the task itself listens. */
   readonly inside: number;
 }
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What an allocation offers: its services, interpolated, with their addresses and checks. Pure.
+// Resolves an allocation's services: interpolates them, and computes their addresses and checks. Pure.
 
 import { createHash } from 'node:crypto';
 import {
@@ -19,16 +19,17 @@ import type { PlannedCheck } from '../checks/planned-check.ts';
 import { buildTaskEnv, type TaskEnv, type VisiblePaths } from '../task/env-builder.ts';
 import { serviceAddress } from './service-address.ts';
 
+/** A service of an allocation, interpolated and with its address and checks resolved. */
 export interface PlannedService {
   readonly registration: ServiceRegistration;
-  /** as the job says it, with values filled in */
+  /** The job's service block, interpolated. */
   readonly service: Service;
-  /** a canary that is not promoted yet */
+  /** Whether the allocation is an unpromoted canary. */
   readonly canary: boolean;
-  /** the one that listens: offered while it runs; undefined: while the group does */
+  /** The task that must be running for it to be registered. Undefined for the whole group. */
   readonly task: string | undefined;
   readonly checks: readonly PlannedCheck[];
-  /** why nobody can be told where it is; empty: that is known once its task runs */
+  /** Why its address can't be resolved. An empty string means that it will be once its task runs. */
   readonly obstacle: string | undefined;
 }
 
@@ -38,18 +39,18 @@ export interface ServicePlanInput {
   readonly alloc: Allocation;
   readonly job: Job;
   readonly group: TaskGroup;
-  /** of a task; '' for what the group's services see */
+  /** Returns a task's directories for interpolation, or the group's for ''. */
   readonly paths: (task: string) => VisiblePaths;
-  /** where its driver has put a task, or why there is nothing to tell; undefined: it does not run yet */
+  /** Returns a task's driver network or the reason that it has none. Undefined until the task runs. */
   readonly driverNetwork: (task: string) => DriverNetwork | string | undefined;
-  /** services of provider consul are offered, too: this machine has a Consul, or the region a catalog */
+  /** Whether to include services with the provider `consul`, which needs a local Consul or the built-in catalog. */
   readonly consul?: boolean;
 }
 
-/** Stands for an address that is not known. */
+/** Placeholder for a driver network that is not known yet. */
 const nowhere: DriverNetwork = { address: '', advertised: false, ports: {} };
 
-/** Name after interpolation. */
+/** Valid service names after interpolation. */
 const serviceName = /^[a-zA-Z0-9]([a-zA-Z0-9-]{0,61}[a-zA-Z0-9])?$/;
 
 /**
@@ -86,7 +87,7 @@ function plan(input: ServicePlanInput, { services, task }: Owner): PlannedServic
   });
 }
 
-/** A group's services see what all its tasks have in common. */
+/** Returns a task's variables or, for a group service, those that all tasks share. */
 function envOf(input: ServicePlanInput, task: Task | undefined): TaskEnv {
   const { region, node, alloc, job, group, paths } = input;
   const name = task?.Name ?? '';
@@ -170,12 +171,13 @@ function registrationOf(
 
 const isCanary = (alloc: Allocation): boolean => alloc.DeploymentStatus?.Canary === true;
 
-/** A canary that is not promoted yet has its own tags, where the service names any. */
+/** An unpromoted canary uses `canary_tags`, if there are any. */
 function tagsOf(service: Service, alloc: Allocation): readonly string[] {
   const canaryTags = service.CanaryTags ?? [];
   return isCanary(alloc) && canaryTags.length > 0 ? canaryTags : (service.Tags ?? []);
 }
 
+/** Returns a node's primary IP address, or ''. */
 export function addressOfNode(node: Node): string {
   return node.Attributes?.['unique.network.ip-address'] ?? '';
 }
@@ -202,7 +204,7 @@ function planCheck(
   return { id: checkId({ alloc: alloc.ID, ...place, check, at }), check, ...place, ...at, target };
 }
 
-/** A check without a mode of its own goes to the host, or to the address that its service names. */
+/** The default address mode of a check: the host, or the service's explicit address. */
 function hostUnlessAddress(service: Service): string {
   return service.Address === '' ? 'host' : 'auto';
 }

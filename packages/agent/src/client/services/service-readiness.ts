@@ -5,9 +5,9 @@ import type { TaskView } from '../task/task-view.ts';
 
 export interface ReadinessInput {
   readonly tasks: readonly TaskView[];
-  /** of the service; undefined: the group's */
+  /** The service's task. Undefined for a group service. */
   readonly task: string | undefined;
-  /** tasks that are about to be ended or started again */
+  /** The tasks that are about to stop or restart. */
   readonly stopping: ReadonlySet<string>;
 }
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What an allocation uses: its tasks one by one, and their sum.
+// The resource usage of an allocation: per task, and in total.
 
 import type { AllocResourceUsage, ResourceUsage, TaskResourceUsage } from '@serai/api';
 import { AppError } from '#base';
@@ -11,7 +11,7 @@ export async function allocUsage(runner: AllocRunner, taskName: string): Promise
   const tasks: Record<string, TaskResourceUsage> = {};
   for (const task of wanted) {
     const usage = await task.stats().catch((error: unknown) => {
-      // it ended meanwhile
+      // It has just exited.
       if (error instanceof AppError && error.code === 'not-found') return undefined;
       throw error;
     });
@@ -28,6 +28,7 @@ export async function allocUsage(runner: AllocRunner, taskName: string): Promise
 type Memory = NonNullable<ResourceUsage['MemoryStats']>;
 type Cpu = NonNullable<ResourceUsage['CpuStats']>;
 
+/** Sums the CPU and memory usage of several tasks. */
 export function sumUsage(parts: readonly (ResourceUsage | null)[]): ResourceUsage {
   const memory: Memory = {
     RSS: 0,
@@ -59,7 +60,7 @@ export function sumUsage(parts: readonly (ResourceUsage | null)[]): ResourceUsag
   );
 }
 
-/** Numbers are added; the list of what was measured is united. */
+/** Adds numeric fields, and merges the `Measured` lists. */
 function addNumbers<T extends { readonly Measured: readonly string[] | null }>(sum: T, part: T | null): T {
   if (!part) return sum;
   const out: Record<string, unknown> = { ...sum };

@@ -6,7 +6,7 @@ import type { Labels, Metrics } from '#base';
 import { jobLabels } from '#model';
 import type { AllocRunner } from '../alloc-runner/alloc-runner.ts';
 
-/** Labels of all series of a node. */
+/** Returns the labels that all of a node's metrics have. */
 export function nodeLabels(node: Node, status: string, eligibility: string): Labels {
   return {
     node_id: node.ID,
@@ -39,6 +39,7 @@ export function allocatedResources(runners: readonly AllocRunner[]): {
   return sum;
 }
 
+/** Publishes the gauges for a node's allocated and unallocated resources. */
 export function publishAllocated(
   metrics: Metrics,
   node: Node,
@@ -71,6 +72,7 @@ export function publishAllocated(
   );
 }
 
+/** Publishes the gauges that count a node's allocations by state. */
 export function publishCounts(metrics: Metrics, runners: readonly AllocRunner[], labels: Labels): void {
   const counts = { blocked: 0, migrating: 0, pending: 0, running: 0, terminal: 0 };
   for (const runner of runners) {
@@ -83,6 +85,7 @@ export function publishCounts(metrics: Metrics, runners: readonly AllocRunner[],
     metrics.gauge(`nomad.client.allocations.${name}`, value, labels);
 }
 
+/** Publishes the host's memory, CPU and disk metrics. */
 export function publishHost(metrics: Metrics, stats: HostStats, labels: Labels): void {
   for (const [name, value] of Object.entries(stats.Memory ?? {}))
     metrics.gauge(`nomad.client.host.memory.${name.toLowerCase()}`, value, labels);
@@ -106,7 +109,7 @@ export function publishHost(metrics: Metrics, stats: HostStats, labels: Labels):
   }
 }
 
-/** Names of the driver's measurements ("Max Usage") and the fields they are in. */
+/** The metric name and field for each of a driver's memory measurements. */
 const memoryFields = {
   RSS: ['rss', 'RSS'],
   Cache: ['cache', 'Cache'],
@@ -117,6 +120,7 @@ const memoryFields = {
   'Kernel Max Usage': ['kernel_max_usage', 'KernelMaxUsage'],
 } as const;
 
+/** Publishes one task's CPU and memory metrics. */
 export function publishTask(
   metrics: Metrics,
   usage: TaskResourceUsage,

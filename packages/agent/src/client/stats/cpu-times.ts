@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// /proc/stat: what each core did since the machine started. Pure.
+// Parses per-core CPU times from /proc/stat. Pure.
 
 /** The cumulative times of one CPU core, in clock ticks. */
 export interface CpuTimes {

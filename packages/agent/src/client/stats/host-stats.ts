@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// How busy the machine is. Percentages are of the time since the sample before.
+// Samples the host's CPU, memory and disk usage. Percentages cover the time since the previous sample.
 
 import type { HostStats } from '@serai/api';
 import { type Clock, parseMountInfo } from '#base';
@@ -9,7 +9,7 @@ import { type CpuTimes, cpuPercent, parseCpuTimes } from './cpu-times.ts';
 
 type DiskStats = NonNullable<HostStats['AllocDirStats']>;
 
-/** File systems that hold data; the rest of the mounts is machinery. */
+/** The file system types that are reported as disks. */
 const diskTypes: ReadonlySet<string> = new Set(
   'ext2 ext3 ext4 xfs btrfs zfs f2fs reiserfs jfs vfat exfat ntfs bcachefs'.split(' '),
 );
@@ -18,10 +18,11 @@ const maxDisks = 64;
 
 export interface HostStatsOptions {
   readonly allocDir: string;
-  /** what all cores do together, MHz: turns percent into ticks */
+  /** Total compute in MHz, for converting percentages to ticks. */
   readonly totalMhz: () => number;
 }
 
+/** Samples the host's CPU, memory and disk usage. */
 export class HostStatsCollector {
   readonly #options: HostStatsOptions;
   readonly #host: HostReader;
@@ -35,7 +36,7 @@ export class HostStatsCollector {
     this.#clock = dependencies.clock;
   }
 
-  /** The last sample; takes one when there is none. */
+  /** Returns the last sample, taking one if there is none. */
   async latest(): Promise<HostStats> {
     return this.#latest ?? (await this.collect());
   }

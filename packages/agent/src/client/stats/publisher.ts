@@ -23,12 +23,13 @@ export interface PublisherDependencies {
   readonly status: () => { readonly nodeStatus: string; readonly eligibility: string };
 }
 
+/** Samples statistics and publishes the client's metrics at the collection interval. */
 export class StatsPublisher {
   readonly #options: ClientOptions;
   readonly #deps: PublisherDependencies;
   readonly #work: TaskSet;
   readonly #startedMs: number;
-  /** allocations that have ended but still have counters: since when that is known */
+  /** When each finished allocation that still has counters was first seen as finished. */
   #ended = new Map<string, number>();
 
   constructor(options: ClientOptions, dependencies: PublisherDependencies) {
@@ -50,7 +51,7 @@ export class StatsPublisher {
     await this.#work.stop();
   }
 
-  /** Series of the node as it was before, and of allocations that have ended. */
+  /** Removes series with outdated node labels, and those of finished allocations. */
   #forget(labels: Labels, live: ReadonlySet<string>): void {
     const { metrics, clock } = this.#deps;
     const own = Object.entries(labels);

@@ -1,52 +1,55 @@
 // SPDX-License-Identifier: MPL-2.0
-// What the client must know of an allocation to go on after a restart, and its form on disk.
+// The state of an allocation that the client persists across restarts, and its file format.
 
+import { AllocNetworkStatus,bool,int,list,map,ptr,str,struct } from '@serai/api';
 import { createHash } from 'node:crypto';
 import type {
   Allocation as AllocationType,
   AllocDeploymentStatus as AllocDeploymentStatusType,
-  AllocNetworkStatus,
   TaskState as TaskStateType,
 } from '@serai/api';
 import { Allocation, AllocDeploymentStatus, decode, TaskState } from '@serai/api';
 import { AppError } from '#base';
-import { emptyTaskSetup, type TaskSetup } from '#drivers';
+import { type TaskSetup } from '#drivers';
 import type { RestartHistory } from '../task/restart-policy.ts';
 
 /** The persisted record of one start of a task by its driver, with the handle for reattaching. */
 export interface DriverTaskRecord {
   readonly id: string;
   readonly driver: string;
-  /** what the driver needs to find it again */
+  /** The driver's handle for reattaching. */
   readonly handle: unknown;
-  /** what it was started with; undefined: the agent that started it, version 0.1.0, did not write that down */
+  /** What it was started with. Undefined in records of version 0.1.0. */
   readonly setup: TaskSetup | undefined;
 }
 
+/** The persisted state of one task. */
 export interface TaskRecord {
   readonly state: TaskStateType;
-  /** null while no process of it should exist */
+  /** Null while the task should have no process. */
   readonly driverTask: DriverTaskRecord | null;
   readonly restarts: RestartHistory;
 }
 
 /** What hooks have set up for an allocation. It is stored in its record, and passed to the servers and its services. */
 export interface AllocSetup {
-  /** null: its tasks are on the network of the node */
+  /** Null if its tasks use the host network. */
   readonly networkStatus: AllocNetworkStatus | null;
 }
 
+/** An allocation's setup before any hook has run. */
 export const emptySetup: AllocSetup = { networkStatus: null };
 
+/** The persisted state of an allocation, from which the client restores it after a restart. */
 export interface AllocRecord {
-  /** as the server sent it last, with its job */
+  /** The latest version from the servers, including its job. */
   readonly alloc: AllocationType;
   readonly tasks: Readonly<Record<string, TaskRecord>>;
   readonly deploymentStatus: AllocDeploymentStatusType | null;
   readonly setup: AllocSetup;
 }
 
-/** First line: format, version, SHA-256 of what follows. A torn or edited file is found out before it is believed. */
+/** The header line has the format, version and SHA-256 of the body, which detects a torn or edited file. */
 const magic = 'serai-alloc 1 ';
 
 /** A record with its position among the writes of this client. Releases up to 0.2.0 wrote no sequence number. */
@@ -55,6 +58,16 @@ export interface StoredRecord {
   readonly sequence: number | undefined;
 }
 
+const StoredAllocSetup = struct('setup', { networkStatus: ptr(AllocNetworkStatus) });
+const StoredTaskSetup = struct('setup', {
+env: map(str),
+user: ptr(struct('user', { name: str, uid: int, gid: int, groups: list(int), home: str })),
+mounts: list(struct('mount', { source: str, target: str, readOnly: bool, propagation: str })),
+devices: list(str),
+network: ptr(struct('network', { path: str, holder: ptr(str), hostname: str })),
+});
+
+/** Serializes an allocation record with a checksum header. */
 export function encodeRecord(record: AllocRecord, sequence?: number): string {
   const body = JSON.stringify({ ...record, sequence });
   return `${magic}${digest(body)}\n${body}\n`;
@@ -69,10 +82,10 @@ export function decodeRecord(text: string): AllocRecord {
 export function decodeStoredRecord(text: string): StoredRecord {
   const end = text.indexOf('\n');
   const header = text.slice(0, Math.max(0, end));
-  if (!header.startsWith(magic)) throw new AppError('invalid', 'it is not a file of allocation state');
+  if (!header.startsWith(magic)) throw new AppError('invalid', 'it is not an allocation state file');
   const body = text.slice(end + 1).replace(/\n$/, '');
   if (header.slice(magic.length) !== digest(body))
-    throw new AppError('invalid', 'its checksum does not match: it was cut short or changed');
+    throw new AppError('invalid', 'its checksum does not match: it was truncated or modified');
   const raw = asObject(JSON.parse(body), 'record');
   const tasks: Record<string, TaskRecord> = {};
   for (const [name, task] of Object.entries(asObject(raw['tasks'], 'tasks')))
@@ -82,8 +95,8 @@ export function decodeStoredRecord(text: string): StoredRecord {
     alloc: decode(Allocation, raw['alloc']),
     tasks,
     deploymentStatus: status === null ? null : decode(AllocDeploymentStatus, status),
-    // version 0.1.0 had none
-    setup: { ...emptySetup, ...(raw['setup'] as Partial<AllocSetup> | undefined) },
+    // Version 0.1.0 stored no setup, which decodes as the empty one.
+    setup: decode(StoredAllocSetup, raw['setup']),
   };
   return { record, sequence: typeof raw['sequence'] === 'number' ? raw['sequence'] : undefined };
 }
@@ -98,16 +111,27 @@ function decodeTask(raw: Record<string, unknown>): TaskRecord {
       id: String(started['id']),
       driver: String(started['driver']),
       handle: started['handle'] ?? null,
-      setup:
-        'setup' in started
-          ? { ...emptyTaskSetup, ...(asObject(started['setup'], 'setup') as Partial<TaskSetup>) }
-          : undefined,
+      setup: 'setup' in started ? decodeTaskSetup(asObject(started['setup'], 'setup')) : undefined,
     },
     restarts: {
       count: Number(restarts['count']),
       startedMs: typeof startedMs === 'number' ? startedMs : undefined,
     },
   };
+}
+
+function decodeTaskSetup(raw: unknown): TaskSetup {
+const { env, user, mounts, devices, network } = decode(StoredTaskSetup, raw);
+return {
+env: env ?? {},
+user: user && { ...user, groups: user.groups ?? [] },
+mounts: (mounts ?? []).map(({ propagation, ...mount }) => ({
+...mount,
+propagation: propagation === 'host-to-task' || propagation === 'bidirectional' ? propagation : 'private',
+})),
+devices: devices ?? [],
+network,
+};
 }
 
 function asObject(value: unknown, what: string): Record<string, unknown> {

@@ -124,7 +124,7 @@ export class TaskLaunch {
       paths: allocDir.taskPaths(taskName),
       log,
       signal: wishes.signal,
-      emit: (event) => machine.report(event),
+      emit: (event) => machine.tell(event),
       redact: (values) => this.#parts.redactor.add(values),
       first: !machine.hasStarted,
     };

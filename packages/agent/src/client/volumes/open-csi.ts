@@ -23,7 +23,7 @@ export interface CsiVolumes {
 export function openCsiVolumes(
   stateDir: string,
   deps: CsiPluginsDependencies &
-    Omit<CsiMountsDependencies, 'plugins' | 'book' | 'bootId'> & {
+    Omit<CsiMountsDependencies, 'plugins' | 'store' | 'bootId'> & {
       readonly supervisor?: Pick<Supervisor, 'open'>;
     },
 ): CsiVolumes {

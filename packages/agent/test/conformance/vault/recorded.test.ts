@@ -41,7 +41,7 @@ async function answering(
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
   const address = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
   const of = { address, namespace: 'team', tls: { serverName: '', skipVerify: false } };
-  const vault = new VaultClient(of, { clock: systemClock, random: systemRandom, pausesMs: [1, 1] });
+  const vault = new VaultClient(of, { clock: systemClock, random: systemRandom, retryDelaysMs: [1, 1] });
   t.after(() => {
     vault.close();
     server.close();

@@ -159,7 +159,7 @@ test('behind the wall there is nothing of the node but its programs', {
     sandboxedFetcher({
       mountPoint: folder('mount'),
       directory: folder('given'),
-      program: join(root, 'program'),
+      installDir: join(root, 'program'),
       entry: 'look.cjs',
       node: process.execPath,
       uid: 61_200,

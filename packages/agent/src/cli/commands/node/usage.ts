@@ -50,8 +50,8 @@ export async function allocatedText(node: ShownNode, allocs: readonly Allocation
 export async function devicesText(node: ShownNode, allocs: readonly Allocation[], ui: Ui): Promise<string> {
   const kinds = node.NodeResources?.Devices ?? [];
   if (kinds.length === 0) return '';
-  const { deviceKey, deviceKind, heldDevices } = await import('#model');
-  const held = heldDevices(allocs);
+  const { deviceKey, deviceKind, devicesInUse } = await import('#model');
+  const held = devicesInUse(allocs);
   const rows = kinds.map((kind) => {
     const instances = kind.Instances ?? [];
     const used = instances.filter(({ ID }) => held.has(deviceKey(kind, ID))).length;

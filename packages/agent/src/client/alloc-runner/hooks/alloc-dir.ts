@@ -3,6 +3,7 @@ import type { TaskDrivers } from '../../options.ts';
 import { needsTraversal } from '../../task/alloc-dir.ts';
 import type { AllocHook } from '../alloc-hook.ts';
 
+/** Allocation hook that creates the allocation's directories, and removes its secrets when it finishes. */
 export const allocDirHook = ({ drivers }: { readonly drivers: TaskDrivers }): AllocHook => ({
   name: 'alloc_dir',
   prerun: async ({ dir, group, restored }) => {
@@ -14,7 +15,7 @@ export const allocDirHook = ({ drivers }: { readonly drivers: TaskDrivers }): Al
     await dir.setTraversable(tasks.some((task) => seesHost(task.Driver)));
     return {};
   },
-  // What its tasks knew ends with them.
+  // Secrets must not outlive the tasks.
   postrun: async ({ dir, group }) => {
     await dir.dropSecrets((group.Tasks ?? []).map((task) => task.Name));
   },

@@ -11,6 +11,7 @@ export interface CsiHookNeeds {
   readonly csi: Pick<CsiVolumes, 'mounts'>;
 }
 
+/** Allocation hook that mounts and releases the group's CSI volumes. */
 export const csiVolumesHook = ({ csi }: CsiHookNeeds): AllocHook => ({
   name: 'csi_volumes',
   async prerun({ alloc, group, signal, emit }) {

@@ -5,6 +5,7 @@ import { taskEvents } from '../../task/task-events.ts';
 import type { AllocHook, AllocHookContext } from '../alloc-hook.ts';
 import { type HealthPolicy, healthPolicyOf, healthVerdict } from '../health-verdict.ts';
 
+/** Allocation hook that tracks the allocation until it is healthy or unhealthy. */
 export const healthHook: AllocHook = {
   name: 'alloc_health',
   async watch(context) {

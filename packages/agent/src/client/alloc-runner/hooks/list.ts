@@ -12,6 +12,7 @@ import { shutdownDelayHook } from './shutdown-delay.ts';
 /** The dependencies of all allocation hooks. Each hook uses a subset. */
 export interface AllocHookNeeds extends NetworkHookNeeds, CsiHookNeeds {}
 
+/** Returns all allocation hooks in execution order. */
 export const allocHooks = (needs: AllocHookNeeds): readonly AllocHook[] => [
   allocDirHook(needs),
   previousAllocHook,

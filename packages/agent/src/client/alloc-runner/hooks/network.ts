@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The network that the tasks of a group share: there before the first one starts, and gone after the last one.
+// Sets up a group's shared network before its first task starts, and tears it down after the last one stops.
 
 import type { Node } from '@serai/api';
 import { AppError } from '#base';
@@ -12,17 +12,18 @@ export interface NetworkHookNeeds {
   readonly region: string;
   readonly node: () => Node;
   readonly drivers: TaskDrivers;
-  /** undefined: this client can make none */
+  /** Undefined if this client can't create networks. */
   readonly networks: AllocNetworks | undefined;
 }
 
+/** Allocation hook that sets up and tears down the group's network. */
 export const networkHook = ({ region, node, drivers, networks }: NetworkHookNeeds): AllocHook => ({
   name: 'network',
   async prerun({ alloc, job, group }) {
     const request = networkRequest({ alloc, job, group, region, node: node(), drivers });
     if (!request) return { networkStatus: null };
     if (!networks)
-      throw new AppError('unsupported', `this client can't give the group its network "${request.mode}"`);
+      throw new AppError('unsupported', `this client does not support the network mode "${request.mode}"`);
     const { status } = await networks.setUp(request);
     return { networkStatus: status };
   },

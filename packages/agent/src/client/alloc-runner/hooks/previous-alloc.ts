@@ -10,9 +10,10 @@ import type { AllocHook, AllocHookContext } from '../alloc-hook.ts';
  * empty disk.
  */
 const maxTries = 3;
-/** Pause between two tries. Milliseconds. */
+/** Delay in milliseconds between attempts. */
 const retryMs = 2_000;
 
+/** Allocation hook that waits for replaced and preempted allocations, and migrates the ephemeral disk. */
 export const previousAllocHook: AllocHook = {
   name: 'await_previous_allocations',
   async prerun(context) {
@@ -42,14 +43,14 @@ function taskNames({ group }: AllocHookContext): string[] {
   return (group.Tasks ?? []).map((task) => task.Name);
 }
 
-/** The allocation starts with an empty disk when the other one can't be had: its node may be gone for good. */
+/** Copies the disk from another node. If that fails, the allocation starts with an empty one, since the node may be gone. */
 async function fetchDisk(context: AllocHookContext, previous: string): Promise<void> {
   const { dir, neighbours, signal, clock, log } = context;
   const names = taskNames(context);
   for (let tried = 1; ; tried++) {
     try {
       const bytes = await dir.unpackDisk(neighbours.readDisk(previous, signal), names);
-      log.info('ephemeral disk moved here', { previous_alloc_id: previous, bytes });
+      log.info('migrated ephemeral disk', { previous_alloc_id: previous, bytes });
       return;
     } catch (error) {
       signal.throwIfAborted();
@@ -59,7 +60,7 @@ async function fetchDisk(context: AllocHookContext, previous: string): Promise<v
         await clock.sleep(retryMs, signal);
         continue;
       }
-      log.warn('ephemeral disk could not be moved here; the allocation starts with an empty one', {
+      log.warn('failed to migrate ephemeral disk; the allocation starts with an empty one', {
         previous_alloc_id: previous,
         error: failure.message,
       });

@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: MPL-2.0
-// The group's shutdown_delay: time between "wanted gone" and the first signal, for load balancers to notice.
+// The group's shutdown_delay: the time between deregistration and the first signal, for load balancers to catch up.
 
 import { taskEvents } from '../../task/task-events.ts';
 import type { AllocHook } from '../alloc-hook.ts';
 
+/** Allocation hook that waits for the group's `shutdown_delay` before tasks are killed. */
 export const shutdownDelayHook: AllocHook = {
   name: 'group_shutdown_delay',
   async prekill({ alloc, group, clock, emit, signal }) {

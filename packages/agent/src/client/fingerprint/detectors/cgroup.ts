@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: MPL-2.0
-// Which cgroup hierarchy can hold tasks.
+// Fingerprints the cgroup hierarchy that can hold tasks.
 
 import { parseMountInfo } from '#base';
 import { defaultCgroupParent } from '#supervisor';
 import type { Fingerprinter } from '../fingerprinter.ts';
 
+/** Fingerprints the host's cgroup version and mount point. */
 export const cgroupFingerprinter: Fingerprinter = {
   name: 'cgroup',
   periodMs: 15_000,
@@ -12,7 +13,7 @@ export const cgroupFingerprinter: Fingerprinter = {
     const mounts = parseMountInfo((await host.readText('/proc/self/mountinfo')) ?? '');
     const v2 = mounts.find((mount) => mount.type === 'cgroup2');
     if (v2) {
-      // a hybrid system mounts v2 as well, but without the controllers that limit tasks
+      // A hybrid system also mounts v2, but without the controllers that limit tasks.
       const controllers =
         (await host.readText(`${v2.mountPoint}/cgroup.controllers`))?.trim().split(' ') ?? [];
       if (controllers.includes('memory') && controllers.includes('cpu'))

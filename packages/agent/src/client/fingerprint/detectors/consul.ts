@@ -4,7 +4,7 @@
 
 import type { Fingerprinter } from '../fingerprinter.ts';
 
-/** Between two looks, in milliseconds. */
+/** Interval in milliseconds between fingerprints. */
 const consulLookMs = 15_000;
 
 interface Self {
@@ -22,6 +22,7 @@ interface Agent {
   call(method: 'GET', path: string): Promise<unknown>;
 }
 
+/** Returns the fingerprinter for the local Consul agent. */
 export function consulFingerprinter(consul: Agent): Fingerprinter {
   let found: Readonly<Record<string, string>> = {};
   return {
@@ -31,7 +32,7 @@ export function consulFingerprinter(consul: Agent): Fingerprinter {
       try {
         found = attributesOf((await consul.call('GET', 'agent/self')) as Self);
       } catch {
-        // It is looked for again.
+        // Keep the last result, and retry in the next period.
       }
       return { attributes: found };
     },

@@ -5,7 +5,7 @@ import type { HostReader } from '../../host/host-reader.ts';
 import type { Fingerprinter } from '../fingerprinter.ts';
 import { parseCoreList } from './core-list.ts';
 
-/** Taken when no clock can be found out (virtual machines, some ARM boards). */
+/** Used if the clock speed is unknown, as in virtual machines and on some ARM boards. */
 const fallbackMhz = 1000;
 
 const archNames: Readonly<Record<string, string>> = {
@@ -16,6 +16,7 @@ const archNames: Readonly<Record<string, string>> = {
   i386: '386',
 };
 
+/** Fingerprints the host's CPU architecture, cores and clock speed. */
 export const cpuFingerprinter: Fingerprinter = {
   name: 'cpu',
   periodMs: 0,
@@ -59,6 +60,7 @@ export function reservableCores(
   return online.filter((id) => !kept.has(id) && (configured === null || configured.includes(id)));
 }
 
+/** Parses /proc/cpuinfo into core IDs, the highest clock speed and the model name. */
 export function parseCpuInfo(text: string): { ids: number[]; mhz: number; model: string } {
   const ids: number[] = [];
   let mhz = 0;
@@ -75,11 +77,11 @@ export function parseCpuInfo(text: string): { ids: number[]; mhz: number; model:
   return { ids, mhz, model };
 }
 
-/** The highest clock that the kernel says a core can keep, in MHz. */
+/** Returns the highest sustained clock speed that the kernel reports, in MHz. */
 async function maxFrequencyMhz(host: HostReader, ids: readonly number[]): Promise<number | undefined> {
   const first = ids[0] ?? 0;
   const base = `/sys/devices/system/cpu/cpu${first}/cpufreq`;
-  // base_frequency leaves turbo out: promising turbo to every core would oversubscribe the machine
+  // base_frequency excludes turbo, which would oversubscribe the machine if counted for every core.
   for (const file of ['base_frequency', 'cpuinfo_max_freq']) {
     const khz = Number((await host.readText(`${base}/${file}`))?.trim());
     if (khz > 0) return Math.round(khz / 1000);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 import type { Fingerprinter } from '../fingerprinter.ts';
 
+/** Fingerprints the kernel's name, version and architecture. */
 export const kernelFingerprinter: Fingerprinter = {
   name: 'host',
   periodMs: 0,

@@ -13,6 +13,7 @@ import { signalsFingerprinter } from './signals.ts';
 import { storageFingerprinter } from './storage.ts';
 import { versionFingerprinter } from './version.ts';
 
+/** The standard fingerprinters, in the order in which their results are merged. */
 export const fingerprinters: readonly Fingerprinter[] = [
   kernelFingerprinter,
   osFingerprinter,

@@ -5,6 +5,7 @@ import type { Fingerprinter } from '../fingerprinter.ts';
 
 const mib = 1024 * 1024;
 
+/** Fingerprints the host's total memory. */
 export const memoryFingerprinter: Fingerprinter = {
   name: 'memory',
   periodMs: 0,

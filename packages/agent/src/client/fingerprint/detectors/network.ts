@@ -8,9 +8,10 @@ import type { ClientOptions, HostNetworkOptions } from '../../options.ts';
 import type { Fingerprinter } from '../fingerprinter.ts';
 import { inCidr } from './cidr.ts';
 
-/** Mbit/s, when the interface does not say. */
+/** The speed in Mbit/s for an interface that reports none. */
 const fallbackSpeedMbits = 1000;
 
+/** Fingerprints the host's network interfaces and the addresses on which tasks get ports. */
 export const networkFingerprinter: Fingerprinter = {
   name: 'network',
   periodMs: 0,
@@ -43,11 +44,11 @@ async function chooseInterface(
     return known ? options.networkInterface : undefined;
   }
   const loopback = all.find((entry) => entry.internal)?.interface;
-  // a dev agent listens on loopback: its tasks' ports are announced there too
+  // A dev agent listens on loopback, so its tasks' ports are advertised there too.
   if (options.devMode && loopback !== undefined) return loopback;
   const route = defaultRouteInterface((await host.readText('/proc/net/route')) ?? '');
   if (route !== undefined && all.some((entry) => entry.interface === route)) return route;
-  // those of containers come and go with them, and the node's address would change at a restart
+  // Container interfaces come and go, which would change the node's address across restarts.
   const ofContainers = (name: string): boolean =>
     name === options.networks.bridge.name || /^(veth[0-9a-f]{7}|docker|podman)/.test(name);
   return all.find((entry) => !entry.internal && !ofContainers(entry.interface))?.interface ?? loopback;
@@ -67,7 +68,7 @@ export function defaultRouteInterface(text: string): string | undefined {
   return best?.name;
 }
 
-/** Link-local addresses are used only where there is nothing else, or not at all. */
+/** Drops link-local addresses, unless they are allowed and there are no others. */
 function withoutLinkLocal(addresses: readonly HostAddress[], allowed: boolean): readonly HostAddress[] {
   const rest = addresses.filter((entry) => !isLinkLocal(entry));
   return rest.length > 0 || !allowed ? rest : addresses;
@@ -126,7 +127,7 @@ async function nodeNetworks(input: NodeNetworkInput): Promise<NodeNetworkResourc
       byDevice.set(entry.interface, { ...network, Addresses: [...(network.Addresses ?? []), address] });
     }
   }
-  // the device of the default route first: schedulers take the first one
+  // The default route's device comes first, because the scheduler uses the first one.
   return [...byDevice.values()].sort((a, b) => Number(b.Device === device) - Number(a.Device === device));
 }
 

@@ -3,9 +3,10 @@
 
 import type { Fingerprinter } from '../fingerprinter.ts';
 
-/** Distributions that the original calls otherwise than they call themselves; jobs ask for its names. */
+/** Nomad's names for distributions whose own ID differs. Job constraints use Nomad's. */
 const nomadNames: Readonly<Record<string, string>> = { rhel: 'redhat', amzn: 'amazon', ol: 'oracle' };
 
+/** Fingerprints the Linux distribution and its version. */
 export const osFingerprinter: Fingerprinter = {
   name: 'host',
   periodMs: 0,
@@ -16,7 +17,7 @@ export const osFingerprinter: Fingerprinter = {
     const id = release.get('ID') ?? host.kernelName();
     const name = nomadNames[id] ?? id;
     let version = release.get('VERSION_ID') ?? '';
-    // Debian's os-release knows only the major version
+    // Debian's os-release has only the major version.
     if (name === 'debian') {
       const exact = (await host.readText('/etc/debian_version'))?.trim() ?? '';
       if (/^\d/.test(exact)) version = exact;

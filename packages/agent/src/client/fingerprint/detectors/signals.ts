@@ -4,6 +4,7 @@
 import { constants } from 'node:os';
 import type { Fingerprinter } from '../fingerprinter.ts';
 
+/** Fingerprints the signals that can be sent to tasks. */
 export const signalsFingerprinter: Fingerprinter = {
   name: 'signal',
   periodMs: 0,

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// The disk that holds the allocations, and where the secrets of tasks are: in memory of their own, unless this agent may not
-// mount.
+// Fingerprints the disk that holds the allocations, and where task secrets are stored: in their own tmpfs, unless the
+// agent may not mount.
 
 import { mountOf, parseMountInfo } from '#base';
 import { mayMount } from '../../host/mounter.ts';
@@ -8,6 +8,7 @@ import type { Fingerprinter } from '../fingerprinter.ts';
 
 const mib = 1024 * 1024;
 
+/** Fingerprints the allocation disk's size and free space, and how task secrets are stored. */
 export const storageFingerprinter: Fingerprinter = {
   name: 'storage',
   periodMs: 0,
@@ -26,7 +27,7 @@ export const storageFingerprinter: Fingerprinter = {
         'unique.storage.bytestotal': String(total),
         'unique.storage.bytesfree': String(free),
       },
-      // what can be promised is what is free, not the size
+      // Only the free space can be allocated, not the total size.
       diskMb: Math.floor(free / mib),
     };
   },

@@ -7,9 +7,9 @@ import type { ClientVaultConfig, ClientVaultOptions } from '#vault';
 import { type VaultCaller, vaultStatus } from '#vault';
 import type { Fingerprinter } from '../fingerprinter.ts';
 
-/** Between two looks as long as one is missing. Milliseconds. */
+/** Interval in milliseconds between fingerprints while any cluster is unreachable. */
 const vaultSearchMs = 15_000;
-/** Once all are found: least and most time between two looks, in milliseconds. Many clients have one vault. */
+/** Range of that interval once all are found. It is long and jittered because many clients share one Vault. */
 const restMs = { least: 60_000, most: 180_000 } as const;
 /**
  * Timeout in milliseconds for fingerprinting one Vault cluster, which also delays agent startup. After it, the attempt
@@ -19,12 +19,13 @@ const vaultLookTimeoutMs = 3_000;
 
 export interface VaultDetectorNeeds {
   readonly vaults: Pick<ClientVaultConfig, 'list'>;
-  /** does not try again by itself */
+  /** Returns a client that does not retry. */
   readonly connect: (vault: ClientVaultOptions['server']) => VaultCaller;
   readonly clock: Clock;
   readonly random: Random;
 }
 
+/** Returns the fingerprinter for the configured Vault clusters. */
 export function vaultFingerprinter({ vaults, connect, clock, random }: VaultDetectorNeeds): Fingerprinter {
   let known: readonly ClientVaultOptions[] = [];
   let callers: readonly { readonly name: string; readonly vault: VaultCaller }[] = [];
@@ -43,7 +44,7 @@ export function vaultFingerprinter({ vaults, connect, clock, random }: VaultDete
         ...(clusterName === '' ? {} : { [`${prefix}.cluster_name`]: clusterName }),
       });
     } catch {
-      // It is looked for again.
+      // Keep the last result, and retry in the next period.
     } finally {
       timer.cancel();
     }

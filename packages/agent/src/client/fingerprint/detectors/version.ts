@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: MPL-2.0
-// What version this client is, in Nomad's terms and in our own.
+// Fingerprints this client's own version, and the Nomad version that it is compatible with.
 
 import type { Fingerprinter } from '../fingerprinter.ts';
 
-/** The version of Nomad whose behaviour this client has. Job files constrain on it (`attr.nomad.version`). */
+/** The Nomad version that this client is compatible with. Jobs constrain on it as `attr.nomad.version`. */
 export const nomadCompatVersion = '1.6.5';
 
+/** Fingerprints the client's versions, advertised address and service discovery support. */
 export const versionFingerprinter: Fingerprinter = {
   name: 'nomad',
   periodMs: 0,

@@ -7,9 +7,9 @@ import { dirname, join, relative } from 'node:path';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import { AppError, type Clock, installPaths, type Random } from '#base';
-import type { SupervisorSession, Supervisor } from '#supervisor';
-import type { FetchLimits, FetchRequest, FetchReport } from './protocol.ts';
-import { unsandboxedFetcher, type FetcherSandboxOptions, sandboxedFetcher } from './sandbox.ts';
+import type { Supervisor, SupervisorSession } from '#supervisor';
+import type { FetchLimits, FetchReport, FetchRequest } from './protocol.ts';
+import { type FetcherSandboxOptions, sandboxedFetcher, unsandboxedFetcher } from './sandbox.ts';
 import { parseArtifactSource } from './source/artifact-source.ts';
 import { redactedSource } from './source/detect.ts';
 

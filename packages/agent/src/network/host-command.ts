@@ -39,7 +39,10 @@ const systemDirectories = ['/usr/local/sbin', '/usr/sbin', '/sbin', '/usr/local/
 
 /** Returns the directories in which networking commands are searched. */
 export function commandSearchPath(): string[] {
-  return [...(process.env['PATH'] ?? '').split(':').filter((directory) => directory !== ''), ...systemDirectories];
+  return [
+    ...(process.env['PATH'] ?? '').split(':').filter((directory) => directory !== ''),
+    ...systemDirectories,
+  ];
 }
 
 /** Runs a networking command on the host, with a timeout and bounded output. */
@@ -79,7 +82,10 @@ export async function mustRun(run: RunHostCommand, hostCommand: HostCommand): Pr
   const { exitCode, stdout, stderr } = await run(hostCommand);
   if (exitCode === 0) return stdout;
   const output = summarizeOutput(stderr) || summarizeOutput(stdout) || `exit code ${exitCode}`;
-  throw new AppError('internal', `${[hostCommand.file, ...(hostCommand.args ?? [])].join(' ')} failed: ${output}`);
+  throw new AppError(
+    'internal',
+    `${[hostCommand.file, ...(hostCommand.args ?? [])].join(' ')} failed: ${output}`,
+  );
 }
 
 /** Maximum length in characters of a networking command's output when it is quoted in an error. The rest is cut off. */

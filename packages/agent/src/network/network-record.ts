@@ -2,9 +2,9 @@
 // Persists what is needed to tear down an allocation's network, even after a crash or a reboot. Each allocation has a
 // directory with a record that is written before setup starts.
 
-import { AllocNetworkStatus,any,bool,decode,int,list,map,ptr,str,struct } from '@serai/api';
 import { readdir, readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
+import { AllocNetworkStatus, any, bool, decode, int, list, map, ptr, str, struct } from '@serai/api';
 import { type Logger, writeFileAtomic } from '#base';
 import type { NetworkNamespace } from '#drivers';
 import type { CniNetwork } from './cni/network-config.ts';
@@ -13,23 +13,23 @@ import type { HostPort } from './ports.ts';
 import { noNetworkFiles, type TaskNetworkFiles } from './task-files.ts';
 
 const StoredNetwork = struct('network', {
-mode: str,
-driver: ptr(str),
-namespace: ptr(struct('namespace', { path: str, holder: ptr(str), hostname: str })),
-attachment: ptr(
-struct('attachment', {
-allocId: str,
-network: struct('network', { name: str, cniVersion: str, disableCheck: bool, plugins: list(map(any)) }),
-capabilities: map(any),
-args: map(str),
-result: any,
-}),
-),
-status: ptr(AllocNetworkStatus),
-files: struct('files', { hosts: ptr(str), resolvConf: ptr(str), lostServers: list(str) }),
-ports: list(struct('port', { hostAddress: str, hostPort: int, port: int })),
-servicePorts: list(int),
-ready: bool,
+  mode: str,
+  driver: ptr(str),
+  namespace: ptr(struct('namespace', { path: str, holder: ptr(str), hostname: str })),
+  attachment: ptr(
+    struct('attachment', {
+      allocId: str,
+      network: struct('network', { name: str, cniVersion: str, disableCheck: bool, plugins: list(map(any)) }),
+      capabilities: map(any),
+      args: map(str),
+      result: any,
+    }),
+  ),
+  status: ptr(AllocNetworkStatus),
+  files: struct('files', { hosts: ptr(str), resolvConf: ptr(str), lostServers: list(str) }),
+  ports: list(struct('port', { hostAddress: str, hostPort: int, port: int })),
+  servicePorts: list(int),
+  ready: bool,
 });
 
 /** The stored state of an allocation's network. */
@@ -68,24 +68,24 @@ export function placeholderRecord(allocId: string, network: CniNetwork): Network
 }
 
 function decodeRecord(allocId: string, text: string): NetworkRecord {
-const { attachment, files, ports, servicePorts, ...stored } = decode(StoredNetwork, JSON.parse(text));
-const plugins = (attachment?.network.plugins ?? []).map((plugin) => ({
-...plugin,
-type: decode(str, plugin?.['type'], 'plugin type'),
-}));
-return {
-...stored,
-allocId,
-attachment: attachment && {
-...attachment,
-network: { ...attachment.network, plugins },
-capabilities: attachment.capabilities ?? {},
-args: attachment.args ?? {},
-},
-files: { ...files, lostServers: files.lostServers ?? [] },
-ports: ports ?? [],
-servicePorts: servicePorts ?? [],
-};
+  const { attachment, files, ports, servicePorts, ...stored } = decode(StoredNetwork, JSON.parse(text));
+  const plugins = (attachment?.network.plugins ?? []).map((plugin) => ({
+    ...plugin,
+    type: decode(str, plugin?.['type'], 'plugin type'),
+  }));
+  return {
+    ...stored,
+    allocId,
+    attachment: attachment && {
+      ...attachment,
+      network: { ...attachment.network, plugins },
+      capabilities: attachment.capabilities ?? {},
+      args: attachment.args ?? {},
+    },
+    files: { ...files, lostServers: files.lostServers ?? [] },
+    ports: ports ?? [],
+    servicePorts: servicePorts ?? [],
+  };
 }
 
 const fileName = 'network.json';

@@ -21,7 +21,10 @@ export function hostPorts(
 ): HostPort[] {
   return ports.map(({ Label, HostIP, Value, To }) => {
     if (HostIP !== '' && isIP(HostIP) === 0)
-      throw new AppError('invalid', `port "${Label}" has the host address "${HostIP}", which is not an IP address`);
+      throw new AppError(
+        'invalid',
+        `port "${Label}" has the host address "${HostIP}", which is not an IP address`,
+      );
     return {
       hostAddress: publishEverywhere && !isLoopback(HostIP) ? '' : HostIP,
       hostPort: Value,

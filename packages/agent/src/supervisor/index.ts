@@ -22,6 +22,6 @@ export * from './spec.ts';
 export * from './supervised-task.ts';
 export * from './supervisor.ts';
 export * from './system/cgroup.ts';
-export type { CgroupUsage, CgroupMemoryUsage } from './system/cgroup-usage.ts';
+export type { CgroupMemoryUsage, CgroupUsage } from './system/cgroup-usage.ts';
 export { processesOfSession, readBootId } from './system/proc.ts';
 export type { ProcessUsage, TreeUsage } from './system/usage.ts';

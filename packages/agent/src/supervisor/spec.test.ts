@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import { AppError } from '#base';
-import { encodeSession, encodeSpec, type LaunchSpec, maxSpecBytes, clampTerminalSize } from './spec.ts';
+import { clampTerminalSize, encodeSession, encodeSpec, type LaunchSpec, maxSpecBytes } from './spec.ts';
 
 const base: LaunchSpec = {
   stateDir: '/state',

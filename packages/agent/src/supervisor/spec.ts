@@ -168,8 +168,7 @@ class Fields {
       this.add('g', String(spec.identity.gid), 'group id');
       for (const group of spec.identity.groups) this.add('G', String(group), 'group id');
     }
-    if (spec.args.length === 0)
-      throw new AppError('invalid', 'args must contain at least the command name');
+    if (spec.args.length === 0) throw new AppError('invalid', 'args must contain at least the command name');
     for (const argument of spec.args) this.add('a', argument, 'argument');
     for (const [name, value] of Object.entries(spec.env)) {
       if (name === '' || name.includes('='))

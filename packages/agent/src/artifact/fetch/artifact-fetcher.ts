@@ -4,7 +4,7 @@
 
 import { text } from 'node:stream/consumers';
 import { AppError, systemClock } from '#base';
-import type { FetchRequest, FetchReport } from '../protocol.ts';
+import type { FetchReport, FetchRequest } from '../protocol.ts';
 import { fetchArtifact } from './fetch.ts';
 
 const report = (line: FetchReport): void => {

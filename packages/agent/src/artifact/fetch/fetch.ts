@@ -7,7 +7,7 @@ import { glob, mkdir, open, readdir, realpath, rename, rm, stat } from 'node:fs/
 import { basename, join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { AppError, type Clock } from '#base';
-import { type FetchRequest, type FetchReport, fetchResultName, fetchScratchName } from '../protocol.ts';
+import { type FetchReport, type FetchRequest, fetchResultName, fetchScratchName } from '../protocol.ts';
 import { type ArtifactSource, parseArtifactSource } from '../source/artifact-source.ts';
 import { type Checksum, findChecksum, type KnownHash } from '../source/checksum-text.ts';
 import { redactedSource } from '../source/detect.ts';
@@ -72,7 +72,10 @@ class Work {
   async clone(): Promise<void> {
     const source = this.#source;
     if (source.checksum)
-      throw new AppError('invalid', 'a repository has no checksum: pin a commit instead with ref = "<commit>"');
+      throw new AppError(
+        'invalid',
+        'a repository has no checksum: pin a commit instead with ref = "<commit>"',
+      );
     const into = join(this.scratch, 'repository');
     const { insecure, knownHosts } = this.#request;
     const { clock, privateDir } = this.#deps;
@@ -167,12 +170,16 @@ class Work {
 
   async #published(address: string): Promise<KnownHash> {
     const url = URL.parse(address);
-    if (!url) throw new AppError('invalid', `checksum file ${JSON.stringify(redactedSource(address))} is not a URL`);
+    if (!url)
+      throw new AppError('invalid', `checksum file ${JSON.stringify(redactedSource(address))} is not a URL`);
     const { insecure, headers } = this.#request;
     const own = url.origin === this.#source.url.origin && this.#source.getter === 'http' ? headers : {};
     const found = findChecksum(await downloadText({ url, headers: own, insecure }), this.#source.fileName);
     if (!found)
-      throw new AppError('invalid', `${redactedSource(address)} has no checksum for ${this.#source.fileName}`);
+      throw new AppError(
+        'invalid',
+        `${redactedSource(address)} has no checksum for ${this.#source.fileName}`,
+      );
     return found;
   }
 

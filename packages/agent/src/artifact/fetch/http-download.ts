@@ -60,7 +60,10 @@ export async function downloadFile(
     createWriteStream(path, { flags: 'w', mode: 0o644 }),
   ).catch((error: unknown) => {
     if (error instanceof AppError) throw error;
-    throw new AppError('unavailable', `the download of ${redactedSource(request.url.href)} was interrupted: ${textOf(error)}`);
+    throw new AppError(
+      'unavailable',
+      `the download of ${redactedSource(request.url.href)} was interrupted: ${textOf(error)}`,
+    );
   });
   return { isGzipEncoded: isGzipEncoded(response, request) };
 }
@@ -76,11 +79,12 @@ export async function downloadText(request: HttpDownloadRequest): Promise<string
   const response = await open(request);
   const body = await readBody(response, {
     maxBytes: maxTextBytes,
-    error: () => new AppError('invalid', `${redactedSource(request.url.href)} has more than ${maxTextBytes} bytes`),
+    error: () =>
+      new AppError('invalid', `${redactedSource(request.url.href)} has more than ${maxTextBytes} bytes`),
   });
-  return (isGzipEncoded(response, request) ? gunzipSync(body, { maxOutputLength: maxTextBytes }) : body).toString(
-    'utf8',
-  );
+  return (
+    isGzipEncoded(response, request) ? gunzipSync(body, { maxOutputLength: maxTextBytes }) : body
+  ).toString('utf8');
 }
 
 async function open(request: HttpDownloadRequest): Promise<HttpStream> {
@@ -94,10 +98,16 @@ async function open(request: HttpDownloadRequest): Promise<HttpStream> {
     if (![301, 302, 303, 307, 308].includes(status) || location === undefined)
       throw new HttpStatusError(url, status, hintFor(status));
     if (redirects === maxRedirects)
-      throw new AppError('unavailable', `${redactedSource(request.url.href)} redirects more than ${maxRedirects} times`);
+      throw new AppError(
+        'unavailable',
+        `${redactedSource(request.url.href)} redirects more than ${maxRedirects} times`,
+      );
     const next = URL.parse(location, url.href);
     if (!next || !/^https?:$/.test(next.protocol))
-      throw new AppError('invalid', `${redactedSource(url.href)} redirects to a URL that is not HTTP or HTTPS`);
+      throw new AppError(
+        'invalid',
+        `${redactedSource(url.href)} redirects to a URL that is not HTTP or HTTPS`,
+      );
     if (url.protocol === 'https:' && next.protocol === 'http:')
       throw new AppError(
         'denied',
@@ -118,7 +128,12 @@ function checkedLookup(check: (address: string) => AppError | undefined): Lookup
     });
 }
 
-async function send({ url, headers, insecure, denied = metadataAddresses }: HttpDownloadRequest): Promise<HttpStream> {
+async function send({
+  url,
+  headers,
+  insecure,
+  denied = metadataAddresses,
+}: HttpDownloadRequest): Promise<HttpStream> {
   const check = (address: string): AppError | undefined =>
     isIP(address) !== 0 && denied.check(address, isIP(address) === 6 ? 'ipv6' : 'ipv4')
       ? new AppError(

@@ -7,7 +7,10 @@ import { AppError } from '#base';
 export function safeEntryPath(name: string): string {
   const parts = namesOf(name);
   if (parts.includes('..') || name.includes('\0'))
-    throw new AppError('invalid', `the archive has an entry ${JSON.stringify(name)}, which points outside it`);
+    throw new AppError(
+      'invalid',
+      `the archive has an entry ${JSON.stringify(name)}, which points outside it`,
+    );
   return parts.join('/');
 }
 

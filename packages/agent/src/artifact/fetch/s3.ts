@@ -28,7 +28,11 @@ export function openBucket(
   }: { readonly insecure: boolean; readonly env: Readonly<Record<string, string | undefined>> },
 ): S3Bucket {
   const { origin, path, key, region } = placeOf(source.url);
-  const { accessKeyId, secretAccessKey, sessionToken } = s3CredentialsFor(new URL(origin), source.options, env);
+  const { accessKeyId, secretAccessKey, sessionToken } = s3CredentialsFor(
+    new URL(origin),
+    source.options,
+    env,
+  );
   if (source.options.has('aws_profile'))
     throw new AppError(
       'unsupported',

@@ -67,7 +67,8 @@ test('what is not supported is refused with the form that is, and without secret
     ['https://x.test/a?filename=../b', /name/],
     ['github.com/who', /<repository>/],
   ];
-  for (const [source, expected] of refusals) assert.throws(() => parseArtifactSource(source), expected, source);
+  for (const [source, expected] of refusals)
+    assert.throws(() => parseArtifactSource(source), expected, source);
   assert.throws(
     () => parseArtifactSource('ftp://user:hush@x.test/a?key=hush'),
     (error: Error) => !error.message.includes('hush'),

@@ -31,11 +31,15 @@ const getterOptions: Readonly<Record<ArtifactSource['getter'], readonly string[]
 };
 
 /** Parses an artifact's source and options. @throws AppError `invalid` or `unsupported` that shows the expected form */
-export function parseArtifactSource(source: string, given: Readonly<Record<string, string>> = {}): ArtifactSource {
+export function parseArtifactSource(
+  source: string,
+  given: Readonly<Record<string, string>> = {},
+): ArtifactSource {
   const text = source.trim();
   const { getter, address, subdirectory, query } = detectAddress(text);
   const url = URL.parse(address);
-  if (!url) throw new AppError('invalid', `artifact source ${JSON.stringify(redactedSource(text))} is not a URL`);
+  if (!url)
+    throw new AppError('invalid', `artifact source ${JSON.stringify(redactedSource(text))} is not a URL`);
   const options = new Map([...new URLSearchParams(query), ...Object.entries(given)]);
   const take = (name: string): string | undefined => {
     const value = options.get(name);

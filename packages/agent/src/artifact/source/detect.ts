@@ -47,7 +47,10 @@ function getterOf(
   const known = bySchemes[scheme];
   const name = JSON.stringify(redactedSource(source));
   if (scheme === 'file' || source.startsWith('/') || source.startsWith('.') || wanted === 'file')
-    throw new AppError('unsupported', `artifact ${name} is a local file on the node: mount a host volume for it`);
+    throw new AppError(
+      'unsupported',
+      `artifact ${name} is a local file on the node: mount a host volume for it`,
+    );
   if (wanted === 'gcs' || scheme === 'gs')
     throw new AppError(
       'unsupported',

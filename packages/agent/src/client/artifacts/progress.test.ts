@@ -21,7 +21,7 @@ test('a long download is told after 10, 30 and 90 seconds, also when nothing com
   stop();
   await clock.advance(3_600_000);
   assert.deepEqual(told, [
-    'x: nothing has come after 10 s',
+    'x: no data received after 10 s',
     'x: 5 of 8 MiB after 30 s',
     'x: 6 MiB after 90 s',
   ]);

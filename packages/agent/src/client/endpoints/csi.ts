@@ -134,10 +134,7 @@ function registerMaking(router: Router, at: At): void {
             : undefined,
         });
         if (!volume || volume.id === '')
-          throw new AppError(
-            'internal',
-            `CSI plugin "${args.PluginID}": CreateVolume returned no volume`,
-          );
+          throw new AppError('internal', `CSI plugin "${args.PluginID}": CreateVolume returned no volume`);
         return {
           ExternalVolumeID: volume.id,
           CapacityBytes: volume.capacityBytes,

@@ -150,7 +150,7 @@ test('an action runs what the job says, whatever the caller sends', async (t) =>
   ]);
   assert.match(
     String((await framesOf(await exec({ Action: 'migrate', JobID: 'other' })))[0]),
-    /^400: .* not of job "other"/,
+    /^400: .* does not belong to job "other"/,
   );
 });
 

@@ -149,7 +149,7 @@ test('a driver that throws or never answers is unhealthy and holds nobody up', a
   await clock.advance(driverAnswerTimeoutMs);
   await refresh;
   assert.equal(drivers.states.get('broken')?.info.HealthDescription, 'exploded');
-  assert.equal(drivers.states.get('stuck')?.info.HealthDescription, 'no answer within 10 s');
+  assert.equal(drivers.states.get('stuck')?.info.HealthDescription, 'no response within 10 s');
   assert.equal(drivers.states.get('absent')?.info.Detected, false);
   assert.deepEqual(drivers.states.get('absent')?.attributes, {});
 });

@@ -56,7 +56,10 @@ export class TaskApi {
       else if (((await directory.stat()).mode & othersMayWrite) !== 0)
         await new SafeDir(secretsDir).setAttributes(socketName, { mode: 0o666 });
     } catch (error) {
-      this.#log.warn('failed to open the Task API socket', { task: key, reason: AppError.from(error).message });
+      this.#log.warn('failed to open the Task API socket', {
+        task: key,
+        reason: AppError.from(error).message,
+      });
     }
   }
 

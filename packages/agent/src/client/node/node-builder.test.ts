@@ -101,5 +101,8 @@ test('a secret that others could read is closed again', async (t) => {
 test('a file without an id is an error that says what to do, not a new node', async (t) => {
   const dir = await tempDir(t);
   await writeFile(join(dir, 'client-id'), 'garbage');
-  await assert.rejects(loadNodeIdentity(dir, seededRandom(1)), /client-id does not contain a valid node ID; remove the file/);
+  await assert.rejects(
+    loadNodeIdentity(dir, seededRandom(1)),
+    /client-id does not contain a valid node ID; remove the file/,
+  );
 });

@@ -204,7 +204,10 @@ export class RegistrationSync {
       if (hasReason(failure, 'service-not-found') && !signal.aborted) return;
       // The servers do not know this node's secret until it has registered again, so that refusal is retried.
       if (signal.aborted || !isRefusal(failure) || hasReason(failure, 'token-not-found')) throw error;
-      this.#deps.log.error('the servers rejected the removal of a service', { service: ID, error: failure.message });
+      this.#deps.log.error('the servers rejected the removal of a service', {
+        service: ID,
+        error: failure.message,
+      });
     }
   }
 

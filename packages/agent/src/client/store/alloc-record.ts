@@ -1,16 +1,28 @@
 // SPDX-License-Identifier: MPL-2.0
 // The state of an allocation that the client persists across restarts, and its file format.
 
-import { AllocNetworkStatus,bool,int,list,map,ptr,str,struct } from '@serai/api';
 import { createHash } from 'node:crypto';
 import type {
   Allocation as AllocationType,
   AllocDeploymentStatus as AllocDeploymentStatusType,
   TaskState as TaskStateType,
 } from '@serai/api';
-import { Allocation, AllocDeploymentStatus, decode, TaskState } from '@serai/api';
+import {
+  Allocation,
+  AllocDeploymentStatus,
+  AllocNetworkStatus,
+  bool,
+  decode,
+  int,
+  list,
+  map,
+  ptr,
+  str,
+  struct,
+  TaskState,
+} from '@serai/api';
 import { AppError } from '#base';
-import { type TaskSetup } from '#drivers';
+import type { TaskSetup } from '#drivers';
 import type { RestartHistory } from '../task/restart-policy.ts';
 
 /** The persisted record of one start of a task by its driver, with the handle for reattaching. */
@@ -60,11 +72,11 @@ export interface StoredRecord {
 
 const StoredAllocSetup = struct('setup', { networkStatus: ptr(AllocNetworkStatus) });
 const StoredTaskSetup = struct('setup', {
-env: map(str),
-user: ptr(struct('user', { name: str, uid: int, gid: int, groups: list(int), home: str })),
-mounts: list(struct('mount', { source: str, target: str, readOnly: bool, propagation: str })),
-devices: list(str),
-network: ptr(struct('network', { path: str, holder: ptr(str), hostname: str })),
+  env: map(str),
+  user: ptr(struct('user', { name: str, uid: int, gid: int, groups: list(int), home: str })),
+  mounts: list(struct('mount', { source: str, target: str, readOnly: bool, propagation: str })),
+  devices: list(str),
+  network: ptr(struct('network', { path: str, holder: ptr(str), hostname: str })),
 });
 
 /** Serializes an allocation record with a checksum header. */
@@ -121,17 +133,18 @@ function decodeTask(raw: Record<string, unknown>): TaskRecord {
 }
 
 function decodeTaskSetup(raw: unknown): TaskSetup {
-const { env, user, mounts, devices, network } = decode(StoredTaskSetup, raw);
-return {
-env: env ?? {},
-user: user && { ...user, groups: user.groups ?? [] },
-mounts: (mounts ?? []).map(({ propagation, ...mount }) => ({
-...mount,
-propagation: propagation === 'host-to-task' || propagation === 'bidirectional' ? propagation : 'private',
-})),
-devices: devices ?? [],
-network,
-};
+  const { env, user, mounts, devices, network } = decode(StoredTaskSetup, raw);
+  return {
+    env: env ?? {},
+    user: user && { ...user, groups: user.groups ?? [] },
+    mounts: (mounts ?? []).map(({ propagation, ...mount }) => ({
+      ...mount,
+      propagation:
+        propagation === 'host-to-task' || propagation === 'bidirectional' ? propagation : 'private',
+    })),
+    devices: devices ?? [],
+    network,
+  };
 }
 
 function asObject(value: unknown, what: string): Record<string, unknown> {

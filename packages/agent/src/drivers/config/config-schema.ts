@@ -126,7 +126,10 @@ export function blockField<S extends ConfigFields>(what: string, fields: S): Con
 }
 
 /** Declares a repeatable nested block, which may also be written as a list of maps. */
-export function blockListField<S extends ConfigFields>(what: string, fields: S): ConfigField<readonly ConfigOf<S>[]> {
+export function blockListField<S extends ConfigFields>(
+  what: string,
+  fields: S,
+): ConfigField<readonly ConfigOf<S>[]> {
   return {
     expects: 'a block, or a list of maps',
     required: false,

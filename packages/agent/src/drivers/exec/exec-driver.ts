@@ -11,7 +11,7 @@ import {
 } from '../config/config-schema.ts';
 import type { DriverFactory } from '../driver-factory.ts';
 import { IsolatedDriver } from '../isolated/isolated-driver.ts';
-import { parseIsolationPlugin, isolationTaskFields } from '../isolated/isolation-config.ts';
+import { isolationTaskFields, parseIsolationPlugin } from '../isolated/isolation-config.ts';
 
 const name = 'exec';
 /** The schema of an exec task's `config` block. */
@@ -37,4 +37,5 @@ export class ExecDriver extends IsolatedDriver {
 }
 
 /** Creates the exec driver. */
-export const execDriver: DriverFactory = (config, deps) => new ExecDriver(parseIsolationPlugin(name, config), deps);
+export const execDriver: DriverFactory = (config, deps) =>
+  new ExecDriver(parseIsolationPlugin(name, config), deps);

@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { AppError } from '#base';
 import type { Supervisor } from '#supervisor';
-import { prepareContainer, lastRuntimeError } from './container-runtime.ts';
+import { lastRuntimeError, prepareContainer } from './container-runtime.ts';
 import { helperPath, ociConfig } from './oci-config.ts';
 import { compileSeccompFilter } from './seccomp/call-filter.ts';
 

@@ -17,13 +17,13 @@ import { commandCandidates, makeExecutable } from '../supervised/command-path.ts
 import {
   type ExecProcessSpec,
   type ExecTarget,
-  type TaskProcess,
   SupervisedDriver,
+  type TaskProcess,
 } from '../supervised/supervised-driver.ts';
 import { sandboxCapabilities } from './capabilities.ts';
 import { type IsolationConfig, type IsolationPlugin, taskIsolation } from './isolation-config.ts';
 import { coveredTargets } from './mount-points.ts';
-import { hostPathOf, hostMounts } from './root-mounts.ts';
+import { hostMounts, hostPathOf } from './root-mounts.ts';
 import { explainStartFailure, Sandbox, type SandboxSpec } from './sandbox.ts';
 
 /** The task's own directories as it sees them. */
@@ -79,7 +79,9 @@ export abstract class IsolatedDriver extends SupervisedDriver {
   override async start(task: TaskStart, context?: StartContext): Promise<StartedTask> {
     const covered = await coveredTargets(task.paths.taskDir, hostMounts(this.deps.chroot ?? {}).mounts);
     if (covered.length > 0)
-      context?.report(`The host's ${covered.join(', ')} hides the task's own files there: put them in local/`);
+      context?.report(
+        `The host's ${covered.join(', ')} hides the task's own files there: put them in local/`,
+      );
     return await super.start(task).catch((error: unknown) => explainStartFailure(error, task.paths.stateDir));
   }
 

@@ -4,8 +4,8 @@
 import { AppError } from '#base';
 import {
   boolField,
-  type ConfigOf,
   type ConfigField,
+  type ConfigOf,
   intField,
   parseDriverConfig,
   stringField,

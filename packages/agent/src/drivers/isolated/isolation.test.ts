@@ -3,8 +3,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { AllocatedTaskResources, make } from '@serai/api';
-import { boundingSet, sandboxCapabilities, defaultCapabilities } from './capabilities.ts';
-import { resolverTargetMount, maskedPaths, withMountsBelow } from './root-mounts.ts';
+import { boundingSet, defaultCapabilities, sandboxCapabilities } from './capabilities.ts';
+import { maskedPaths, resolverTargetMount, withMountsBelow } from './root-mounts.ts';
 import { containerLimitsOf } from './task-resources.ts';
 
 const usual = { allowed: defaultCapabilities, add: [], drop: [], isRoot: false, mayBeRoot: true };
@@ -30,8 +30,14 @@ test('who is not root gets ports below 1024 and what the job adds; root gets wha
 
 test('root-equivalent capabilities need a client that allows root, whatever allow_caps says', () => {
   const request = { ...usual, allowed: ['all'], mayBeRoot: false };
-  assert.throws(() => sandboxCapabilities({ ...request, add: ['setuid'] }, 'exec'), /root-equivalent .* setuid/);
-  assert.deepEqual(sandboxCapabilities({ ...request, add: ['net_raw'] }, 'exec'), ['net_bind_service', 'net_raw']);
+  assert.throws(
+    () => sandboxCapabilities({ ...request, add: ['setuid'] }, 'exec'),
+    /root-equivalent .* setuid/,
+  );
+  assert.deepEqual(sandboxCapabilities({ ...request, add: ['net_raw'] }, 'exec'), [
+    'net_bind_service',
+    'net_raw',
+  ]);
 });
 
 test("the agent's files are masked wherever a host directory would show them", () => {
@@ -80,7 +86,8 @@ test('names resolve also where /etc/resolv.conf is a link to another folder', ()
     ['/etc', '/etc'],
     ['/run/systemd/resolve', '/run/systemd/resolve'],
   ] as const;
-  const sources = (resolver: string): string[] => resolverTargetMount(resolver, directories).map(({ source }) => source);
+  const sources = (resolver: string): string[] =>
+    resolverTargetMount(resolver, directories).map(({ source }) => source);
   assert.deepEqual(sources('/etc/resolv.conf'), []);
   assert.deepEqual(sources('/run/systemd/resolve/stub-resolv.conf'), []);
   assert.deepEqual(sources('/run/NetworkManager/resolv.conf'), ['/run/NetworkManager/resolv.conf']);

@@ -108,7 +108,10 @@ function readOnly(source: string, target: string): Mount {
 /**
  * Returns a mount for the target of a symlinked /etc/resolv.conf, if the task sees the link but not the target. Pure.
  */
-export function resolverTargetMount(resolver: string, directories: readonly (readonly [string, string])[]): Mount[] {
+export function resolverTargetMount(
+  resolver: string,
+  directories: readonly (readonly [string, string])[],
+): Mount[] {
   const sees = (path: string): boolean =>
     directories.some(([source, target]) => source === target && path.startsWith(`${source}/`));
   return sees(resolverFile) && !sees(resolver) ? [readOnly(resolver, resolver)] : [];

@@ -8,20 +8,20 @@ import { AppError } from '#base';
 import type { UserIdentity } from '#supervisor';
 import type { Mount, TaskStart } from '../contract.ts';
 import type { DriverDependencies } from '../driver-factory.ts';
-import { type ExecProcessSpec, cgroupName, type TaskProcess } from '../supervised/supervised-driver.ts';
+import { cgroupName, type ExecProcessSpec, type TaskProcess } from '../supervised/supervised-driver.ts';
 import { boundingSet } from './capabilities.ts';
 import { tryContainer } from './container-probe.ts';
 import {
   containerExecCommand,
-  readSeccompFilter,
   findRuntime,
-  prepareContainer,
-  removeContainer,
   lastRuntimeError,
+  prepareContainer,
+  readSeccompFilter,
+  removeContainer,
 } from './container-runtime.ts';
 import { checkMountPoints } from './mount-points.ts';
 import { type ContainerDevice, ociConfig } from './oci-config.ts';
-import { maskedPaths, type HostMounts } from './root-mounts.ts';
+import { type HostMounts, maskedPaths } from './root-mounts.ts';
 import { compileSeccompFilter } from './seccomp/call-filter.ts';
 import { containerLimitsOf } from './task-resources.ts';
 
@@ -74,7 +74,10 @@ export class Sandbox {
   }
 
   /** Writes the container's configuration, and returns how the supervisor starts it. */
-  async prepare(task: TaskStart, spec: SandboxSpec): Promise<Pick<TaskProcess, 'container' | 'seccompFilter'>> {
+  async prepare(
+    task: TaskStart,
+    spec: SandboxSpec,
+  ): Promise<Pick<TaskProcess, 'container' | 'seccompFilter'>> {
     const { paths } = task;
     const { user, directories, hostPids, hostIpc } = spec;
     const { noPivotRoot, pidsLimit } = this.#options;
@@ -106,7 +109,10 @@ export class Sandbox {
       hostPids,
       hostIpc,
       cgroup: own.cgroup?.name,
-      limits: containerLimitsOf(task.resources, { processes: pidsLimit, noSwap: own.cgroup?.canLimitSwap ?? false }),
+      limits: containerLimitsOf(task.resources, {
+        processes: pidsLimit,
+        noSwap: own.cgroup?.canLimitSwap ?? false,
+      }),
       seccompFilter,
     });
     const container = await prepareContainer(paths.stateDir, { runtime, config, seccompFilter, noPivotRoot });

@@ -10,7 +10,7 @@ import { type ConfigOf, parseDriverConfig, stringField, stringListField } from '
 import type { Mount } from '../contract.ts';
 import type { DriverFactory } from '../driver-factory.ts';
 import { IsolatedDriver } from '../isolated/isolated-driver.ts';
-import { parseIsolationPlugin, isolationTaskFields } from '../isolated/isolation-config.ts';
+import { isolationTaskFields, parseIsolationPlugin } from '../isolated/isolation-config.ts';
 import { findInPath } from '../supervised/command-path.ts';
 import { type JavaVersion, parseJavaVersion } from './java-version.ts';
 
@@ -103,4 +103,5 @@ export class JavaDriver extends IsolatedDriver {
 }
 
 /** Creates the java driver. */
-export const javaDriver: DriverFactory = (config, deps) => new JavaDriver(parseIsolationPlugin(name, config), deps);
+export const javaDriver: DriverFactory = (config, deps) =>
+  new JavaDriver(parseIsolationPlugin(name, config), deps);

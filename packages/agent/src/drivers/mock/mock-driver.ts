@@ -92,9 +92,7 @@ export class MockDriver implements TaskDriver {
   recover({ id: taskId }: Pick<TaskStart, 'id'>, handle: unknown): Promise<boolean> {
     if (this.#tasks.has(taskId)) return Promise.resolve(true);
     if (!isHandle(handle))
-      return Promise.reject(
-        new AppError('not-found', 'the task has no valid handle to reattach to'),
-      );
+      return Promise.reject(new AppError('not-found', 'the task has no valid handle to reattach to'));
     const mock = new MockTask(handle.config, { clock: this.#deps.clock, endsAtMs: handle.endsAtMs });
     this.#tasks.set(taskId, mock);
     mock.run(undefined);

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type VirtualMachineSpec, qemuArguments } from './qemu-arguments.ts';
+import { qemuArguments, type VirtualMachineSpec } from './qemu-arguments.ts';
 import { readQemuConfig, readQemuPlugin } from './qemu-config.ts';
 
 const plugin = readQemuPlugin({});

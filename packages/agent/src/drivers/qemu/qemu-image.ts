@@ -35,7 +35,9 @@ export async function findImage(
   where: { readonly paths: TaskPaths; readonly allowed: readonly string[]; readonly isSandboxed: boolean },
 ): Promise<FoundImage> {
   const { paths, allowed, isSandboxed } = where;
-  const directories = (await Promise.all(allowed.map(existing))).filter((directory) => directory !== undefined);
+  const directories = (await Promise.all(allowed.map(existing))).filter(
+    (directory) => directory !== undefined,
+  );
   const isListed = (file: string): boolean => directories.some((directory) => isWithin(file, directory));
   const wanted = resolve(paths.taskDir, path);
   const onHost = await existing(wanted);
@@ -54,7 +56,11 @@ export async function findImage(
 }
 
 /** Makes the task's user the owner of an image that the task brings, so that the guest can write to it. */
-export async function chownImage(inAlloc: string, paths: TaskPaths, { uid, gid }: UserIdentity): Promise<void> {
+export async function chownImage(
+  inAlloc: string,
+  paths: TaskPaths,
+  { uid, gid }: UserIdentity,
+): Promise<void> {
   await using file = await new SafeDir(dirname(paths.sharedDir)).openRead(inAlloc);
   const { nlink, uid: owner } = await file.stat();
   // Another hard link to it may be anywhere on the disk.
@@ -72,7 +78,10 @@ export function sandboxedImage({ path, inAlloc }: FoundImage): QemuImage {
  * format, so that it opens what was checked.
  * @throws AppError `denied` for an image that can refer to other files.
  */
-export async function pinImage(inAlloc: string, { paths, taskName, siblings }: TaskStart): Promise<QemuImage> {
+export async function pinImage(
+  inAlloc: string,
+  { paths, taskName, siblings }: TaskStart,
+): Promise<QemuImage> {
   const allocDir = new SafeDir(dirname(paths.sharedDir));
   const pinned = `.image-${taskName}`;
   await allocDir.remove(pinned, { recursive: true });

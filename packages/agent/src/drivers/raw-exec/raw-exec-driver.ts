@@ -14,7 +14,7 @@ import {
 import type { DriverCapabilities, TaskStart } from '../contract.ts';
 import type { DriverFactory } from '../driver-factory.ts';
 import { absolutePathField } from '../supervised/command-path.ts';
-import { type TaskProcess, SupervisedDriver } from '../supervised/supervised-driver.ts';
+import { SupervisedDriver, type TaskProcess } from '../supervised/supervised-driver.ts';
 
 const name = 'raw_exec';
 const pluginFields = { enabled: boolField(), no_cgroups: boolField() };

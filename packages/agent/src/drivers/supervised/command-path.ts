@@ -116,8 +116,5 @@ async function examine(path: string): Promise<'executable' | 'not executable' | 
 }
 
 function notExecutable(path: string): AppError {
-  return new AppError(
-    'invalid',
-    `command ${JSON.stringify(path)} is not executable: run chmod +x on it`,
-  );
+  return new AppError('invalid', `command ${JSON.stringify(path)} is not executable: run chmod +x on it`);
 }

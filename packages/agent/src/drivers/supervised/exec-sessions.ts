@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Tracks a task's exec sessions, and kills them when the task exits if no cgroup does so.
 
-import type { SupervisorSession, SupervisedTask } from '#supervisor';
+import type { SupervisedTask, SupervisorSession } from '#supervisor';
 import type { ExecSession } from '../contract.ts';
 
 /** Tracks a task's exec sessions, and kills them when the task exits. */

@@ -75,11 +75,16 @@ function dockerRequests(config: Config): Request[] {
       description: 'network_mode = "host"',
       setting: 'allow_host_network = true',
       isAllowed: (attributes) =>
-        !publishesCapabilities('docker', attributes) || isOn('driver.docker.host_network.enabled')(attributes),
+        !publishesCapabilities('docker', attributes) ||
+        isOn('driver.docker.host_network.enabled')(attributes),
     });
   requests.push(...capabilityRequests('docker', config), ...networkRequests(config), ...logRequests(config));
   for (const path of hostPaths(config))
-    requests.push({ description: `the host path ${quoted(path)}`, setting: volumesSetting, isAllowed: volumes });
+    requests.push({
+      description: `the host path ${quoted(path)}`,
+      setting: volumesSetting,
+      isAllowed: volumes,
+    });
   const [device] = records(config['devices']);
   if (device)
     requests.push({

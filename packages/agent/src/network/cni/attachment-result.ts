@@ -23,7 +23,10 @@ export function networkStatusOf(result: unknown, interfaceName: string): AllocNe
   const ipv6 = found.find(({ address }) => isIP(address) === 6);
   const first = ipv4 ?? ipv6;
   if (!first)
-    throw new AppError('invalid', 'its plugins gave the allocation no address; does it have an "ipam" section?');
+    throw new AppError(
+      'invalid',
+      'its plugins gave the allocation no address; does it have an "ipam" section?',
+    );
   return {
     InterfaceName: first.interfaceName,
     Address: first.address,

@@ -4,7 +4,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { BridgeTraffic } from './bridge-traffic.ts';
-import { leftoverRulesInput, iptablesInput } from './iptables-rules.ts';
+import { iptablesInput, leftoverRulesInput } from './iptables-rules.ts';
 import { nftInput } from './nft-rules.ts';
 
 const owner = '0123abcd';

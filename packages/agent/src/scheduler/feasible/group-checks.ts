@@ -2,7 +2,7 @@
 // Everything a node must offer before its free resources matter: constraints, drivers, host volumes, devices, networks.
 
 import type { Constraint, Job, Node, TaskGroup, VolumeRequest } from '@serai/api';
-import { deniedPrivilegeRequest, privilegeRequests, isDriverUsable } from '#model';
+import { deniedPrivilegeRequest, isDriverUsable, privilegeRequests } from '#model';
 import { constraintChecks, type NodeCheck } from './constraint.ts';
 import { deviceAsks, giveDevices } from './devices.ts';
 import { missingHostNetwork, missingNetwork } from './network.ts';

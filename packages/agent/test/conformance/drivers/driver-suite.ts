@@ -8,8 +8,8 @@ import type { Readable } from 'node:stream';
 import { suite, type TestContext, test } from 'node:test';
 import { AppError, type ErrorCode } from '#base';
 import {
-  emptyTaskSetup,
   type ExitResult,
+  emptyTaskSetup,
   type StartedTask,
   type TaskDriver,
   type TaskExec,

@@ -15,7 +15,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { AllocatedTaskResources, LogConfig, zero } from '@serai/api';
 import { nullLogger } from '#base';
-import { emptyTaskSetup, type DriverFactory, type TaskPaths } from '#drivers';
+import { type DriverFactory, emptyTaskSetup, type TaskPaths } from '#drivers';
 import type { LaunchSpec, Supervisor } from '#supervisor';
 import { VirtualClock } from '#testing';
 import type { Config } from './verdicts.ts';

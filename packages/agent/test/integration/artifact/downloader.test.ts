@@ -7,7 +7,11 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { nullLogger, systemClock, systemRandom } from '#base';
 import { Supervisor } from '#supervisor';
-import { ArtifactDownloader, type DownloaderOptions, type DownloadTarget } from '../../../src/artifact/index.ts';
+import {
+  ArtifactDownloader,
+  type DownloaderOptions,
+  type DownloadTarget,
+} from '../../../src/artifact/index.ts';
 import { sandboxedFetcher } from '../../../src/artifact/sandbox.ts';
 import { makeFolder, makeRepository, openSite } from './site.ts';
 

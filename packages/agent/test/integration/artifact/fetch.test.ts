@@ -240,7 +240,10 @@ test('a repository over SSH needs a host whose key is known; the error names it 
     clone(''),
     /key of code\.example\.com is not known .*ssh_known_hosts \(ssh-keyscan -p 2222 code\.example\.com\)/,
   );
-  await assert.rejects(clone('AAAAold'), /code\.example\.com has a different SSH host key than this node knows/);
+  await assert.rejects(
+    clone('AAAAold'),
+    /code\.example\.com has a different SSH host key than this node knows/,
+  );
   await assert.rejects(clone('AAAAnew'), /HEAD/, 'the host is asked, and its repository is empty');
 });
 

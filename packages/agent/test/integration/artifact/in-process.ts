@@ -7,13 +7,17 @@ import type { TestContext } from 'node:test';
 import { type Header, pack } from 'tar-stream';
 import { systemClock } from '#base';
 import { fetchArtifact } from '../../../src/artifact/fetch/fetch.ts';
-import type { FetchRequest, FetchReport } from '../../../src/artifact/protocol.ts';
+import type { FetchReport, FetchRequest } from '../../../src/artifact/protocol.ts';
 import { makeFolder } from './site.ts';
 
 export const mib = 1024 * 1024;
 
 /** Fetches a source and returns the directory with the result. */
-export async function get(t: TestContext, source: string, order: Partial<FetchRequest> = {}): Promise<string> {
+export async function get(
+  t: TestContext,
+  source: string,
+  order: Partial<FetchRequest> = {},
+): Promise<string> {
   const folder = makeFolder(t);
   const reports: FetchReport[] = [];
   await fetchArtifact(

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import type { Readable } from 'node:stream';
 import { type TestContext, test } from 'node:test';
 import { AppError } from '#base';
-import { emptyTaskSetup, type ExecSession, type RawExecDriver, type TaskExec } from '#drivers';
+import { type ExecSession, emptyTaskSetup, type RawExecDriver, type TaskExec } from '#drivers';
 import { detectCgroups, lookUpIdentity } from '#supervisor';
 import { eventually, processesWith } from '../../conformance/drivers/task-sandbox.ts';
 import { isRoot, rawExec } from './fixture.ts';

@@ -10,7 +10,7 @@ import { type TestContext, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { make, type Template, Template as TemplateSchema } from '@serai/api';
 import { AppError, Notifier, nullLogger, seededRandom } from '#base';
-import { emptyTaskSetup, type ExecSession, type TaskSetup } from '#drivers';
+import { type ExecSession, emptyTaskSetup, type TaskSetup } from '#drivers';
 import type { Dependency, SourceReading, TemplateEvaluator, TemplateSource } from '#template';
 import {
   advanceUntil,

@@ -137,6 +137,9 @@ export function parseTaskConfig(config: Readonly<Record<string, unknown>>): Dock
         `"type" of a mount in ${what} must be ${mountTypes.join(', ')}, not ${JSON.stringify(type)}`,
       );
   if (parsed.ports.length > 0 && Object.keys(parsed.port_map).length > 0)
-    throw new AppError('invalid', `"ports" and "port_map" in ${what} are mutually exclusive; use only "ports"`);
+    throw new AppError(
+      'invalid',
+      `"ports" and "port_map" in ${what} are mutually exclusive; use only "ports"`,
+    );
   return parsed;
 }

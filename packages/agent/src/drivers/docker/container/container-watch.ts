@@ -144,7 +144,9 @@ export class ContainerWatcher {
     this.#stream = new AbortController();
     const { isPodman } = await this.#engine.info();
     // Podman sends no response until the first event, and its filter calls the event `died` instead of `die`.
-    const looks = isPodman ? this.#clock.every(pollIntervalMs, () => this.#inspectAll(), { unref: true }) : undefined;
+    const looks = isPodman
+      ? this.#clock.every(pollIntervalMs, () => this.#inspectAll(), { unref: true })
+      : undefined;
     if (isPodman) this.#connected.resolve();
     try {
       const stream = await this.#engine.open('GET', '/events', {

@@ -93,10 +93,7 @@ test('in a group with a network of its own, that says all; options without effec
   assert.equal(requestOf({}, {}, { network }).host['NetworkMode'], 'container:abc');
   assert.equal(requestOf({ network_mode: 'bridge' }, {}, { network }).host['NetworkMode'], 'container:abc');
   for (const config of [{ dns_servers: ['1.1.1.1'] }, { hostname: 'x' }, { network_mode: 'none' }])
-    assert.throws(
-      () => requestOf(config, {}, { network }),
-      /cannot be set in a group with its own network/,
-    );
+    assert.throws(() => requestOf(config, {}, { network }), /cannot be set in a group with its own network/);
 });
 
 test('logging: the word of the task, then that of the operator, then files that do not grow', () => {
@@ -138,7 +135,10 @@ test('files of the host are closed, those of the task are not', () => {
   }
   // what several tasks write to may be another thing when the daemon looks
   const shared = { volumes: ['../alloc/data:/data'] };
-  assert.throws(() => requestOf(shared, {}, { siblings: 1 }), /could replace with a symbolic link.*has it at \/alloc/);
+  assert.throws(
+    () => requestOf(shared, {}, { siblings: 1 }),
+    /could replace with a symbolic link.*has it at \/alloc/,
+  );
   assert.ok(requestOf(shared, open, { siblings: 1 }));
   assert.ok(requestOf({ volumes: ['../alloc:/shared', 'local/x:/x'] }, {}, { siblings: 1 }));
   assert.throws(() => requestOf({ volumes: ['/x'] }), /must be like "local\/site.conf:\/etc\/site.conf"/);

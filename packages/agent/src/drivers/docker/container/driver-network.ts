@@ -17,7 +17,10 @@ export interface ContainerAddressing {
 const defaultNetworks = ['bridge', 'default', 'podman'];
 
 /** Extracts the address settings from a Docker task's configuration. */
-export function addressingOf({ advertise_ipv6_address: ipv6, port_map }: DockerTaskConfig): ContainerAddressing {
+export function addressingOf({
+  advertise_ipv6_address: ipv6,
+  port_map,
+}: DockerTaskConfig): ContainerAddressing {
   const ports = Object.entries(port_map).map(([label, port]) => [label, Number(port)] as const);
   return { ipv6, ports: Object.fromEntries(ports) };
 }
@@ -33,6 +36,7 @@ export function containerNetworkOf(
     if (address) return { address, advertised: ipv6 || !defaultNetworks.includes(name), ports };
   }
   const names = all.map(([name]) => name).join(', ');
-  if (ipv6 && names !== '') return `its network ${names} gives it no IPv6 address: enable IPv6 in that network`;
+  if (ipv6 && names !== '')
+    return `its network ${names} gives it no IPv6 address: enable IPv6 in that network`;
   return 'the container has no address of its own; use "alloc" in a group with a network of its own, else "host"';
 }

@@ -4,7 +4,7 @@
 import { AppError } from '#base';
 import type { TaskStart } from '../../contract.ts';
 import type { DockerTaskConfig } from '../config/task-config.ts';
-import { type PortBindings, containerPorts } from './ports.ts';
+import { containerPorts, type PortBindings } from './ports.ts';
 
 const defaultMode = 'default';
 

@@ -12,7 +12,7 @@ import { LogCollector } from '../logs/log-collector.ts';
 import type { ContainerWatcher } from './container-watch.ts';
 import type { Containers } from './containers.ts';
 import type { ContainerAddressing } from './driver-network.ts';
-import { type CpuSample, noSample, containerUsageOf } from './usage.ts';
+import { type CpuSample, containerUsageOf, noSample } from './usage.ts';
 
 const defaultStopSignal = 'SIGTERM';
 
@@ -137,7 +137,8 @@ export class DockerTask {
         query: { signal },
       });
     } catch (error) {
-      if (hasErrorCode(error, 'not-found', 'conflict')) throw new AppError('not-found', gone, { cause: error });
+      if (hasErrorCode(error, 'not-found', 'conflict'))
+        throw new AppError('not-found', gone, { cause: error });
       throw error;
     }
   }

@@ -15,7 +15,7 @@ import {
   upgradeHttp,
 } from '#base';
 import { type DockerEndpoint, readTlsFiles, type TlsFiles } from './endpoint.ts';
-import { responseError, connectionError } from './engine-error.ts';
+import { connectionError, responseError } from './engine-error.ts';
 
 /** The newest version that this client was written for; daemons from 20.10 (1.41) on work. */
 const wantedVersion = '1.44';
@@ -131,7 +131,12 @@ export class EngineClient {
     };
   }
 
-  async #send(method: string, path: string, call: EngineRequest, { isStream = false } = {}): Promise<HttpStream> {
+  async #send(
+    method: string,
+    path: string,
+    call: EngineRequest,
+    { isStream = false } = {},
+  ): Promise<HttpStream> {
     const { api } = await this.#negotiated();
     return await this.#answer(method, `/v${api}${path}`, call, isStream);
   }

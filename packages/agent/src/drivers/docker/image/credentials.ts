@@ -5,7 +5,7 @@
 import { readFile } from 'node:fs/promises';
 import { AppError, type Logger } from '#base';
 import type { DockerTaskConfig } from '../config/task-config.ts';
-import { runCredentialHelper, type RegistryLogin } from './credential-helper.ts';
+import { type RegistryLogin, runCredentialHelper } from './credential-helper.ts';
 import { dockerHubHost, dockerHubIndex, type ImageReference } from './image-reference.ts';
 
 /** The plugin's `auth` block: where the node's registry credentials come from. */
@@ -89,7 +89,10 @@ export function loginOf(entry: LoginEntry | undefined, serveraddress: string): R
 }
 
 /** Looks up a registry in a map from Docker's configuration file, whose keys are hosts or, from old versions, URLs. */
-export function registryEntry<T>(entries: Readonly<Record<string, T>> | undefined, server: string): T | undefined {
+export function registryEntry<T>(
+  entries: Readonly<Record<string, T>> | undefined,
+  server: string,
+): T | undefined {
   if (!entries) return undefined;
   if (Object.hasOwn(entries, server)) return entries[server];
   const wanted = hostOf(server);

@@ -8,7 +8,7 @@ import { pipeline, Readable } from 'node:stream';
 import { json } from 'node:stream/consumers';
 import { createGunzip, createZstdDecompress } from 'node:zlib';
 import { AppError, readTar, tarEnd, tarHeader, tarPadding } from '#base';
-import type { EngineRequest, EngineClient } from '../engine/engine-client.ts';
+import type { EngineClient, EngineRequest } from '../engine/engine-client.ts';
 import { jsonLines } from '../engine/frames.ts';
 import { type ImageReference, parseImage, shortImageName } from './image-reference.ts';
 

@@ -2,9 +2,9 @@
 // Records which images the agent has pulled or loaded, and which namespaces may use each without pulling it again. The
 // daemon's image cache has no access control of its own. Images without a record are the operator's.
 
-import { any,decode,list,map,str } from '@serai/api';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { any, decode, list, map, str } from '@serai/api';
 import { AppError, writeFileAtomic } from '#base';
 
 /** Namespaces that have obtained the image themselves, or `all` if it was pulled without a job's credentials. */
@@ -13,7 +13,7 @@ export type Owners = readonly string[] | 'all';
 const StoredOwners = map(any);
 
 function decodeOwners(value: unknown): Owners {
-return value === 'all' ? value : (decode(list(str), value, 'owners') ?? []);
+  return value === 'all' ? value : (decode(list(str), value, 'owners') ?? []);
 }
 
 /** Persists which namespaces may use each Docker image that the agent has pulled or loaded. */

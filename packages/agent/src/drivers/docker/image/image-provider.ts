@@ -69,7 +69,10 @@ export class ImageProvider {
       const image = await this.#find(request);
       if (await this.store.keep(image, request.task.id)) return image;
     }
-    throw new AppError('unavailable', `the image ${request.config.image} keeps being removed before it can be used`);
+    throw new AppError(
+      'unavailable',
+      `the image ${request.config.image} keeps being removed before it can be used`,
+    );
   }
 
   async #find(request: ImageRequest): Promise<UsedImage> {

@@ -125,7 +125,10 @@ export class ImageStore {
       this.#log.info('removed an image that no task uses', { image: [...names].join(', ') });
     } catch (error) {
       // Other containers or tags still refer to it.
-      this.#log.debug('failed to remove an unused image', { image: id, reason: AppError.from(error).message });
+      this.#log.debug('failed to remove an unused image', {
+        image: id,
+        reason: AppError.from(error).message,
+      });
     }
   }
 }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 import type { Job, Node, Task, TaskGroup } from '@serai/api';
 import { matchesAnyGlob } from '#base';
-import { deniedPrivilegeRequest, deviceKind, driverAdvice, privilegeRequests, isDriverUsable } from '#model';
+import { deniedPrivilegeRequest, deviceKind, driverAdvice, isDriverUsable, privilegeRequests } from '#model';
 import { hasDevices } from '#scheduler';
 import type { StateReader } from '#state';
 import type { AdmissionRule, Findings } from '../rule.ts';
@@ -35,7 +35,9 @@ export const clients: AdmissionRule = {
 function lookFor(task: Task, { job, state }: { readonly job: Job; readonly state: StateReader }): Findings {
   const wishes = privilegeRequests(task);
   const others: Node[] = [];
-  let denied: { readonly node: Node; readonly wish: NonNullable<ReturnType<typeof deniedPrivilegeRequest>> } | undefined;
+  let denied:
+    | { readonly node: Node; readonly wish: NonNullable<ReturnType<typeof deniedPrivilegeRequest>> }
+    | undefined;
   for (const node of state.nodes()) {
     if (!mayUse(job, node)) continue;
     if (!isDriverUsable(task.Driver, node)) {

@@ -1,19 +1,20 @@
 // SPDX-License-Identifier: MPL-2.0
 // size: the list of all commands
-// Every command by name. A module is loaded only when its command runs.
+// The table of all commands. A command's module is loaded only when it runs.
 
 import type { Command } from './command.ts';
 import { consulCommands } from './consul/table.ts';
 import { unsupportedConsulCommands } from './consul/unsupported.ts';
 import { nearest } from './flags.ts';
 
+/** A command's row in the table: its name, its one-line description, and how to load it. */
 export interface CommandEntry {
-  /** words after `serai` */
+  /** The words after `serai`, such as `job run`. */
   readonly name: string;
   readonly synopsis: string;
-  /** false: an old name, works but is not shown */
+  /** False for a legacy name that works but is hidden from help. */
   readonly listed: boolean;
-  /** printed before the command runs */
+  /** Deprecation warning, printed before the command runs. */
   readonly deprecated?: string;
   readonly load: () => Promise<Command>;
 }
@@ -48,7 +49,7 @@ const commands: readonly CommandEntry[] = [
   ),
   entry(
     'acl auth-method update',
-    'Change an auth method',
+    'Update an auth method',
     async () => (await import('./commands/acl/auth-method/update.ts')).command,
   ),
   entry(
@@ -73,17 +74,17 @@ const commands: readonly CommandEntry[] = [
   ),
   entry(
     'acl binding-rule update',
-    'Change a binding rule',
+    'Update a binding rule',
     async () => (await import('./commands/acl/binding-rule/update.ts')).command,
   ),
   entry(
     'acl bootstrap',
-    'Make the first ACL token',
+    'Create the initial management token',
     async () => (await import('./commands/acl/bootstrap.ts')).command,
   ),
   entry(
     'acl policy apply',
-    'Create or change an ACL policy',
+    'Create or update an ACL policy',
     async () => (await import('./commands/acl/policy/apply.ts')).command,
   ),
   entry(
@@ -113,22 +114,22 @@ const commands: readonly CommandEntry[] = [
   ),
   entry(
     'acl explain',
-    'Show why something is allowed or refused',
+    'Explain why an action is allowed or denied',
     async () => (await import('./commands/acl/explain.ts')).command,
   ),
   entry(
     'acl policy generate',
-    'Propose the smallest policy for what a token did',
+    'Generate a least-privilege policy from the audit log',
     async () => (await import('./commands/acl/policy/generate.ts')).command,
   ),
   entry(
     'acl policy test',
-    'Check policies against what they should allow',
+    'Test policies against expected decisions',
     async () => (await import('./commands/acl/policy/test.ts')).command,
   ),
   entry(
     'acl policy validate',
-    'Check policy files',
+    'Validate policy files',
     async () => (await import('./commands/acl/policy/validate.ts')).command,
   ),
   entry(
@@ -153,22 +154,22 @@ const commands: readonly CommandEntry[] = [
   ),
   entry(
     'acl role update',
-    'Change an ACL role',
+    'Update an ACL role',
     async () => (await import('./commands/acl/role/update.ts')).command,
   ),
   entry(
     'acl session end',
-    'Sign a browser out',
+    'End a web UI session',
     async () => (await import('./commands/acl/session/end.ts')).command,
   ),
   entry(
     'acl session list',
-    'List the browsers that are signed in',
+    'List web UI sessions',
     async () => (await import('./commands/acl/session/list.ts')).command,
   ),
   entry(
     'acl status',
-    'Show who you are to access control',
+    'Show the ACL status and your current token',
     async () => (await import('./commands/acl/status.ts')).command,
   ),
   entry(
@@ -198,16 +199,20 @@ const commands: readonly CommandEntry[] = [
   ),
   entry(
     'acl token update',
-    'Change an ACL token',
+    'Update an ACL token',
     async () => (await import('./commands/acl/token/update.ts')).command,
   ),
   entry('agent', 'Run a Serai agent', async () => (await import('./commands/agent.ts')).command),
   entry(
     'agent-info',
-    'Show numbers about an agent',
+    'Show agent statistics',
     async () => (await import('./commands/agent-info.ts')).command,
   ),
-  entry('acl who', 'List who may do something', async () => (await import('./commands/acl/who.ts')).command),
+  entry(
+    'acl who',
+    'List who can perform an action',
+    async () => (await import('./commands/acl/who.ts')).command,
+  ),
   entry(
     'alloc checks',
     'Show the checks of an allocation',
@@ -225,7 +230,7 @@ const commands: readonly CommandEntry[] = [
   ),
   entry(
     'alloc logs',
-    'Show the output of a task',
+    'Show the logs of a task',
     async () => (await import('./commands/alloc/logs.ts')).command,
   ),
   entry(
@@ -250,30 +255,26 @@ const commands: readonly CommandEntry[] = [
   ),
   entry(
     'attention',
-    'Show what needs somebody, worst first',
+    'List issues that need attention, most severe first',
     async () => (await import('./commands/attention.ts')).command,
   ),
   entry(
     'audit posture',
-    'Find weak places of the cluster',
+    'Report security findings for the cluster',
     async () => (await import('./commands/audit/posture.ts')).command,
   ),
   entry(
     'audit search',
-    'Find calls in an audit log',
+    'Search an audit log',
     async () => (await import('./commands/audit/search.ts')).command,
   ),
   entry(
     'audit verify',
-    'Check that nobody changed an audit log',
+    'Verify the integrity of an audit log',
     async () => (await import('./commands/audit/verify.ts')).command,
   ),
-  entry(
-    'ca import',
-    'Take over an existing CA',
-    async () => (await import('./commands/ca/import.ts')).command,
-  ),
-  entry('ca rotate', 'Replace the root CA', async () => (await import('./commands/ca/rotate.ts')).command),
+  entry('ca import', 'Import an existing CA', async () => (await import('./commands/ca/import.ts')).command),
+  entry('ca rotate', 'Rotate the root CA', async () => (await import('./commands/ca/rotate.ts')).command),
   entry('ca status', "Show the cluster's CA", async () => (await import('./commands/ca/status.ts')).command),
   entry('cert list', 'List the certificates', async () => (await import('./commands/cert/list.ts')).command),
   entry(
@@ -283,7 +284,7 @@ const commands: readonly CommandEntry[] = [
   ),
   entry(
     'completion',
-    'Print what completes commands in a shell',
+    'Print a shell completion script',
     async () => (await import('./commands/completion.ts')).command,
   ),
   {
@@ -292,12 +293,12 @@ const commands: readonly CommandEntry[] = [
   },
   entry(
     'config validate',
-    'Check agent configuration files',
+    'Validate agent configuration files',
     async () => (await import('./commands/config/validate.ts')).command,
   ),
   entry(
     'context create',
-    'Let commands reach the server of this machine',
+    'Connect the CLI to the server on this machine',
     async () => (await import('./commands/context/create.ts')).command,
   ),
   entry(
@@ -322,7 +323,7 @@ const commands: readonly CommandEntry[] = [
   ),
   entry(
     'deployment resume',
-    'Go on with a paused deployment',
+    'Resume a paused deployment',
     async () => (await import('./commands/deployment/resume.ts')).command,
   ),
   entry(
@@ -332,7 +333,7 @@ const commands: readonly CommandEntry[] = [
   ),
   entry(
     'deployment unblock',
-    'Go on with a deployment that waits for other regions',
+    'Unblock a multi-region deployment',
     async () => (await import('./commands/deployment/unblock.ts')).command,
   ),
   entry(
@@ -346,17 +347,17 @@ const commands: readonly CommandEntry[] = [
   entry('fmt', 'Format job and configuration files', async () => (await import('./commands/fmt.ts')).command),
   entry(
     'import client',
-    'Take the tasks of a Nomad client over',
+    'Migrate the running tasks of a Nomad client',
     async () => (await import('./commands/import/client.ts')).command,
   ),
   entry(
     'import compose',
-    'Write a job file from a Compose file',
+    'Convert a Compose file to a job file',
     async () => (await import('./commands/import/compose.ts')).command,
   ),
   entry(
     'import nomad',
-    'Take a live cluster of Nomad over',
+    'Migrate a running Nomad cluster',
     async () => (await import('./commands/import/nomad.ts')).command,
   ),
   entry(
@@ -379,7 +380,11 @@ const commands: readonly CommandEntry[] = [
     'Run an instance of a parameterized job',
     async () => (await import('./commands/job/dispatch.ts')).command,
   ),
-  entry('job eval', 'Evaluate a job anew', async () => (await import('./commands/job/eval.ts')).command),
+  entry(
+    'job eval',
+    'Force an evaluation of a job',
+    async () => (await import('./commands/job/eval.ts')).command,
+  ),
   entry(
     'job history',
     'List the versions of a job',
@@ -403,22 +408,22 @@ const commands: readonly CommandEntry[] = [
   ),
   entry(
     'job periodic times',
-    'Show when periodic jobs are launched',
+    'Show the launch times of periodic jobs',
     async () => (await import('./commands/job/periodic/times.ts')).command,
   ),
   entry(
     'job logs',
-    'Show the output of all tasks of a job',
+    'Show the logs of all tasks of a job',
     async () => (await import('./commands/job/logs.ts')).command,
   ),
   entry(
     'job placement',
-    'Show why allocations wait, and how many more fit',
+    'Explain pending allocations and remaining capacity',
     async () => (await import('./commands/job/health/placement.ts')).command,
   ),
   entry(
     'job plan',
-    'Show what running a job would do',
+    'Preview the changes that running a job would make',
     async () => (await import('./commands/job/plan.ts')).command,
   ),
   entry(
@@ -433,22 +438,18 @@ const commands: readonly CommandEntry[] = [
   ),
   entry(
     'job revert',
-    'Run an earlier version of a job again',
+    'Revert a job to an earlier version',
     async () => (await import('./commands/job/revert.ts')).command,
   ),
-  entry(
-    'job run',
-    'Run a job or a new version of it',
-    async () => (await import('./commands/job/run.ts')).command,
-  ),
+  entry('job run', 'Run or update a job', async () => (await import('./commands/job/run.ts')).command),
   entry(
     'job scale',
-    'Change the count of a group of a job',
+    'Change the count of a task group',
     async () => (await import('./commands/scaling/job-scale.ts')).command,
   ),
   entry(
     'job scaling-events',
-    'List how a job was scaled',
+    'List the scaling events of a job',
     async () => (await import('./commands/scaling/job-events.ts')).command,
   ),
   entry('job start', 'Start a stopped job', async () => (await import('./commands/job/start.ts')).command),
@@ -460,18 +461,22 @@ const commands: readonly CommandEntry[] = [
   entry('job stop', 'Stop jobs', async () => (await import('./commands/job/stop.ts')).command),
   entry(
     'job tag apply',
-    'Name a version of a job',
+    'Tag a job version',
     async () => (await import('./commands/job/tag/apply.ts')).command,
   ),
   entry(
     'job tag unset',
-    'Take the name from a version of a job',
+    'Remove a tag from a job version',
     async () => (await import('./commands/job/tag/unset.ts')).command,
   ),
-  entry('job validate', 'Check a job file', async () => (await import('./commands/job/validate.ts')).command),
+  entry(
+    'job validate',
+    'Validate a job file',
+    async () => (await import('./commands/job/validate.ts')).command,
+  ),
   entry(
     'join-token create',
-    'Make a token to join with',
+    'Create a join token',
     async () => (await import('./commands/join-token/create.ts')).command,
   ),
   entry(
@@ -490,10 +495,14 @@ const commands: readonly CommandEntry[] = [
     'Log in and get an ACL token',
     async () => (await import('./commands/login/login.ts')).command,
   ),
-  entry('monitor', 'Follow the log of an agent', async () => (await import('./commands/monitor.ts')).command),
+  entry(
+    'monitor',
+    'Stream the logs of an agent',
+    async () => (await import('./commands/monitor.ts')).command,
+  ),
   entry(
     'namespace apply',
-    'Create or change a namespace',
+    'Create or update a namespace',
     async () => (await import('./commands/namespace/apply.ts')).command,
   ),
   entry(
@@ -518,22 +527,22 @@ const commands: readonly CommandEntry[] = [
   ),
   entry(
     'node config',
-    'Show or change the servers a client knows',
+    'Show or update the server list of a client',
     async () => (await import('./commands/node/config.ts')).command,
   ),
   entry(
     'node drain',
-    'Move the allocations off a node',
+    'Migrate allocations off a node',
     async () => (await import('./commands/node/drain.ts')).command,
   ),
   entry(
     'node eligibility',
-    'Say whether a node gets new allocations',
+    'Set the scheduling eligibility of a node',
     async () => (await import('./commands/node/eligibility.ts')).command,
   ),
   entry(
     'node intro create',
-    'Make a token that introduces a new node',
+    'Create a client introduction token',
     async () => (await import('./commands/node/intro/create.ts')).command,
   ),
   entry(
@@ -548,7 +557,7 @@ const commands: readonly CommandEntry[] = [
   ),
   entry(
     'node pool apply',
-    'Create or change a node pool',
+    'Create or update a node pool',
     async () => (await import('./commands/node/pool/apply.ts')).command,
   ),
   entry(
@@ -581,7 +590,11 @@ const commands: readonly CommandEntry[] = [
     'List the nodes of a node pool',
     async () => (await import('./commands/node/pool/nodes.ts')).command,
   ),
-  entry('node revoke', 'Expel a node', async () => (await import('./commands/node/revoke.ts')).command),
+  entry(
+    'node revoke',
+    'Revoke the identity of a node',
+    async () => (await import('./commands/node/revoke.ts')).command,
+  ),
   entry(
     'node status',
     'List nodes or show one',
@@ -594,32 +607,32 @@ const commands: readonly CommandEntry[] = [
   ),
   entry(
     'operator autopilot get-config',
-    'Show how servers look after themselves',
+    'Show the Autopilot configuration',
     async () => (await import('./commands/operator/autopilot-get-config.ts')).command,
   ),
   entry(
     'operator autopilot health',
-    'Show whether the servers are well',
+    'Show the health of the servers',
     async () => (await import('./commands/operator/autopilot-health.ts')).command,
   ),
   entry(
     'operator autopilot set-config',
-    'Change how servers look after themselves',
+    'Update the Autopilot configuration',
     async () => (await import('./commands/operator/autopilot-set-config.ts')).command,
   ),
   entry(
     'operator changes',
-    'List what was changed, and by whom',
+    'List recent changes and who made them',
     async () => (await import('./commands/operator/changes.ts')).command,
   ),
   entry(
     'operator debug',
-    'Collect what helps to find a fault',
+    'Collect a debug bundle',
     async () => (await import('./commands/operator/debug.ts')).command,
   ),
   entry(
     'operator gossip keyring generate',
-    'Make a gossip key',
+    'Generate a gossip key',
     async () => (await import('./commands/keyring/generate.ts')).command,
   ),
   entry(
@@ -639,25 +652,25 @@ const commands: readonly CommandEntry[] = [
   ),
   entry(
     'operator gossip keyring rotate',
-    'Replace the gossip key of all servers',
+    'Rotate the gossip key on all servers',
     async () => (await import('./commands/keyring/rotate.ts')).command,
   ),
   entry(
     'operator gossip keyring use',
-    'Encrypt gossip with another key',
+    'Change the primary gossip key',
     async () => (await import('./commands/keyring/use.ts')).command,
   ),
   {
     ...entry(
       'operator keyring',
-      'Change the gossip keys',
+      'Manage gossip keys',
       async () => (await import('./commands/keyring/old-keyring.ts')).command,
     ),
     listed: false,
   },
   entry(
     'operator impact',
-    'Show what a drain, a stop or a restart would hit',
+    'Preview the impact of a drain, stop or restart',
     async () => (await import('./commands/operator/impact.ts')).command,
   ),
   entry(
@@ -667,17 +680,17 @@ const commands: readonly CommandEntry[] = [
   ),
   entry(
     'operator raft list-peers',
-    'List the servers that hold the state',
+    'List the Raft peers',
     async () => (await import('./commands/operator/raft-list-peers.ts')).command,
   ),
   entry(
     'operator raft remove-peer',
-    'Remove a server that is gone',
+    'Remove a failed Raft peer',
     async () => (await import('./commands/operator/raft-remove-peer.ts')).command,
   ),
   entry(
     'operator raft transfer-leadership',
-    'Have another server lead',
+    'Transfer leadership to another server',
     async () => (await import('./commands/operator/raft-transfer-leadership.ts')).command,
   ),
   entry(
@@ -692,32 +705,32 @@ const commands: readonly CommandEntry[] = [
   ),
   entry(
     'operator root keyring rotate',
-    'Make a new root key',
+    'Rotate the root key',
     async () => (await import('./commands/operator/root/keyring-rotate.ts')).command,
   ),
   entry(
     'operator scheduler get-config',
-    'Show the settings of the scheduler',
+    'Show the scheduler configuration',
     async () => (await import('./commands/operator/scheduler-get-config.ts')).command,
   ),
   entry(
     'operator scheduler set-config',
-    'Change settings of the scheduler',
+    'Update the scheduler configuration',
     async () => (await import('./commands/operator/scheduler-set-config.ts')).command,
   ),
   entry(
     'operator snapshot agent',
-    'Save the state again and again',
+    'Save snapshots periodically',
     async () => (await import('./commands/operator/snapshot/agent.ts')).command,
   ),
   entry(
     'operator snapshot inspect',
-    'Check a saved state',
+    'Verify and describe a snapshot',
     async () => (await import('./commands/operator/snapshot/inspect.ts')).command,
   ),
   entry(
     'operator snapshot restore',
-    'Restore a saved state',
+    'Restore a snapshot',
     async () => (await import('./commands/operator/snapshot/restore.ts')).command,
   ),
   entry(
@@ -732,7 +745,7 @@ const commands: readonly CommandEntry[] = [
   ),
   entry(
     'quota apply',
-    'Create or change a quota',
+    'Create or update a quota',
     async () => (await import('./commands/quota/apply.ts')).command,
   ),
   entry('quota delete', 'Delete a quota', async () => (await import('./commands/quota/delete.ts')).command),
@@ -764,43 +777,43 @@ const commands: readonly CommandEntry[] = [
   ),
   entry(
     'sentinel apply',
-    'Create or change a policy for jobs',
+    'Create or update a Sentinel policy',
     async () => (await import('./commands/sentinel/apply.ts')).command,
   ),
   entry(
     'sentinel delete',
-    'Delete a policy for jobs',
+    'Delete a Sentinel policy',
     async () => (await import('./commands/sentinel/delete.ts')).command,
   ),
   entry(
     'sentinel list',
-    'List the policies for jobs',
+    'List the Sentinel policies',
     async () => (await import('./commands/sentinel/list.ts')).command,
   ),
   entry(
     'sentinel read',
-    'Show a policy for jobs',
+    'Show a Sentinel policy',
     async () => (await import('./commands/sentinel/read.ts')).command,
   ),
   entry(
     'sentinel test',
-    'Test policies for jobs, for CI',
+    'Test Sentinel policies offline',
     async () => (await import('./commands/sentinel/test.ts')).command,
   ),
   entry(
     'server force-leave',
-    'Have a failed server count as gone',
+    'Force a failed server into the left state',
     async () => (await import('./commands/server/force-leave.ts')).command,
   ),
   entry('server join', 'Join other servers', async () => (await import('./commands/server/join.ts')).command),
   entry(
     'server migrate-state',
-    'Move the state of a server to etcd or back',
+    'Migrate server state to or from etcd',
     async () => (await import('./commands/server/migrate-state.ts')).command,
   ),
   entry(
     'server recover-state',
-    'Go on with this server after most others were lost',
+    'Recover a server after loss of quorum',
     async () => (await import('./commands/server/recover-state.ts')).command,
   ),
   entry(
@@ -823,16 +836,20 @@ const commands: readonly CommandEntry[] = [
     'List the services',
     async () => (await import('./commands/service/list.ts')).command,
   ),
-  entry('status', 'Show what has an id', async () => (await import('./commands/status.ts')).command),
-  entry('system gc', 'Remove what is over', async () => (await import('./commands/system/gc.ts')).command),
+  entry(
+    'status',
+    'Show the status of an object by ID',
+    async () => (await import('./commands/status.ts')).command,
+  ),
+  entry('system gc', 'Run garbage collection', async () => (await import('./commands/system/gc.ts')).command),
   entry(
     'system reconcile summaries',
-    'Count job summaries again',
+    'Recompute job summaries',
     async () => (await import('./commands/system/reconcile-summaries.ts')).command,
   ),
   entry(
     'tls ca create',
-    'Make a certificate authority',
+    'Create a certificate authority',
     async () => (await import('./commands/tls/ca-create.ts')).command,
   ),
   entry(
@@ -842,12 +859,12 @@ const commands: readonly CommandEntry[] = [
   ),
   entry(
     'tls cert create',
-    'Make a certificate for an agent or a user',
+    'Create a certificate for an agent or a user',
     async () => (await import('./commands/tls/cert-create.ts')).command,
   ),
   entry(
     'tls status',
-    'Show what the ports of all agents serve',
+    'Show the TLS status of all agents',
     async () => (await import('./commands/tls/status.ts')).command,
   ),
   entry(
@@ -863,7 +880,7 @@ const commands: readonly CommandEntry[] = [
   entry('ui', 'Open the web UI', async () => (await import('./commands/ui.ts')).command),
   entry(
     'up',
-    'Make a secured cluster and run it here',
+    'Start a secure cluster on this machine',
     async () => (await import('./commands/up.ts')).command,
   ),
   entry('var get', 'Print a variable', async () => (await import('./commands/var/get.ts')).command),
@@ -882,23 +899,23 @@ const commands: readonly CommandEntry[] = [
   entry('var put', 'Store a variable', async () => (await import('./commands/var/put.ts')).command),
   entry(
     'vault setup',
-    'Prepare a Vault for the tasks of this cluster',
+    'Configure Vault for workload identity',
     async () => (await import('./commands/vault/setup.ts')).command,
   ),
   entry('version', 'Print the version', async () => (await import('./commands/version.ts')).command),
   entry(
     'volume claim delete',
-    'Let a group take another volume',
+    'Delete a sticky volume claim',
     async () => (await import('./commands/volume/claim/delete.ts')).command,
   ),
   entry(
     'volume claim list',
-    'List which groups keep to which volume',
+    'List sticky volume claims',
     async () => (await import('./commands/volume/claim/list.ts')).command,
   ),
   entry(
     'volume create',
-    'Make a volume on a node',
+    'Create a volume',
     async () => (await import('./commands/volume/create.ts')).command,
   ),
   entry(
@@ -908,7 +925,7 @@ const commands: readonly CommandEntry[] = [
   ),
   entry(
     'volume deregister',
-    'Forget a CSI volume',
+    'Deregister a CSI volume',
     async () => (await import('./commands/volume/deregister.ts')).command,
   ),
   entry(
@@ -923,12 +940,12 @@ const commands: readonly CommandEntry[] = [
   ),
   entry(
     'volume register',
-    'Offer a folder of a node as a volume',
+    'Register an existing volume',
     async () => (await import('./commands/volume/register.ts')).command,
   ),
   entry(
     'volume snapshot create',
-    'Make a snapshot of a CSI volume',
+    'Create a snapshot of a CSI volume',
     async () => (await import('./commands/volume/snapshot/create.ts')).command,
   ),
   entry(
@@ -955,7 +972,7 @@ interface Alias {
   readonly deprecated?: boolean;
 }
 
-/** Older and shorter names. */
+/** Legacy names and shortcuts. */
 const aliases: readonly Alias[] = [
   { name: 'action', of: 'job action', listed: true },
   { name: 'alloc-status', of: 'alloc status', listed: false },
@@ -998,8 +1015,10 @@ function withAliases(): readonly CommandEntry[] {
   return [...commands, ...extra, ...consulCommands];
 }
 
+/** All commands, including aliases and the Consul-compatible ones. */
 export const commandTable: readonly CommandEntry[] = withAliases();
 
+/** The result of looking up a command line: a command, a command group, an unsupported command, or no match. */
 export type Resolution =
   | { readonly kind: 'command'; readonly entry: CommandEntry; readonly rest: readonly string[] }
   | {
@@ -1008,11 +1027,11 @@ export type Resolution =
       readonly unknown: string | undefined;
       readonly suggestion: string;
     }
-  /** it is known and will not be there; `instead` says what to use */
+  /** A known command that is unsupported by design. `instead` names the alternative. */
   | { readonly kind: 'absent'; readonly name: string; readonly instead: string }
   | { readonly kind: 'none'; readonly suggestion: string };
 
-/** The longest name that the words spell. */
+/** Finds the command or group with the longest name that matches the start of `argv`. */
 export function resolveCommand(argv: readonly string[]): Resolution {
   const absent = argv.slice(0, 2).join(' ');
   const instead = unsupportedConsulCommands.get(absent);
@@ -1029,7 +1048,7 @@ export function resolveCommand(argv: readonly string[]): Resolution {
   return { kind: 'none', suggestion: suggest(argv[0], '') };
 }
 
-/** Among the words that may follow what was understood. */
+/** Returns a "did you mean" suffix with the subcommand of `prefix` closest to `word`, or ''. */
 function suggest(word: string | undefined, prefix: string): string {
   if (word === undefined) return '';
   const words = commandTable

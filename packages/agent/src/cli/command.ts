@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What a command is. One file per command under commands/, listed in command-table.ts.
+// The interface of a CLI command. Each has one file under commands/ and a row in command-table.ts.
 
 import type { ApiTransport } from '@serai/api';
 import type { Clock } from '#base';
@@ -7,7 +7,7 @@ import type { LocalTerminal } from './exec/local-terminal.ts';
 import type { FlagSpecs, Flags } from './flags.ts';
 import type { Ui } from './output/ui.ts';
 
-/** What a command may use of the process it runs in. Tests pass their own. */
+/** The process environment that a command runs in: terminal, clock, input and signals. Tests pass their own. */
 export interface CommandContext {
   readonly ui: Ui;
   readonly env: Readonly<Record<string, string | undefined>>;
@@ -15,26 +15,27 @@ export interface CommandContext {
   readonly clock: Clock;
   /** Aborts on SIGINT or SIGTERM, for commands that follow something. */
   readonly signal: AbortSignal;
-  /** Text of a file, or of standard input for `-`; an error that says why when it is longer or no UTF-8. */
+  /** Reads a file, or standard input for `-`, as UTF-8. Throws if it exceeds `maxBytes` or is not valid UTF-8. */
   readonly readInput: (path: string, maxBytes?: number) => Promise<string>;
-  /** The same for what need not be text. */
+  /** Reads a file, or standard input for `-`, as bytes. Throws if it exceeds `maxBytes`. */
   readonly readBytes: (path: string, maxBytes?: number) => Promise<Uint8Array>;
-  /** Standard input is a pipe or a file, not a terminal or nothing at all. */
+  /** Whether standard input is a pipe or a file. */
   readonly stdinIsPiped: boolean;
-  /** Asks a question on the terminal; undefined when nobody is there to answer. */
+  /** Prompts the user on the terminal. Undefined when the session is not interactive. */
   readonly ask?: ((question: string) => Promise<string>) | undefined;
-  /** Absolute path of the program, for shells that call it. */
+  /** Absolute path of the `serai` executable, for shell completion. */
   readonly program?: string | undefined;
-  /** Instead of the terminal of this process. */
+  /** Replaces the process's terminal, for tests. */
   readonly terminal?: LocalTerminal;
-  /** Instead of a connection to the address that flags and environment name. */
+  /** Replaces the HTTP connection to the agent, for tests. */
   readonly transport?: ApiTransport;
 }
 
+/** A CLI command: its help, its flags and its implementation. */
 export interface Command {
   /** First line of the help text, after "Usage: serai". */
   readonly usage: string;
-  /** What it does, in full sentences; paragraphs are parted by an empty line. */
+  /** Description for `-help`. Paragraphs are separated by an empty line and rewrapped unless indented. */
   readonly help: string;
   readonly flags: FlagSpecs;
   /** Adds -address, -region, -namespace, -token and the TLS flags. */

@@ -5,32 +5,38 @@ import { resolve } from 'node:path';
 import { UsageError } from './command.ts';
 import type { FlagSpecs, Flags } from './flags.ts';
 
-export const verboseFlag: FlagSpecs = { verbose: { kind: 'bool', help: 'Show full ids and more columns.' } };
+export const verboseFlag: FlagSpecs = { verbose: { kind: 'bool', help: 'Show full IDs and more columns.' } };
+/** The `-detach` flag of commands that create an evaluation. */
 export const detachFlag: FlagSpecs = {
-  detach: { kind: 'bool', help: 'Return at once with the id of the evaluation instead of following it.' },
+  detach: { kind: 'bool', help: 'Print the evaluation ID and return immediately instead of monitoring it.' },
 };
 export const jsonFlag: FlagSpecs = { json: { kind: 'bool', help: 'Print the API object as JSON.' } };
 
-/** Job file input, for run, plan and validate. */
+/** Flags for reading a job file, shared by `job run`, `plan` and `validate`. */
 export const jobFileFlags: FlagSpecs = {
-  json: { kind: 'bool', help: 'Read the file as JSON, in the form of the HTTP API or of the HCL.' },
-  hcl1: { kind: 'bool', help: 'Read the file by the rules of HCL1.' },
+  json: { kind: 'bool', help: "Parse the file as JSON: the HTTP API's format or HCL's JSON syntax." },
+  hcl1: { kind: 'bool', help: 'Parse the file as HCL1.' },
   'hcl2-strict': {
     kind: 'bool',
     default: true,
-    help: 'Refuse values for variables that the file does not declare.',
+    help: 'Reject values for variables that the file does not declare.',
   },
   var: { kind: 'list', hint: 'key=value', help: 'Value of an input variable.' },
   'var-file': { kind: 'list', hint: 'path', help: 'File with values of input variables.' },
 };
 
-/** Lists that the agent cuts into pages. */
+/** The `-filter`, `-per-page` and `-page-token` flags of paginated lists. */
 export const pageFlags: FlagSpecs = {
-  filter: { kind: 'text', hint: 'expression', help: 'Only what this filter expression matches.' },
-  'per-page': { kind: 'int', help: 'Items on a page.' },
-  'page-token': { kind: 'text', hint: 'token', help: 'Where the page starts: what the page before named.' },
+  filter: { kind: 'text', hint: 'expression', help: 'Filter the results with this expression.' },
+  'per-page': { kind: 'int', help: 'Number of results per page.' },
+  'page-token': {
+    kind: 'text',
+    hint: 'token',
+    help: "Token of the page to show, from the previous page's output.",
+  },
 };
 
+/** Converts `pageFlags` to request options. */
 export function pageOptions(flags: Flags): {
   readonly filter?: string;
   readonly perPage?: number;
@@ -43,12 +49,12 @@ export function pageOptions(flags: Flags): {
   };
 }
 
-/** For people who look at a page: how to see the next one. */
+/** Returns the hint that shows how to fetch the next page. */
 export function nextPageText(command: string, nextToken: string): string {
   return `\nResults have been paginated. To get the next page run:\n\nserai ${command} -page-token=${nextToken}`;
 }
 
-/** Text of a file that a command was given, or of standard input for `-`. */
+/** Reads a small input file, or standard input for `-`. `what` describes the file in errors. */
 export async function readDocument(
   context: { readonly cwd: string; readonly readInput: (path: string, maxBytes?: number) => Promise<string> },
   path: string,
@@ -68,6 +74,7 @@ export async function readDocument(
  */
 const maxDocumentBytes = 64 * 1024;
 
+/** Throws a `UsageError` unless there are exactly `count` arguments. `what` describes them in the message. */
 export function exactArgs(args: readonly string[], count: number, what: string): void {
   if (args.length === count) return;
   const takes =

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: MPL-2.0
-// What the `init` commands write.
+// Writes the example files of the `init` commands.
 
 import { writeFile } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import type { CommandContext } from './command.ts';
 
-/** @throws when the file exists: it may be somebody's work */
+/** Writes an example file into the working directory. @throws if the file already exists */
 export async function writeExample(
   { cwd }: Pick<CommandContext, 'cwd'>,
   {

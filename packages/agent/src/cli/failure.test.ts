@@ -54,7 +54,7 @@ test('the advice says what to do next', () => {
   assert.match(hint(new ApiError(403, 'ACL token not found')), /does not know the token/);
   assert.equal(hint(new ApiError(403, 'Reading secret file prohibited: t/secrets')), '');
   assert.match(hint(new ApiError(404, 'ACL refusal not found')), /audit search/);
-  assert.match(hint(new ApiError(500, 'No path to region')), /by gossip/);
+  assert.match(hint(new ApiError(500, 'No path to region')), /through gossip/);
   assert.match(hint(new ApiError(500, 'x: removing the primary key is not allowed')), /use <key>/);
   assert.match(hint(new ApiError(413, '')), /size/);
   assert.match(hint(new ApiError(429, '')), /try again/);

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: MPL-2.0
-// Errors in words: what happened, and on a line of its own what to do about it.
+// Formats errors for the terminal: the message, and a hint on how to fix it.
 
-import { ApiError } from '@serai/api';
+import { ApiError, type ApiReason, hasApiReason } from '@serai/api';
 import { AppError, isCanceled } from '#base';
 
 export { isCanceled };
 
-/** What was attempted, with the reason as `cause`: "Error submitting job: …". */
+/** An error that names the failed operation and has the reason as its `cause`: "Error submitting job: …". */
 export class CommandFailure extends Error {
   override readonly name = 'CommandFailure';
 
@@ -15,7 +15,7 @@ export class CommandFailure extends Error {
   }
 }
 
-/** Names what was attempted when it fails. Giving up is no failure. */
+/** Awaits `work` and wraps its error in a `CommandFailure` with the given prefix. Cancellations pass through. */
 export async function attempting<T>(attempt: string, work: Promise<T>): Promise<T> {
   try {
     return await work;
@@ -24,12 +24,13 @@ export async function attempting<T>(attempt: string, work: Promise<T>): Promise<
   }
 }
 
-export interface Failure {
+interface Failure {
   readonly message: string;
-  /** '' when there is nothing to advise */
+  /** How to fix it, or ''. */
   readonly hint: string;
 }
 
+/** Returns the message to print for an error, and a hint on how to fix it. */
 export function describeFailure(error: unknown): Failure {
   if (error instanceof CommandFailure) {
     const { message, hint } = describeFailure(error.cause);
@@ -44,8 +45,8 @@ export function describeFailure(error: unknown): Failure {
 const plainText = (message: string): string => message.replace(/^E[A-Z]+: (.*), [a-z]+ '(.*)'$/, '$2: $1');
 
 /**
- * Nomad's phrase. A list of errors ("2 errors occurred:" and a line for each) is printed as one below it, instead of
- * inside its parentheses.
+ * Formats an API error as Nomad does: "Unexpected response code: …". The items of a multi-error are printed on
+ * separate lines below it.
  */
 export function apiErrorText({ status, text }: ApiError): string {
   const [first = '', ...rest] = text.trim().split('\n');
@@ -55,34 +56,61 @@ export function apiErrorText({ status, text }: ApiError): string {
   return [head, ...indented].join('\n');
 }
 
-function apiHint({ status, text, requestId }: ApiError): string {
+const tokenHint = 'Pass a token with the required permissions in -token or NOMAD_TOKEN.';
+
+/** Hints by reason. The first match applies, and `status` restricts a hint to responses with that status. */
+const hints: readonly { readonly reason: ApiReason; readonly status?: number; readonly hint: string }[] = [
+  {
+    reason: 'token-not-found',
+    status: 403,
+    hint: 'This cluster does not know the token in -token or NOMAD_TOKEN: it was mistyped, was deleted, or belongs to another cluster.',
+  },
+  // Other 403 responses explain themselves, and a different token would not help.
+  { reason: 'token-insufficient', status: 403, hint: tokenHint },
+  {
+    reason: 'tls-required',
+    status: 400,
+    hint: 'This port requires TLS: use https:// in -address or NOMAD_ADDR, and pass -ca-cert, -client-cert and -client-key (or NOMAD_CACERT, NOMAD_CLIENT_CERT, NOMAD_CLIENT_KEY). If the cluster uses the built-in CA (tls.auto), run "serai context create -config=<its configuration>" on a server to set all of this up.',
+  },
+  {
+    reason: 'already-bootstrapped',
+    hint: 'The initial management token already exists. If "serai up" created this cluster, the user who ran it has the token: see "serai acl token self". If it is lost, see "serai acl bootstrap -help" to reset it.',
+  },
+  {
+    reason: 'primary-gossip-key',
+    hint: 'Servers encrypt with this key. Switch to another one first: "serai operator gossip keyring list", then "use <key>".',
+  },
+  {
+    reason: 'unknown-gossip-key',
+    hint: 'Install the key on all servers first: "serai operator gossip keyring install <key>".',
+  },
+  {
+    reason: 'acl-disabled',
+    hint: 'ACLs are disabled, so no command needs a token. To enable them, set acl { enabled = true } on all agents.',
+  },
+  {
+    reason: 'denial-not-found',
+    hint: 'Each server keeps its latest 1,000 denials until it stops. "serai audit search -outcome denied" shows older ones.',
+  },
+  {
+    reason: 'no-leader',
+    hint: 'The servers have no leader. They elect one within seconds if a majority is running: check "serai server members". If half or more are permanently lost, run "serai server recover-state -alone" on a surviving server.',
+  },
+  {
+    reason: 'no-path-to-region',
+    hint: 'Servers discover other regions through gossip: "serai server members" shows the known regions and which servers are alive.',
+  },
+];
+
+function apiHint(error: ApiError): string {
+  const { status, requestId } = error;
   if (status === 403 && requestId !== '')
-    return `Give a token that may do this with -token or NOMAD_TOKEN. With a management token "serai acl explain ${requestId}" says why.`;
-  if (status === 403 && text.includes('ACL token not found'))
-    return 'This cluster does not know the token in -token or NOMAD_TOKEN: it was mistyped, deleted, or is of another cluster.';
-  // Other refusals say themselves what is wrong, and no token helps.
-  if (status === 403 && /permission denied|token expired/i.test(text))
-    return 'Give a token that may do this with -token or NOMAD_TOKEN.';
-  if (status === 400 && text.includes('HTTP request to an HTTPS server')) {
-    return 'This port speaks TLS: write https:// in -address or NOMAD_ADDR, and give -ca-cert, -client-cert and -client-key (or NOMAD_CACERT, NOMAD_CLIENT_CERT, NOMAD_CLIENT_KEY). Where the cluster has its own CA (tls.auto), "serai context create -config=<its configuration>" on the machine of a server sees to all of this.';
-  }
-  if (text.includes('ACL bootstrap already done'))
-    return 'The first token exists: whoever made it has its secret. Where "serai up" made this cluster, its user has it: see "serai acl token self". If it is lost, "serai acl bootstrap -help" says how to make another one.';
-  if (text.includes('removing the primary key is not allowed'))
-    return 'Servers encrypt with this key. Have them use another one first: "serai operator gossip keyring list", then "use <key>".';
-  if (text.includes('requested key is not in the keyring'))
-    return 'All servers have to know it first: "serai operator gossip keyring install <key>".';
-  if (text.includes('ACL support disabled'))
-    return 'ACLs are off here: no command needs a token. acl { enabled = true } in the configuration of all agents turns them on.';
-  if (text.includes('ACL refusal not found'))
-    return 'Each server keeps its latest 1,000 refusals, until it stops. "serai audit search -outcome denied" shows older ones.';
-  if (status === 413) return 'The agent takes no request of this size.';
-  if (status === 429) return 'The agent is busy or the limit of requests is reached: try again in a moment.';
-  if (/No cluster leader/i.test(text))
-    return 'The servers have no leader now. They choose one within seconds, as long as more than half of them run: "serai server members" shows who is there. When half of them or more are lost for good, "serai server recover-state -alone" lets one of the others go on.';
-  if (text.includes('No path to region'))
-    return 'Servers know other regions by gossip: "serai server members" shows which ones, and who of them is alive.';
-  return '';
+    return `${tokenHint} With a management token, "serai acl explain ${requestId}" explains the denial.`;
+  if (status === 413) return "The request exceeds the agent's size limit.";
+  if (status === 429) return 'The agent is busy or a rate limit was reached: try again in a moment.';
+  return (
+    hints.find((each) => (each.status ?? status) === status && hasApiReason(error, each.reason))?.hint ?? ''
+  );
 }
 
 function unreachableHint(error: Error): string {

@@ -1,54 +1,61 @@
 // SPDX-License-Identifier: MPL-2.0
-// Command line flags by Go's rules: one or two dashes, `-x=v` or `-x v`, a bool alone is true, parsing stops at the first
-// argument that is no flag, or after `--`.
+// Parses command-line flags by Go's rules: one or two dashes, `-x=v` or `-x v`, and a bare boolean is true. Parsing
+// stops at the first positional argument or after `--`.
 
-/** What a command accepts. */
+import { millisecond, parseDuration } from '@serai/api';
+
+/** Declaration of one command-line flag. */
 export interface FlagSpec {
-  /** text: one value, the last wins; list: may be repeated; bool; int; duration: Go text, kept as milliseconds */
+  /** The value type. For `text` the last value wins, `list` is repeatable, and `duration` uses Go's syntax. */
   readonly kind: 'text' | 'list' | 'bool' | 'int' | 'duration';
   /** one or two sentences for `-help` */
   readonly help: string;
   readonly default?: string | number | boolean;
   /** name of the value in the help text: `-name=<hint>` */
   readonly hint?: string;
-  /** accepted, not shown */
+  /** Accepted, but hidden from help. */
   readonly hidden?: boolean;
   /** older name of the same flag */
   readonly alias?: string;
 }
+/** A command's flag declarations by name. */
 export type FlagSpecs = Readonly<Record<string, FlagSpec>>;
 
+/** The parsed flags of a command. Getters return the declared default for a flag that is not set. */
 export interface Flags {
   text(name: string): string;
   list(name: string): readonly string[];
   bool(name: string): boolean;
   int(name: string): number;
   durationMs(name: string): number;
-  /** the user gave it */
+  /** Whether the user set the flag. */
   has(name: string): boolean;
-  /** the command has such a flag */
+  /** Whether the command declares the flag. */
   knows(name: string): boolean;
-  /** The same flags where more are declared: those stand at their defaults. */
+  /** Returns these flags with additional declarations, which take their defaults. */
   over(specs: FlagSpecs): Flags;
-  /** repeated flags in the order of the command line, for sources whose order counts (-var, -var-file) */
+  /** All flags in command-line order, for those whose order matters (-var, -var-file). */
   readonly given: readonly { readonly name: string; readonly value: string }[];
 }
 
-export interface ParsedArgs {
+interface ParsedArgs {
   readonly flags: Flags;
   readonly args: readonly string[];
 }
 
-/** The command line can't be understood; the message names the flag. */
+/** An invalid command line. The message names the flag. */
 export class FlagError extends Error {
   override readonly name = 'FlagError';
 }
 
-export interface ParseOptions {
+interface ParseOptions {
   /** Flags may also follow the arguments (`agent`: flags anywhere on the line). */
   readonly anywhere?: boolean;
 }
 
+/**
+ * Splits a command line into flags and positional arguments. @throws FlagError for an unknown flag or invalid value
+ */
 export function parseFlags(
   specs: FlagSpecs,
   argv: readonly string[],
@@ -110,32 +117,17 @@ function check(name: string, spec: FlagSpec, value: string): void {
   }
 }
 
-/** As Go reads a boolean; undefined for what is none. */
+/** Parses a boolean like Go's `strconv.ParseBool`. Returns undefined if it is invalid. */
 export function goBool(text: string): boolean | undefined {
   if (['1', 't', 'T', 'true', 'TRUE', 'True'].includes(text)) return true;
   if (['0', 'f', 'F', 'false', 'FALSE', 'False'].includes(text)) return false;
   return undefined;
 }
 
-const unitMs: Readonly<Record<string, number>> = {
-  ns: 1e-6,
-  us: 1e-3,
-  µs: 1e-3,
-  ms: 1,
-  s: 1000,
-  m: 60_000,
-  h: 3_600_000,
-};
-
-/** "1h30m" and the like, as Go reads it; undefined when it is none. */
+/** Parses a Go duration such as "1h30m" into milliseconds. Returns undefined if it is invalid. */
 export function parseDurationMs(text: string): number | undefined {
-  if (text === '0') return 0;
-  const body = text.replace(/^[+-]/, '');
-  if (!/^((\d+(?:\.\d*)?|\.\d+)(ns|us|µs|ms|s|m|h))+$/.test(body)) return undefined;
-  let total = 0;
-  for (const part of body.matchAll(/([\d.]+)(ns|us|µs|ms|s|m|h)/gy))
-    total += Number(part[1]) * (unitMs[part[2] ?? ''] ?? 0);
-  return text.startsWith('-') ? -total : total;
+  const nanoseconds = parseDuration(text);
+  return nanoseconds === undefined ? undefined : nanoseconds / millisecond;
 }
 
 class ParsedFlags implements Flags {
@@ -194,7 +186,7 @@ function unknownFlag(name: string, known: readonly string[]): string {
   return `flag provided but not defined: -${name}${near === undefined ? '' : `; did you mean -${near}?`}`;
 }
 
-/** The most similar of the candidates, if one is similar at all. */
+/** Returns the candidate closest to `word` by edit distance, if it is close enough to be a typo. */
 export function nearest(word: string, candidates: readonly string[]): string | undefined {
   let best: string | undefined;
   let bestDistance = Math.max(1, Math.floor(word.length / 3)) + 1;
@@ -205,7 +197,7 @@ export function nearest(word: string, candidates: readonly string[]): string | u
   return best;
 }
 
-/** Insertions, deletions, replacements and swaps of neighbours that make `b` of `a`; at most `limit`. */
+/** Damerau-Levenshtein distance between two strings. Returns `limit` early if their lengths differ that much. */
 function editDistance(a: string, b: string, limit: number): number {
   if (Math.abs(a.length - b.length) >= limit) return limit;
   const rows: number[][] = [Array.from({ length: b.length + 1 }, (_, i) => i)];

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Help texts, made from the command table and the flag declarations.
+// Renders help from the command table and the flag declarations.
 
 import type { Command } from './command.ts';
 import type { CommandEntry } from './command-table.ts';
@@ -8,6 +8,7 @@ import type { FlagSpec, FlagSpecs } from './flags.ts';
 
 const textWidth = 78;
 
+/** Renders the output of `serai -help`. */
 export function mainHelp(table: readonly CommandEntry[]): string {
   const shown = table.filter((entry) => entry.listed && !entry.name.includes(' '));
   const groups = [
@@ -33,77 +34,78 @@ export function mainHelp(table: readonly CommandEntry[]): string {
 }
 
 const groupSynopsis: Readonly<Record<string, string>> = {
-  acl: 'Say who may do what',
-  'acl auth-method': 'Say how people and machines log in',
-  'acl binding-rule': 'Say what a login may do',
-  'acl policy': 'Write policies: what is allowed',
-  'acl role': 'Join policies under one name',
-  'acl session': 'See who is signed in to the web UI',
-  'acl token': 'Make tokens and take them back',
+  acl: 'Manage ACL policies, roles and tokens',
+  'acl auth-method': 'Manage auth methods',
+  'acl binding-rule': 'Manage binding rules',
+  'acl policy': 'Manage ACL policies',
+  'acl role': 'Manage ACL roles',
+  'acl session': 'Manage web UI sessions',
+  'acl token': 'Manage ACL tokens',
   alloc: 'Interact with allocations',
-  audit: 'Search and check audit logs',
-  ca: 'Look after the certificate authority of the cluster',
+  audit: 'Search and verify audit logs, and check security posture',
+  ca: "Manage the cluster's certificate authority",
   cert: 'List and revoke certificates',
-  consul: 'Use the catalog as with Consul',
-  'consul acl': 'Say who may do what in the catalog',
-  'consul acl auth-method': 'Say how people and machines log in',
-  'consul acl binding-rule': 'Say what a login may do',
-  'consul acl policy': 'Write policies: what is allowed',
-  'consul acl role': 'Join policies under one name',
-  'consul acl token': 'Make tokens and take them back',
-  'consul catalog': 'Look at nodes and services',
+  consul: 'Run Consul-compatible commands against the catalog',
+  'consul acl': "Manage the catalog's ACLs",
+  'consul acl auth-method': 'Manage auth methods',
+  'consul acl binding-rule': 'Manage binding rules',
+  'consul acl policy': 'Manage ACL policies',
+  'consul acl role': 'Manage ACL roles',
+  'consul acl token': 'Manage ACL tokens',
+  'consul catalog': 'List nodes and services',
   'consul kv': 'Read and write keys',
   'consul operator': 'Operate the servers',
-  'consul operator autopilot': 'See how servers are looked after',
-  'consul operator raft': 'Look at the servers that hold the state',
-  'consul services': 'Register services at the agent',
-  'consul snapshot': 'Save, check and restore the state',
-  'consul tls': 'Make certificates',
-  'consul tls ca': 'Make certificate authorities',
-  'consul tls cert': 'Make certificates',
-  context: 'Let commands reach a cluster',
-  'join-token': 'Make tokens with which machines join',
-  keyring: 'Look after the keys of gossip',
-  config: 'Check agent configuration',
+  'consul operator autopilot': 'Inspect Autopilot',
+  'consul operator raft': 'Inspect Raft peers',
+  'consul services': 'Register services with the agent',
+  'consul snapshot': 'Save, inspect and restore snapshots',
+  'consul tls': 'Create CAs and certificates',
+  'consul tls ca': 'Create certificate authorities',
+  'consul tls cert': 'Create certificates',
+  context: 'Configure how the CLI connects to a cluster',
+  'join-token': 'Manage join tokens',
+  keyring: 'Manage gossip encryption keys',
+  config: 'Validate agent configuration',
   deployment: 'Interact with deployments',
   eval: 'Interact with evaluations',
-  import: 'Take over what runs elsewhere',
+  import: 'Migrate from Nomad or Docker Compose',
   job: 'Interact with jobs',
   'job periodic': 'Launch periodic jobs',
-  'job tag': 'Name versions of jobs',
+  'job tag': 'Tag job versions',
   namespace: 'Interact with namespaces',
   'node meta': 'Read and change the metadata of nodes',
   node: 'Interact with nodes',
-  'node intro': 'Let new nodes in where ACLs are on',
+  'node intro': 'Create client introduction tokens',
   'node pool': 'Interact with node pools',
   operator: 'Operate the cluster',
-  'operator autopilot': 'Read and change how servers are looked after',
-  'operator gossip': 'Look after the gossip between servers',
-  'operator gossip keyring': 'Look after the keys of gossip',
-  'operator raft': 'Look at the servers that hold the state',
-  'operator root': 'Look after the root keys',
-  'operator root keyring': 'Look after the root keys',
-  'operator scheduler': 'Read and change the settings of the scheduler',
-  'operator snapshot': 'Save, check and restore the state',
-  plugin: 'Look at CSI plugins',
-  quota: 'Limit what namespaces may take',
-  scaling: 'Look at scaling policies',
+  'operator autopilot': 'Inspect and configure Autopilot',
+  'operator gossip': 'Manage gossip between servers',
+  'operator gossip keyring': 'Manage gossip encryption keys',
+  'operator raft': 'Manage Raft peers',
+  'operator root': 'Manage root encryption keys',
+  'operator root keyring': 'Manage root encryption keys',
+  'operator scheduler': 'Inspect and configure the scheduler',
+  'operator snapshot': 'Save, inspect and restore snapshots',
+  plugin: 'Inspect CSI plugins',
+  quota: 'Manage resource quotas for namespaces',
+  scaling: 'Inspect scaling policies',
   sentinel: 'Write, test and manage Sentinel policies',
-  'scaling policy': 'Look at scaling policies',
+  'scaling policy': 'Inspect scaling policies',
   server: 'Interact with servers',
   service: 'Interact with registered services',
   system: 'Interact with the system',
-  tls: 'Make certificates',
-  'tls ca': 'Make and show certificate authorities',
-  'tls cert': 'Make and show certificates',
-  'system reconcile': 'Count again what the system keeps count of',
-  var: 'Store and read variables, which are kept encrypted',
-  vault: 'Let tasks get secrets from Vault',
-  volume: 'Make volumes, on nodes and by plugins',
-  'volume claim': 'See which groups keep to which volume',
-  'volume snapshot': 'Make and delete snapshots of CSI volumes',
+  tls: 'Create certificates and manage TLS',
+  'tls ca': 'Create and inspect certificate authorities',
+  'tls cert': 'Create and inspect certificates',
+  'system reconcile': 'Recompute derived state',
+  var: 'Manage encrypted variables',
+  vault: 'Set up the Vault integration',
+  volume: 'Manage host and CSI volumes',
+  'volume claim': 'Manage sticky volume claims',
+  'volume snapshot': 'Manage snapshots of CSI volumes',
 };
 
+/** Renders the help of a command group, such as `serai job -help`. */
 export function groupHelp(group: string, table: readonly CommandEntry[]): string {
   const rows = table
     .filter((entry) => entry.listed && entry.name.startsWith(`${group} `))
@@ -111,13 +113,14 @@ export function groupHelp(group: string, table: readonly CommandEntry[]): string
   return [
     `Usage: serai ${group} <subcommand> [options] [args]`,
     '',
-    `${groupSynopsis[group] ?? `Commands for ${group}`}. Each subcommand explains itself with -help.`,
+    wrap(`${groupSynopsis[group] ?? `Commands for ${group}`}. Run a subcommand with -help for details.`, ''),
     '',
     'Subcommands:',
     columns(rows),
   ].join('\n');
 }
 
+/** Renders a command's usage, description and options. */
 export function commandHelp(command: Command): string {
   const parts = [`Usage: serai ${command.usage}`, '', ...paragraphs(command.help)];
   if (command.usesApi) parts.push('', 'General Options:', '', flagHelp(apiFlags));
@@ -126,7 +129,7 @@ export function commandHelp(command: Command): string {
   return parts.join('\n');
 }
 
-/** Wrapped anew; an empty line stays one, and lines that are indented stay as they are. */
+/** Rewraps each paragraph. Indented paragraphs (examples) are left as they are. */
 function paragraphs(text: string): string[] {
   return text
     .trim()

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Text from a file or from standard input, with a bound on its size, and answers typed by a person.
+// Reads size-limited input from files and standard input, and prompts on the terminal.
 
 import { createReadStream, fstatSync } from 'node:fs';
 import { decodeTextFile } from '#base';
@@ -7,12 +7,12 @@ import { decodeTextFile } from '#base';
 /** Default maximum size in bytes of a file or standard input that the CLI reads. Larger input is rejected. */
 const maxInputBytes = 64 * 1024 * 1024;
 
-/** The text of a file, or of standard input for `-`. */
+/** Reads a file, or standard input for `-`, as UTF-8. */
 export async function readInput(path: string, maxBytes?: number): Promise<string> {
   return decodeTextFile(await readBytes(path, maxBytes));
 }
 
-/** The same, whatever it holds. */
+/** Reads a file, or standard input for `-`, as bytes. Throws if it exceeds `maxBytes`. */
 export async function readBytes(path: string, maxBytes: number = maxInputBytes): Promise<Buffer> {
   const stream = path === '-' ? process.stdin : createReadStream(path);
   const chunks: Uint8Array[] = [];
@@ -39,7 +39,7 @@ function readable(error: NodeJS.ErrnoException): Error {
   return reason === undefined ? error : new Error(reason, { cause: error });
 }
 
-/** A pipe or a file: something that was put there to be read. */
+/** Whether standard input is a pipe, a file or a socket. */
 export function stdinIsPiped(): boolean {
   try {
     const stat = fstatSync(0);
@@ -49,7 +49,7 @@ export function stdinIsPiped(): boolean {
   }
 }
 
-/** Asks on the terminal; '' when the input ends. */
+/** Prompts on the terminal and returns the reply, or '' if the input ends. */
 export async function ask(question: string): Promise<string> {
   const { createInterface } = await import('node:readline/promises');
   const lines = createInterface({ input: process.stdin, output: process.stderr });

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// A job file as run, plan and validate read it: path or standard input, HCL or JSON, with its variables.
+// Reads a job file for `job run`, `plan` and `validate`: from a path, URL or standard input, in HCL or JSON.
 
 import { dirname, resolve } from 'node:path';
 import type { Input, JobSpec, JobSubmission } from '@serai/api';
@@ -13,15 +13,17 @@ import type { Flags } from './flags.ts';
 /** Maximum size in bytes of a job file that the CLI reads, the same as the API's limit. Larger files are rejected. */
 const maxFileBytes = 4 * 1024 * 1024;
 
+/** A parsed job file, with its warnings and source. */
 export interface JobFile {
   readonly job: Input<JobSpec>;
   readonly warnings: readonly string[];
-  /** keys of the API's JSON that nobody reads; servers warn about them as well */
+  /** Unknown keys of a JSON job, which are ignored. Servers warn about them too. */
   readonly leftOut: readonly string[];
-  /** sent along, so that the source can be shown later */
+  /** The source and variables, submitted with the job so that they can be shown later. */
   readonly submission: Input<JobSubmission>;
 }
 
+/** Reads and parses a job file, applying the `-var` and `-var-file` flags. */
 export async function readJobFile(context: CommandContext, flags: Flags, path: string): Promise<JobFile> {
   const { text: source, name, warnings = [] } = await readSource(context, path);
   if (source.trim() === '') throw new UsageError(`the job file ${JSON.stringify(path)} is empty`);
@@ -56,7 +58,7 @@ export async function readJobFile(context: CommandContext, flags: Flags, path: s
   };
 }
 
-/** Mistakes in the API's JSON name the field, not the file. */
+/** Runs `parse` and adds the file name to errors that lack it, such as those for JSON jobs. */
 function parsedFrom(name: string, parse: () => ParsedJob): ParsedJob {
   try {
     return parse();
@@ -67,7 +69,7 @@ function parsedFrom(name: string, parse: () => ParsedJob): ParsedJob {
   }
 }
 
-/** From standard input, an URL or a file. */
+/** Reads the job source from standard input, a URL or a file. */
 async function readSource(
   context: CommandContext,
   path: string,
@@ -85,7 +87,9 @@ async function readSource(
   }
 }
 
-/** Guides of the time when `job init` wrote example.nomad run that name; now it writes example.nomad.hcl. */
+/**
+ * Reads a local job file. Falls back from `x.nomad` to `x.nomad.hcl`, since older tutorials use the former name.
+ */
 async function readLocal(
   context: CommandContext,
   path: string,
@@ -96,7 +100,7 @@ async function readLocal(
     const longer = `${path}.hcl`;
     const text = path.endsWith('.nomad') ? await read(context, longer, 'job file').catch(() => '') : '';
     if (text === '') throw error;
-    return { text, name: longer, warnings: [`There is no ${path}: ${longer} is taken.`] };
+    return { text, name: longer, warnings: [`${path} does not exist; using ${longer}.`] };
   }
 }
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Entry of the program. Finds the command and loads its module, nothing else.
+// The CLI's entry point. It loads only the modules that the command needs.
 
 async function main(argv: readonly string[]): Promise<number> {
   const [first] = argv;

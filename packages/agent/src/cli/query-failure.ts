@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: MPL-2.0
-// What a command was about when the agent did not answer, or said no: "Error querying jobs: …". Scripts look for it.
+// Adds Nomad's prefixes, such as "Error querying jobs: …", to API errors. Scripts match on them.
 
 import { ApiError } from '@serai/api';
 import { AppError } from '#base';
 import { CommandFailure } from './failure.ts';
 
-/** By the beginning of the command's name, the longest first: without an argument, and with one. */
+/** Error prefixes by command name, most specific first: for a call without an argument, and with one. */
 const attempts: readonly (readonly [name: string, many: string, one: string])[] = [
   ['operator scheduler', 'Error querying scheduler configuration', ''],
   ['operator raft', 'Error querying raft configuration', ''],
@@ -28,7 +28,9 @@ const attempts: readonly (readonly [name: string, many: string, one: string])[] 
   ['status', 'Error querying jobs', 'Error querying search'],
 ];
 
-/** `usage` begins with the own name of the command, also under another one. */
+/**
+ * Wraps an API error in the command's standard prefix. `usage` starts with the canonical name, even for an alias.
+ */
 export function asQueryFailure(
   error: unknown,
   of: { readonly usage: string; readonly hasArgument: boolean },

@@ -80,9 +80,9 @@ test('an unknown flag ends with 1 and names the help', async () => {
 test('a flag after the arguments is pointed out', async () => {
   const { code, ui } = await run('job inspect web -json');
   assert.equal(code, 1);
-  assert.match(ui.err, /Flags come before arguments: -json stands after "web"/);
+  assert.match(ui.err, /Flags come before arguments: -json was found after "web"/);
   const exec = await run('alloc signal web -x -task a');
-  assert.match(exec.ui.err, /Flags come before arguments: -task stands after "web"/);
+  assert.match(exec.ui.err, /Flags come before arguments: -task was found after "web"/);
 });
 
 test('general flags reach the request', async () => {
@@ -100,7 +100,7 @@ test('an error of the agent ends with 1 and says what to do', async () => {
   assert.equal(code, 1);
   assert.equal(
     ui.err,
-    'Error querying jobs: Unexpected response code: 403 (Permission denied)\nGive a token that may do this with -token or NOMAD_TOKEN.\n',
+    'Error querying jobs: Unexpected response code: 403 (Permission denied)\nPass a token with the required permissions in -token or NOMAD_TOKEN.\n',
   );
 });
 
@@ -144,8 +144,8 @@ test('operator api takes a whole URL, which names the agent', async () => {
   const { ui } = await run('operator api -dryrun https://other:4646/v1/job/a?x=1', {}, { env: {} });
   assert.equal(ui.out, "curl 'https://other:4646/v1/job/a?x=1'\n");
   const twice = await run('operator api -address=http://a http://b/v1/jobs', {});
-  assert.match(twice.ui.err, /leave out -address/);
-  assert.match((await run('operator api http://', {})).ui.err, /"http:\/\/" is no URL/);
+  assert.match(twice.ui.err, /-address cannot be used with a full URL/);
+  assert.match((await run('operator api http://', {})).ui.err, /"http:\/\/" is not a valid URL/);
 });
 
 test('operator api shows the request as curl would make it, with its quotes and without the token', async () => {
@@ -233,7 +233,7 @@ test('a followed stream that ends because of the token says so', async () => {
 test('a stream of the API that is cut off because of the token says so', async () => {
   const cut = async function* (): AsyncGenerator<Uint8Array> {
     yield Buffer.from('{}\n');
-    throw new AppError('unavailable', 'the connection ended in the middle of the answer');
+    throw new AppError('unavailable', 'the connection closed in the middle of the response');
   };
   let asked = 0;
   const { send } = new FakeTransport().on('GET /v1/event/stream', () =>
@@ -314,8 +314,8 @@ test('job inspect and job history know versions, and name them when one is missi
   assert.equal((JSON.parse(ui.out) as { Version: number }).Version, 0);
   const missing = await run('job inspect -version 9 web', webAnswers);
   assert.equal(missing.code, 1);
-  assert.match(missing.ui.err, /job "web" has no version 9; known are 1, 0/);
-  assert.match((await run('job history -version 9 web', webAnswers)).ui.err, /known are 1, 0/);
+  assert.match(missing.ui.err, /job "web" has no version 9; available versions: 1, 0/);
+  assert.match((await run('job history -version 9 web', webAnswers)).ui.err, /available versions: 1, 0/);
 });
 
 test('the address of a page in the web UI', async () => {

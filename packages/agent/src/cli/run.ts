@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// From the command line to an exit code: find the command, parse its flags, run it, tell errors in words.
+// Runs a command line: finds the command, parses its flags, runs it and reports errors.
 
 import { installPaths, stripEnvCarriageReturns, systemClock } from '#base';
 import { type Command, type CommandContext, UsageError } from './command.ts';
@@ -15,6 +15,7 @@ export const exitCode = { ok: 0, error: 1, unknownCommand: 127 } as const;
 
 const helpFlags = new Set(['-h', '-help', '--help']);
 
+/** Runs the CLI in this process and returns its exit code. */
 export async function runCli(argv: readonly string[]): Promise<number> {
   const ui = new TerminalUi({ out: process.stdout, err: process.stderr }, colorChoice(argv));
   const abort = new AbortController();
@@ -57,7 +58,7 @@ function isSet(value: string | undefined): boolean {
   return value !== undefined && value !== '';
 }
 
-/** Pure but for what the command does: tests call it with their own context. */
+/** Runs a command line in the given context and returns its exit code. Tests call it with their own context. */
 export async function dispatch(argv: readonly string[], context: CommandContext): Promise<number> {
   const { ui } = context;
   const [first] = argv;
@@ -86,7 +87,7 @@ export async function dispatch(argv: readonly string[], context: CommandContext)
       return exitCode.unknownCommand;
     }
     case 'absent':
-      ui.error(`There is no "${found.name}": ${found.instead}`);
+      ui.error(`"${found.name}" is not supported: ${found.instead}`);
       return exitCode.error;
     case 'none':
       ui.error(`unknown command "${first}"${found.suggestion}`);
@@ -128,7 +129,7 @@ async function runCommand(
   }
 }
 
-/** `-h` before the first argument or `--`. */
+/** Whether a help flag appears before the first argument or `--`. */
 function wantsHelp(argv: readonly string[]): boolean {
   for (const arg of argv) {
     if (helpFlags.has(arg)) return true;
@@ -143,7 +144,7 @@ async function reportError(
 ): Promise<number> {
   const { ui } = at;
   const { describeFailure, isCanceled } = await import('./failure.ts');
-  // Whoever interrupts a command knows why it ended.
+  // The user interrupted the command, so no message is needed.
   if (isCanceled(error)) return exitCode.error;
   const { asQueryFailure } = await import('./query-failure.ts');
   const { message, hint } = describeFailure(
@@ -162,12 +163,12 @@ async function reportError(
   return exitCode.error;
 }
 
-/** A flag after the arguments is taken for one of them. One that the command does not have is meant for another program. */
+/** Returns a hint if one of the command's flags follows its arguments, where it is parsed as an argument. */
 function lateFlag(command: Command, args: readonly string[]): string {
   if (command.flagsAnywhere) return '';
   const specs = specsOf(command);
   const late = args.find((arg) => Object.hasOwn(specs, /^--?([^-=][^=]*)/.exec(arg)?.[1] ?? ''));
   return late === undefined
     ? ''
-    : `Flags come before arguments: ${late} stands after ${JSON.stringify(args[0])}.`;
+    : `Flags come before arguments: ${late} was found after ${JSON.stringify(args[0])}.`;
 }

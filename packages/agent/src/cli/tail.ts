@@ -1,20 +1,21 @@
 // SPDX-License-Identifier: MPL-2.0
-// The last lines of a stream that started some bytes before the end.
+// Implements `tail -n` for log and file streams that start at a byte offset from the end.
 
+/** The part of a file's end to show. */
 export interface Window {
-  /** where the stream starts, counted from the end */
+  /** Offset from the end at which the stream starts. */
   readonly bytes: number;
-  /** lines to show of what was there at the start; undefined: all of it */
+  /** Number of existing lines to show. Undefined shows everything in the window. */
   readonly lines: number | undefined;
-  /** bytes that are certain to be there at the start of a stream that is followed */
+  /** Number of bytes known to exist when a followed stream starts. */
   readonly there?: number;
 }
 
 const newline = 10;
 
 /**
- * Everything, or only the last lines of what was there at the start. A stream that ends is read whole and cut. One that
- * is followed is cut once all that was there at the start has come.
+ * Trims the existing content of a stream to its last lines. A finite stream is read completely first. A followed
+ * stream is trimmed once its initial content has arrived, and then passed through.
  */
 export async function* lastLines(
   pieces: AsyncIterable<Uint8Array>,
@@ -49,7 +50,7 @@ export async function* lastLines(
  */
 const maxTailBytes = 64 * 1024 * 1024;
 
-/** Reads from further back until all lines are in it: lines may be long. Gives the window and what was in it. */
+/** Widens the window until it contains the requested number of lines. Returns the window and its content. */
 export async function reachLines(
   window: Window & { readonly lines: number },
   read: (bytes: number) => Promise<AsyncIterable<Uint8Array>>,
@@ -64,7 +65,7 @@ export async function reachLines(
   }
 }
 
-/** The end of the text with at most this many lines; an unfinished last line counts. */
+/** Returns the last `lines` lines of a buffer. An unterminated last line counts. */
 export function cutToLines(text: Uint8Array, lines: number): Uint8Array {
   if (lines <= 0) return new Uint8Array(0);
   let left = lines;

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: MPL-2.0
-// Shows the servers what whoever submits a job may do in Vault, where they want to know that.
+// Attaches the submitter's Vault token to a job, for servers that verify the submitter's Vault policies.
 
 import type { Input, JobSpec } from '@serai/api';
 import type { CommandContext } from './command.ts';
 import type { Flags } from './flags.ts';
 
-/** The flag, or VAULT_TOKEN: that goes out only with jobs that use Vault. */
+/** Sets a job's Vault token from `-vault-token`, or from VAULT_TOKEN if the job uses Vault. */
 export function withVaultToken(
   job: Input<JobSpec>,
   { env }: Pick<CommandContext, 'env'>,

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Which Serai this is, and which Nomad it speaks.
+// Serai's version and the Nomad and Consul versions that it is compatible with.
 
 import { installPaths, readBuildInfo } from '#base';
 
@@ -8,7 +8,7 @@ export const nomadVersion = '1.6.5';
 /** Version of Consul’s API, configuration and commands that the catalog implements. */
 export const consulVersion = '1.16.0';
 
-/** Programs read the first two lines. */
+/** Returns the output of `serai version`. Scripts parse its first two lines. */
 export function versionText(): string {
   const { version, commit, installed } = readBuildInfo();
   return [

@@ -160,9 +160,9 @@ test('a bundle as a directory, of what was asked for; what makes no sense is ref
   assert.ok(!files.some((name) => name.includes('/client/')));
   for (const [flags, text] of [
     ['-duration=1s -interval=2s', /must be shorter/],
-    ['-duration=soon', /is a duration/],
+    ['-duration=soon', /must be a duration/],
     ['-server-id=nobody -duration=1s -interval=1s', /there is no server "nobody"/],
-    ['-node-id=zzz -duration=1s -interval=1s', /no node has an id/],
+    ['-node-id=zzz -duration=1s -interval=1s', /no node matches the ID prefix/],
   ] as const) {
     const refused = await agent.serai(`operator debug ${flags}`);
     assert.equal(refused.code, 1, flags);

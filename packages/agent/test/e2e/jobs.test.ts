@@ -96,7 +96,7 @@ test('Ctrl-C ends the following of a deployment, not the deployment', async (t) 
   assert.equal(code, 1);
   assert.match(
     stderr,
-    /^No longer following; the evaluation goes on\. "serai eval status -monitor [0-9a-f]{8}"/,
+    /^Stopped monitoring; the evaluation continues\. Resume with "serai eval status -monitor [0-9a-f]{8}"/,
   );
   assert.match(await agent.ok('deployment list'), /web +0 +running/);
   assert.match(await agent.ok('job stop -detach web'), /^[0-9a-f-]{36}\n$/);

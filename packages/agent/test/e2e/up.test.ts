@@ -239,18 +239,18 @@ test('called again it says what runs; stopped, it takes its tasks over', async (
   await user.ok(['up', ...user.place]);
   const first = user.pid();
   const again = await user.ok(['up', ...user.place]);
-  assert.match(again.stdout, /The agent runs already/);
-  assert.match(again.stderr, /counts; not looked at: -bind/);
+  assert.match(again.stdout, /The agent is already running/);
+  assert.match(again.stderr, /takes precedence; ignoring -bind/);
   assert.equal(user.pid(), first);
   const task = processIdentity(await runJob(user));
 
-  assert.match((await user.ok(`down -data-dir=${user.data}`)).stdout, /its tasks go on running/);
+  assert.match((await user.ok(`down -data-dir=${user.data}`)).stdout, /its tasks keep running/);
   assert.equal(running(first), undefined);
   assert.equal(processIdentity(tasks(user.data)[0] ?? 0), task);
   const off = await user.serai(['node', 'status']);
   assert.equal(off.code, 1);
   assert.match(off.stderr, /connection refused[\s\S]*"serai up" starts that agent again/);
-  assert.match((await user.ok(`down -data-dir=${user.data}`)).stdout, /No agent of .* runs/);
+  assert.match((await user.ok(`down -data-dir=${user.data}`)).stdout, /No agent is running for/);
 
   await user.ok(`up -data-dir=${user.data}`);
   assert.match((await user.ok('job status proof')).stdout, /running/);
@@ -267,7 +267,7 @@ test('a pid file of another life stops nobody’s process', async (t) => {
   mkdirSync(user.data, { recursive: true });
   const { writeFileSync } = await import('node:fs');
   writeFileSync(join(user.data, 'serai.pid'), `${process.pid}\n1 another-boot\n`);
-  assert.match((await user.ok(`down -data-dir=${user.data}`)).stdout, /No agent of .* runs/);
+  assert.match((await user.ok(`down -data-dir=${user.data}`)).stdout, /No agent is running for/);
   await user.ok(['up', ...user.place]);
   assert.notEqual(user.pid(), process.pid);
 });
@@ -334,12 +334,12 @@ test('a second server joins, and leaves again: the first goes on alone, and back
   await user.ok('namespace apply -description=of-both both');
 
   const leave = ['down', '-leave', `-data-dir=${joiner.data}`];
-  assert.doesNotMatch((await joiner.ok(leave)).stderr, /keeps its place/);
+  assert.doesNotMatch((await joiner.ok(leave)).stderr, /did not leave the cluster/);
   assert.doesNotMatch((await user.ok('operator raft list-peers')).stdout, /^two\./m);
   assert.match((await user.ok('server members')).stdout, /^two\..* left /m);
 
   // Who is alone has nobody to leave.
-  assert.match((await user.ok('down -leave')).stderr, /keeps its place/);
+  assert.match((await user.ok('down -leave')).stderr, /did not leave the cluster/);
   // The settings are those of "serai up".
   const move = ['server', 'migrate-state', '-to=embedded', `-data-dir=${user.data}`];
   assert.match((await user.ok(move)).stdout, /Moved \d+ rows/);

@@ -179,7 +179,7 @@ test(
     assert.equal(check.code, 1);
     assert.match(
       check.stdout,
-      /policy nomad-workloads: as it should be\nrole nomad-workloads: user_claim is nomad_job_id/,
+      /policy nomad-workloads: up to date\nrole nomad-workloads: user_claim is nomad_job_id/,
     );
     assert.match(await posture({}), /vault-role: .*could not be checked/);
     assert.match(await posture(env), /vault-role: .*role\/nomad-workloads: user_claim is nomad_job_id/);

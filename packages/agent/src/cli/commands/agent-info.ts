@@ -8,7 +8,7 @@ import { dataFlags, printData, schemaOf } from '../output/data.ts';
 
 export const command: Command = {
   usage: 'agent-info [options]',
-  help: 'Shows numbers about the agent that answers: its server, client and runtime.',
+  help: 'Shows server, client and runtime statistics of the agent.',
   flags: { ...dataFlags },
   usesApi: true,
   run: async (context, flags, args) => {

@@ -10,14 +10,14 @@ import { type Command, type CommandContext, UsageError } from '../command.ts';
 import type { FlagSpec, FlagSpecs, Flags } from '../flags.ts';
 
 const help: Readonly<Record<string, string>> = {
-  bind: 'Address to listen on. Default: 0.0.0.0, with -dev 127.0.0.1.',
+  bind: 'Address to listen on. Default: 0.0.0.0, or 127.0.0.1 with -dev.',
   'bootstrap-expect': 'Number of servers to wait for before the first leader is elected.',
-  client: 'Run as client: run allocations on this machine.',
-  server: 'Run as server: hold the state and schedule.',
-  'data-dir': 'Directory for the agent’s state. Private to its user.',
+  client: 'Run as a client, which runs allocations on this machine.',
+  server: 'Run as a server, which stores the state and schedules jobs.',
+  'data-dir': "Directory for the agent's state, accessible only to its user.",
   dc: 'Datacenter of this agent.',
   'log-level': 'One of trace, debug, info, warn, error or off.',
-  node: 'Name of this agent. Default: the host’s name.',
+  node: 'Name of this agent. Default: the host name.',
   region: 'Region of this agent.',
 };
 
@@ -26,38 +26,48 @@ const listFlags = new Set(['join', 'retry-join']);
 
 function configSpec(name: string, key: string): FlagSpec {
   const kind = boolFlags.has(name) ? 'bool' : listFlags.has(name) ? 'list' : 'text';
-  return { kind, help: help[name] ?? `Sets ${key} of the configuration.` };
+  return { kind, help: help[name] ?? `Sets ${key} in the configuration.` };
 }
 
-/** Also of commands that want to know the agent as it was started. */
+/** The flags of `serai agent`. Commands that reconstruct an agent's configuration accept them too. */
 export const agentFlags: FlagSpecs = {
   ...Object.fromEntries(Object.entries(configFlags).map(([name, key]) => [name, configSpec(name, key)])),
   config: {
     kind: 'list',
     hint: 'path',
-    help: 'Configuration file, or directory whose .hcl and .json files are read in order. Later ones win, flags win over all.',
+    help: 'Configuration file, or directory whose .hcl and .json files are read in order. Later files override earlier ones, and flags override all files.',
   },
   dev: {
     kind: 'bool',
-    help: 'Server and client in one, on loopback, with raw_exec on. Without -data-dir nothing is kept.',
+    help: 'Development mode: server and client in one process, on loopback, with raw_exec enabled. Without -data-dir, no state is persisted.',
   },
-  'dev-connect': { kind: 'bool', help: 'As -dev, on an address that tasks in network namespaces reach.' },
-  'dev-consul': { kind: 'bool', help: 'As -dev, for trying out Consul.', hidden: true },
-  'dev-vault': { kind: 'bool', help: 'As -dev, for trying out Vault.', hidden: true },
-  meta: { kind: 'list', hint: 'key=value', help: 'Metadata of the client’s node.' },
-  servers: { kind: 'list', hint: 'addresses', help: 'Servers of the client, separated by commas.' },
-  'acl-enabled': { kind: 'bool', help: 'Turn ACLs on.' },
+  'dev-connect': {
+    kind: 'bool',
+    help: 'Like -dev, but on an address that is reachable from tasks in network namespaces.',
+  },
+  'dev-consul': { kind: 'bool', help: 'Like -dev, for testing with Consul.', hidden: true },
+  'dev-vault': { kind: 'bool', help: 'Like -dev, for testing with Vault.', hidden: true },
+  meta: { kind: 'list', hint: 'key=value', help: 'Node metadata of the client.' },
+  servers: {
+    kind: 'list',
+    hint: 'addresses',
+    help: 'Comma-separated addresses of the servers that the client connects to.',
+  },
+  'acl-enabled': { kind: 'bool', help: 'Enable ACLs.' },
   ...downgradeFlag,
 };
 
 export const command: Command = {
   usage: 'agent [options]',
   help: `
-Runs an agent until it is interrupted: a server, a client or both. SIGINT and SIGTERM end it in order; tasks of a client
-go on running and are taken over by the next agent with the same data directory (with -dev they are stopped; SIGUSR2 stops
-them in any case). SIGHUP reloads the configuration and logs each changed key that needs a restart.
+Runs an agent as a server, a client or both, until it is interrupted.
 
-Data that was served with ACLs or TLS is not opened without them, unless -allow-security-downgrade names what may be off.`,
+SIGINT and SIGTERM shut it down gracefully. A client's tasks keep running, and the next agent with the same data
+directory reattaches to them. With -dev, or on SIGUSR2, the tasks are stopped. SIGHUP reloads the configuration and
+logs each changed key that requires a restart.
+
+State that was served with ACLs or TLS is not opened without them, unless -allow-security-downgrade lists what may be
+disabled.`,
   flags: agentFlags,
   usesApi: false,
   flagsAnywhere: true,
@@ -71,10 +81,10 @@ Data that was served with ACLs or TLS is not opened without them, unless -allow-
     const { config, warnings } = read();
     for (const warning of warnings) context.ui.warn(`==> WARNING: ${warning}`);
     const onStarted = async (): Promise<void> => {
-      // An agent of "serai up" has been seen to.
+      // "serai up" has already saved a context for its agent.
       const byUp = config.files.includes(layoutOf(config.dataDir).configFile);
       if (config.tls.auto && config.server.enabled && !byUp)
-        context.ui.output(`==> For commands on this machine: ${contextCommand(given)}\n`);
+        context.ui.output(`==> To use the CLI on this machine: ${contextCommand(given)}\n`);
     };
     return runAgent(context, config, { readAgain: read, onStarted, origin: originOf(context, given) });
   },
@@ -89,19 +99,21 @@ function originOf({ cwd }: CommandContext, given: Flags): ConfigOrigin {
   };
 }
 
-/** The configuration of an agent that is started with these options. */
+/** Loads and compiles the configuration of an agent started with these flags. */
 export function readConfig({ env }: CommandContext, given: Flags): ReturnType<typeof compileConfig> {
   const raw = loadConfig({ paths: given.list('config'), flags: flagValues(given), environment: env });
   return compileConfig(raw, { network: systemNetwork(), minLeafTtlMs: testLeafTtlMs(env) });
 }
 
-/** What gives commands their way to an agent that was started with these options. */
+/** Returns the `serai context create` command line for an agent started with these flags. */
 export function contextCommand(given: Flags): string {
   const place = given.given.filter(({ name }) => name === 'config' || name === 'data-dir');
   return ['serai context create', ...place.map(({ name, value }) => `-${name}=${value}`)].join(' ');
 }
 
-/** Only what was given: a flag at its default must not win over a file. */
+/**
+ * Returns the values of the agent flags that the user set. Defaults are omitted so that they do not override files.
+ */
 export function flagValues(given: Flags): AgentFlags {
   const values: Record<string, string | boolean | readonly string[]> = {};
   for (const { name } of given.given) {

@@ -14,15 +14,17 @@ const colors: Readonly<Record<string, Color>> = { high: 'red', medium: 'yellow',
 export const command: Command = {
   usage: 'attention [options]',
   help: `
-Shows what fails, waits or ends in the cluster, worst first: jobs that find no room or crash, deployments that wait for you, nodes and
-servers that are gone, certificates and tokens that end. Each with its cause, since when, and what to do. Without -namespace: of all
-namespaces that your token may read.`,
+Lists issues that need attention, most severe first: jobs that cannot be placed or are crashing, deployments that need
+promotion, nodes and servers that are down, and certificates and tokens that are about to expire. Each issue shows its
+cause, its age and the next step.
+
+Without -namespace, it covers all namespaces that your token can read.`,
   flags: {
     ...dataFlags,
     fail: {
       kind: 'text',
       hint: 'severity',
-      help: 'Exit with 1 when something is so bad: high, medium or low.',
+      help: 'Exit with 1 if an issue has at least this severity: high, medium or low.',
     },
   },
   usesApi: true,
@@ -31,7 +33,7 @@ namespaces that your token may read.`,
     const fail = flags.text('fail').toLowerCase();
     const limit = severities.indexOf(fail);
     if (fail !== '' && limit < 0)
-      throw new UsageError(`there is no severity ${JSON.stringify(fail)}: ${severities.join(', ')}`);
+      throw new UsageError(`unknown severity ${JSON.stringify(fail)}: use one of ${severities.join(', ')}`);
     const attention = await connect(context, flags).client.value(routes.overview.attention, {});
     if (!(await printData(context, flags, { value: attention, schema: schemaOf(routes.overview.attention) })))
       print(context, attention);
@@ -45,12 +47,12 @@ function print({ ui, clock }: CommandContext, attention: Attention): void {
   const items = attention.Items ?? [];
   const total = severities.reduce((sum, severity) => sum + (attention.Totals?.[severity] ?? 0), 0);
   const quiet = formatTime(Date.parse(attention.QuietSince));
-  if (total === 0) ui.output(`All is well${quiet === '' ? '' : ` since ${quiet}`}.`);
+  if (total === 0) ui.output(`No issues${quiet === '' ? '' : ` since ${quiet}`}.`);
   else {
     const counts = severities
       .filter((severity) => (attention.Totals?.[severity] ?? 0) > 0)
       .map((severity) => `${attention.Totals?.[severity]} ${severity}`);
-    ui.output(`${total === 1 ? '1 thing needs' : `${total} things need`} you: ${counts.join(', ')}`);
+    ui.output(`${total === 1 ? '1 issue needs' : `${total} issues need`} attention: ${counts.join(', ')}`);
   }
   for (const item of items) {
     ui.output('');
@@ -61,9 +63,9 @@ function print({ ui, clock }: CommandContext, attention: Attention): void {
     if (item.Next !== '') ui.output(`  next: ${item.Next}`);
     if (item.Command !== '') ui.output(`  $ ${item.Command}`);
   }
-  if (total > items.length) ui.output(`\n${total - items.length} more are not shown: mend these first.`);
+  if (total > items.length) ui.output(`\n${total - items.length} more are not shown: fix these first.`);
   const hidden = (attention.Hidden ?? []).map(({ Part, Needed }) => `${Part} (needs ${Needed})`);
-  if (hidden.length > 0) ui.output(`\nYour token may not see: ${hidden.join(', ')}.`);
+  if (hidden.length > 0) ui.output(`\nHidden from your token: ${hidden.join(', ')}.`);
 }
 
 function when({ Since, Until, Namespace }: AttentionItem, nowMs: number): string {
@@ -72,9 +74,9 @@ function when({ Since, Until, Namespace }: AttentionItem, nowMs: number): string
     Namespace === '' || Namespace === 'default' ? '' : `namespace ${Namespace}`,
     sinceMs > 0 && !(untilMs > 0) ? `since ${formatAge(sinceMs, nowMs)}` : '',
     untilMs > nowMs
-      ? `ends ${formatUntil(untilMs, nowMs)}`
+      ? `expires ${formatUntil(untilMs, nowMs)}`
       : untilMs > 0
-        ? `ended ${formatAge(untilMs, nowMs)}`
+        ? `expired ${formatAge(untilMs, nowMs)}`
         : '',
   ].filter(Boolean);
   return parts.length === 0 ? '' : ` (${parts.join(', ')})`;

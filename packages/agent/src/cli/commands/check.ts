@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// For monitoring: exit code 0 passing, 1 warning, 2 critical.
+// A health check for monitoring systems. Exit codes: 0 passing, 1 warning, 2 critical.
 
 import { routes } from '@serai/api';
 import type { Command } from '../command.ts';
@@ -10,10 +10,10 @@ const critical = 2;
 
 export const command: Command = {
   usage: 'check [options]',
-  help: 'Checks the agent that answers: a server by its peers, a client by the servers it knows.',
+  help: 'Checks the health of the agent: a server by its peers, a client by its known servers.',
   flags: {
-    'min-peers': { kind: 'int', default: 0, help: 'Servers that a server must see beside itself.' },
-    'min-servers': { kind: 'int', default: 1, help: 'Servers that a client must know.' },
+    'min-peers': { kind: 'int', default: 0, help: 'Minimum number of other servers that a server must see.' },
+    'min-servers': { kind: 'int', default: 1, help: 'Minimum number of servers that a client must know.' },
   },
   usesApi: true,
   run: async (context, flags, args) => {

@@ -15,7 +15,7 @@ import { dataDirFlag } from '../agent/setup-flags.ts';
 import { type Command, type CommandContext, UsageError } from '../command.ts';
 import { readContext } from '../context/saved-context.ts';
 
-/** Milliseconds for an agent to end; with its tasks it waits for their kill timeouts. */
+/** Milliseconds to wait for an agent to exit. Stopping tasks takes longer because of their kill timeouts. */
 const endMs = 60_000;
 const endWithTasksMs = 180_000;
 const lookMs = 50;
@@ -23,17 +23,18 @@ const lookMs = 50;
 export const command: Command = {
   usage: 'down [options]',
   help: `
-Stops the agent that "serai up" or "serai join" started on this machine; without -data-dir the one that commands go to. Its
-tasks go on running, and the next "serai up" takes them over; -stop-tasks stops them first, also when the agent has ended
-before.
+Stops the agent that "serai up" or "serai join" started on this machine. Without -data-dir, this is the agent of the
+saved context. Its tasks keep running, and the next "serai up" reattaches to them. -stop-tasks stops them too, even if
+the agent has already exited.
 
-Other servers keep the place of one that is down, and wait for it to come back. With -leave it gives up its place first, so that the
-others can go on without it, even the last one alone; its tasks are stopped, too. "serai up" lets it join again.`,
+A stopped server remains a member, and the other servers wait for it to return. With -leave, it leaves the cluster
+first, so that the remaining servers keep quorum, even if only one remains. -leave also stops its tasks. "serai up"
+rejoins the cluster.`,
   usesApi: false,
   flags: {
     ...dataDirFlag,
-    'stop-tasks': { kind: 'bool', help: 'Stop the tasks of this machine too.' },
-    leave: { kind: 'bool', help: 'Give up the place among the servers.' },
+    'stop-tasks': { kind: 'bool', help: 'Also stop the tasks on this machine.' },
+    leave: { kind: 'bool', help: 'Leave the cluster before stopping, and stop the tasks.' },
   },
   run: async (context, flags, args) => {
     if (args.length > 0) throw new UsageError('this command takes no arguments');
@@ -42,10 +43,10 @@ others can go on without it, even the last one alone; its tasks are stopped, too
     const layout = layoutOf(ownDataDirectory(flags.text('data-dir'), { ...context, isRoot }, saved));
     const running = await agentProcess(layout);
     const leaves = flags.bool('leave');
-    // the others place anew what ran here
+    // The remaining servers reschedule the tasks of a node that leaves.
     const tasks = flags.bool('stop-tasks') || leaves;
     if (!running) {
-      context.ui.output(`==> No agent of ${layout.dataDir} runs`);
+      context.ui.output(`==> No agent is running for ${layout.dataDir}`);
       if (tasks) await stopLeft(context, layout);
       return 0;
     }
@@ -54,13 +55,13 @@ others can go on without it, even the last one alone; its tasks are stopped, too
     await removePidFile(layout.pidFile, running);
     if (leaves && !hasLeft(layout)) {
       context.ui.warn(
-        '==> It keeps its place among the servers: it is the only one, or the others did not agree. Its log says more.',
+        '==> The server did not leave the cluster: it is the only one, or the others rejected the change. See its log.',
       );
     }
     context.ui.output(
       tasks
-        ? `==> The agent (pid ${running.pid}) has stopped its tasks and ended`
-        : `==> The agent (pid ${running.pid}) has ended; its tasks go on running`,
+        ? `==> The agent (pid ${running.pid}) stopped its tasks and exited`
+        : `==> The agent (pid ${running.pid}) exited; its tasks keep running`,
     );
     return 0;
   },
@@ -70,7 +71,7 @@ async function stopLeft({ ui, clock }: CommandContext, { dataDir }: Layout): Pro
   const { endLeftTasks } = await import('#agent');
   const count = await endLeftTasks({ dataDir, clock, log: nullLogger });
   if (count > 0)
-    ui.output(`==> ${count === 1 ? 'A task' : `${count} tasks`} that it had left running: stopped`);
+    ui.output(`==> Stopped ${count === 1 ? '1 task' : `${count} tasks`} that the agent had left running`);
 }
 
 function hasLeft({ memberFile }: Layout): boolean {
@@ -80,7 +81,7 @@ function hasLeft({ memberFile }: Layout): boolean {
 async function stop({ clock, signal }: CommandContext, running: KnownProcess, tasks: boolean): Promise<void> {
   const limitMs = tasks ? endWithTasksMs : endMs;
   try {
-    // SIGUSR2 ends an agent with its tasks.
+    // SIGUSR2 makes the agent stop its tasks before it exits.
     process.kill(running.pid, tasks ? 'SIGUSR2' : 'SIGTERM');
   } catch (error) {
     const { code, message } = error as NodeJS.ErrnoException;
@@ -93,7 +94,7 @@ async function stop({ clock, signal }: CommandContext, running: KnownProcess, ta
     if (clock.monotonicMs() > deadlineMs) {
       throw new AppError(
         'timeout',
-        `the agent with pid ${running.pid} was told to end and still runs after ${limitMs / 1000} s; its log says why`,
+        `the agent with pid ${running.pid} is still running ${limitMs / 1000} s after it was signaled to stop; check its log`,
       );
     }
     await clock.sleep(lookMs, signal);

@@ -13,13 +13,13 @@ const maxDepth = 64;
 export const command: Command = {
   usage: 'fmt [options] [path ...]',
   help: `
-Rewrites job and configuration files in the usual form: two spaces, aligned equal signs. Without a path it takes the
-files of this directory; "-" reads standard input and writes standard output.`,
+Rewrites job and configuration files in canonical format: two-space indentation and aligned equal signs. Without a
+path, it formats the current directory. "-" reads standard input and writes to standard output.`,
   flags: {
-    check: { kind: 'bool', help: 'Change nothing; exit with 1 when a file would change.' },
+    check: { kind: 'bool', help: 'Do not write files. Exit with 1 if a file would change.' },
     list: { kind: 'bool', default: true, help: 'List the files that change.' },
     write: { kind: 'bool', default: true, help: 'Write the files.' },
-    recursive: { kind: 'bool', help: 'Also directories below.' },
+    recursive: { kind: 'bool', help: 'Include subdirectories.' },
   },
   usesApi: false,
   run: async (context, flags, args) => {
@@ -37,7 +37,7 @@ files of this directory; "-" reads standard input and writes standard output.`,
       try {
         if (await formatFile(context, flags, file)) changed += 1;
       } catch (error) {
-        // The other files are formatted all the same.
+        // Continue with the remaining files.
         context.ui.error(error instanceof Error ? error.message : String(error));
         failed += 1;
       }

@@ -30,7 +30,7 @@ test('host and port of the server come behind the token', () => {
 
 test('what is no token or names no host is refused without repeating it', () => {
   const cases: readonly [string, RegExp][] = [
-    [token, /comes with the server's host/],
+    [token, /must be followed by the server's host/],
     [`${token}@`, /no host after the @/],
     [`${token.slice(0, -1)}@h`, /was it copied completely/],
   ];
@@ -170,10 +170,10 @@ test('a client whose cluster has another CA by now comes back by a new token', a
 test('wrong calls are told before anything is written', async (t) => {
   const cases: readonly [string[], RegExp][] = [
     [['join', '-data-dir=DATA'], /takes one argument/],
-    [['join', '-data-dir=DATA', 'x'], /comes with the server's host/],
+    [['join', '-data-dir=DATA', 'x'], /must be followed by the server's host/],
     [['join', '-data-dir=DATA', `${tokenFor('server')}@h`], /for a server: add -server, or .*-role client/],
-    [['join', '-server', '-data-dir=DATA', `${token}@h`], /for a client: leave -server out/],
-    [['join', '-no-client', '-data-dir=DATA', `${token}@h`], /-no-client goes with -server/],
+    [['join', '-server', '-data-dir=DATA', `${token}@h`], /for a client: remove -server/],
+    [['join', '-no-client', '-data-dir=DATA', `${token}@h`], /-no-client requires -server/],
     [['join', '-data-dir=DATA', '-bind=x', `${token}@h`], /-bind takes an IP address/],
     [['up', '-data-dir=DATA', 'x'], /takes no arguments/],
     [['up', '-data-dir=DATA', '-http-port=4647'], /must differ/],

@@ -41,24 +41,27 @@ const form = 'serai-1-…@host[:port]';
 export const command: Command = {
   usage: 'join [options] <token>@<host>[:<port>]',
   help: `
-Makes this machine a client or, with -server, another server of a cluster that "serai up" made. The token comes from
-"serai join-token create -role client" (or server) there; host and port are those of the server's RPC (port 4647 unless given). The token pins the cluster's CA: it is not
-shown to any other server. This machine makes its own key, gets a certificate for it and renews it by itself.
+Joins this machine to a cluster created by "serai up": as a client or, with -server, as an additional server. Get the
+token from "serai join-token create -role client" (or server). The host and port are a server's RPC address; the port
+defaults to 4647.
 
-From three servers on the cluster goes on when one of them fails. Servers share their state in etcd, which has to be
-installed on each (Debian: etcd-server, whose own service "systemctl disable --now etcd" turns off); when the second one comes,
-the first moves its state there by itself.
+The token pins the cluster's CA and is never sent to any other server. This machine generates its own key, gets a
+certificate and renews it automatically.
 
-The token can be given as "-" and is then read from standard input, so that it stays out of the list of processes. After
-joining, "serai down" stops the agent and "serai up" with the same -data-dir starts it again.
+With three or more servers, the cluster tolerates the failure of one. Servers replicate their state in etcd, which
+must be installed on each. On Debian, install etcd-server and disable its service with "systemctl disable --now etcd".
+The first server migrates its state automatically when the second joins.
 
-A client that was away while its cluster replaced the CA comes back by a new token as the node that it was.`,
+Pass "-" to read the argument from standard input, which keeps the token out of the process list. After joining,
+"serai down" stops the agent, and "serai up" with the same -data-dir starts it again.
+
+A client that was offline during a CA rotation can rejoin with a new token and keeps its node identity.`,
   usesApi: false,
   flagsAnywhere: true,
   flags: {
     ...dataDirFlag,
-    server: { kind: 'bool', help: 'Join as a server. Tasks run here, too.' },
-    'no-client': { kind: 'bool', help: 'With -server: only a server, no tasks run on this machine.' },
+    server: { kind: 'bool', help: 'Join as a server. The machine also runs tasks.' },
+    'no-client': { kind: 'bool', help: 'With -server: do not run tasks on this machine.' },
     ...placeFlags,
     ...startFlags,
     ...newConfigFlag,
@@ -93,17 +96,18 @@ A client that was away while its cluster replaced the CA comes back by a new tok
 /** Maximum size in bytes of the join token and host that `join` reads from standard input. Larger input is rejected. */
 const maxTargetBytes = 1_024;
 
+/** The parsed `<token>@<host>[:<port>]` argument of `serai join`. */
 export interface JoinTarget {
   readonly token: string;
   readonly role: 'client' | 'server';
-  /** `host:port` of the RPC */
+  /** The server's RPC address, as `host:port`. */
   readonly server: string;
 }
 
-/** @throws Error that never repeats the token */
+/** Parses the argument of `serai join`. Its errors never contain the token. */
 export function targetOf(text: string): JoinTarget {
   const at = text.lastIndexOf('@');
-  if (at < 0) throw new UsageError(`the token comes with the server's host: ${form}`);
+  if (at < 0) throw new UsageError(`the token must be followed by the server's host: ${form}`);
   const token = text.slice(0, at);
   const { role } = parseJoinToken(token);
   const address = splitHostPort(text.slice(at + 1));
@@ -111,21 +115,21 @@ export function targetOf(text: string): JoinTarget {
   return { token, role, server: joinHostPort(address.host, address.port ?? rpcPort) };
 }
 
-/** Who asks for a client and holds a server's token has taken the wrong one, and the other way round. */
+/** Returns the role to join as. Throws if the token's role does not match `-server`. */
 function roleOf({ role }: JoinTarget, flags: Flags): JoinTarget['role'] {
   const wanted = flags.bool('server') ? 'server' : 'client';
   if (role === wanted) {
-    if (role === 'client' && flags.bool('no-client')) throw new UsageError('-no-client goes with -server');
+    if (role === 'client' && flags.bool('no-client')) throw new UsageError('-no-client requires -server');
     return role;
   }
   throw new UsageError(
-    `this token is for a ${role}: ${role === 'server' ? 'add -server' : 'leave -server out'}, or make another one with "serai join-token create -role ${wanted}"`,
+    `this token is for a ${role}: ${role === 'server' ? 'add -server' : 'remove -server'}, or create another one with "serai join-token create -role ${wanted}"`,
   );
 }
 
 interface Place {
   readonly layout: Layout;
-  /** It did not join: another try may bring another token, or choose otherwise. */
+  /** Removes the files of a failed attempt, so that the next one can use another token or other flags. */
   readonly forget: () => Promise<void>;
 }
 
@@ -137,13 +141,13 @@ async function start(context: CommandContext, flags: Flags, { layout, forget }: 
     ui.output(systemdUnit(layout, context.program ?? 'serai').trimEnd());
     return 0;
   }
-  // It was used, and counts no more.
+  // The token has been used and is no longer valid.
   const forgetToken = (): Promise<void> => rm(layout.tokenFile, { force: true });
   if (flags.bool('foreground'))
     return await runInForeground(context, layout, { agent, onStarted: forgetToken });
   const running = await startAgent({ ...context, connect: agentTransport }, layout, agent).catch(
     async (error: unknown) => {
-      // Others count on a server that they have let in: it must be able to come back.
+      // The other servers already count this one as a member, so it must keep its state to come back.
       if (existsSync(join(layout.dataDir, 'server', 'etcd'))) {
         ui.warn(
           `==> This server belongs to the cluster now. Try again: "serai up -data-dir=${layout.dataDir}"`,
@@ -154,7 +158,7 @@ async function start(context: CommandContext, flags: Flags, { layout, forget }: 
   );
   await forgetToken();
   const saved = await saveAgentContext(context, layout, agent);
-  ui.output('==> This machine has joined; its agent runs in the background\n');
+  ui.output('==> This machine has joined; its agent is running in the background\n');
   ui.output(summaryText({ agent, layout, running, context: saved }));
   return 0;
 }

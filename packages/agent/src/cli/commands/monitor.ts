@@ -10,13 +10,17 @@ import { isCanceled } from '../failure.ts';
 
 export const command: Command = {
   usage: 'monitor [options]',
-  help: 'Prints the log of the agent that answers, or of another one, from now on until it is interrupted.',
+  help: 'Streams the logs of an agent until interrupted. By default, this is the agent that the CLI connects to.',
   flags: {
-    json: { kind: 'bool', help: 'Lines as JSON.' },
-    'log-level': { kind: 'text', hint: 'level', default: 'INFO', help: 'The least important lines to show.' },
-    'log-include-location': { kind: 'bool', help: 'Also where in the code a line comes from.' },
-    'node-id': { kind: 'text', hint: 'node', help: 'The client on this node.' },
-    'server-id': { kind: 'text', hint: 'server', help: 'The server of this name, or "leader".' },
+    json: { kind: 'bool', help: 'Print log entries as JSON.' },
+    'log-level': { kind: 'text', hint: 'level', default: 'INFO', help: 'Minimum log level to show.' },
+    'log-include-location': { kind: 'bool', help: 'Include the source location of each entry.' },
+    'node-id': { kind: 'text', hint: 'node', help: 'Stream the logs of this client node.' },
+    'server-id': {
+      kind: 'text',
+      hint: 'server',
+      help: 'Stream the logs of the server with this name, or of "leader".',
+    },
   },
   usesApi: true,
   run: async (context, flags, args) => {

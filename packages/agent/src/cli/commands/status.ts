@@ -67,16 +67,15 @@ const kinds: readonly Kind[] = [
 ];
 
 const ownFlags: FlagSpecs = {
-  verbose: { kind: 'bool', help: 'Show full ids and more columns.' },
+  verbose: { kind: 'bool', help: 'Show full IDs and more columns.' },
   json: { kind: 'bool', help: 'Print the API object as JSON.' },
-  short: { kind: 'bool', help: 'Only the basic facts.' },
+  short: { kind: 'bool', help: 'Show only basic information.' },
 };
 
 export const command: Command = {
   usage: 'status [options] [id]',
   help: `
-Shows whatever has this id or one that begins with it: a job, allocation, deployment, evaluation or node. Without an id:
-the jobs.`,
+Shows the job, allocation, deployment, evaluation or node with this ID or ID prefix. Without an ID, it lists the jobs.`,
   flags: ownFlags,
   usesApi: true,
   run: async (context, flags, args) => {
@@ -96,7 +95,7 @@ the jobs.`,
   },
 };
 
-/** What has this id, or an id that begins with it, by kind. */
+/** Finds the jobs, allocations, deployments, evaluations and nodes that match an ID prefix, grouped by kind. */
 export async function matches(
   api: Api,
   given: string,
@@ -105,7 +104,7 @@ export async function matches(
   return all.filter(({ ids }) => ids.length > 0);
 }
 
-/** The command of the kind; its flags that this one does not have stand at their defaults. */
+/** Runs the status command for the kind. Its additional flags take their defaults. */
 async function show(
   context: CommandContext,
   flags: Flags,

@@ -8,7 +8,7 @@ import { apiSettings } from '../connection/settings.ts';
 import { openBrowser } from '../output/browser.ts';
 import { matches } from './status.ts';
 
-/** Where in the web UI an object of a kind is. */
+/** The web UI path of each kind of object. */
 const pages: Readonly<Record<string, string>> = {
   Jobs: 'jobs',
   Allocations: 'allocations',
@@ -17,13 +17,13 @@ const pages: Readonly<Record<string, string>> = {
 
 export const command: Command = {
   usage: 'ui [options] [id]',
-  help: 'Opens the web UI in a browser, at the job, allocation or node with this id if one is given.',
+  help: 'Opens the web UI in a browser, optionally at the job, allocation or node with the given ID.',
   flags: {
     authenticate: {
       kind: 'bool',
-      help: 'Sign the browser in with the token of this command: the address holds a one-time token for it.',
+      help: 'Sign the browser in with the current token, using a one-time token in the URL.',
     },
-    'show-url': { kind: 'bool', help: 'Print the address instead of opening it.' },
+    'show-url': { kind: 'bool', help: 'Print the URL instead of opening it.' },
   },
   usesApi: true,
   run: async (context, flags, args) => {
@@ -43,7 +43,7 @@ export const command: Command = {
 };
 
 const noBrowserPort =
-  'This port asks for a certificate of the cluster, which browsers do not have. Give them one of their own in the configuration of the agent, ui { address = "127.0.0.1:4649" } with acl { enabled = true }, and restart it.';
+  'This port requires a client certificate, which browsers do not have. Give the web UI its own port in the agent configuration, ui { address = "127.0.0.1:4649" } with acl { enabled = true }, and restart the agent.';
 
 async function asksForCertificate(api: Api): Promise<boolean> {
   const tls = await api.client
@@ -52,7 +52,7 @@ async function asksForCertificate(api: Api): Promise<boolean> {
   return tls?.HTTP === true && tls.VerifyHTTPSClient;
 }
 
-/** The port for browsers; undefined: the agent has none. */
+/** Returns the URL of the agent's dedicated web UI port, if it has one. */
 async function browserAddress(api: Api, address: string): Promise<string | undefined> {
   const status = await api.client.value(routes.agent.tlsStatus, {}).catch(() => undefined);
   const port = status?.Ports?.find(({ Port }) => Port === 'ui');
@@ -64,7 +64,7 @@ async function browserAddress(api: Api, address: string): Promise<string | undef
 
 async function oneTimeSecret(api: Api): Promise<string> {
   const { OneTimeToken: token } = await api.client.value(routes.aclTokens.oneTime, {});
-  if (!token) throw new Error('the agent gave no one-time token');
+  if (!token) throw new Error('the agent returned no one-time token');
   return token.OneTimeSecretID;
 }
 
@@ -74,7 +74,7 @@ async function pageOf(api: Api, id: string): Promise<string> {
     const [found] = ids.includes(id) ? [id] : ids;
     if (page === undefined || found === undefined) continue;
     if (ids.length > 1 && found !== id)
-      throw new Error(`${JSON.stringify(id)} is the beginning of several ids: ${ids.join(', ')}`);
+      throw new Error(`${JSON.stringify(id)} matches multiple IDs: ${ids.join(', ')}`);
     return `${page}/${encodeURIComponent(found)}`;
   }
   throw new Error(`No job, allocation or node with prefix or ID ${JSON.stringify(id)} found`);

@@ -5,6 +5,6 @@ import { hintOf } from './up.ts';
 
 test('however a server ends the connection, joining again is named; not when nobody listens', () => {
   for (const reason of ['EOF', 'read ECONNRESET', 'write EPIPE'])
-    assert.match(hintOf(`rpc error: ${reason}`), /join again/);
+    assert.match(hintOf(`rpc error: ${reason}`), /rejoin with/);
   assert.equal(hintOf('rpc error: failed to get conn: connection refused'), '');
 });

@@ -46,22 +46,24 @@ import { nodeOffers } from '../sections/node-offers.ts';
 export const command: Command = {
   usage: 'up [options]',
   help: `
-Makes a secured cluster of one machine and runs it in the background: a CA of its own, certificates that renew themselves,
-TLS on every port with certificates on both sides, an agent that is server and client. Then it saves what commands need to
-reach it (~/.config/serai, or the directory that SERAI_CONTEXT names), so that each later command just works.
+Creates a secure single-machine cluster and runs it in the background: an agent that is both server and client, a
+built-in CA with automatic certificate renewal, and mTLS on every port. It saves the address and credentials in
+~/.config/serai (or SERAI_CONTEXT), so that later commands need no flags.
 
-The first run writes the flags to serai.hcl in the data directory; after that, edit the file. The exception is -raw-exec=false,
-which also disables the driver on an existing cluster. Later runs start the agent if it is stopped. Otherwise they report the
-settings it is running with, and the changes in its files that need a reload or a restart. Without -data-dir the command
-uses the agent of the saved context. "serai join-token create" makes a token for other machines; "serai down" stops the agent.
+The first run writes the flags to serai.hcl in the data directory; after that, edit the file. The exception is
+-raw-exec=false, which also disables the driver on an existing cluster. Later runs start the agent if it is stopped.
+Otherwise they report the settings it is running with, and the changes in its files that need a reload or a restart.
+Without -data-dir the command uses the agent of the saved context. "serai join-token create" creates a token for other
+machines; "serai down" stops the agent.
 
-If the data directory holds an agent's state but no serai.hcl, the command refuses to start unless -new-config is given.`,
+If the data directory holds an agent's state but no serai.hcl, the command refuses to start unless -new-config is
+given.`,
   usesApi: false,
   flags: {
     ...dataDirFlag,
     ...placeFlags,
     ...uiPortFlag,
-    'no-client': { kind: 'bool', help: 'Only a server: no tasks run on this machine.' },
+    'no-client': { kind: 'bool', help: 'Run only a server, without tasks on this machine.' },
     ...startFlags,
     ...newConfigFlag,
   },
@@ -80,7 +82,7 @@ If the data directory holds an agent's state but no serai.hcl, the command refus
 
 interface Place {
   readonly layout: Layout;
-  /** The agent never ran: what was written for it goes. */
+  /** Removes the files written for an agent that failed to start. */
   readonly forget: () => Promise<void>;
 }
 
@@ -114,7 +116,7 @@ async function prepare(context: CommandContext, flags: Flags, layout: Layout): P
       .map((name) => `-${name}`);
     if (ignored.length > 0) {
       context.ui.warn(
-        `==> ${layout.configFile} is there already and counts; not looked at: ${ignored.join(', ')}. Change the file instead.`,
+        `==> ${layout.configFile} already exists and takes precedence; ignoring ${ignored.join(', ')}. Change the file instead.`,
       );
     }
     return async () => {};
@@ -134,10 +136,13 @@ async function prepare(context: CommandContext, flags: Flags, layout: Layout): P
   return forget;
 }
 
-/** A server that does not know who signed a certificate ends the connection without a word: by a reset, if it had not read all. */
+/**
+ * Returns a hint to rejoin if the connection error suggests that the server no longer trusts this machine's CA.
+ * Such a server closes or resets the connection without an explanation.
+ */
 export const hintOf = (waitsFor: string): string =>
   /EOF|ECONNRESET|EPIPE/.test(waitsFor)
-    ? '\nA server that runs does so when the CA was replaced meanwhile: then let this machine join again, "serai join <token>@<host>"'
+    ? '\nIf the server is running, its CA may have been replaced. In that case, rejoin with "serai join <token>@<host>"'
     : '';
 
 async function start(context: CommandContext, flags: Flags, { layout, forget }: Place): Promise<number> {
@@ -165,11 +170,15 @@ async function start(context: CommandContext, flags: Flags, { layout, forget }: 
     const others = agent.config.server.enabled
       ? 'the other servers of its region: start them, too'
       : `the servers of its region: ${running.waitsFor}${hintOf(running.waitsFor)}`;
-    ui.output(`==> The agent runs in the background (pid ${running.process.pid}) and waits for ${others}`);
+    ui.output(
+      `==> The agent is running in the background (pid ${running.process.pid}) and waiting for ${others}`,
+    );
     return await exitCode();
   }
   const saved = await saveAgentContext(context, layout, agent);
-  ui.output(running.ranBefore ? '==> The agent runs already\n' : '==> The agent runs in the background\n');
+  ui.output(
+    running.ranBefore ? '==> The agent is already running\n' : '==> The agent is running in the background\n',
+  );
   ui.output(summaryText({ agent, layout, running, context: saved }));
   if (saved !== undefined) {
     const offers = await nodeOffers(connect(context, flags.over(apiFlags)), running.readiness.nodeId);

@@ -5,7 +5,7 @@ import { versionText } from '../version.ts';
 
 export const command: Command = {
   usage: 'version',
-  help: 'Prints the version of this program and the version of Nomad whose interfaces it implements.',
+  help: 'Prints the version of Serai and the version of Nomad that it is compatible with.',
   flags: {},
   usesApi: false,
   run: async ({ ui }) => {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What -autocomplete-install and -autocomplete-uninstall do and say.
+// Implements -autocomplete-install and -autocomplete-uninstall.
 
 import { homedir } from 'node:os';
 import { join } from 'node:path';
@@ -7,7 +7,7 @@ import type { CommandContext } from '../command.ts';
 import { describeFailure } from '../failure.ts';
 import { install, uninstall } from './install.ts';
 
-/** Resolves with the exit code. */
+/** Installs or uninstalls shell completion and prints the result. Resolves with the exit code. */
 export async function changeCompletion(
   { ui, env, program }: CommandContext,
   installs: boolean,
@@ -20,14 +20,14 @@ export async function changeCompletion(
       : await uninstall(where);
     for (const { shell, path, changed } of changes) {
       const done = installs ? 'installed' : 'removed';
-      ui.output(`${shell}: ${changed ? `completion ${done}` : 'completion was installed already'} (${path})`);
+      ui.output(`${shell}: ${changed ? `completion ${done}` : 'completion is already installed'} (${path})`);
     }
     if (changes.length > 0) return 0;
     if (!installs) {
       ui.output('No completion was installed');
       return 0;
     }
-    ui.error(`No start-up file of bash, zsh or fish found in ${home}`);
+    ui.error(`No bash, zsh or fish startup file found in ${home}`);
     ui.error('Create .bashrc or .zshrc first, or see "serai completion -help".');
     return 1;
   } catch (error) {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// The program as a completer: COMP_LINE and COMP_POINT hold the line, candidates go to standard output, one a line. A
-// shell that breaks words at "=" hands over the last piece of the word as second argument; then only that is replaced.
+// Shell completion: reads the line from COMP_LINE and COMP_POINT, and prints one candidate per line. A shell that
+// splits words at "=" passes the last piece as the second argument, and only that piece is replaced.
 
 import { ApiClient, type ApiTransport } from '@serai/api';
 import { nodeTransport } from '../connection/api.ts';
@@ -10,18 +10,19 @@ import { typedLine } from './line.ts';
 import { objectNames } from './objects.ts';
 import { type Wanted, wanted } from './wanted.ts';
 
-export interface CompletionInput {
+interface CompletionInput {
   readonly env: Environment;
-  /** what the shell adds: command, word, word before it */
+  /** The shell's arguments: the command, the current word and the previous word. */
   readonly argv: readonly string[];
-  /** instead of a connection to the address of flags and environment */
+  /** Replaces the connection to the agent, for tests. */
   readonly transport?: ApiTransport;
 }
 
+/** Returns the completion candidates for the command line in COMP_LINE. */
 export async function candidates({ env, argv, transport }: CompletionInput): Promise<readonly string[]> {
   const point = Number(env['COMP_POINT']);
   const given = env['COMP_POINT'] !== undefined && Number.isInteger(point) && point >= 0;
-  // Shells count bytes; a line of other characters is cut too late rather than too early.
+  // Shells count bytes, so a line with multibyte characters is cut too late rather than too early.
   const line = typedLine(env['COMP_LINE'] ?? '', given ? point : undefined);
   const want = await wanted(line);
   const objects = want.objects === undefined ? [] : await fromAgent(want, { env, transport });
@@ -48,7 +49,7 @@ async function fromAgent(
   }
 }
 
-/** Takes off what the shell keeps: `-namespace=` when it only replaces what follows. */
+/** Returns a function that strips a prefix such as `-namespace=` if the shell replaces only what follows it. */
 function cutter(current: string, word: string | undefined): (candidate: string) => string {
   const at = current.lastIndexOf('=') + 1;
   const breaks =

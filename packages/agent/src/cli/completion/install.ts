@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// -autocomplete-install and -autocomplete-uninstall: a marked part in the start-up files of shells. What else is in them
-// stays as it is, byte for byte; a file is replaced as a whole or not at all.
+// Adds and removes a marked completion block in shell startup files. Other content is preserved byte for byte, and
+// files are replaced atomically.
 
 import { lstat, readFile, realpath, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -13,17 +13,17 @@ const end = '# serai completion: end';
 interface Place {
   readonly shell: Shell;
   readonly path: string;
-  /** a file of its own, which exists only for this */
+  /** Whether the file exists only for Serai's completion. */
   readonly own: boolean;
-  /** the file or folder that shows that somebody uses the shell */
+  /** File or directory whose existence shows that the shell is in use. */
   readonly sign: string;
 }
 
-export interface InstallOptions {
+interface InstallOptions {
   readonly home: string;
   /** XDG_CONFIG_HOME, else ~/.config */
   readonly configHome: string;
-  /** absolute path of the program */
+  /** Absolute path of the `serai` executable. */
   readonly program: string;
 }
 
@@ -36,14 +36,14 @@ function places({ home, configHome }: Pick<InstallOptions, 'home' | 'configHome'
   ];
 }
 
-export interface Change {
+interface Change {
   readonly shell: Shell;
   readonly path: string;
-  /** false: it was so already */
+  /** False if the file was already up to date. */
   readonly changed: boolean;
 }
 
-/** For each shell whose start-up file is there. */
+/** Installs completion for each of bash, zsh and fish that the user has configured. */
 export async function install(options: InstallOptions): Promise<readonly Change[]> {
   const changes: Change[] = [];
   for (const { shell, path, own, sign } of places(options)) {
@@ -52,7 +52,7 @@ export async function install(options: InstallOptions): Promise<readonly Change[
     const part = `${begin}\n${completionScript(shell, options.program)}${end}\n`;
     const rest = own ? '' : without(before ?? '');
     const after = own ? part : `${rest}${rest === '' || rest.endsWith('\n') ? '' : '\n'}${part}`;
-    // Where it stands already, it stays where it stands.
+    // An existing block stays where it is.
     const kept = !own && before?.includes(part) ? before : after;
     if (kept !== before) await replace(path, kept);
     changes.push({ shell, path, changed: kept !== before });
@@ -60,6 +60,7 @@ export async function install(options: InstallOptions): Promise<readonly Change[
   return changes;
 }
 
+/** Removes the completion block from the startup files of bash, zsh and fish. */
 export async function uninstall(
   options: Pick<InstallOptions, 'home' | 'configHome'>,
 ): Promise<readonly Change[]> {
@@ -75,7 +76,9 @@ export async function uninstall(
   return changes;
 }
 
-/** The text less the marked part. A part whose end is missing is left alone: it is not ours any more. */
+/**
+ * Removes the marked blocks from the text. A block without an end marker was edited by the user and is left alone.
+ */
 function without(text: string): string {
   let rest = text;
   for (;;) {

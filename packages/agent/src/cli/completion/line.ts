@@ -1,17 +1,20 @@
 // SPDX-License-Identifier: MPL-2.0
-// The line that a shell hands over for completion: its words up to the cursor.
+// Splits the command line that a shell passes for completion.
 
+/** A partial command line, split into words up to the cursor. */
 export interface TypedLine {
-  /** complete words after the name of the program */
+  /** The complete words after the executable's name. */
   readonly before: readonly string[];
-  /** what is being typed; '' after a space */
+  /** The word being typed, or '' after a space. */
   readonly current: string;
 }
 
 /** Maximum length in characters of a command line that shell completion examines. The rest is ignored. */
 const maxLineLength = 64 * 1024;
 
-/** Splits as a shell does: blanks, quotes, backslashes. An open quote ends with the line. */
+/**
+ * Splits a line up to the cursor like a shell, honoring quotes and backslashes. An open quote ends with the line.
+ */
 export function typedLine(line: string, point?: number): TypedLine {
   const text = line.slice(0, Math.min(point ?? line.length, maxLineLength));
   const words: string[] = [];

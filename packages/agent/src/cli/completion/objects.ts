@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Ids and names from the agent, for completion: few, quickly, and nothing when it does not answer.
+// Fetches object IDs and names from the agent for shell completion.
 
 import { type ApiClient, routes } from '@serai/api';
 import type { ObjectKind } from './wanted.ts';
@@ -13,6 +13,7 @@ export const completionTimeoutMs = 1_500;
  */
 export const maxCandidates = 200;
 
+/** Fetches the IDs or names of one kind of object that start with a prefix. Returns none on an error or timeout. */
 export async function objectNames(
   client: ApiClient,
   of: { readonly kind: ObjectKind; readonly prefix: string },
@@ -22,7 +23,7 @@ export async function objectNames(
     const found = await ask(client, { ...of, signal });
     return found.filter((name) => name.startsWith(of.prefix)).slice(0, maxCandidates);
   } catch {
-    // A shell has no room for errors.
+    // Completion cannot show errors.
     return [];
   }
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
-// What makes a shell ask this program for candidates. Where there are none, files are completed.
+// The completion scripts for each shell. They fall back to file names when Serai returns no candidates.
 
+/** The shells that completion supports. */
 export const shells = ['bash', 'zsh', 'fish'] as const;
 export type Shell = (typeof shells)[number];
 
@@ -43,7 +44,10 @@ complete -c serai -f -a '(__serai_complete)'
 
 const scripts: Readonly<Record<Shell, string>> = { bash, zsh, fish };
 
-/** `program` is how the completer is called; by its name, it is looked for in PATH. */
+/**
+ * Returns the completion script for a shell. `program` is the executable that it calls, as a path or a name in
+ * PATH.
+ */
 export function completionScript(shell: Shell, program = 'serai'): string {
   const quoted = program.replace(/["$`\\]/g, '\\$&');
   return scripts[shell].replaceAll('@PROGRAM@', () => quoted);

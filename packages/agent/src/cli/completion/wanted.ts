@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What may come next on a line: from the command table, the flags and the usage lines.
+// Determines what can follow on a partial command line, from the command table, flags and usage lines.
 
 import type { Command } from '../command.ts';
 import { type CommandEntry, commandTable } from '../command-table.ts';
@@ -7,7 +7,7 @@ import { apiFlags } from '../connection/settings.ts';
 import type { FlagSpec, FlagSpecs } from '../flags.ts';
 import type { TypedLine } from './line.ts';
 
-/** Kinds of things that the agent is asked for. */
+/** The kinds of objects whose IDs or names completion can fetch from the agent. */
 export type ObjectKind =
   | 'jobs'
   | 'nodes'
@@ -21,20 +21,21 @@ export type ObjectKind =
   | 'servers'
   | 'all';
 
+/** What can complete the current word: fixed words, and objects to fetch from the agent. */
 export interface Wanted {
-  /** candidates that are known without asking, all with the typed beginning */
+  /** Matching candidates that are known without a request. */
   readonly words: readonly string[];
-  /** what else fits, and the beginning of it */
+  /** The kind and prefix of objects to fetch from the agent. */
   readonly objects?: { readonly kind: ObjectKind; readonly prefix: string };
-  /** stands before each object: `-job=` */
+  /** Prefix to add to each object, such as `-job=`. */
   readonly lead: string;
-  /** general flags on the line, for the question to the agent */
+  /** The connection flags on the line, for the request to the agent. */
   readonly settings: readonly string[];
 }
 
 const nothing: Wanted = { words: [], lead: '', settings: [] };
 
-/** Placeholders of usage lines. */
+/** The object kind of each placeholder in usage lines. */
 const placeholders: Readonly<Record<string, ObjectKind>> = {
   job: 'jobs',
   'parameterized job': 'jobs',
@@ -51,7 +52,7 @@ const placeholders: Readonly<Record<string, ObjectKind>> = {
   id: 'all',
 };
 
-/** Flags whose value is such a thing. */
+/** The object kind of each flag that takes an ID or name. */
 const flagValues: Readonly<Record<string, ObjectKind>> = {
   job: 'jobs',
   'node-id': 'nodes',
@@ -70,6 +71,7 @@ const fixedValues: Readonly<Record<string, readonly string[]>> = {
 
 const globalFlags = ['-help', '-version', '-autocomplete-install', '-autocomplete-uninstall'];
 
+/** Determines which commands, flags, values or objects can complete a partial command line. */
 export async function wanted(line: TypedLine): Promise<Wanted> {
   const { before, current } = line;
   const name = commandWords(before);
@@ -80,7 +82,7 @@ export async function wanted(line: TypedLine): Promise<Wanted> {
   return { ...inCommand, words: [...more, ...inCommand.words] };
 }
 
-/** As many of the first words as spell the beginning of a command. */
+/** Returns the longest run of leading words that names a command or group. */
 function commandWords(before: readonly string[]): readonly string[] {
   for (let count = before.length; count > 0; count--) {
     const name = before.slice(0, count).join(' ');
@@ -125,7 +127,7 @@ async function withinCommand(
 }
 
 interface Read {
-  /** a flag that still waits for its value */
+  /** A flag that is still missing its value. */
   readonly open: string | undefined;
   /** number of arguments before the cursor */
   readonly args: number;
@@ -159,7 +161,7 @@ function flagValue(name: string, spec: FlagSpec | undefined, prefix: string): Pa
   return kind === undefined ? { words } : { words, objects: { kind, prefix } };
 }
 
-/** `<job> [<group>] <count>`: what the argument at this position is. */
+/** Returns the object kind of the positional argument at `position`, from the usage line. */
 function argumentKind(command: Command, position: number): ObjectKind | undefined {
   const args = [...command.usage.replace('[options]', '').matchAll(/[<[]([a-z][a-z -]*)[^\s]*/g)].map(
     (match) => (match[1] ?? '').trim(),

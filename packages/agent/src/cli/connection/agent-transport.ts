@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: MPL-2.0
-// To the HTTP API of an agent on this machine with that agent's own certificate, which whoever may read its data
-// directory has anyway. Needed before there is a certificate for the command line.
+// Connects to a local agent's HTTP API with the agent's own certificate, before the CLI has one. Anyone who can read
+// the data directory has that certificate anyway.
 
 import type { AgentAccess } from '#bootstrap';
 import { NodeTransport } from './node-transport.ts';
 import { transportTls } from './tls-files.ts';
 
+/** Creates an HTTP transport to a local agent that authenticates with the agent's own certificate. */
 export function agentTransport({ address, serverName, files }: AgentAccess): NodeTransport {
   return new NodeTransport({
     address,

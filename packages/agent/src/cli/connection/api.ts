@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The agent as a command sees it: the typed client with the user's region, namespace and token.
+// Creates the typed API client that commands use.
 
 import { ApiClient, type ApiTransport } from '@serai/api';
 import type { CommandContext } from '../command.ts';
@@ -9,17 +9,18 @@ import { withOtherServers } from './other-servers.ts';
 import { patient } from './patience.ts';
 import { type ApiSettings, apiSettings } from './settings.ts';
 
+/** A command's connection to the agent: the typed client, and the region and namespace that the user selected. */
 export interface Api {
   readonly client: ApiClient;
-  /** '' : the agent's */
+  /** The selected region, or '' for the agent's own. */
   readonly region: string;
-  /** `default` when nothing was given */
+  /** The selected namespace, or `default`. */
   readonly namespace: string;
-  /** true when the user asked for one namespace or for all of them */
+  /** Whether the user selected a namespace (or `*`) explicitly. */
   readonly namespaceGiven: boolean;
 }
 
-/** Connects lazily: the first request opens the connection. */
+/** Creates the API client from the flags, environment and saved context. The first request opens the connection. */
 export function connect(context: CommandContext, flags: Flags): Api {
   const settings = apiSettings(flags, context.env);
   const transport = patient(context.transport ?? transportOf(settings, context), context);
@@ -47,8 +48,7 @@ function transportOf(settings: ApiSettings, context: CommandContext): ApiTranspo
 }
 
 /**
- * With the certificates that the settings name.
- * @param context renews the certificate of a saved context when that is due
+ * Creates the HTTP transport for the settings. With `context`, it renews the saved certificate when that is due.
  */
 export function nodeTransport(
   { address, httpAuth, tls, saved }: ApiSettings,

@@ -1,15 +1,15 @@
 // SPDX-License-Identifier: MPL-2.0
-// An agent whose state has got another CA, by a restored snapshot, shows certificates of the old one for a moment.
+// Retries across a CA change. After a snapshot restore changes the CA, an agent briefly serves its old certificate.
 
 import { AppError, type Clock } from '#base';
 import { tlsReason } from './tls-reason.ts';
 
-/** How long an agent may take for its new certificate: a server that does not lead asks the leader for it. Milliseconds. */
+/** How long to retry, in milliseconds. A follower must first get its new certificate from the leader. */
 const changeMs = 20_000;
-/** Between two attempts. Milliseconds. */
+/** Delay between attempts, in milliseconds. */
 const pauseMs = 200;
 
-/** Does it again while agent and command don't trust each other. Anything else is told at once. */
+/** Retries `work` for up to 20 seconds while it fails with a TLS error. Other errors are thrown immediately. */
 export async function whileTrustChanges<T>(clock: Clock, work: () => Promise<T>): Promise<T> {
   const deadlineMs = clock.monotonicMs() + changeMs;
   for (;;) {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Job files from an URL: http and https, with bounds, and a checksum where one is given.
+// Downloads job files over HTTP or HTTPS, with size and time limits and an optional checksum.
 
 import { createHash } from 'node:crypto';
 import { fileURLToPath } from 'node:url';
@@ -10,13 +10,15 @@ export const maxRedirects = 5;
 /** Timeout in milliseconds for a CLI download, from the request to the last byte. After it, the download fails. */
 export const downloadTimeoutMs = 30_000;
 
-export interface DownloadOptions {
+interface DownloadOptions {
   readonly maxBytes: number;
   readonly signal: AbortSignal;
   readonly timeoutMs?: number;
 }
 
-/** `https://…`, `file://…`, or a form of go-getter that is not taken. */
+/**
+ * Whether a job source is a URL or go-getter address rather than a local path. Not every such form is supported.
+ */
 export function isRemote(source: string): boolean {
   return (
     /^[a-z0-9]+::/i.test(source) ||
@@ -25,13 +27,14 @@ export function isRemote(source: string): boolean {
   );
 }
 
+/** The text of a downloaded file and its display name. */
 export interface RemoteFile {
   readonly text: string;
-  /** without its query, for messages and for the language of the file */
+  /** The URL without its query, for messages and for detecting the file's format. */
   readonly name: string;
 }
 
-/** Throws an Error whose message says what is wrong with this source. */
+/** Downloads a text file over HTTP or HTTPS and verifies its `?checksum=`, if any. Errors state the cause. */
 export async function download(source: string, options: DownloadOptions): Promise<RemoteFile> {
   const url = parse(source);
   const checksum = takeChecksum(url);
@@ -44,7 +47,7 @@ export async function download(source: string, options: DownloadOptions): Promis
     return { text: new TextDecoder('utf-8', { fatal: true }).decode(bytes), name };
   } catch (error) {
     if (timeout.aborted)
-      throw new Error(`no complete answer within ${(options.timeoutMs ?? downloadTimeoutMs) / 1000} s`, {
+      throw new Error(`no complete response within ${(options.timeoutMs ?? downloadTimeoutMs) / 1000} s`, {
         cause: error,
       });
     if (error instanceof TypeError) throw new Error('it is not valid UTF-8', { cause: error });
@@ -52,10 +55,10 @@ export async function download(source: string, options: DownloadOptions): Promis
   }
 }
 
-/** The path that a `file://` source names; undefined for others. */
+/** Returns the path of a `file://` URL, or undefined for other sources. */
 export function localPath(source: string): string | undefined {
   if (!/^file:\/\//i.test(source)) return undefined;
-  if (!URL.canParse(source)) throw new Error('it is no valid URL');
+  if (!URL.canParse(source)) throw new Error('it is not a valid URL');
   return fileURLToPath(source);
 }
 
@@ -64,7 +67,7 @@ function parse(source: string): URL {
   const plain = forced === 'http' || forced === 'https' ? source.replace(/^[a-z0-9]+::/i, '') : source;
   if (forced !== undefined && plain === source)
     throw new Error(`sources of kind "${forced}::" are not supported: use http, https or a path`);
-  if (!URL.canParse(plain)) throw new Error('it is no URL that could be asked: use http, https or a path');
+  if (!URL.canParse(plain)) throw new Error('it is not a supported URL: use http, https or a path');
   const url = new URL(plain);
   if (url.protocol !== 'http:' && url.protocol !== 'https:')
     throw new Error(`sources of kind "${url.protocol}//" are not supported: use http, https or a path`);
@@ -78,7 +81,7 @@ interface Checksum {
   readonly hex: string;
 }
 
-/** `?checksum=sha256:…` is meant for us, and not for the server. */
+/** Removes and parses the `checksum` query parameter, which must not be sent to the server. */
 function takeChecksum(url: URL): Checksum | undefined {
   const given = url.searchParams.get('checksum');
   if (given === null) return undefined;
@@ -88,7 +91,7 @@ function takeChecksum(url: URL): Checksum | undefined {
   const hex = (match?.[2] ?? '').toLowerCase();
   const kind = match?.[1]?.toLowerCase() ?? byLength[hex.length];
   if (kind === undefined || byLength[hex.length] !== kind)
-    throw new Error(`the checksum ${JSON.stringify(given)} is not understood: give sha256:<hex>`);
+    throw new Error(`the checksum ${JSON.stringify(given)} is invalid: use sha256:<hex>`);
   return { kind, hex };
 }
 
@@ -113,15 +116,15 @@ async function get(url: URL, options: DownloadOptions, redirects: number): Promi
     response.destroy();
     if (redirects === maxRedirects) throw new Error(`more than ${maxRedirects} redirects`);
     if (!URL.canParse(location, url.href))
-      throw new Error(`it leads to ${JSON.stringify(location)}, which is no URL`);
+      throw new Error(`it redirects to ${JSON.stringify(location)}, which is not a valid URL`);
     const next = new URL(location, url.href);
     if (next.protocol !== url.protocol && next.protocol !== 'https:')
-      throw new Error(`it leads to ${next.origin}, which is not safer`);
+      throw new Error(`it redirects to ${next.origin}, which is not secure`);
     return get(next, options, redirects + 1);
   }
   if (status !== 200) {
     response.destroy();
-    throw new Error(`the server answers ${status}`);
+    throw new Error(`the server returned status ${status}`);
   }
   const { maxBytes } = options;
   return readBody(response, { maxBytes, error: () => new Error(`it is larger than ${maxBytes} bytes`) });

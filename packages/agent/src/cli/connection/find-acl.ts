@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Ids of access control as people have them: tables and the audit log show the beginning.
+// Resolves ID prefixes of ACL objects, as shown in tables and the audit log.
 
 import { ApiError, routes } from '@serai/api';
 import type { Api } from './api.ts';
@@ -7,7 +7,7 @@ import { findByPrefix } from './find.ts';
 
 const wholeId = /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/i;
 
-/** The accessor ID that begins so. Who may not list tokens finds his own. */
+/** Resolves a prefix to a token's accessor ID. A caller that cannot list tokens can still match its own. */
 export async function tokenId({ client }: Api, given: string): Promise<string> {
   if (wholeId.test(given)) return given;
   const list = async (prefix: string) => {
@@ -30,6 +30,7 @@ export async function tokenId({ client }: Api, given: string): Promise<string> {
   return found.ID;
 }
 
+/** Resolves an ID prefix to the ID of an ACL role. */
 export async function roleId({ client }: Api, given: string): Promise<string> {
   if (wholeId.test(given)) return given;
   const found = await findByPrefix({
@@ -42,6 +43,7 @@ export async function roleId({ client }: Api, given: string): Promise<string> {
   return found.ID;
 }
 
+/** Resolves an ID prefix to the ID of a binding rule. */
 export async function bindingRuleId({ client }: Api, given: string): Promise<string> {
   if (wholeId.test(given)) return given;
   const found = await findByPrefix({

@@ -45,7 +45,7 @@ test('several matches are listed', async () => {
 test('what can not be an id is refused before the agent is asked', async () => {
   const transport = new FakeTransport();
   await assert.rejects(async () => findNode(api(transport), 'a'), /at least two characters/);
-  await assert.rejects(async () => findNode(api(transport), 'web'), /"web" is no node id/);
+  await assert.rejects(async () => findNode(api(transport), 'web'), /"web" is not a valid node ID/);
   assert.equal(transport.requests.length, 0);
 });
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Finding an object by the beginning of its id, as users type it.
+// Finds objects by ID prefix.
 
 import {
   type AllocListStub,
@@ -15,10 +15,10 @@ import { shortId } from '../output/format.ts';
 import { formatList } from '../output/ui.ts';
 import type { Api } from './api.ts';
 
-/** Shortest beginning of an id that is accepted. */
+/** Minimum length of an ID prefix. */
 const minPrefixLength = 2;
 
-/** The beginning of an id as the API wants it: an even number of digits. */
+/** Truncates an ID prefix to an even number of hex digits, as the API requires. */
 export function evenPrefix(id: string): string {
   return id.replaceAll('-', '').length % 2 === 0 ? id : id.slice(0, -1);
 }
@@ -26,19 +26,20 @@ export function evenPrefix(id: string): string {
 function idPrefix(given: string, what: string): string {
   const id = given.toLowerCase();
   if (id.length < minPrefixLength) throw new UsageError(`the ${what} id must have at least two characters`);
-  if (!/^[0-9a-f-]+$/.test(id)) throw new UsageError(`${JSON.stringify(given)} is no ${what} id`);
+  if (!/^[0-9a-f-]+$/.test(id)) throw new UsageError(`${JSON.stringify(given)} is not a valid ${what} ID`);
   return evenPrefix(id);
 }
 
 interface Search<T> {
   readonly what: string;
   readonly given: string;
-  /** objects whose id begins with the prefix */
+  /** Lists the objects whose ID starts with the prefix. */
   readonly find: (prefix: string) => Promise<readonly T[] | null>;
   readonly columns: readonly string[];
   readonly row: (item: T) => readonly string[];
 }
 
+/** Finds the one object whose ID starts with a prefix. Throws if none matches, or with a table if several do. */
 export async function findByPrefix<T extends { readonly ID: string }>(search: Search<T>): Promise<T> {
   const { what, given } = search;
   const all = (await search.find(idPrefix(given, what))) ?? [];
@@ -50,11 +51,12 @@ export async function findByPrefix<T extends { readonly ID: string }>(search: Se
   throw new Error(`Prefix matched multiple ${what}s\n\n${table}`);
 }
 
-/** All namespaces when the user named none: an id is enough to find its object. */
+/** Returns the selected namespace, or `*` if the user selected none, since IDs are unique across namespaces. */
 function anyNamespace(api: Api): string {
   return api.namespaceGiven ? api.namespace : '*';
 }
 
+/** Finds a node by unique ID prefix. */
 export function findNode(api: Api, given: string): Promise<NodeListStub> {
   return findByPrefix<NodeListStub>({
     what: 'node',
@@ -65,6 +67,7 @@ export function findNode(api: Api, given: string): Promise<NodeListStub> {
   });
 }
 
+/** Finds an allocation by unique ID prefix. */
 export function findAlloc(api: Api, given: string): Promise<AllocListStub> {
   const namespace = anyNamespace(api);
   return findByPrefix<AllocListStub>({
@@ -82,6 +85,7 @@ export function findAlloc(api: Api, given: string): Promise<AllocListStub> {
   });
 }
 
+/** Finds an evaluation by unique ID prefix. */
 export function findEval(api: Api, given: string): Promise<Evaluation> {
   const namespace = anyNamespace(api);
   return findByPrefix<Evaluation>({
@@ -93,6 +97,7 @@ export function findEval(api: Api, given: string): Promise<Evaluation> {
   });
 }
 
+/** Finds a deployment by unique ID prefix. */
 export function findDeployment(api: Api, given: string): Promise<Deployment> {
   const namespace = anyNamespace(api);
   return findByPrefix<Deployment>({
@@ -104,7 +109,7 @@ export function findDeployment(api: Api, given: string): Promise<Deployment> {
   });
 }
 
-/** A job by its id or the beginning of it; an exact match wins, whatever its kind. */
+/** Finds a job by ID or unique prefix. An exact match wins; `ofKind` filters only prefix matches. */
 export async function findJob(
   api: Api,
   given: string,
@@ -122,7 +127,7 @@ export async function findJob(
   throw new Error(`Prefix matched multiple jobs\n\n${table}`);
 }
 
-/** What requests about a job that was found need. */
+/** Returns the path parameter and namespace for API requests about a job. */
 export function jobTarget(
   api: Api,
   job: JobListStub,
@@ -130,7 +135,7 @@ export function jobTarget(
   return { params: { id: job.ID }, options: { namespace: job.Namespace ?? api.namespace } };
 }
 
-/** Undefined instead of an error when the agent says that there is no such thing. */
+/** Awaits an API call and returns undefined if it fails with 404. */
 export async function orMissing<T>(answer: Promise<T>): Promise<T | undefined> {
   try {
     return await answer;

@@ -11,21 +11,23 @@ import { tlsReason } from './tls-reason.ts';
  */
 export const maxAnswerBytes = 256 * 1024 * 1024;
 
-/** What `-ca-cert`, `-client-cert`, … come down to. */
+/** TLS options of the HTTP transport, loaded from `-ca-cert`, `-client-cert` and related flags. */
 export type TransportTls = HttpTls;
 
-export interface NodeTransportOptions {
-  /** `http://host:port`, `https://host:port`, or `unix:///path/to/socket`; a path is put before each request's. */
+interface NodeTransportOptions {
+  /**
+   * `http://host:port`, `https://host:port` or `unix:///path/to/socket`. A URL path prefixes every request's path.
+   */
   readonly address: string;
-  /** `user:password` for a proxy before the agent (NOMAD_HTTP_AUTH) */
+  /** `user:password` for a reverse proxy in front of the agent (NOMAD_HTTP_AUTH). */
   readonly httpAuth?: string;
   /** Read when the first request needs it. */
   readonly tls?: () => Promise<TransportTls>;
-  /** for a connection, before TLS; undefined: as long as the system tries, some minutes */
+  /** Timeout of the TCP connect. Undefined uses the system's, which can be minutes. */
   readonly connectTimeoutMs?: number;
-  /** -ca-cert, for messages */
+  /** Path of the CA file, for error messages. */
   readonly caFile?: string;
-  /** file that the address was taken from, for messages */
+  /** The file that supplied the address, for error messages. */
   readonly source?: string;
 }
 
@@ -37,6 +39,7 @@ interface Target {
   readonly prefix: string;
 }
 
+/** The API client's HTTP transport for Node.js. It pools connections and explains connection errors. */
 export class NodeTransport {
   readonly #address: string;
   readonly #source: string | undefined;
@@ -59,10 +62,10 @@ export class NodeTransport {
       : {};
   }
 
-  /** Bound, so that it can be handed over as it is. */
+  /** Sends a request. It is bound, so that it can be passed as a function. */
   readonly send: ApiTransport = (request) => this.#send(request);
 
-  /** Ends all connections. */
+  /** Closes all connections. */
   close(): void {
     void this.#pool?.then(
       (pool) => pool.close(),
@@ -72,7 +75,7 @@ export class NodeTransport {
 
   async #makePool(): Promise<HttpPool> {
     if (!this.#target.secure) return new HttpPool();
-    // No session is resumed: of a resumed one Node does not check the name again.
+    // Session resumption is disabled, because Node does not verify the server name of a resumed session.
     return new HttpPool({ maxCachedSessions: 0, ...(await this.#tls()) });
   }
 
@@ -111,7 +114,7 @@ const reasons: Readonly<Record<string, string>> = {
   EACCES: 'permission denied',
   ENOTFOUND: 'unknown host',
   EAI_AGAIN: 'the host name cannot be resolved now',
-  ETIMEDOUT: 'no answer from this host',
+  ETIMEDOUT: 'connection timed out',
   EHOSTUNREACH: 'no route to this host',
 };
 
@@ -155,7 +158,8 @@ class NodeResponse implements ApiResponse {
   }
 
   async text(): Promise<string> {
-    const error = (): AppError => new AppError('limit', `the answer is larger than ${maxAnswerBytes} bytes`);
+    const error = (): AppError =>
+      new AppError('limit', `the response is larger than ${maxAnswerBytes} bytes`);
     return (await readBody(this.chunks(), { maxBytes: maxAnswerBytes, error })).toString('utf8');
   }
 
@@ -165,7 +169,9 @@ class NodeResponse implements ApiResponse {
     } catch (error) {
       if (error instanceof Error && error.name === 'AbortError')
         throw new AppError('canceled', 'request canceled', { cause: error });
-      throw new AppError('unavailable', 'the connection ended in the middle of the answer', { cause: error });
+      throw new AppError('unavailable', 'the connection closed in the middle of the response', {
+        cause: error,
+      });
     }
   }
 

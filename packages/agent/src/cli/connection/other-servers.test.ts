@@ -52,7 +52,7 @@ test('a command learns of the other servers, and a later one turns to them', asy
   assert.equal(await (await send(get)).text(), third);
   assert.equal(await (await send(get)).text(), third, 'and stays there');
   assert.equal(asked.splice(0).length, 4);
-  assert.match(ui.err, /10\.0\.0\.1:4646 can not be reached: asking https:\/\/10\.0\.0\.2:4646/);
+  assert.match(ui.err, /10\.0\.0\.1:4646 is unreachable: trying https:\/\/10\.0\.0\.2:4646/);
 
   // A body that can be read only once is not lost on a server that is gone.
   const body = (async function* () {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// A cluster of several servers is there as long as most of them are: when the server of the saved context can't be reached
-// at all, nothing was done, and another one is asked.
+// Fails over to other servers when the server of the saved context is unreachable. This is safe because no part of
+// the request was sent.
 
 import type { ApiRequest, ApiTransport } from '@serai/api';
 import { AppError } from '#base';
@@ -8,9 +8,12 @@ import type { CommandContext } from '../command.ts';
 import { isStale, othersOf, readServers, writeServers } from '../context/known-servers.ts';
 import type { SavedContext } from '../context/saved-context.ts';
 
-/** How a server fails that was not reached: no part of the request has arrived. */
+/** Error codes that mean that no part of the request reached the server. */
 const unreached = new Set(['ECONNREFUSED', 'EHOSTUNREACH', 'ENETUNREACH', 'ETIMEDOUT']);
 
+/**
+ * Returns a transport that fails over to the other known servers, and refreshes their cached list when it is stale.
+ */
 export function withOtherServers(
   saved: Pick<SavedContext, 'address' | 'directory'>,
   to: (address: string) => ApiTransport,
@@ -26,7 +29,7 @@ export function withOtherServers(
       const others = othersOf(saved.address, await peers(send));
       await writeServers(saved.directory, { others, atMs: clock.nowMs() });
     } catch {
-      // The next command asks again; this one has what it wanted.
+      // Best effort: the next command tries again.
     }
   };
   const ask: ApiTransport = async (request) => {
@@ -39,20 +42,20 @@ export function withOtherServers(
         const [gone, next] = addresses;
         if (next === undefined || !wasNotReached(error)) throw error;
         addresses = addresses.slice(1);
-        ui.warn(`==> ${gone} can not be reached: asking ${next}`);
+        ui.warn(`==> ${gone} is unreachable: trying ${next}`);
         send = to(next);
       }
     }
   };
   return async (request) => {
-    // What can be read only once goes to a server that has just answered.
+    // A streamed body cannot be resent, so find a reachable server first.
     if (!isRepeatable(request))
       (await ask({ method: 'GET', path: '/v1/status/leader', headers: {} })).close();
     return await ask(request);
   };
 }
 
-/** Whoever asks for the members wants to know who is there now. */
+/** A request for the member list also refreshes the cached servers. */
 const membersPath = '/v1/agent/members';
 
 async function peers(send: ApiTransport): Promise<readonly string[]> {

@@ -33,7 +33,7 @@ test('a request is sent again after as long as the agent says, and the user is t
   const { send, waits, ui } = setup(() => answers.shift() ?? {});
   assert.equal(await send(get), 200);
   assert.deepEqual(waits, [3000, 1000]);
-  assert.equal(ui.err, 'The limit of requests is reached: trying again in 3 s\n');
+  assert.equal(ui.err, 'Rate limit reached: retrying in 3 s\n');
 });
 
 test('it is given up after some attempts', async () => {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// An agent whose limit of requests is reached says how long to wait. Commands do so, instead of failing.
+// Retries rate-limited requests after the delay in their Retry-After header.
 
 import type { ApiRequest, ApiResponse, ApiTransport } from '@serai/api';
 import type { CommandContext } from '../command.ts';
@@ -12,7 +12,7 @@ export const maxBusyRetries = 5;
  */
 export const maxBusyWaitMs = 60_000;
 
-/** Sends a request again when the agent says when; one whose body can be read only once is not. */
+/** Wraps a transport to retry 429 responses after their Retry-After delay. Streamed bodies are not retried. */
 export function patient(
   send: ApiTransport,
   { clock, signal, ui }: Pick<CommandContext, 'clock' | 'signal' | 'ui'>,
@@ -23,7 +23,7 @@ export function patient(
       const waitMs = attempt < maxBusyRetries ? askedWaitMs(request, response) : undefined;
       if (waitMs === undefined) return response;
       response.close();
-      if (attempt === 0) ui.warn(`The limit of requests is reached: trying again in ${waitMs / 1000} s`);
+      if (attempt === 0) ui.warn(`Rate limit reached: retrying in ${waitMs / 1000} s`);
       await clock.sleep(waitMs, signal);
     }
   };

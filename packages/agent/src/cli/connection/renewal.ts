@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: MPL-2.0
-// The context's certificate is renewed by whatever command comes past half of its life, over the old one. One that has
-// expired is replaced with the help of the agent's own certificate, where the command runs on its machine and may read it.
+// Renews the certificate of the saved CLI context. Any command renews it after half of its lifetime, authenticating
+// with the old one. An expired one is replaced using the agent's own certificate, if the command can read that.
 
 import { X509Certificate } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { hostname, userInfo } from 'node:os';
+import { hasApiReason } from '@serai/api';
 import { AppError, type Clock, Secret } from '#base';
 import { issuedFiles } from '#bootstrap';
 import { keyPem, newKey, peerIdentity, readPrivateKey } from '#pki';
@@ -16,7 +17,7 @@ import { whileTrustChanges } from './changing-trust.ts';
 import { NodeTransport } from './node-transport.ts';
 import { transportTls } from './tls-files.ts';
 
-/** Milliseconds of life left below which a failed renewal is told on the terminal. */
+/** Remaining lifetime in milliseconds below which a failed renewal prints a warning. */
 const tellBelowMs = 6 * 3_600_000;
 /**
  * Maximum length in characters of the `user.host` label of a CLI certificate. Longer labels are truncated, leaving
@@ -29,6 +30,9 @@ const maxLabelLength = 100;
  */
 const maxLabels = 50;
 
+/**
+ * Renews the saved context's client certificate, or replaces it if it has expired. Throws only in the latter case.
+ */
 export async function renewContext(
   saved: SavedContext,
   { clock, ui }: { readonly clock: Clock; readonly ui: Pick<Ui, 'warn'> },
@@ -42,7 +46,7 @@ export async function renewContext(
     if (leftMs <= 0) {
       throw new AppError(
         'denied',
-        `the certificate of ${where} has expired and could not be replaced: ${message}; "serai up" on the server's machine makes a new one`,
+        `the certificate of ${where} has expired and could not be replaced: ${message}; "serai up" on the server's machine issues a new one`,
       );
     }
     if (leftMs < tellBelowMs)
@@ -50,7 +54,7 @@ export async function renewContext(
   }
 }
 
-/** Over its own certificate, with the same key. */
+/** Renews the certificate with the same key, authenticating with the current certificate. */
 async function renewOver(saved: SavedContext, clock: Clock): Promise<void> {
   const { address, serverName, caCert, clientCert, clientKey } = saved;
   const transport = new NodeTransport({
@@ -72,7 +76,7 @@ async function renewOver(saved: SavedContext, clock: Clock): Promise<void> {
   }
 }
 
-/** A new key and certificate, asked for with the certificate of the server on this machine. */
+/** Saves a CLI context with a new key and certificate, requested with the certificate of the local server. */
 export async function saveContext(
   context: Pick<SavedContext, 'directory' | 'address' | 'region' | 'serverName' | 'dataDir' | 'token'>,
 ): Promise<SavedContext> {
@@ -89,7 +93,7 @@ export async function saveContext(
   }
 }
 
-/** In place of what works only once the agent was reached with it. @throws AppError when it was not */
+/** Writes the context after verifying that the agent accepts the new certificate. @throws AppError otherwise */
 async function writeProven(
   context: Parameters<typeof writeContext>[0],
   { issued, key }: { readonly issued: CliCertificate; readonly key: Secret },
@@ -112,21 +116,24 @@ async function writeProven(
 }
 
 /**
- * Under the usual label, or where that was revoked, as after the theft of a copy, with a number: whoever may use the
- * server's own certificate begins anew. Always the first that is free, so that no certificates pile up.
+ * Requests a certificate under the default label. If that label was revoked (for example, after a theft), appends a
+ * number. It always takes the first usable label, so that certificates do not accumulate.
  */
 async function underFreeLabel(request: (label: string) => Promise<CliCertificate>): Promise<CliCertificate> {
   for (let number = 1; ; number++) {
     try {
       return await request(number === 1 ? usualLabel() : `${usualLabel()}.${number}`);
     } catch (error) {
-      const revoked = /was revoked; use another label/.test(AppError.from(error).message);
+      const revoked = hasApiReason(error, 'label-revoked');
       if (!revoked || number === maxLabels) throw error;
     }
   }
 }
 
-/** Who uses the certificate, for the list of certificates; in the letters that an identity may have. */
+/**
+ * Returns `user.host`, which identifies the certificate in listings, limited to the characters valid in an
+ * identity.
+ */
 function usualLabel(): string {
   return `${userName()}.${hostname()}`.replaceAll(/[^A-Za-z0-9_.-]/g, '-').slice(0, maxLabelLength);
 }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Flags of every command that talks to an agent, and what they mean together with the environment.
+// Connection flags of commands that call the API, and how they combine with the environment and the saved context.
 
 import { AppError } from '#base';
 import { readServers } from '../context/known-servers.ts';
@@ -7,65 +7,66 @@ import { readContext, type SavedContext } from '../context/saved-context.ts';
 import { type FlagSpecs, type Flags, goBool } from '../flags.ts';
 import { isSamePortHere } from './this-machine.ts';
 
+/** The "General Options" of every command that calls the API: address, region, namespace, token, TLS and color. */
 export const apiFlags: FlagSpecs = {
   address: {
     kind: 'text',
     hint: 'addr',
-    help: 'Address of the agent. Default: NOMAD_ADDR, else the cluster that "serai up" saved, else http://127.0.0.1:4646.',
+    help: 'Address of the agent. Default: NOMAD_ADDR, then the context saved by "serai up", then http://127.0.0.1:4646.',
   },
   region: {
     kind: 'text',
     hint: 'region',
-    help: 'Region to send the request to. Default: NOMAD_REGION, else the agent’s own.',
+    help: "Region to send the request to. Default: NOMAD_REGION, then the agent's region.",
   },
   namespace: {
     kind: 'text',
     hint: 'namespace',
-    help: 'Namespace of the objects. Default: NOMAD_NAMESPACE, else "default".',
+    help: 'Target namespace. Default: NOMAD_NAMESPACE, then "default".',
   },
   token: {
     kind: 'text',
     hint: 'token',
-    help: 'Secret ID of an ACL token. Default: NOMAD_TOKEN, else that of the saved cluster.',
+    help: 'Secret ID of an ACL token. Default: NOMAD_TOKEN, then the token of the saved context.',
   },
   'ca-cert': {
     kind: 'text',
     hint: 'path',
-    help: 'PEM file with the CAs that may have signed the agent’s certificate. Default: NOMAD_CACERT.',
+    help: 'PEM file with the CA certificates used to verify the agent. Default: NOMAD_CACERT.',
   },
   'ca-path': {
     kind: 'text',
     hint: 'path',
-    help: 'Directory of such files; -ca-cert wins. Default: NOMAD_CAPATH.',
+    help: 'Directory of PEM CA certificates. -ca-cert takes precedence. Default: NOMAD_CAPATH.',
   },
   'client-cert': {
     kind: 'text',
     hint: 'path',
-    help: 'PEM file with the certificate to show to an agent that asks for one. Default: NOMAD_CLIENT_CERT.',
+    help: 'PEM client certificate for mTLS. Default: NOMAD_CLIENT_CERT.',
   },
   'client-key': {
     kind: 'text',
     hint: 'path',
-    help: 'PEM file with its private key, not encrypted. Default: NOMAD_CLIENT_KEY.',
+    help: 'Unencrypted PEM private key of the client certificate. Default: NOMAD_CLIENT_KEY.',
   },
   'tls-server-name': {
     kind: 'text',
     hint: 'name',
-    help: 'Name that the agent’s certificate must have, instead of the host in the address. Default: NOMAD_TLS_SERVER_NAME.',
+    help: "Server name to verify in the agent's certificate, instead of the host in the address. Default: NOMAD_TLS_SERVER_NAME.",
   },
   'tls-skip-verify': {
     kind: 'bool',
     alias: 'insecure',
-    help: 'Do not verify the agent’s certificate: whoever answers gets the token. Also NOMAD_SKIP_VERIFY.',
+    help: "Do not verify the agent's certificate. Insecure: an impostor would receive your token. Also set by NOMAD_SKIP_VERIFY.",
   },
-  'no-color': { kind: 'bool', help: 'No colours. Also NOMAD_CLI_NO_COLOR or NO_COLOR.' },
+  'no-color': { kind: 'bool', help: 'Disable colored output. Also set by NOMAD_CLI_NO_COLOR or NO_COLOR.' },
   'force-color': {
     kind: 'bool',
-    help: 'Colours also when the output is no terminal. Also NOMAD_CLI_FORCE_COLOR.',
+    help: 'Use colored output even when it is not a terminal. Also set by NOMAD_CLI_FORCE_COLOR.',
   },
 };
 
-/** What HTTPS needs; '' : not given. */
+/** The CLI's TLS settings: certificate paths and verification options. An empty string means unset. */
 export interface TlsSettings {
   readonly caCert: string;
   readonly caPath: string;
@@ -75,26 +76,27 @@ export interface TlsSettings {
   readonly skipVerify: boolean;
 }
 
+/** How the CLI connects to an agent, resolved from flags, environment variables and the saved context. */
 export interface ApiSettings {
   /** URL without a trailing slash */
   readonly address: string;
-  /** it was not asked for: another server of the saved cluster does as well */
+  /** True if the user set no address, so requests may fail over to another server of the saved cluster. */
   readonly anyServer: boolean;
   readonly region: string;
   readonly namespace: string;
   readonly token: string;
-  /** `user:password` for a proxy before the agent; '' : none */
+  /** `user:password` for a reverse proxy in front of the agent, or ''. */
   readonly httpAuth: string;
   readonly tls: TlsSettings;
-  /** that address and certificates were taken from */
+  /** The saved context that supplied the address and certificates, if any. */
   readonly saved?: SavedContext;
 }
 
 export type Environment = Readonly<Record<string, string | undefined>>;
 
 /**
- * Flags win over the environment, both over the context that "serai up" saved. The context counts only for its own
- * address: its CA and certificate say nothing about another cluster.
+ * Resolves the connection settings. Flags override the environment, and both override the context saved by "serai
+ * up". The context applies only to its own cluster's addresses.
  */
 export function apiSettings(
   flags: Flags,
@@ -135,7 +137,9 @@ function url(address: string): string {
   return /^[a-z]+:\/\//.test(text) ? text : `http://${text}`;
 }
 
-/** Who names an agent on this machine without TLS need not have a sound context. */
+/**
+ * Returns the saved context if it applies to the address. It is not read for plain HTTP, so it may be corrupt then.
+ */
 function contextFor(
   asked: string | undefined,
   read: () => SavedContext | undefined,
@@ -152,7 +156,7 @@ function contextFor(
   return isOurs ? saved : undefined;
 }
 
-/** A certificate and its key belong together, and so do a CA and the name that it vouches for. */
+/** Fills unset TLS settings from the saved context, in pairs: certificate with key, and CA with server name. */
 function completed(tls: TlsSettings, saved: SavedContext): TlsSettings {
   const ownCa = tls.caCert !== '' || tls.caPath !== '';
   const ownCertificate = tls.clientCert !== '' || tls.clientKey !== '';
@@ -164,7 +168,7 @@ function completed(tls: TlsSettings, saved: SavedContext): TlsSettings {
   };
 }
 
-/** A word that is no boolean is an error: read as false it would surprise, read as true it would be unsafe. */
+/** Parses NOMAD_SKIP_VERIFY. An invalid value is an error: false would be surprising, and true would be unsafe. */
 function truth(value: string | undefined): boolean {
   if (value === undefined || value === '') return false;
   const known = goBool(value);

@@ -1,13 +1,14 @@
 // SPDX-License-Identifier: MPL-2.0
-// A stream that an agent ends because of the token looks like any other end: its head has long been sent.
+// Detects streams that the agent closed because the token became invalid. The headers are long sent by then, so it
+// looks like a normal end.
 
 import { ApiError, type ApiResponse } from '@serai/api';
 import type { CommandContext } from '../command.ts';
 import { CommandFailure } from '../failure.ts';
 
 /**
- * After the end of a stream that was followed: asks for the same once more, and when that is refused, this is the reason.
- * @throws CommandFailure with the refusal
+ * Repeats the request of a stream that has ended, to find out whether the token was the cause. @throws
+ * CommandFailure if the request is now denied
  */
 export async function checkStreamEnd(
   { signal }: Pick<CommandContext, 'signal'>,
@@ -17,7 +18,7 @@ export async function checkStreamEnd(
   try {
     (await askAgain()).close();
   } catch (error) {
-    // What was followed may be gone, or the agent: that is an end, too.
+    // Other errors count as a normal end: the object or the agent may be gone.
     if (error instanceof ApiError && (error.status === 401 || error.status === 403))
       throw new CommandFailure('The agent ended the stream', error);
   }

@@ -1,16 +1,17 @@
 // SPDX-License-Identifier: MPL-2.0
-// Whether two addresses are the same port of this machine: `localhost`, `127.0.0.1`, its own name and addresses.
+// Compares URLs that may refer to this machine by different names: `localhost`, `127.0.0.1`, its host name or
+// addresses.
 
 import { hostname, networkInterfaces } from 'node:os';
 
-/** Names and addresses of this machine, as they stand in URLs. */
+/** Returns this machine's names and addresses in URL host form. */
 function ownHosts(): ReadonlySet<string> {
   const addresses = Object.values(networkInterfaces()).flatMap((each) => each ?? []);
   const hosts = addresses.map(({ address, family }) => (family === 'IPv6' ? `[${address}]` : address));
   return new Set(['localhost', hostname().toLowerCase(), ...hosts]);
 }
 
-/** @param a @param b URLs */
+/** Whether two URLs refer to the same protocol and port on this machine. */
 export function isSamePortHere(a: string, b: string, own: () => ReadonlySet<string> = ownHosts): boolean {
   if (!URL.canParse(a) || !URL.canParse(b)) return false;
   const [first, second] = [new URL(a), new URL(b)];

@@ -86,11 +86,11 @@ test('a wrong name is told with the names there are and two ways out', () => {
   });
   assert.equal(
     tlsReason(error, true, 'my-ca.pem'),
-    'x509: certificate is valid for server.eu.nomad, localhost, 127.0.0.1, not 10.0.0.5; use -tls-server-name server.eu.nomad, or make a certificate with this name: serai tls cert create -server -additional-ipaddress 10.0.0.5 -ca my-ca.pem',
+    'x509: certificate is valid for server.eu.nomad, localhost, 127.0.0.1, not 10.0.0.5; use -tls-server-name server.eu.nomad, or create a certificate with this name: serai tls cert create -server -additional-ipaddress 10.0.0.5 -ca my-ca.pem',
   );
   assert.match(
     tlsReason({ ...error, cert: undefined, host: 'nomad.example' } as never, true) ?? '',
-    /valid for no names, not nomad\.example; make a certificate .* -additional-dnsname nomad\.example/,
+    /valid for no names, not nomad\.example; create a certificate .* -additional-dnsname nomad\.example/,
   );
 });
 
@@ -99,7 +99,7 @@ test('a closed connection is blamed on the certificate only where one is shown',
   const asked = Object.assign(new Error('x'), { code: 'ERR_SSL_TLSV13_ALERT_CERTIFICATE_REQUIRED' });
   assert.match(
     tlsReason(asked, true, 'my-ca.pem') ?? '',
-    /make one with: serai tls cert create -cli -ca my-ca\.pem$/,
+    /create one with: serai tls cert create -cli -ca my-ca\.pem$/,
   );
   assert.match(tlsReason(reset, true) ?? '', /may not accept this client certificate/);
   assert.doesNotMatch(tlsReason(reset, false) ?? '', /certificate/);

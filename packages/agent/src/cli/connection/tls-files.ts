@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The files behind -ca-cert, -ca-path, -client-cert and -client-key.
+// Loads the files named by -ca-cert, -ca-path, -client-cert and -client-key.
 
 import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -11,7 +11,10 @@ import type { TlsSettings } from './settings.ts';
 /** Maximum number of certificate files in the `-ca-path` directory. More are rejected as a mistake. */
 const maxCaFiles = 1_000;
 
-/** @throws AppError `invalid` that names the file and what is wrong with it. */
+/**
+ * Loads the TLS files into options for the HTTP transport. @throws AppError `invalid` naming the file and its
+ * problem
+ */
 export async function transportTls(settings: TlsSettings): Promise<TransportTls> {
   const ca = await authorities(settings);
   const own = await ownCertificate(settings);
@@ -23,7 +26,7 @@ export async function transportTls(settings: TlsSettings): Promise<TransportTls>
   };
 }
 
-/** undefined: those that Node trusts. */
+/** Returns the CA certificates as PEM, or undefined to use Node's default trust store. */
 async function authorities({ caCert, caPath }: TlsSettings): Promise<string | undefined> {
   if (caCert !== '') return await certificates(caCert, '-ca-cert');
   if (caPath === '') return undefined;

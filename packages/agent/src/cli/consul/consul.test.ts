@@ -85,7 +85,7 @@ test('what needs a mesh says what to use instead, whatever follows it', async ()
   for (const line of lines) {
     const { code, ui, requests } = await run(line.split(' '));
     assert.deepEqual([code, ui.out, requests.length], [1, '', 0]);
-    assert.match(ui.err, /^There is no "consul \w+": .*(: "serai |"consul |NOMAD-ADMIN)/);
+    assert.match(ui.err, /^"consul \w+" is not supported: .*(: "serai |"consul |NOMAD-ADMIN)/);
   }
 });
 

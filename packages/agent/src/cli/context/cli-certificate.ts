@@ -1,11 +1,14 @@
 // SPDX-License-Identifier: MPL-2.0
-// A certificate for the command line from the region's CA. The key is made here and never leaves this machine.
+// Requests a client certificate for the CLI from the region's CA. The private key never leaves this machine.
 
 import { type KeyObject, X509Certificate } from 'node:crypto';
 import { ApiClient, type ApiTransport, routes } from '@serai/api';
 import { AppError, type Secret } from '#base';
 import { backdateMs, certificateRequest } from '#pki';
 
+/**
+ * A client certificate issued to the CLI, with its CA bundle and its renewal and expiry times (Unix milliseconds).
+ */
 export interface CliCertificate {
   readonly certificatePem: string;
   readonly caPem: string;
@@ -13,10 +16,10 @@ export interface CliCertificate {
   readonly expiresMs: number;
 }
 
-/** Share of its life after which a certificate is renewed by the next command. */
+/** Fraction of a certificate's lifetime after which the next command renews it. */
 const renewShare = 0.5;
 
-/** @param label tells people whose it is; it proves nothing */
+/** Requests a CLI certificate for `key`. `label` identifies the owner in listings and is not authenticated. */
 export async function requestCliCertificate(
   transport: ApiTransport,
   of: { readonly key: KeyObject; readonly label: string; readonly token: Secret | undefined },
@@ -25,9 +28,9 @@ export async function requestCliCertificate(
   const { Issued } = await new ApiClient(token, { transport }).value(routes.pki.cli, {
     body: { RequestPEM: await certificateRequest(of.key, 'cli'), Label: of.label, TTL: 0 },
   });
-  if (!Issued?.Bundle) throw new AppError('unavailable', 'the server has answered without a certificate');
+  if (!Issued?.Bundle) throw new AppError('unavailable', 'the server returned no certificate');
   const { validFromDate, validToDate } = new X509Certificate(Issued.CertificatePEM);
-  // It is valid some minutes before it was made, for clocks that are late.
+  // Certificates are backdated by a few minutes to tolerate clock skew.
   const issuedMs = Math.min(validFromDate.getTime() + backdateMs, validToDate.getTime());
   return {
     certificatePem: Issued.CertificatePEM,

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Other servers of the saved cluster: commands turn to them when the one they know first can't be reached. Their
-// certificates are checked against the same CA and name, so a wrong address costs nothing but a failed attempt.
+// The other servers of the saved cluster, used for failover when the primary address is unreachable. They are
+// verified against the same CA and server name, so a wrong address costs only a failed attempt.
 
 import { join } from 'node:path';
 import { writeFileAtomic } from '#base';
@@ -9,19 +9,23 @@ import { readOwn } from './saved-context.ts';
 const fileName = 'servers.json';
 /** Maximum number of server addresses that the CLI context remembers. Further ones are ignored. */
 const maxServers = 16;
-/** How long the list counts as new, in milliseconds; an empty one may have its second server any moment. */
+/** How long the list stays fresh, in milliseconds. An empty list expires sooner, as more servers may be joining. */
 const freshMs = { some: 300_000, none: 10_000 } as const;
 
+/** The failover servers cached in the CLI context. */
 export interface KnownServers {
   /** URLs of their HTTP APIs */
   readonly others: readonly string[];
-  /** when they were asked for, Unix milliseconds */
+  /** When the list was fetched, in Unix milliseconds. */
   readonly atMs: number;
 }
 
 const nobody: KnownServers = { others: [], atMs: 0 };
 
-/** A file that is missing or damaged is written anew. @throws AppError when others can write it */
+/**
+ * Reads the cached failover servers. A missing or corrupt file counts as empty. @throws AppError if others can
+ * write it
+ */
 export function readServers(directory: string): KnownServers {
   try {
     const text = readOwn(join(directory, fileName));
@@ -35,16 +39,20 @@ export function readServers(directory: string): KnownServers {
   }
 }
 
+/** Caches the failover servers in the context directory. */
 export async function writeServers(directory: string, { others, atMs }: KnownServers): Promise<void> {
   const stored = { others, at: new Date(atMs).toISOString() };
   await writeFileAtomic(join(directory, fileName), `${JSON.stringify(stored, null, 2)}\n`);
 }
 
+/** Whether the cached server list is old enough to be fetched again. */
 export function isStale({ others, atMs }: KnownServers, nowMs: number): boolean {
   return nowMs - atMs >= (others.length > 0 ? freshMs.some : freshMs.none);
 }
 
-/** HTTP APIs of the servers with these RPC addresses (`host:port`), if they have the same port as the known one. */
+/**
+ * Derives the HTTP URLs of the other servers from their RPC addresses, assuming the same HTTP port as `address`.
+ */
 export function othersOf(address: string, peers: readonly string[]): readonly string[] {
   const known = new URL(address);
   const urls = peers.map((peer) => {

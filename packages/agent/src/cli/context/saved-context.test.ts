@@ -83,12 +83,12 @@ test('a damaged context is told with its path and the way out', async (t) => {
   });
   assert.equal(parseContext(good, at).clientKey, '/abs/key.pem');
   const cases: readonly [string, RegExp][] = [
-    ['', /context\.json is no JSON: "serai up" writes it again/],
-    ['[', /is no JSON/],
-    ['null', /holds no object/],
-    ['{}', /has no text "address"/],
-    [good.replace('"ca.pem"', '7'), /has no text "ca_cert"/],
-    [good.replace('2026-01-01T00:00:00Z', 'soon'), /has no time in "renew_after"/],
+    ['', /context\.json is not valid JSON: run "serai up" to recreate it/],
+    ['[', /is not valid JSON/],
+    ['null', /is not a JSON object/],
+    ['{}', /has no string field "address"/],
+    [good.replace('"ca.pem"', '7'), /has no string field "ca_cert"/],
+    [good.replace('2026-01-01T00:00:00Z', 'soon'), /has an invalid time in "renew_after"/],
     [good + ' '.repeat(20_000), /is larger than/],
   ];
   for (const [text, message] of cases) {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// What "serai up" leaves for the commands after it: address, CA, certificate and key, in files for their owner only.
-// The context is one directory: context.json, and the PEM files that it names.
+// The CLI context that "serai up" saves for later commands: address, CA, certificate, key and token. It is one
+// directory, accessible only to its owner, with context.json and the files that it names.
 
 import { closeSync, fstatSync, openSync, readSync } from 'node:fs';
 import { isAbsolute, join, resolve } from 'node:path';
@@ -21,30 +21,31 @@ const directoryMode = 0o700;
 /** Write permission of group and others. */
 const othersWrite = 0o022;
 
+/** The saved CLI context: the address and credentials that commands use by default. */
 export interface SavedContext {
   /** absolute path of the directory */
   readonly directory: string;
   /** URL of the HTTP API */
   readonly address: string;
   readonly region: string;
-  /** name that the agent's certificate has */
+  /** Server name to verify in the agent's certificate. */
   readonly serverName: string;
   /** absolute paths of PEM files */
   readonly caCert: string;
   readonly clientCert: string;
   readonly clientKey: string;
-  /** secret of an ACL token; missing: the agent asks for none */
+  /** Secret of the ACL token, if the cluster requires one. */
   readonly token?: Secret;
-  /** absolute path of the file that holds it */
+  /** Absolute path of the token file. */
   readonly tokenFile?: string;
-  /** data directory of the agent that gave it; '' : on another machine */
+  /** Data directory of the agent that issued the certificate, or '' if it is on another machine. */
   readonly dataDir: string;
-  /** from then on a command gets a new certificate, Unix milliseconds */
+  /** Time after which the next command renews the certificate, in Unix milliseconds. */
   readonly renewAtMs: number;
   readonly expiresMs: number;
 }
 
-export interface ContextTexts {
+interface ContextTexts {
   readonly ca: string;
   readonly certificate: string;
   readonly key: Secret;
@@ -52,7 +53,7 @@ export interface ContextTexts {
 
 type Environment = Readonly<Record<string, string | undefined>>;
 
-/** Where the context lies; undefined where nothing names a home: then there is none. */
+/** Returns the directory of the CLI context, or undefined if the environment names no home directory. */
 export function contextDirectory(env: Environment): string | undefined {
   const own = env['SERAI_CONTEXT'];
   if (own) return resolve(own);
@@ -62,7 +63,7 @@ export function contextDirectory(env: Environment): string | undefined {
   return home ? join(home, '.config', 'serai') : undefined;
 }
 
-/** @throws AppError `invalid` that names the file, when it is damaged or others can write it. */
+/** Reads the saved CLI context, if any. @throws AppError `invalid` if a file is corrupt or writable by others */
 export function readContext(env: Environment): SavedContext | undefined {
   const directory = contextDirectory(env);
   if (directory === undefined) return undefined;
@@ -71,7 +72,7 @@ export function readContext(env: Environment): SavedContext | undefined {
   return text === undefined ? undefined : parseContext(text, directory);
 }
 
-/** For who replaces it: a damaged one is as good as none. */
+/** Reads the saved CLI context, treating an unreadable one as missing. For commands that replace it. */
 export function soundContext(env: Environment): SavedContext | undefined {
   try {
     return readContext(env);
@@ -80,16 +81,16 @@ export function soundContext(env: Environment): SavedContext | undefined {
   }
 }
 
-/** undefined: there is none. @throws AppError when others can write it */
+/** Reads a file of the CLI context. Returns undefined if it is missing. @throws AppError if others can write it */
 export function readOwn(path: string): string | undefined {
   let fd: number;
   try {
     fd = openSync(path, 'r');
   } catch (error) {
-    // Another user's home, as under sudo, has no context for us.
+    // Another user's home directory, as under sudo, counts as having no context.
     const { code, message } = error as NodeJS.ErrnoException;
     if (code === 'ENOENT' || code === 'ENOTDIR' || code === 'EACCES') return undefined;
-    throw new AppError('invalid', `${path} can not be read: ${message}`);
+    throw new AppError('invalid', `${path} cannot be read: ${message}`);
   }
   try {
     const { mode, size } = fstatSync(fd);
@@ -110,28 +111,29 @@ export function readOwn(path: string): string | undefined {
 function damaged(path: string, what: string): AppError {
   return new AppError(
     'invalid',
-    `${path} ${what}: "serai up" writes it again, removing it forgets the cluster`,
+    `${path} ${what}: run "serai up" to recreate it, or remove it to forget the cluster`,
   );
 }
 
+/** Parses context.json, resolving its paths against `directory` and reading the token file that it names. */
 export function parseContext(text: string, directory: string): SavedContext {
   const path = join(directory, contextFile);
   let value: unknown;
   try {
     value = JSON.parse(text);
   } catch {
-    throw damaged(path, 'is no JSON');
+    throw damaged(path, 'is not valid JSON');
   }
-  if (typeof value !== 'object' || value === null) throw damaged(path, 'holds no object');
+  if (typeof value !== 'object' || value === null) throw damaged(path, 'is not a JSON object');
   const fields = value as Readonly<Record<string, unknown>>;
   const word = (name: string): string => {
     const found = fields[name];
-    if (typeof found !== 'string') throw damaged(path, `has no text "${name}"`);
+    if (typeof found !== 'string') throw damaged(path, `has no string field "${name}"`);
     return found;
   };
   const time = (name: string): number => {
     const ms = Date.parse(word(name));
-    if (Number.isNaN(ms)) throw damaged(path, `has no time in "${name}"`);
+    if (Number.isNaN(ms)) throw damaged(path, `has an invalid time in "${name}"`);
     return ms;
   };
   const tokenFile = fields['token_file'] === undefined ? undefined : resolve(directory, word('token_file'));
@@ -151,7 +153,7 @@ export function parseContext(text: string, directory: string): SavedContext {
   };
 }
 
-/** The context in the directory of `context`, in place of what was there: PEM files first, the file that names them last. */
+/** Saves a CLI context, replacing the existing one. Writes the PEM files first and context.json last. */
 export async function writeContext(
   context: Omit<SavedContext, 'caCert' | 'clientCert' | 'clientKey' | 'tokenFile'>,
   texts: ContextTexts,

@@ -1,23 +1,24 @@
 // SPDX-License-Identifier: MPL-2.0
-// The escape character of an interactive session: at the beginning of a line, `~.` ends it and `~~` is one `~`.
+// Escape sequences of an interactive session: at the start of a line, `~.` disconnects and `~~` sends one `~`.
 
 const dot = 0x2e;
 const lineEnds = new Set([0x0a, 0x0d]);
 
-export interface Filtered {
-  /** for the program */
+interface Filtered {
+  /** Bytes to send to the remote process. */
   readonly data: Buffer;
-  /** the user wants to leave */
+  /** Whether the user typed the disconnect sequence. */
   readonly leave: boolean;
 }
 
+/** Removes SSH-style escape sequences from the input of an exec session and detects the disconnect sequence. */
 export class EscapeFilter {
   readonly #escape: number | undefined;
   #atLineStart = true;
-  /** an escape character was typed, and what it means is not known yet */
+  /** Whether the last byte was an escape character that the next byte will interpret. */
   #pending = false;
 
-  /** One character, or "none". @throws Error for anything else. */
+  /** @param escapeKey a single character, or "none". @throws Error for anything else */
   constructor(escapeKey: string) {
     if (escapeKey !== 'none' && Buffer.byteLength(escapeKey) !== 1)
       throw new Error('-e requires "none" or a single character');
@@ -31,7 +32,7 @@ export class EscapeFilter {
       if (this.#pending) {
         this.#pending = false;
         if (byte === dot) return { data: Buffer.from(out), leave: true };
-        // twice: one of them; otherwise both characters are meant
+        // A doubled escape character sends one; otherwise both characters are sent.
         if (byte !== this.#escape) out.push(this.#escape);
         this.#take(byte, out);
       } else if (byte === this.#escape && this.#atLineStart) this.#pending = true;
@@ -40,7 +41,7 @@ export class EscapeFilter {
     return { data: Buffer.from(out), leave: false };
   }
 
-  /** What is left when the input has ended. */
+  /** Returns a pending escape character once the input has ended. */
   end(): Buffer {
     return this.#pending && this.#escape !== undefined ? Buffer.of(this.#escape) : Buffer.alloc(0);
   }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// A program beside a task, with this terminal as its own: keys there, output back, its exit code at the end.
+// The CLI side of `alloc exec`: connects the local terminal to a process inside a task over a WebSocket.
 
 import type { WebSocket } from 'ws';
 import type { CommandContext } from '../command.ts';
@@ -7,20 +7,21 @@ import { EscapeFilter } from './escape-filter.ts';
 import { type LocalTerminal, processTerminal } from './local-terminal.ts';
 import { dialWebSocket, type SocketTarget, untilOpen } from './socket.ts';
 
-/** How often a quiet session says that it is there. */
+/** Interval between heartbeats that keep an idle session open, in milliseconds. */
 const heartbeatMs = 10_000;
 /**
  * Maximum number of input bytes of an exec session waiting to be sent to the agent. Beyond it, the CLI pauses reading
  * input.
  */
 const maxUnsentBytes = 256 * 1024;
-/** Exit code after Ctrl-C without a terminal of its own, as shells have it. */
+/** Exit code after Ctrl-C in a session without a TTY, following shell convention. */
 const interruptedCode = 130;
 
+/** Target and terminal options of an exec session. */
 export interface ExecOptions {
   readonly target: SocketTarget;
   readonly tty: boolean;
-  /** pass standard input on */
+  /** Whether to forward standard input. */
   readonly interactive: boolean;
   readonly escapeKey: string;
 }
@@ -32,7 +33,9 @@ interface Output {
   readonly result?: { readonly exit_code?: number };
 }
 
-/** The exit code of the program; 1 when it never ran or nobody knows. */
+/**
+ * Runs an exec session. Returns the remote process's exit code, or 1 if it never started or the code is unknown.
+ */
 export async function runExec(context: CommandContext, options: ExecOptions): Promise<number> {
   const terminal = context.terminal ?? processTerminal();
   const socket = dialWebSocket(options.target);
@@ -106,7 +109,7 @@ function tell(socket: WebSocket, message: unknown, sent: () => void = () => {}):
   if (socket.readyState === socket.OPEN) socket.send(JSON.stringify(message), sent);
 }
 
-/** Prints what comes, in order, as fast as this terminal takes it. Resolves with the exit code. */
+/** Prints the session's output in order, with backpressure. Resolves with the exit code. */
 function untilEnd({ ui, signal }: CommandContext, socket: WebSocket): Promise<number> {
   return new Promise((resolve) => {
     let code: number | undefined;
@@ -120,13 +123,15 @@ function untilEnd({ ui, signal }: CommandContext, socket: WebSocket): Promise<nu
     socket.on('message', (data) => {
       socket.pause();
       printed = printed.then(() => print(JSON.parse(String(data)) as Output));
-      // a closed output has nothing to say to; a message that is none says that the agent is no agent
+      // The output is closed or the message is malformed, so the session cannot continue.
       printed.catch(() => socket.terminate());
     });
     socket.on('close', (status, reason) => {
       const finish = (): void => {
         if (code === undefined && status !== 1000 && !signal.aborted)
-          ui.error(`failed to exec into task: ${reason.toString() || 'the connection to the agent broke'}`);
+          ui.error(
+            `failed to exec into task: ${reason.toString() || 'the connection to the agent was lost'}`,
+          );
         resolve(code ?? (signal.aborted ? interruptedCode : 1));
       };
       printed.then(finish, finish);

@@ -1,28 +1,30 @@
 // SPDX-License-Identifier: MPL-2.0
-// The terminal, or the pipes, that an interactive command runs in.
+// The terminal or pipes that an interactive command runs in.
 
 import { spawnSync } from 'node:child_process';
 import type { Readable } from 'node:stream';
 
-export interface TerminalCells {
+interface TerminalCells {
   readonly rows: number;
   readonly columns: number;
 }
 
+/** The local terminal of an exec session: its input, size and raw mode. */
 export interface LocalTerminal {
-  /** keys or piped input; not read before somebody asks */
+  /** Keyboard or piped input. It is not read until a listener is attached. */
   readonly input: Readable;
-  /** standard input and output are a terminal */
+  /** Whether both standard input and standard output are terminals. */
   readonly isTty: boolean;
   size(): TerminalCells;
-  /** Calls back when the size has changed. Returns the end of it. */
+  /** Calls `callback` when the terminal is resized. Returns a function that unsubscribes. */
   onResize(callback: () => void): () => void;
-  /** Keys come as they are typed, Ctrl-C among them, and output is shown as it is, until it is turned off. */
+  /** Switches raw mode, in which keystrokes (including Ctrl-C) and output pass through unprocessed. */
   setRaw(raw: boolean): void;
-  /** Nothing more is read: the process may end. */
+  /** Stops reading input, so that the process can exit. */
   release(): void;
 }
 
+/** Returns the terminal of the current process. */
 export function processTerminal(): LocalTerminal {
   const { stdin, stdout } = process;
   return {
@@ -36,8 +38,8 @@ export function processTerminal(): LocalTerminal {
     setRaw: (raw) => {
       if (!stdin.isTTY) return;
       stdin.setRawMode(raw);
-      // Node's raw mode still turns each line feed into a return to the first column, which full-screen programs
-      // do not mean. Turning raw mode off also takes this back. Without stty it stays as Node has it.
+      // Node's raw mode still translates LF to CRLF, which breaks full-screen applications. Leaving raw mode restores the
+      // setting. Without stty, Node's behavior remains.
       if (raw) spawnSync('stty', ['-opost'], { stdio: ['inherit', 'ignore', 'ignore'] });
     },
     release: () => {

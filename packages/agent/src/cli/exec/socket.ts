@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// A WebSocket to the agent, over the same address, token and certificates as every other request.
+// Opens a WebSocket to the agent with the same address, token and certificates as other requests.
 
 import { WebSocket } from 'ws';
 import { AppError } from '#base';
@@ -11,11 +11,12 @@ import { tlsReason } from '../connection/tls-reason.ts';
  * base64. A larger one closes the connection.
  */
 const maxMessageBytes = 1024 * 1024;
-/** How long the agent may take to answer the handshake. */
+/** Timeout of the WebSocket handshake, in milliseconds. */
 const handshakeMs = 30_000;
 
+/** Address, path and credentials of a WebSocket endpoint of the agent. */
 export interface SocketTarget {
-  /** of the agent: http, https or unix */
+  /** The agent's address: an http, https or unix URL. */
   readonly address: string;
   readonly path: string;
   readonly token: string;
@@ -23,7 +24,7 @@ export interface SocketTarget {
   readonly tls?: TransportTls | undefined;
 }
 
-/** Not open yet. */
+/** Starts connecting a WebSocket to the agent. The returned socket is not open yet. */
 export function dialWebSocket(target: SocketTarget): WebSocket {
   const { token, httpAuth, tls } = target;
   return new WebSocket(socketUrl(target.address, target.path), {
@@ -39,12 +40,13 @@ export function dialWebSocket(target: SocketTarget): WebSocket {
   });
 }
 
+/** Converts an agent address and a path to a `ws:`, `wss:` or `ws+unix:` URL. */
 export function socketUrl(address: string, path: string): string {
   if (address.startsWith('unix://')) return `ws+unix:${address.slice('unix://'.length)}:${path}`;
   return address.replace(/^http/, 'ws').replace(/(?<!\/)\/+$/, '') + path;
 }
 
-/** Resolves when it is open. @throws AppError with the agent's answer when it refuses. */
+/** Resolves when the WebSocket is open. @throws AppError with the agent's response if it rejects the handshake */
 export function untilOpen(socket: WebSocket, address: string): Promise<void> {
   return new Promise((resolve, reject) => {
     socket.once('open', () => resolve());

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Follows a deployment to its end, or to where only a person can go on.
+// Monitors a deployment until it finishes or needs manual promotion.
 
 import { type AllocListStub, type Deployment, routes } from '@serai/api';
 import type { CommandContext } from '../command.ts';
@@ -12,20 +12,21 @@ import { allocationsText } from '../sections/job.ts';
 import { taskProblems } from './task-problems.ts';
 import { Timeline } from './timeline.ts';
 
-/** Times that the deployment of a rollback is looked for before it is given up. */
+/** Number of polls for a rollback deployment before giving up. */
 const rollbackLooks = 20;
 
-/** Between two looks at the events of tasks. Milliseconds. */
+/** Interval between polls of task events, in milliseconds. */
 const tasksEveryMs = 1_000;
 
 const bodyIndent = '    ';
 
-export interface DeploymentMonitorOptions {
+interface DeploymentMonitorOptions {
   readonly verbose: boolean;
-  /** milliseconds between two looks; undefined: often at first, then less */
+  /** Poll interval in milliseconds. By default, polling is fast at first and then slows down. */
   readonly everyMs?: number;
 }
 
+/** Prints a deployment's progress until it finishes or needs manual promotion, and follows a rollback. */
 export class DeploymentMonitor {
   readonly #api: Api;
   readonly #context: CommandContext;
@@ -44,7 +45,7 @@ export class DeploymentMonitor {
     this.#timeline = new Timeline(context);
   }
 
-  /** Resolves with true when it was successful, or waits for a promotion. */
+  /** Monitors the deployment. Resolves with true if it succeeded or is waiting for promotion. */
   async follow(deploymentId: string): Promise<boolean> {
     const id = JSON.stringify(shortId(deploymentId, this.#verbose));
     this.#timeline.headline(`Monitoring deployment ${id}`);
@@ -65,7 +66,7 @@ export class DeploymentMonitor {
     });
   }
 
-  /** Healthy groups have nothing to tell. */
+  /** Refreshes the list of task problems while any group has allocations that are not healthy. */
   async #lookAtTasks(deployment: Deployment): Promise<void> {
     const { clock } = this.#context;
     const isDue = isOver(deployment) || clock.monotonicMs() >= this.#tasksAtMs;
@@ -75,7 +76,7 @@ export class DeploymentMonitor {
     this.#problems = taskProblems(await this.#allocations(deployment));
   }
 
-  /** What failed may start the deployment of an earlier version: its end does not change ours. */
+  /** Monitors the rollback that a failed deployment started, if any. Its result does not affect the exit code. */
   async #followRollback(failed: Deployment): Promise<void> {
     if (failed.Status !== 'failed' || !/rolling back/i.test(failed.StatusDescription)) return;
     for (let look = 0; look < rollbackLooks; look++) {
@@ -92,14 +93,14 @@ export class DeploymentMonitor {
     }
   }
 
-  /** In place, with the same table as `deployment status`. */
+  /** Redraws the progress in place, with the same table as `deployment status`. */
   async #draw(screen: LiveBlock, deployment: Deployment, waits: boolean): Promise<void> {
     const { ui, clock } = this.#context;
     const over = isOver(deployment) || waits;
     const id = JSON.stringify(shortId(deployment.ID, this.#verbose));
     const sign = over ? endSign(ui, deployment) : screen.spin();
     const shown = { verbose: this.#verbose, ui, nowMs: clock.nowMs() };
-    // What stays is shown in full.
+    // The final output is not truncated.
     const width = over ? Infinity : ui.width - bodyIndent.length - 1;
     const parts = [deploymentText(deployment, shown, width)];
     if (this.#verbose) parts.push(allocationsText(await this.#allocations(deployment), shown));
@@ -119,7 +120,7 @@ export class DeploymentMonitor {
     return (await this.#api.client.value(routes.deployments.allocations, of)) ?? [];
   }
 
-  /** One line for whatever changed. */
+  /** Prints one line for each change, for output that is not a terminal. */
   #print(deployment: Deployment, waits: boolean): void {
     const id = JSON.stringify(shortId(deployment.ID, this.#verbose));
     const lines = [...progress(deployment), ...this.#problems];
@@ -140,14 +141,14 @@ function endSign(ui: Ui, { Status }: Deployment): string {
 }
 
 function endText({ ID, Status }: Deployment, waits: boolean): string {
-  return waits ? `waits for its promotion: "serai deployment promote ${shortId(ID)}" goes on` : Status;
+  return waits ? `requires promotion: run "serai deployment promote ${shortId(ID)}"` : Status;
 }
 
 function isOver({ Status }: Deployment): boolean {
   return ['successful', 'failed', 'cancelled', 'blocked'].includes(Status);
 }
 
-/** Canaries that only a person may promote, and all are healthy: nothing more happens by itself. */
+/** Whether all canaries are healthy and require manual promotion. */
 function waitsForPromotion({ TaskGroups }: Deployment): boolean {
   const open = Object.values(TaskGroups ?? {}).filter((g) => g.DesiredCanaries > 0 && !g.Promoted);
   return open.length > 0 && open.every((g) => !g.AutoPromote && g.HealthyAllocs >= g.DesiredCanaries);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Follows the drain of a node until its allocations have stopped; prints what happens to each of them.
+// Monitors a node drain.
 
 import { type Allocation, routes } from '@serai/api';
 import type { CommandContext } from '../command.ts';
@@ -9,10 +9,11 @@ import { Timeline } from './timeline.ts';
 
 interface Options {
   readonly nodeId: string;
-  /** allocations of system jobs stay */
+  /** Whether allocations of system jobs stay on the node. */
   readonly ignoreSystem: boolean;
 }
 
+/** Prints what happens to each allocation of a draining node until all have stopped. */
 export class DrainMonitor {
   readonly #api: Api;
   readonly #context: CommandContext;
@@ -29,7 +30,7 @@ export class DrainMonitor {
 
   /** Resolves with the exit code. */
   async follow(): Promise<number> {
-    const hint = `the drain goes on. "serai node drain -monitor ${this.#options.nodeId}" follows it again.`;
+    const hint = `the drain continues. Resume with "serai node drain -monitor ${this.#options.nodeId}".`;
     return hintIfInterrupted(this.#context, hint, this.#follow());
   }
 
@@ -54,7 +55,7 @@ export class DrainMonitor {
     return { params: { id: this.#options.nodeId }, signal: this.#context.signal };
   }
 
-  /** Number of allocations that have not stopped yet. */
+  /** Prints changes since the last poll. Returns the number of allocations that have not stopped. */
   #look(all: readonly Allocation[]): number {
     const allocs = all.filter((alloc) => !this.#options.ignoreSystem || !isSystem(alloc));
     for (const alloc of allocs) this.#show(alloc, this.#seen.get(alloc.ID));

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Follows an evaluation until its scheduling is done, and the deployment it started until that ends; prints what changes.
+// Monitors an evaluation and the deployment that it starts.
 
 import { type AllocListStub, type Evaluation, routes } from '@serai/api';
 import type { CommandContext } from '../command.ts';
@@ -15,9 +15,9 @@ import { Timeline } from './timeline.ts';
 /** Exit codes of commands that follow an evaluation. */
 export const monitorExit = { ok: 0, error: 1, placementFailure: 2 } as const;
 
-export interface MonitorOptions {
+interface MonitorOptions {
   readonly verbose: boolean;
-  /** warnings that the user has read already */
+  /** Warnings already printed, which are not repeated as advice. */
   readonly told?: string | undefined;
 }
 
@@ -29,6 +29,7 @@ interface Seen {
   readonly allocs: ReadonlyMap<string, AllocListStub>;
 }
 
+/** Prints an evaluation's progress until scheduling is done, then monitors the deployment that it started. */
 export class EvaluationMonitor {
   readonly #api: Api;
   readonly #context: CommandContext;
@@ -47,9 +48,9 @@ export class EvaluationMonitor {
     this.#timeline = new Timeline(context);
   }
 
-  /** Resolves with the exit code. Interrupted, it names the way to look again. */
+  /** Monitors the evaluation and resolves with the exit code. If interrupted, prints how to resume. */
   async follow(evalId: string): Promise<number> {
-    const hint = `the evaluation goes on. "serai eval status -monitor ${shortId(evalId)}" follows it again.`;
+    const hint = `the evaluation continues. Resume with "serai eval status -monitor ${shortId(evalId)}".`;
     return hintIfInterrupted(this.#context, hint, this.#follow(evalId));
   }
 
@@ -69,7 +70,7 @@ export class EvaluationMonitor {
     if (evaluation.Status !== 'complete' && evaluation.StatusDescription !== '')
       this.#timeline.line(evaluation.StatusDescription);
     if (failed) {
-      // Its deployment would be followed until the progress deadline, with nothing new to tell.
+      // Monitoring the deployment would only wait for its progress deadline.
       await this.#showFailures(evaluation);
       return monitorExit.placementFailure;
     }
@@ -77,7 +78,7 @@ export class EvaluationMonitor {
     return this.#afterwards(evaluation);
   }
 
-  /** A rolling wait leads to the next evaluation, a deployment is followed to its end. */
+  /** Continues with the next evaluation of a rolling update, or with the deployment. */
   async #afterwards(evaluation: Evaluation): Promise<number> {
     if (evaluation.NextEval !== '' && evaluation.Wait !== 0) {
       this.#timeline.headline(`Monitoring next evaluation ${quote(this.#id(evaluation.NextEval))}`);
@@ -119,7 +120,7 @@ export class EvaluationMonitor {
       return;
     }
     if (alloc.DesiredStatus !== 'run') return;
-    // An allocation that is older than the evaluation was changed where it is.
+    // An allocation that is older than the evaluation was updated in place.
     const verb = alloc.CreateIndex < evaluation.CreateIndex ? 'modified' : 'created';
     this.#timeline.line(
       `Allocation ${id} ${verb}: node ${quote(this.#id(alloc.NodeID))}, group ${quote(alloc.TaskGroup)}`,

@@ -1,23 +1,23 @@
 // SPDX-License-Identifier: MPL-2.0
-// What commands do with the evaluation that they caused: follow it, or name it and return.
+// Implements -detach for commands that create an evaluation.
 
 import type { CommandContext } from '../command.ts';
 import type { Api } from '../connection/api.ts';
 import type { Flags } from '../flags.ts';
 import { EvaluationMonitor } from './evaluation-monitor.ts';
 
-export interface FollowOptions {
-  /** with -verbose and -detach */
+interface FollowOptions {
+  /** Must declare -verbose and -detach. */
   readonly flags: Flags;
   /** '' when nothing had to be evaluated */
   readonly evalId: string;
-  /** printed by -detach, or when there is no evaluation; undefined: only the id */
+  /** Message to print with -detach, or if there is no evaluation. By default, only the ID is printed. */
   readonly done?: string;
-  /** warnings that the user has read already */
+  /** Warnings already printed, which are not repeated as advice. */
   readonly told?: string;
 }
 
-/** Resolves with the exit code. */
+/** Monitors an evaluation, or just prints its ID with `-detach`. Resolves with the exit code. */
 export async function followUnlessDetached(
   api: Api,
   context: CommandContext,

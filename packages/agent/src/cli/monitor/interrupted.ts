@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: MPL-2.0
-// Ctrl-C while something is followed: what is followed goes on, and the user is told how to look again.
+// Handles Ctrl-C during monitoring: the operation continues, and the user learns how to resume monitoring it.
 
 import type { CommandContext } from '../command.ts';
 import { isCanceled } from '../failure.ts';
 
-/** Exit code of an interrupted command: how it would have ended is unknown. */
+/** Exit code of an interrupted monitor, since the outcome is unknown. */
 const interruptedExit = 1;
 
+/** Awaits a monitor's exit code. If the user interrupts it, prints `hint` and returns 1. */
 export async function hintIfInterrupted(
   { ui, signal }: CommandContext,
   hint: string,
@@ -16,7 +17,7 @@ export async function hintIfInterrupted(
     return await following;
   } catch (error) {
     if (!isCanceled(error) || !signal.aborted) throw error;
-    ui.error(`No longer following; ${hint}`);
+    ui.error(`Stopped monitoring; ${hint}`);
     return interruptedExit;
   }
 }

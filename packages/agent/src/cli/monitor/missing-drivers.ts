@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Why groups could not be placed, with the names of the drivers that are missing and the way to get them. The reasons of an
-// evaluation have neither; job and nodes know both.
+// Adds missing task drivers, and how to install them, to placement failures. An evaluation does not name them, so
+// they are derived from the job and the nodes.
 
 import {
   type AllocMetric,
@@ -24,13 +24,14 @@ import {
 type FailedGroups = Readonly<Record<string, AllocMetric>> | null;
 type JobDrivers = Pick<Input<JobSpec>, 'TaskGroups'>;
 
+/** Placement failures by task group, with advice on missing task drivers. */
 export interface ExplainedFailures {
   readonly groups: readonly FailedGroup[];
   /** a sentence for each driver that no node has */
   readonly advice: readonly string[];
 }
 
-/** With less to say for a user who may see neither job nor nodes. */
+/** Explains placement failures, naming missing drivers if the token can read the job and the nodes. */
 export async function explainFailures(
   { api, signal }: { readonly api: Api; readonly signal: CommandContext['signal'] },
   of: { readonly failed: FailedGroups; readonly job: () => Promise<JobDrivers> },
@@ -50,11 +51,12 @@ export async function explainFailures(
   return { groups, advice: job && nodes ? missingDrivers(job, lacking, nodes) : [] };
 }
 
-/** Without what a warning of the job has said before. */
+/** Returns the advice that the job's warnings do not already contain. */
 export function untold(advice: readonly string[], warnings: string): readonly string[] {
   return advice.filter((text) => !warnings.includes(text.slice(text.indexOf(': ') + 2)));
 }
 
+/** Explains the placement failures of an evaluation. */
 export function explainEvaluation(
   api: Api,
   { signal }: Pick<CommandContext, 'signal'>,
@@ -65,7 +67,7 @@ export function explainEvaluation(
   return explainFailures({ api, signal }, { failed, job });
 }
 
-/** What to do for each driver of these groups that no node has. */
+/** Returns installation advice for each driver that the groups need and no node has. */
 export function missingDrivers(
   job: JobDrivers,
   groups: readonly string[],

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Why tasks don't start or don't stay: from their events, as soon as there are any.
+// Extracts from task events why tasks fail to start or keep running.
 
 import type { AllocListStub } from '@serai/api';
 import { shortId } from '../output/format.ts';
@@ -10,13 +10,13 @@ const problems: readonly string[] = [
   'Failed Validation',
   'Failed Artifact Download',
   'Task hook failed',
-  // it waits for a variable or a secret
+  // The task is waiting for a variable or a secret.
   'Template',
   'Not Restarting',
   'Alloc Unhealthy',
 ];
 
-/** One line for each problem; the same one of several allocations stands there once. */
+/** Returns one line for each distinct task failure in the events of the allocations. */
 export function taskProblems(allocs: readonly Pick<AllocListStub, 'ID' | 'TaskStates'>[]): readonly string[] {
   const lines = new Map<string, string>();
   for (const { ID, TaskStates } of allocs)

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Lines with the time before them, and the looks at what is followed.
+// Timestamped output and polling for the monitors.
 
 import type { ResponseOf, Route, RouteInput } from '@serai/api';
 import { must } from '#base';
@@ -8,14 +8,17 @@ import type { Api } from '../connection/api.ts';
 import { formatTime } from '../output/format.ts';
 import { paint } from '../output/ui.ts';
 
-/** Longest time without a look: the API has no blocking query for an object together with its allocations. */
+/**
+ * Maximum wait of one blocking query. It is short because no query covers an object and its allocations together.
+ */
 const longestWait = '400ms';
-/** Milliseconds between two looks, however much happens. */
+/** Minimum interval between polls, in milliseconds. */
 const pollMs = 100;
 const slowPollMs = 500;
-/** After this time the pauses get longer, in milliseconds. */
+/** Time in milliseconds after which polling slows down. */
 const slowAfterMs = 5_000;
 
+/** Prints timestamped progress lines and polls the API on behalf of a monitor. */
 export class Timeline {
   readonly #context: CommandContext;
   readonly #startMs: number;
@@ -39,7 +42,7 @@ export class Timeline {
     ui.error(`    ${this.#now()}: ${text}`);
   }
 
-  /** Looks at what a route tells now and after each change, until a look has a result. */
+  /** Calls `look` with the route's response now and after each change, until it returns a result. */
   async follow<R extends Route, T>(
     { client }: Api,
     of: { readonly route: R; readonly input: RouteInput<R>; readonly everyMs?: number | undefined },
@@ -56,7 +59,7 @@ export class Timeline {
     return must(result, 'result');
   }
 
-  /** Rejects when the user interrupts. */
+  /** Sleeps for one poll interval. Rejects if the user interrupts. */
   async pause(everyMs?: number): Promise<void> {
     const { clock, signal } = this.#context;
     const slow = clock.monotonicMs() - this.#startMs > slowAfterMs;

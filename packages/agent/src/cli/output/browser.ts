@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Opening an address in the user's browser.
+// Opens URLs in the user's browser.
 
 import { spawn } from 'node:child_process';
 
@@ -8,13 +8,13 @@ const openers: Readonly<Record<string, readonly string[]>> = {
   win32: ['cmd', '/c', 'start', ''],
 };
 
-/** Resolves when the program that does it was started. */
+/** Opens a URL in the default browser. Resolves once the opener process has started. */
 export function openBrowser(url: string): Promise<void> {
   const [program = 'xdg-open', ...args] = openers[process.platform] ?? ['xdg-open'];
   return new Promise((resolve, reject) => {
     const child = spawn(program, [...args, url], { stdio: 'ignore', detached: true });
     child.once('error', () =>
-      reject(new Error(`no browser could be started with ${program}: open ${url} yourself`)),
+      reject(new Error(`cannot start a browser with ${program}: open ${url} manually`)),
     );
     child.once('spawn', () => {
       child.unref();

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// -json and -t: the API object itself instead of what a command makes of it.
+// The -json and -t flags, which print the API object instead of a command's usual output.
 
 import type { ResponseSpec, Schema } from '@serai/api';
 import type { CommandContext } from '../command.ts';
@@ -8,23 +8,25 @@ import { jsonFlag } from '../common-flags.ts';
 import type { FlagSpecs, Flags } from '../flags.ts';
 import { formatJson } from './format.ts';
 
+/** The `-t` flag, which formats output with a Go template. */
 export const templateFlag: FlagSpecs = {
-  t: { kind: 'text', hint: 'template', help: 'Print the API object with this Go template.' },
+  t: { kind: 'text', hint: 'template', help: 'Format the output with a Go template.' },
 };
+/** The `-json` and `-t` flags. */
 export const dataFlags: FlagSpecs = { ...jsonFlag, ...templateFlag };
 
-export interface Data {
+interface Data {
   readonly value: unknown;
-  /** Makes a field that the object can't have an error in a template. */
+  /** Lets a template report unknown fields as errors. */
   readonly schema?: Schema | undefined;
 }
 
-/** The schema of what a route answers. */
+/** Returns the schema of a route's JSON response. */
 export function schemaOf(route: { readonly response: ResponseSpec }): Schema | undefined {
   return route.response.kind === 'json' ? route.response.schema : undefined;
 }
 
-/** True when a flag asked for the object, and it was printed. */
+/** Prints the value as requested by `-json` or `-t`. Returns false, printing nothing, if neither is set. */
 export async function printData(
   { ui }: Pick<CommandContext, 'ui'>,
   flags: Flags,
@@ -48,7 +50,9 @@ async function templateText(text: string, { value, schema }: Data): Promise<stri
   return GoTemplate.parse('format', text).run(toTemplateValue(value, schema));
 }
 
-/** Before anything is asked: flags that don't go together, a template that can't be read. */
+/**
+ * Validates `-json` and `-t` before any request is sent: they are mutually exclusive, and the template must parse.
+ */
 export async function checkDataFlags(flags: Flags): Promise<void> {
   if (!flags.has('t')) return;
   if (wantsJson(flags)) throw new UsageError('Both json and template formatting are not allowed');

@@ -1,14 +1,15 @@
 // SPDX-License-Identifier: MPL-2.0
-// How values are shown: short ids, times, ages, sizes, as Nomad prints them.
+// Formats IDs, times, ages and sizes as Nomad prints them.
 
-/** Characters of an id that lists show. */
+/** Length of an abbreviated ID. */
 const shortIdLength = 8;
 
+/** Abbreviates an ID to 8 characters, unless `verbose` is set. */
 export function shortId(id: string, verbose = false): string {
   return verbose ? id : id.slice(0, shortIdLength);
 }
 
-/** RFC 3339 with the local offset and whole seconds: 2026-11-22T02:00:00Z. '' for a time nobody set. */
+/** Formats a time as RFC 3339 with the local offset and whole seconds. Returns '' for an unset time. */
 export function formatTime(time: Date | number): string {
   const date = typeof time === 'number' ? new Date(time) : time;
   if (Number.isNaN(date.getTime()) || date.getTime() <= 0) return '';
@@ -21,12 +22,12 @@ export function formatTime(time: Date | number): string {
   return `${local}${sign}${two(Math.floor(absolute / 60))}:${two(absolute % 60)}`;
 }
 
-/** Of Unix nanoseconds. */
+/** Formats Unix nanoseconds as a local RFC 3339 time. Returns '' for 0. */
 export function formatUnixNano(nanoseconds: number): string {
   return nanoseconds === 0 ? '' : formatTime(nanoseconds / 1e6);
 }
 
-/** `2h3m ago`: the two largest units. */
+/** Formats an age in its two largest units, such as `2h3m ago`. */
 export function formatAge(fromMs: number, nowMs: number): string {
   const seconds = Math.max(0, Math.floor((nowMs - fromMs) / 1000));
   return seconds < 1 ? 'now' : `${formatSeconds(seconds)} ago`;
@@ -45,7 +46,7 @@ const units: readonly (readonly [string, number])[] = [
 
 function formatSeconds(seconds: number): string {
   const parts: string[] = [];
-  // Twelve months of 30 days are no year yet, and nobody says "9 years and 12 months".
+  // Twelve 30-day months are less than a year. Round up to avoid "9y12mo".
   const ofYear = seconds % yearSeconds;
   let rest = ofYear >= 12 * monthSeconds ? seconds - ofYear + yearSeconds : seconds;
   for (const [name, size] of units) {
@@ -58,7 +59,7 @@ function formatSeconds(seconds: number): string {
   return parts.join('');
 }
 
-/** 1.5 GiB, 2.0 GiB, 18 MiB: two digits are enough */
+/** Formats a size in binary units with at least two significant digits, such as `1.5 GiB` or `18 MiB`. */
 export function formatBytes(bytes: number): string {
   const names = ['B', 'KiB', 'MiB', 'GiB', 'TiB', 'PiB'];
   let value = bytes;
@@ -71,23 +72,23 @@ export function formatBytes(bytes: number): string {
   return `${rounded.toFixed(unit > 0 && rounded < 10 ? 1 : 0)} ${names[unit]}`;
 }
 
-/** JSON as `-json` prints it. */
+/** Formats a value as indented JSON, as `-json` prints it. */
 export function formatJson(value: unknown): string {
   return JSON.stringify(value, null, 4);
 }
 
-/** `5m10s from now` */
+/** Formats the time until `timeMs`, such as `5m10s from now`. */
 export function formatUntil(timeMs: number, nowMs: number): string {
   const seconds = Math.floor((timeMs - nowMs) / 1000);
   return seconds < 1 ? 'now' : `${formatSeconds(seconds)} from now`;
 }
 
-/** Yes or no in the words of Nomad's lists. */
+/** Formats a boolean as `true` or `false`. */
 export function yesNo(value: boolean): string {
   return value ? 'true' : 'false';
 }
 
-/** 1h30m, 45s, 1.5s */
+/** Formats milliseconds as a duration, such as `1h30m0s`, `45s` or `1.5s`. */
 export function formatDuration(ms: number): string {
   if (ms < 1000) return `${ms}ms`;
   const hours = Math.floor(ms / 3_600_000);

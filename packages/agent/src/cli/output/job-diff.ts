@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: MPL-2.0
-// A job's differences as text, laid out as Nomad does: + added, - deleted, +/- edited; what stands
-// beside each other begins in one column, whatever its mark.
+// Renders a job diff in Nomad's layout: + added, - deleted, +/- edited. Siblings are aligned in one column
+// regardless of their marker.
 
 import type { FieldDiff, JobDiff, ObjectDiff, TaskDiff, TaskGroupDiff } from '@serai/api';
 import { type Color, paint, type Ui } from './ui.ts';
 
 interface Options {
   readonly ui: Pick<Ui, 'color'>;
-  /** also what did not change */
+  /** Whether to include unchanged fields. */
   readonly verbose: boolean;
 }
 
@@ -21,7 +21,7 @@ interface Marked {
   readonly Type: string;
 }
 
-/** columns that the mark takes, with the space behind it */
+/** Returns the width of a diff marker, including its trailing space. */
 function markWidth(type: string): number {
   const known = marks[type];
   return known ? known[0].length + 1 : 0;
@@ -37,6 +37,7 @@ function mark(type: string, width: number, options: Options): string {
     : ' '.repeat(width);
 }
 
+/** Renders a job diff as `job plan` and `job history -p` print it. */
 export function formatJobDiff(diff: JobDiff, options: Options): string {
   const lines = [
     `${mark(diff.Type, markWidth(diff.Type), options)}${paint(options.ui, 'bold', `Job: ${JSON.stringify(diff.ID)}`)}`,
@@ -82,7 +83,7 @@ function groupLines(group: TaskGroupDiff, width: number, options: Options): stri
   return lines;
 }
 
-/** where lines begin, and how wide the marks before their texts are */
+/** The indentation and marker width of one nesting level. */
 interface Place {
   readonly indent: number;
   readonly width: number;
@@ -100,7 +101,7 @@ function taskLines(task: TaskDiff, { indent, width, options }: Place): string[] 
   return [...lines, ...details(fields, objects, { indent: indent + 2, width: inner, options })];
 }
 
-/** of what did not change, only what says something, unless all is wanted */
+/** Drops unchanged empty fields, unless `verbose` is set. */
 const shown = (fields: readonly FieldDiff[] | null, options: Options): FieldDiff[] =>
   (fields ?? []).filter((field) => options.verbose || field.Type !== 'None' || field.Old !== '');
 

@@ -1,17 +1,21 @@
 // SPDX-License-Identifier: MPL-2.0
-// Lines at the end of the terminal that are drawn anew in place. Nothing else may be printed while they are there.
+// Progress output that is redrawn in place.
 
 import type { Ui } from './ui.ts';
 import { fitTo } from './width.ts';
 
-/** Signs that follow each other while something is under way. */
+/** Frames of the spinner. */
 const spinner = ['⠋', '⠙', '⠹', '⠸', '⠼', '⠴', '⠦', '⠧', '⠇', '⠏'] as const;
 
 export type LiveUi = Pick<Ui, 'write' | 'width' | 'height'>;
 
+/**
+ * A block of lines at the bottom of the terminal that is redrawn in place. Nothing else may print while it is
+ * shown.
+ */
 export class LiveBlock {
   readonly #ui: LiveUi;
-  /** lines that stand on the screen now */
+  /** The lines currently on screen. */
   #shown: readonly string[] = [];
   #turn = 0;
 
@@ -19,13 +23,13 @@ export class LiveBlock {
     this.#ui = ui;
   }
 
-  /** The next sign of the spinner. */
+  /** Returns the next frame of the spinner. */
   spin(): string {
     this.#turn += 1;
     return spinner[this.#turn % spinner.length] ?? '';
   }
 
-  /** In place of what was drawn before. Lines never wrap, and no more are drawn than the screen has. */
+  /** Replaces the block, truncating the lines to the terminal's width and height. */
   async draw(lines: readonly string[]): Promise<void> {
     const { width, height } = this.#ui;
     const room = Math.max(1, height - 1);
@@ -37,7 +41,7 @@ export class LiveBlock {
     await this.#ui.write(`${up}${fitted.map((line) => `${line}\n`).join('')}`);
   }
 
-  /** In full, wrapped where the terminal wraps: the last thing that stays. */
+  /** Replaces the block with its final content, without truncation. */
   async finish(lines: readonly string[]): Promise<void> {
     const up = this.#shown.length === 0 ? '' : `\u001b[${this.#shown.length}A\r\u001b[0J`;
     this.#shown = [];

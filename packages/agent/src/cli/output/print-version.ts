@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Entry of `serai version` alone. Built as CommonJS: Node's loader of ES modules would take longer than all that it does.
+// Fast entry point for `serai version`. Built as CommonJS, because starting Node's ES module loader would dominate
+// its run time.
 
 import { writeSync } from 'node:fs';
 import { versionText } from '../version.ts';

@@ -1,15 +1,16 @@
 // SPDX-License-Identifier: MPL-2.0
-// Terminal output: results on stdout, errors on stderr, colours only on a terminal.
+// Terminal output: results on stdout, errors on stderr, and color only on a terminal.
 
 import { visibleLength } from './width.ts';
 
+/** The output of a command: stdout, stderr and the terminal's capabilities. */
 export interface Ui {
-  /** Result text; a line feed is added. */
+  /** Prints a line to stdout. */
   output(text: string): void;
-  /** Error text; a line feed is added. */
+  /** Prints a line to stderr. */
   error(text: string): void;
   warn(text: string): void;
-  /** As it is, no line feed. */
+  /** Writes to stdout without adding a newline. */
   write(chunk: string | Uint8Array): Promise<void>;
   writeError(chunk: string | Uint8Array): Promise<void>;
   readonly color: boolean;
@@ -28,6 +29,7 @@ interface OutStream {
   readonly rows?: number;
 }
 
+/** A `Ui` that writes to the process's output streams. */
 export class TerminalUi implements Ui {
   readonly #out: OutStream;
   readonly #err: OutStream;
@@ -45,7 +47,7 @@ export class TerminalUi implements Ui {
   }
 
   get width(): number {
-    // A terminal that does not know its size says 0.
+    // A terminal of unknown size reports 0.
     return this.#out.columns || 80;
   }
   get height(): number {
@@ -85,6 +87,7 @@ const codes: Readonly<Record<Color, string>> = {
   cyan: '36',
 };
 
+/** Wraps text in an ANSI color or style if color is enabled. */
 export function paint(ui: Pick<Ui, 'color'>, color: Color, text: string): string {
   return ui.color ? `\u001b[${codes[color]}m${text}\u001b[0m` : text;
 }
@@ -92,7 +95,7 @@ export function paint(ui: Pick<Ui, 'color'>, color: Color, text: string): string
 /** Shown for an empty cell. */
 const none = '<none>';
 
-/** Rows as aligned columns, two spaces apart, no space at line ends: the way Nomad prints lists. */
+/** Formats rows as a table in Nomad's style: aligned columns, two spaces apart, without trailing spaces. */
 export function formatList(rows: readonly (readonly string[])[]): string {
   const widths: number[] = [];
   for (const row of rows) {
@@ -114,7 +117,7 @@ export function formatList(rows: readonly (readonly string[])[]): string {
     .join('\n');
 }
 
-/** `Key   = value` lines with the equal signs below each other. */
+/** Formats pairs as `Key = value` lines with aligned equal signs. */
 export function formatKeyValue(pairs: readonly (readonly [string, string])[]): string {
   const width = Math.max(0, ...pairs.map(([key]) => visibleLength(key)));
   return pairs

@@ -1,16 +1,21 @@
 // SPDX-License-Identifier: MPL-2.0
-// How wide text is on a terminal, and text cut to a width.
+// Measures and truncates text by terminal columns.
 
 const colorSequence = /\u001b\[[\d;]*m/g;
 let segmenter: Intl.Segmenter | undefined;
 
-/** Letters as they are seen. Made when it is needed: it takes a tenth of the time of a short command. */
+/**
+ * Splits text into graphemes. The segmenter is created lazily, because it costs a tenth of a short command's run
+ * time.
+ */
 function segmentsOf(text: string): Intl.Segments {
   segmenter ??= new Intl.Segmenter('en', { granularity: 'grapheme' });
   return segmenter.segment(text);
 }
 
-/** Columns that a text takes: East Asian wide letters and emoji two, combining marks none, colours none. */
+/**
+ * Returns the width of text in terminal columns: 2 for wide characters and emoji, 0 for combining marks and colors.
+ */
 export function visibleLength(text: string): number {
   const plain = text.replace(colorSequence, '');
   // Most text is plain.
@@ -28,7 +33,7 @@ function segmentWidth(segment: string): number {
   return wide.test(segment) || (/\ufe0f/.test(segment) && /\p{Emoji}/u.test(segment)) ? 2 : 1;
 }
 
-/** At most so many columns; what is cut off leaves an ellipsis. Colours stay, and end. */
+/** Truncates text to a number of terminal columns, ending with an ellipsis. Colors are preserved and reset. */
 export function fitTo(text: string, columns: number): string {
   if (visibleLength(text) <= columns) return text;
   if (columns <= 0) return '';

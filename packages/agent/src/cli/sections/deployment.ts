@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Parts of what commands show about deployments.
+// Output sections that describe deployments.
 
 import type { Deployment, DeploymentState } from '@serai/api';
 import { formatTime, shortId, yesNo } from '../output/format.ts';
@@ -7,7 +7,7 @@ import { formatKeyValue, formatList } from '../output/ui.ts';
 import { visibleLength } from '../output/width.ts';
 import { heading, type Shown } from './job.ts';
 
-/** `withJob`: also which job it is of. */
+/** Formats deployments as a table. `withJob` adds the Job ID column. */
 export function deploymentTable(
   deployments: readonly Deployment[],
   options: { readonly verbose: boolean; readonly withJob: boolean },
@@ -23,7 +23,7 @@ export function deploymentTable(
   return formatList([head, ...rows]);
 }
 
-/** In `job status`. */
+/** Formats the "Latest Deployment" section of `job status`. */
 export function latestDeploymentText(deployment: Deployment, shown: Shown): string {
   return [
     heading(shown.ui, 'Latest Deployment'),
@@ -37,7 +37,9 @@ export function latestDeploymentText(deployment: Deployment, shown: Shown): stri
   ].join('\n');
 }
 
-/** `width`: columns of the screen that the table has to fit into, as far as it can. */
+/**
+ * Formats a deployment and the progress of its groups. Optional columns are dropped if the table exceeds `width`.
+ */
 export function deploymentText(deployment: Deployment, shown: Shown, width = Infinity): string {
   return [
     formatKeyValue([
@@ -56,7 +58,7 @@ interface Column {
   readonly name: string;
   /** Not shown when this is false for all groups. */
   readonly when?: (group: DeploymentState) => boolean;
-  /** Stays the same while a deployment goes on: gives way on a narrow screen. */
+  /** Marks a column that is dropped on a narrow screen, as it changes little during a deployment. */
   readonly fixed?: true;
   readonly cell: (group: DeploymentState) => string;
 }

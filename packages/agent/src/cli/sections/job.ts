@@ -1,21 +1,24 @@
 // SPDX-License-Identifier: MPL-2.0
-// Parts of what commands show about jobs.
+// Output sections that describe jobs, evaluations and allocations.
 
 import type { AllocListStub, Evaluation, Job, JobListStub } from '@serai/api';
 import { formatAge, formatUnixNano, formatUntil, shortId } from '../output/format.ts';
 import { formatList, paint, type Ui } from '../output/ui.ts';
 import { failedGroups, hasFailures } from './placement-failures.ts';
 
+/** Options shared by output sections: verbosity, color and the current time. */
 export interface Shown {
   readonly verbose: boolean;
   readonly ui: Pick<Ui, 'color'>;
   readonly nowMs: number;
 }
 
+/** Formats a section heading in bold. */
 export function heading(ui: Pick<Ui, 'color'>, text: string): string {
   return paint(ui, 'bold', text);
 }
 
+/** Formats jobs as the table of `job status`. */
 export function jobTable(jobs: readonly JobListStub[], allNamespaces: boolean): string {
   const rows = jobs.map((job) => [
     job.ID,
@@ -36,10 +39,12 @@ function jobType(job: Pick<JobListStub, 'Type' | 'Periodic' | 'ParameterizedJob'
   return parts.join('/');
 }
 
+/** Formats a job's status, adding "(stopped)" for a stopped job. */
 export function jobStatus(job: { readonly Status: string; readonly Stop: boolean }): string {
   return job.Stop ? `${job.Status} (stopped)` : job.Status;
 }
 
+/** Formats a job's "Summary" section, or "Children Job Summary" for a periodic or parameterized job. */
 export function summaryText(stub: JobListStub, ui: Pick<Ui, 'color'>): string {
   const { JobSummary: summary } = stub;
   if (!summary) return '';
@@ -58,12 +63,13 @@ export function summaryText(stub: JobListStub, ui: Pick<Ui, 'color'>): string {
   return `${heading(ui, 'Summary')}\n${formatList([head, ...rows])}`;
 }
 
-/** Whether something could not be placed, in the words of Nomad's lists. */
+/** Formats the "Placement Failures" cell of an evaluation. */
 export function failureText(evaluation: Evaluation): string {
   if (evaluation.Status === 'blocked') return 'N/A - In Progress';
   return hasFailures(evaluation) ? 'true' : 'false';
 }
 
+/** Formats the "Evaluations" section, or '' if there are none. */
 export function evaluationsText(evals: readonly Evaluation[], { verbose, ui }: Shown): string {
   if (evals.length === 0) return '';
   const rows = evals.map((e) => [
@@ -77,7 +83,7 @@ export function evaluationsText(evals: readonly Evaluation[], { verbose, ui }: S
   return `${heading(ui, 'Evaluations')}\n${formatList([head, ...rows])}`;
 }
 
-/** Of the newest evaluation that failed to place something, while something waits for capacity. */
+/** Formats the "Placement Failure" section from the latest failed evaluation, or '' if no evaluation is blocked. */
 export function placementFailureText(
   evals: readonly Evaluation[],
   job: Pick<Job, 'TaskGroups'>,
@@ -93,7 +99,7 @@ export function placementFailureText(
   return [heading(ui, 'Placement Failure'), ...lines].join('\n');
 }
 
-/** Groups whose failed allocations are placed again later, and when. */
+/** Formats the "Future Rescheduling Attempts" section, or '' if none are scheduled. */
 export function reschedulingText(
   evals: readonly Evaluation[],
   allocs: readonly AllocListStub[],
@@ -111,11 +117,13 @@ export function reschedulingText(
   return `${heading(ui, 'Future Rescheduling Attempts')}\n${formatList([['Task Group', 'Eval ID', 'Eval Time'], ...rows])}`;
 }
 
+/** Formats the "Allocations" section. */
 export function allocationsText(allocs: readonly AllocListStub[], shown: Shown): string {
   const text = allocs.length === 0 ? 'No allocations placed' : allocationTable(allocs, shown);
   return `${heading(shown.ui, 'Allocations')}\n${text}`;
 }
 
+/** The fields of an allocation that `allocationTable` shows. */
 export type AllocRow = Pick<
   AllocListStub,
   | 'ID'
@@ -132,7 +140,7 @@ export type AllocRow = Pick<
   | 'ModifyTime'
 >;
 
-/** Newest first. */
+/** Formats allocations as a table, newest first. */
 export function allocationTable(
   allocs: readonly AllocRow[],
   { verbose, nowMs }: Pick<Shown, 'verbose' | 'nowMs'>,

@@ -1,18 +1,22 @@
 // SPDX-License-Identifier: MPL-2.0
-// What a machine can run, and what it lacks: told right after the start, when it is easiest to change.
+// Summarizes a node's task drivers and networking right after startup, when gaps are easiest to fix.
 
 import { bridgeProblemAttribute, type Node, routes } from '@serai/api';
 import { driverAdvice, isDriverUsable, knownDrivers } from '#model';
 import type { Api } from '../connection/api.ts';
 import { formatKeyValue } from '../output/ui.ts';
 
-/** Nothing where the agent is no client, or does not answer any more. */
+/**
+ * Fetches a node and formats its available and missing drivers. Returns '' if there is no client or the request
+ * fails.
+ */
 export async function nodeOffers(api: Api, nodeId: string): Promise<string> {
   if (nodeId === '') return '';
   const node = await api.client.value(routes.nodes.get, { params: { id: nodeId } }).catch(() => undefined);
   return node ? offersText(node) : '';
 }
 
+/** Formats a node's available task drivers, with advice on missing drivers and bridge networking. */
 export function offersText({
   Name,
   Drivers,
@@ -24,7 +28,7 @@ export function offersText({
   const missing = Object.keys(knownDrivers).filter((name) => !found.includes(name));
   const bridge = Attributes?.[bridgeProblemAttribute];
   return formatKeyValue([
-    ['Tasks run by', found.length > 0 ? found.join(', ') : 'no driver yet'],
+    ['Task drivers', found.length > 0 ? found.join(', ') : 'no driver yet'],
     ...missing.map((name) => [`No ${name}`, driverAdvice(name, [node])] as const),
     ...(bridge === undefined ? [] : [['No bridge networks', bridge] as const]),
   ]);

@@ -1,24 +1,28 @@
 // SPDX-License-Identifier: MPL-2.0
-// Why a task group could not be placed, in sentences.
+// Explains why a task group could not be placed.
 
 import type { AllocMetric, Input, JobSpec } from '@serai/api';
 
 const entries = (map: Readonly<Record<string, number>> | null): [string, number][] =>
   Object.entries(map ?? {}).sort();
 
-/** As Nomad has it in `ConstraintFiltered`, where programs look for it. It names no driver. */
+/** Nomad's key in `ConstraintFiltered` for nodes that lack a driver. Tools match on it, and it names no driver. */
 export const missingDriversReason = 'missing drivers';
 
 type JobDrivers = Pick<Input<JobSpec>, 'TaskGroups'>;
 
-/** One line for each reason, most general first. `drivers`: of the group's tasks; none: they are not known. */
+/**
+ * Returns one line for each reason that a placement failed, most general first. `drivers` are those of the group.
+ */
 export function placementFailures(metric: AllocMetric, drivers: readonly string[] = []): string[] {
   const lines: string[] = [];
   if (metric.NodesEvaluated === 0) lines.push('* No nodes were eligible for evaluation');
   for (const [dc, count] of entries(metric.NodesAvailable)) {
     if (count > 0) continue;
     const hint =
-      dc === dc.toLowerCase() ? '' : '; capitals count, and "serai node status" shows the names there are';
+      dc === dc.toLowerCase()
+        ? ''
+        : '; names are case-sensitive, and "serai node status" lists the datacenters';
     lines.push(`* No nodes are available in datacenter ${JSON.stringify(dc)}${hint}`);
   }
   for (const [name, count] of entries(metric.ClassFiltered)) {
@@ -46,13 +50,14 @@ function nodes(count: number): string {
   return `${count} nodes`;
 }
 
+/** A task group that could not be placed, with the reasons. */
 export interface FailedGroup {
   /** `Task Group "web" (failed to place 3 allocations):` */
   readonly title: string;
   readonly reasons: readonly string[];
 }
 
-/** All groups that could not be placed, by name. `job`: lets a reason name the driver that is missing. */
+/** Describes the groups that could not be placed, sorted by name. With `job`, the reasons name missing drivers. */
 export function failedGroups(
   failed: Readonly<Record<string, AllocMetric>> | null,
   job?: JobDrivers,
@@ -69,11 +74,13 @@ export function failedGroups(
     });
 }
 
+/** Returns the distinct task drivers of a group, sorted. */
 export function driversOf(job: JobDrivers | undefined, groupName: string): readonly string[] {
   const group = (job?.TaskGroups ?? []).find(({ Name }) => Name === groupName);
   return [...new Set((group?.Tasks ?? []).map(({ Driver }) => Driver ?? ''))].sort();
 }
 
+/** Whether an evaluation or plan failed to place any task group. */
 export function hasFailures(of: {
   readonly FailedTGAllocs: Readonly<Record<string, unknown>> | null;
 }): boolean {

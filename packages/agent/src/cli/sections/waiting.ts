@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: MPL-2.0
-// What tasks wait for that could start otherwise: missing variables and secrets of their templates.
+// Reports tasks that are blocked on variables or secrets that their templates need.
 
 import type { AllocListStub } from '@serai/api';
 import { shortId } from '../output/format.ts';
 import { heading, type Shown } from './job.ts';
 
-/** '' when no task waits. */
+/** Formats the "Waiting Tasks" section, or '' if no task is blocked on a template. */
 export function waitingText(
   allocs: readonly Pick<AllocListStub, 'ID' | 'TaskStates'>[],
   { ui, verbose }: Pick<Shown, 'ui' | 'verbose'>,

@@ -137,7 +137,7 @@ test('the steps of installing.md keep the same secured cluster', { skip: skip ||
     assert.match(anonymous.stderr, /403|denied|not found/i, step);
   }
   assert.equal(clean.ok('stat -c %U /proc/$(cat /run/serai-service.pid)'), 'serai\n');
-  assert.match(clean.ok('serai up'), /runs already/);
+  assert.match(clean.ok('serai up'), /is already running/);
 });
 
 test('--out never empties a directory with other files', () => {

@@ -67,7 +67,7 @@ class Show {
 
   /** Each command says that it turned to another server: once is enough to see it. */
   #isOldNews(line: string): boolean {
-    if (!line.includes(' can not be reached: asking ')) return false;
+    if (!line.includes(' is unreachable: trying ')) return false;
     const isOld = this.#toldOfOthers;
     this.#toldOfOthers = true;
     return isOld;

@@ -183,7 +183,7 @@ test('up, join, a job, revoke: nothing readable on the wire, and who is revoked 
     `-address=http://${serverAddress}:4646`,
     `/v1/job/${mark}`,
   ]);
-  assert.match(`${plain.stdout}${plain.stderr}`, /HTTPS server|speaks TLS/);
+  assert.match(`${plain.stdout}${plain.stderr}`, /HTTPS server|requires TLS/);
   await eventually('the recorder sees plain text', patienceMs, async () =>
     (await capture.bytes()).includes(mark) ? true : undefined,
   );

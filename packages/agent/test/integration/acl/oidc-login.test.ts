@@ -75,7 +75,7 @@ test('a user logs in with a browser and gets a token that works', async (t) => {
   assert.equal(query.get('code_challenge_method'), 'S256');
   assert.ok(Buffer.from(query.get('nonce') ?? '', 'base64url').length >= 32);
   const strange = await browse(`http://${callback}/oidc/callback?state=other&code=stolen`);
-  assert.match(strange.text, /not the login that was begun/);
+  assert.match(strange.text, /does not match the login in progress/);
   const page = await browse(address);
   assert.match(page.text, /You are logged in/);
   assert.equal(await done, 0, ui.err);

@@ -194,7 +194,7 @@ test('-autocomplete-install and -uninstall from the command line', async (t) => 
       env: { HOME: home, PATH: process.env['PATH'] },
     });
   assert.match(run('-autocomplete-install').stdout, /^bash: completion installed \(.*\.bashrc\)\n$/);
-  assert.match(run('-autocomplete-install').stdout, /^bash: completion was installed already/);
+  assert.match(run('-autocomplete-install').stdout, /^bash: completion is already installed/);
   assert.match(
     readFileSync(join(home, '.bashrc'), 'utf8'),
     /complete -o bashdefault -o default -F _serai_complete serai/,

@@ -46,8 +46,8 @@ test('another checksum, or none that is understood', async (t) => {
     get(`${url}/x?checksum=sha256:${'0'.repeat(64)}`),
     /its sha256 checksum is [0-9a-f]+, not 0+/,
   );
-  await assert.rejects(get(`${url}/x?checksum=sha256:12`), /is not understood/);
-  await assert.rejects(get(`${url}/x?checksum=file:sums.txt`), /is not understood/);
+  await assert.rejects(get(`${url}/x?checksum=sha256:12`), /is invalid: use sha256/);
+  await assert.rejects(get(`${url}/x?checksum=file:sums.txt`), /is invalid: use sha256/);
 });
 
 test('redirects are followed, not for ever', async (t) => {
@@ -75,13 +75,13 @@ test('what is no job file', async (t) => {
         return response.writeHead(404).end('no');
     }
   });
-  await assert.rejects(get(`${url}/none`), /the server answers 404/);
+  await assert.rejects(get(`${url}/none`), /the server returned status 404/);
   await assert.rejects(get(`${url}/large`), /larger than 1000 bytes/);
   await assert.rejects(get(`${url}/bytes`), /not valid UTF-8/);
-  await assert.rejects(get(`${url}/elsewhere`), /leads to .*not safer/);
+  await assert.rejects(get(`${url}/elsewhere`), /redirects to .*not secure/);
   await assert.rejects(
     download(`${url}/slow`, { maxBytes: 100, signal: never, timeoutMs: 50 }),
-    /no complete answer within 0.05 s/,
+    /no complete response within 0.05 s/,
   );
   await assert.rejects(get('http://127.0.0.1:1/x'), /connection refused/);
 });
@@ -100,7 +100,7 @@ test('other kinds of sources are refused by their name', async () => {
     ['git::https://host/repo.git//web.nomad.hcl', /"git::" are not supported/],
     ['s3::https://s3.amazonaws.com/bucket/web', /"s3::" are not supported/],
     ['ftp://host/web.nomad.hcl', /"ftp:\/\/" are not supported/],
-    ['github.com/org/repo//web.nomad.hcl', /no URL that could be asked/],
+    ['github.com/org/repo//web.nomad.hcl', /not a supported URL/],
     ['https://host/x?archive=zip', /option "archive"/],
     ['https://', /no URL/],
   ] as const) {

@@ -85,7 +85,7 @@ test('policies and tokens as the guides write them', async (t) => {
     'acl policy create -description "Read-only access" -job "*" read-only-policy.hcl',
   );
   assert.equal(readOnly.out, 'Successfully wrote "read-only-policy" ACL policy!\n');
-  assert.match(readOnly.err, /-job "\*" is left out/);
+  assert.match(readOnly.err, /-job "\*" is ignored/);
   await run('acl policy create -description "Deployer access" -namespace "team-alpha" deployer-policy.hcl');
   const shown = await run('acl policy info deployer-policy');
   assert.equal(field(shown.out, 'Description'), 'Deployer access');
@@ -102,7 +102,7 @@ test('policies and tokens as the guides write them', async (t) => {
   assert.equal(field(self.out, 'Secret ID'), secret);
   assert.equal(
     field((await run(`acl token info ${accessor}`)).out, 'Secret ID'),
-    'told only when the token is made',
+    'shown only when the token is created',
   );
   assert.match((await run('acl policy list', secret)).out, /^deployer-policy/m);
   assert.doesNotMatch((await run('acl policy list', secret)).out, /read-only/);
@@ -169,12 +169,12 @@ test('the beginning of an id is enough, as tables and the audit log show it', as
 test('the status says who one is', async (t) => {
   const { run } = await setUp(t);
   await run('acl policy apply dev deployer-policy.hcl');
-  assert.match((await run('acl status')).out, /Tokens += {1,2}1, 1 of them for management/);
+  assert.match((await run('acl status')).out, /Tokens += {1,2}1 \(1 management\)/);
   const secret = field((await run('acl token create -policy dev -ttl 8h')).out, 'Secret ID');
   const own = (await run('acl status', secret)).out;
   assert.equal(field(own, 'Policies'), 'dev');
   assert.match(field(own, 'Expires'), /from now$/);
-  assert.match((await run('acl status', '')).out, /you are anonymous and may do nothing/);
+  assert.match((await run('acl status', '')).out, /you are anonymous and have no permissions/);
 });
 
 test('of an auth method only what it has is shown, under readable names', () => {

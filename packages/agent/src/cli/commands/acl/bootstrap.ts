@@ -11,13 +11,13 @@ import { tokenText } from './show.ts';
 export const command: Command = {
   usage: 'acl bootstrap [options] [<path>]',
   help: `
-Makes the first token of a cluster whose configuration has acl { enabled = true }. It is a management token: it may do
-everything. Its secret is shown now and never again, so keep it in a safe place.
+Creates the initial management token of a cluster that has acl { enabled = true }. The token has full access. Its
+secret is shown only once, so store it securely.
 
-With a path, the file holds the secret that the token shall have, a UUID; "-" reads standard input.
+To choose the secret, pass the path of a file that contains a UUID, or "-" for standard input.
 
-This works once. To do it again, write the reset index that the refusal names into the file server/acl-bootstrap-reset
-in the data directory of the leader.`,
+A cluster can be bootstrapped only once. To reset it, write the reset index from the error message to the file
+server/acl-bootstrap-reset in the leader's data directory.`,
   flags: { ...dataFlags },
   usesApi: true,
   run: async (context, flags, args) => {

@@ -75,7 +75,7 @@ test('a refusal leads to its explanation, and that to the policy', async (t) => 
   const { root, reader, run } = await stage(t);
   const refused = await run(`namespace delete -token=${reader.SecretID} x`);
   assert.match(refused.err, /403 \(Permission denied\)/);
-  const [, id = ''] = /"serai acl explain ([0-9a-f]{16})" says why/.exec(refused.err) ?? [];
+  const [, id = ''] = /"serai acl explain ([0-9a-f]{16})" explains the denial/.exec(refused.err) ?? [];
   const why = await run(`acl explain -token=${root} ${id}`);
   assert.equal(why.code, 0, why.err);
   assert.match(why.out, /Decision += refused\nNeeded += a management token\n/);
@@ -109,5 +109,5 @@ test('the audit log of a token becomes the policy that it needs', async (t) => {
   assert.match(all.err, /Must specify the accessor ID/);
   const nobody = await run(`acl policy generate -token=xyz ${path}`);
   assert.deepEqual([nobody.code, nobody.out], [1, '']);
-  assert.match(nobody.err, /no call of xyz that was allowed/);
+  assert.match(nobody.err, /no allowed request by xyz/);
 });

@@ -9,36 +9,37 @@ import { tokenId } from '../../connection/find-acl.ts';
 import { formatJson } from '../../output/format.ts';
 import { formatKeyValue } from '../../output/ui.ts';
 
-/** Of a refused request, as the answer carried it. */
+/** Matches the request ID in the response to a denied request. */
 const requestId = /^[0-9a-f]{16}$/;
-/** As the audit log names what was done. */
+/** Matches an operation name from the audit log, such as `job.register`. */
 const operation = /^[a-z-]+\.[a-z-]+\b/;
 
 export const command: Command = {
   usage: 'acl explain [options] <action | request id>',
   help: `
-Says whether a token may do something: what it needs, which rule of which policy decides, and what would allow it.
+Explains whether a token can perform an action: the required capability, the policy rule that decides, and a rule that
+would allow it.
 
-The action is written in the words of a policy:
+Write the action in policy terms:
 
     serai acl explain submit-job on namespace prod
     serai acl explain -accessor 3b2c… read on variable app/db of namespace prod
 
-or as the audit log names what was done:
+or as an operation from the audit log:
 
     serai acl explain job.register on namespace prod
 
-It is about the token that the command uses (-token, NOMAD_TOKEN), or about the one with the given accessor, for which that
-token must be a management token.
+The command checks the current token (-token or NOMAD_TOKEN). Checking another token with -accessor requires a
+management token.
 
-With the id of a refused request it says why that was refused. This too needs a management token.
+Given the ID of a denied request, it explains the denial. This also requires a management token.
 
-Exits with 0 when the action is allowed, with 2 when it is not.`,
+Exits with 0 if the action is allowed and 2 if it is denied.`,
   flags: {
     accessor: {
       kind: 'text',
       hint: 'id',
-      help: 'Accessor ID of the token that it is about, or its beginning.',
+      help: 'Accessor ID, or ID prefix, of the token to check.',
     },
     ...jsonFlag,
   },
@@ -63,7 +64,7 @@ Exits with 0 when the action is allowed, with 2 when it is not.`,
       }
       return 0;
     }
-    // Operations are known to the agent alone.
+    // Only the agent can validate operation names.
     if (!operation.test(text)) parseAction(text);
     const accessor = flags.has('accessor') ? await tokenId(api, flags.text('accessor')) : '';
     const explanation = await client.value(routes.aclExplain.action, { query: { action: text, accessor } });
@@ -94,6 +95,6 @@ function show(
 }
 
 function noRule(allowed: boolean, needed: string): string {
-  if (!allowed) return 'no rule of its policies speaks of it';
+  if (!allowed) return 'no rule in its policies matches';
   return needed === 'any token' ? 'none needed' : 'none needed: a management token';
 }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// How objects of access control are shown.
+// Formats ACL tokens, roles, policies, binding rules and auth methods for the terminal.
 
 import {
   type ACLAuthMethodAnswer,
@@ -13,7 +13,7 @@ import { formatTime } from '../../output/format.ts';
 import { formatKeyValue, formatList, type Ui } from '../../output/ui.ts';
 import { heading } from '../../sections/job.ts';
 
-/** Of an object that has both indexes, in Nomad's words. */
+/** Returns the "Create Index" and "Modify Index" rows of an object. */
 export const indexRows = (object: {
   readonly CreateIndex: number;
   readonly ModifyIndex: number;
@@ -22,6 +22,7 @@ export const indexRows = (object: {
   ['Modify Index', String(object.ModifyIndex)],
 ];
 
+/** Formats an API timestamp in local time. Returns '' for null or Go's zero time. */
 export const isoTime = (time: string | null): string =>
   time === null || time === zeroTime ? '' : formatTime(Date.parse(time));
 
@@ -29,7 +30,7 @@ export function tokenText(token: ACLTokenAnswer, ui: Pick<Ui, 'color'>): string 
   const management = token.Type === 'management';
   const rows = formatKeyValue([
     ['Accessor ID', token.AccessorID],
-    ['Secret ID', token.SecretID || 'told only when the token is made'],
+    ['Secret ID', token.SecretID || 'shown only when the token is created'],
     ['Name', token.Name],
     ['Type', token.Type],
     ['Global', String(token.Global)],
@@ -43,6 +44,7 @@ export function tokenText(token: ACLTokenAnswer, ui: Pick<Ui, 'color'>): string 
   return `${rows}\n\n${heading(ui, 'Roles')}\n${roles.length === 0 ? '<none>' : formatList([['ID', 'Name'], ...roles])}`;
 }
 
+/** Returns the names of a role's policies, separated by commas. */
 export const policyNames = ({ Policies }: Pick<ACLRole, 'Policies'>): string =>
   (Policies ?? []).map(({ Name }) => Name).join(',');
 

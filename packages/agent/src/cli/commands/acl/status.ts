@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
 
-import { type ACLTokenAnswer, ApiError, routes } from '@serai/api';
+import { type ACLTokenAnswer, hasApiReason, routes } from '@serai/api';
 import type { Command } from '../../command.ts';
 import { exactArgs } from '../../common-flags.ts';
 import { type Api, connect } from '../../connection/api.ts';
@@ -11,8 +11,8 @@ import { formatKeyValue } from '../../output/ui.ts';
 export const command: Command = {
   usage: 'acl status [options]',
   help: `
-Shows whether the cluster has access control, and who you are to it: the token that is used, when it expires, its policies
-and roles. With a management token also how many tokens, policies and roles there are.`,
+Shows whether ACLs are enabled and describes the current token: its expiry, policies and roles. With a management
+token, it also counts the cluster's tokens, policies and roles.`,
   flags: {},
   usesApi: true,
   run: async (context, flags, args) => {
@@ -21,7 +21,7 @@ and roles. With a management token also how many tokens, policies and roles ther
     const policies = await policiesOrOff(api);
     if (!policies) {
       context.ui.output(
-        formatKeyValue([['ACLs', 'disabled: everybody who reaches an agent may do everything']]),
+        formatKeyValue([['ACLs', 'disabled: anyone who can reach an agent has full access']]),
       );
       return 0;
     }
@@ -29,7 +29,7 @@ and roles. With a management token also how many tokens, policies and roles ther
     const rows: (readonly [string, string])[] = [['ACLs', 'enabled']];
     if (!token) {
       const anonymous =
-        policies.length === 0 ? 'may do nothing' : 'may do what the policy "anonymous" allows';
+        policies.length === 0 ? 'have no permissions' : 'have the permissions of the "anonymous" policy';
       rows.push(['Token', `none: you are anonymous and ${anonymous}`]);
     } else {
       const nowMs = context.clock.nowMs();
@@ -46,12 +46,12 @@ and roles. With a management token also how many tokens, policies and roles ther
   },
 };
 
-/** undefined: there is no access control */
+/** Lists the policies visible to the token. Returns undefined if ACLs are disabled. */
 async function policiesOrOff(api: Api): Promise<readonly { readonly Name: string }[] | undefined> {
   try {
     return (await api.client.value(routes.aclPolicies.list, {})) ?? [];
   } catch (error) {
-    if (error instanceof ApiError && error.text.includes('ACL support disabled')) return undefined;
+    if (hasApiReason(error, 'acl-disabled')) return undefined;
     throw error;
   }
 }
@@ -71,7 +71,7 @@ async function holdings(
   const tokens = (await client.value(routes.aclTokens.list, {})) ?? [];
   const management = tokens.filter(({ Type }) => Type === 'management').length;
   return [
-    ['Tokens', `${tokens.length}, ${management} of them for management`],
+    ['Tokens', `${tokens.length} (${management} management)`],
     ['Policies', String(policies.length)],
     ['Roles', String(roles.length)],
   ];

@@ -11,12 +11,12 @@ import { formatList } from '../../output/ui.ts';
 export const command: Command = {
   usage: 'acl who [options] <action>',
   help: `
-Lists the tokens, roles and policies that allow something. The action is written as for "acl explain":
+Lists the tokens, roles and policies that allow an action. Write the action as for "acl explain":
 
     serai acl who "submit-job on namespace prod"
     serai acl who "variable.get on variable nomad/jobs/web"
 
-Needs a management token.`,
+Requires a management token.`,
   flags: { ...dataFlags },
   usesApi: true,
   run: async (context, flags, args) => {
@@ -35,10 +35,10 @@ Needs a management token.`,
     ui.output(`${found.Needed}:`);
     ui.output(
       rows.length === 0
-        ? 'Nobody may do that'
-        : formatList([['Accessor ID', 'Name', 'Allowed By', 'Ends'], ...rows]),
+        ? 'No token allows this action'
+        : formatList([['Accessor ID', 'Name', 'Allowed By', 'Expires'], ...rows]),
     );
-    if (found.More) ui.output('… and further tokens');
+    if (found.More) ui.output('… and more tokens');
     const policies = (found.Policies ?? []).map(({ Name, Job }) =>
       Job === '' ? Name : `${Name} (tasks of ${Job})`,
     );

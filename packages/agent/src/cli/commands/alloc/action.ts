@@ -8,16 +8,17 @@ import { openSession, sessionFlags } from './exec.ts';
 
 export const command: Command = {
   usage: 'job action [options] <action>',
-  help: `Runs an action of a job: a command that its job file names for a task, in a running allocation.
+  help: `
+Runs an action, a command that the job file defines for a task, in a running allocation.
 
-Without -allocation the newest running one is taken, without -task the one task that has such an action. The exit code
-is that of the command; 1 when it could not be run.`,
+By default, it uses the newest running allocation and the only task that defines the action. Exits with the command's
+exit code, or with 1 if the command could not be started.`,
   flags: {
     ...sessionFlags,
-    job: { kind: 'text', hint: 'job', help: 'The job whose action it is. Required.' },
-    allocation: { kind: 'text', hint: 'allocation', help: 'The allocation to run it in.' },
-    group: { kind: 'text', hint: 'group', help: 'The group, when several have such an action.' },
-    task: { kind: 'text', hint: 'task', help: 'The task, when several have such an action.' },
+    job: { kind: 'text', hint: 'job', help: 'Job that defines the action. Required.' },
+    allocation: { kind: 'text', hint: 'allocation', help: 'Allocation to run the action in.' },
+    group: { kind: 'text', hint: 'group', help: 'Task group, if several define the action.' },
+    task: { kind: 'text', hint: 'task', help: 'Task, if several define the action.' },
   },
   usesApi: true,
   run: async (context, flags, args) => {

@@ -1,23 +1,23 @@
 // SPDX-License-Identifier: MPL-2.0
-// Results of checks as commands show them.
+// Fetches and formats service check results.
 
 import { type Allocation, ApiError, type CheckQueryResult, routes } from '@serai/api';
 import type { Api } from '../../connection/api.ts';
 import { formatList, paint, type Ui } from '../../output/ui.ts';
 
-/** By service, then name. */
+/** Sorts check results by service, task and check name. */
 export function sortedChecks(results: Readonly<Record<string, CheckQueryResult>>): CheckQueryResult[] {
   const key = ({ Service, Task, Check, ID }: CheckQueryResult): string =>
     [Service, Task ?? '', Check, ID].join('\0');
   return Object.values(results).sort((a, b) => (key(a) < key(b) ? -1 : 1));
 }
 
-/** A service of the group has no task. */
+/** Returns the task that a check belongs to, or "(group)" for a group service. */
 export function taskOfCheck({ Task = '' }: CheckQueryResult): string {
   return Task === '' ? '(group)' : Task;
 }
 
-/** None of an allocation that does not run, or whose node can't be reached. */
+/** Fetches an allocation's check results. Returns none if it is not running or its node is unreachable. */
 export async function checksOf(api: Api, alloc: Allocation): Promise<CheckQueryResult[]> {
   if (alloc.ClientStatus !== 'running' || !hasChecks(alloc)) return [];
   try {
@@ -37,7 +37,7 @@ function hasChecks(alloc: Allocation): boolean {
   return services.some(({ Provider, Checks }) => Provider === 'nomad' && (Checks?.length ?? 0) > 0);
 }
 
-/** '' when there are none. */
+/** Formats the "Nomad Service Checks" section, or '' if there are no checks. */
 export function checkTable(ui: Ui, checks: readonly CheckQueryResult[]): string {
   if (checks.length === 0) return '';
   const rows = checks.map((check) => [
@@ -51,7 +51,7 @@ export function checkTable(ui: Ui, checks: readonly CheckQueryResult[]): string 
   return `${paint(ui, 'bold', 'Nomad Service Checks:')}\n${table}`;
 }
 
-/** What a task said must not move the cursor or change colours; further lines are indented. */
+/** Sanitizes check output for the terminal: replaces control characters and indents continuation lines. */
 export function plainOutput(output: string): string {
   const visible = output.trim().replace(/[\u0000-\u0008\u000b-\u001f\u007f-\u009f]/g, '?');
   return visible.replaceAll('\n', '\n             ');

@@ -13,7 +13,7 @@ import { plainOutput, sortedChecks, taskOfCheck } from './check-results.ts';
 
 export const command: Command = {
   usage: 'alloc checks [options] <allocation>',
-  help: 'Shows what the checks of an allocation found last. Checks of services with provider "nomad" only.',
+  help: 'Shows the latest health check results of an allocation, for services with provider "nomad".',
   flags: { ...verboseFlag, ...dataFlags },
   usesApi: true,
   run: async (context, flags, args) => {

@@ -7,26 +7,28 @@ import { apiSettings } from '../../connection/settings.ts';
 import type { FlagSpecs, Flags } from '../../flags.ts';
 import { jobFlag, targetAlloc, targetTask, taskFlag } from './target.ts';
 
-/** Of every command that runs a program in a task. */
+/** Flags of the commands that run a process in a task: `alloc exec` and `job action`. */
 export const sessionFlags: FlagSpecs = {
-  i: { kind: 'bool', default: true, help: 'Pass standard input on to the program.' },
+  i: { kind: 'bool', default: true, help: 'Forward standard input to the command.' },
   t: {
     kind: 'bool',
-    help: 'Give the program a terminal. Default: when standard input and output are one.',
+    help: 'Allocate a pseudo-terminal. Default: true if standard input and output are terminals.',
   },
   e: {
     kind: 'text',
     hint: 'character',
     default: '~',
-    help: 'Escape character: typed at the beginning of a line and followed by a dot, it ends the session. "none" turns it off.',
+    help: 'Escape character. At the start of a line and followed by a dot, it ends the session. "none" disables it.',
   },
 };
 
 export const command: Command = {
   usage: 'alloc exec [options] <allocation> <command> [arguments]',
-  help: `Runs a command in a task: in its directory, with its environment and as its user.
+  help: `
+Runs a command in a task, with the task's working directory, environment and user.
 
-Input and output are those of this terminal. The exit code is that of the command; 1 when it could not be run.`,
+Input and output are connected to this terminal. Exits with the command's exit code, or with 1 if the command could
+not be started.`,
   flags: { ...sessionFlags, ...taskFlag, ...jobFlag },
   usesApi: true,
   run: async (context, flags, args) => {
@@ -44,13 +46,13 @@ Input and output are those of this terminal. The exit code is that of the comman
   },
 };
 
-export interface SessionRequest {
+interface SessionRequest {
   readonly path: string;
   readonly query: Readonly<Record<string, string>>;
   readonly namespace: string;
 }
 
-/** With the flags of `sessionFlags`. The exit code of the program. */
+/** Opens an exec session as configured by `execSessionFlags`. Returns the remote process's exit code. */
 export async function openSession(
   context: CommandContext,
   flags: Flags,

@@ -17,13 +17,14 @@ const defaultTailLines = 10;
 
 export const command: Command = {
   usage: 'alloc fs [options] <allocation> [path]',
-  help: 'Lists a directory of an allocation, or prints a file of it. Without a path it lists the top.',
+  help: `
+Lists a directory or prints a file of an allocation. The default path is the allocation's root directory.`,
   flags: {
     ...verboseFlag,
     ...jobFlag,
-    H: { kind: 'bool', help: 'Sizes in bytes instead of rounded ones.' },
-    stat: { kind: 'bool', help: 'Facts about the file instead of its contents.' },
-    f: { kind: 'bool', help: 'Follow: go on with what is appended, until interrupted.' },
+    H: { kind: 'bool', help: 'Show exact sizes in bytes.' },
+    stat: { kind: 'bool', help: 'Show file metadata instead of the contents.' },
+    f: { kind: 'bool', help: 'Follow the file as it grows, until interrupted.' },
     tail: { kind: 'bool', help: 'Start near the end of the file.' },
     n: { kind: 'int', default: -1, help: 'With -tail: the number of lines.' },
     c: { kind: 'int', default: -1, help: 'With -tail: the number of bytes.' },
@@ -121,7 +122,7 @@ async function printFile(target: FileTarget): Promise<void> {
   for await (const piece of response.chunks()) await context.ui.write(piece);
 }
 
-/** Position in the file at which the wanted tail begins. */
+/** Returns the file offset at which the requested tail starts. */
 async function tailStart({ api, flags, allocId, path, size: total }: FileTarget): Promise<number> {
   if (!flags.bool('tail') && !flags.has('n') && !flags.has('c')) return 0;
   if (flags.int('c') >= 0) return Math.max(0, total - flags.int('c'));

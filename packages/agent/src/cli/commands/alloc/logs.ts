@@ -9,7 +9,7 @@ import type { Flags } from '../../flags.ts';
 import { cutToLines, lastLines, reachLines, type Window } from '../../tail.ts';
 import { jobFlag, targetAlloc, targetTask, taskFlag } from './target.ts';
 
-/** Bytes shown by -tail when nothing else is said, and bytes assumed per line for -n. */
+/** Minimum number of bytes that -tail reads, and the line length assumed for -n. */
 const defaultTailBytes = 10_000;
 const bytesPerLine = 120;
 const defaultTailLines = 10;
@@ -17,8 +17,8 @@ const defaultTailLines = 10;
 export const command: Command = {
   usage: 'alloc logs [options] <allocation> [task]',
   help: `
-Prints what a task wrote to its standard output, or with -stderr to its standard error. -f goes on with what it writes
-from now on, until the allocation ends; when neither -stdout nor -stderr is given it then shows both.`,
+Prints the standard output of a task, or its standard error with -stderr. -f follows the log until the allocation
+stops, and shows both streams unless -stdout or -stderr is set.`,
   flags: {
     ...verboseFlag,
     ...taskFlag,
@@ -27,8 +27,8 @@ from now on, until the allocation ends; when neither -stdout nor -stderr is give
     tail: { kind: 'bool', help: 'Start near the end.' },
     n: { kind: 'int', default: -1, help: 'With -tail: the number of lines.' },
     c: { kind: 'int', default: -1, help: 'With -tail: the number of bytes.' },
-    stderr: { kind: 'bool', help: 'Standard error.' },
-    stdout: { kind: 'bool', help: 'Standard output.' },
+    stderr: { kind: 'bool', help: 'Show standard error.' },
+    stdout: { kind: 'bool', help: 'Show standard output.' },
   },
   usesApi: true,
   run: async (context, flags, args) => {
@@ -39,7 +39,7 @@ from now on, until the allocation ends; when neither -stdout nor -stderr is give
     const alloc = await targetAlloc(api, flags, args[0] ?? '');
     const task = targetTask(alloc, args[1] ?? flags.text('task'));
     const shown = types(flags);
-    // One of them is the result, whichever it is; both keep apart.
+    // A single log goes to stdout, whichever it is. With both, each goes to its own stream.
     const apart = shown.length > 1;
     await Promise.all(shown.map((type) => print({ api, context, flags, alloc, task, type, apart })));
     if (flags.bool('f') && !context.signal.aborted) context.ui.warn(await whyEnded(api, flags, alloc.ID));
@@ -47,7 +47,7 @@ from now on, until the allocation ends; when neither -stdout nor -stderr is give
   },
 };
 
-/** A log that was followed ends with its allocation. */
+/** Explains why a followed log ended, from the status of its allocation. */
 async function whyEnded(api: Api, flags: Flags, id: string): Promise<string> {
   const alloc = await targetAlloc(api, flags, id).catch(() => undefined);
   if (!alloc) return '==> The logs end here: the allocation was removed';
@@ -109,7 +109,7 @@ async function copyLog({ api, context, flags, alloc, task, type, apart }: Target
 
 function tailWindow(flags: Flags): Window | undefined {
   if (!flags.bool('tail') && !flags.has('n') && !flags.has('c')) return undefined;
-  // An agent takes 0 for the whole newest file.
+  // The agent would treat an offset of 0 as the whole newest file.
   if (flags.int('c') === 0) return { bytes: 1, lines: 0 };
   if (flags.int('c') > 0) return { bytes: flags.int('c'), lines: undefined };
   const lines = flags.int('n') >= 0 ? flags.int('n') : defaultTailLines;

@@ -10,11 +10,11 @@ import { taskFlag } from './target.ts';
 
 export const command: Command = {
   usage: 'alloc restart [options] <allocation> [task]',
-  help: 'Restarts the running tasks of an allocation, or one of them, where they are.',
+  help: 'Restarts the running tasks of an allocation, or one task, in place.',
   flags: {
     ...verboseFlag,
     ...taskFlag,
-    'all-tasks': { kind: 'bool', help: 'Also tasks that have ended, in the order of their lifecycle.' },
+    'all-tasks': { kind: 'bool', help: 'Also restart tasks that have exited, in lifecycle order.' },
   },
   usesApi: true,
   run: async (context, flags, args) => {
@@ -23,7 +23,7 @@ export const command: Command = {
     }
     const task = args[1] ?? flags.text('task');
     if (flags.bool('all-tasks') && task !== '')
-      throw new UsageError('give either a task or -all-tasks, not both');
+      throw new UsageError('specify either a task or -all-tasks, not both');
     const api = connect(context, flags);
     const alloc = await findAlloc(api, args[0] ?? '');
     await attempting(

@@ -21,7 +21,7 @@ import { checksOf, checkTable } from './check-results.ts';
 
 export const command: Command = {
   usage: 'alloc status [options] <allocation>',
-  help: 'Shows an allocation: where it runs, its addresses, the state of its tasks and what happened to them last.',
+  help: 'Shows an allocation: its node, its addresses, and the state and recent events of its tasks.',
   flags: {
     ...verboseFlag,
     ...dataFlags,
@@ -60,7 +60,7 @@ async function listAllocs(api: Api, context: CommandContext, flags: Flags): Prom
   return 0;
 }
 
-/** A terminal allocation, or one on a node that can't be reached, has none. */
+/** Fetches an allocation's resource usage. Returns undefined if it is not running or its node is unreachable. */
 async function usageOf(api: Api, alloc: Allocation): Promise<AllocResourceUsage | undefined> {
   if (alloc.ClientStatus !== 'running') return undefined;
   try {
@@ -105,7 +105,7 @@ function basics(
   return formatKeyValue(pairs);
 }
 
-/** With the limit, where there is one. */
+/** Formats the number of reschedule attempts, with the limit if there is one. */
 function attemptsText(alloc: Allocation, attempts: number): string {
   const group = alloc.Job?.TaskGroups?.find((one) => one.Name === alloc.TaskGroup);
   const policy = group?.ReschedulePolicy;

@@ -10,11 +10,11 @@ import { followUnlessDetached } from '../../monitor/follow.ts';
 
 export const command: Command = {
   usage: 'alloc stop [options] <allocation>',
-  help: 'Stops an allocation; the scheduler places another one for it where the job still wants it.',
+  help: 'Stops an allocation. The scheduler replaces it if the job still needs it.',
   flags: {
     ...verboseFlag,
     ...detachFlag,
-    'no-shutdown-delay': { kind: 'bool', help: 'Stop tasks at once, without their shutdown_delay.' },
+    'no-shutdown-delay': { kind: 'bool', help: 'Stop tasks immediately, ignoring shutdown_delay.' },
   },
   usesApi: true,
   run: async (context, flags, args) => {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Which allocation and task a command is about: `<alloc> [task]`, `-task`, or `-job <job>` for any one of it.
+// Resolves the allocation and task that a command targets: `<alloc> [task]`, `-task`, or `-job <job>`.
 
 import { type Allocation, type AllocListStub, routes } from '@serai/api';
 import { systemRandom } from '#base';
@@ -8,21 +8,23 @@ import type { Api } from '../../connection/api.ts';
 import { findAlloc, findJob, jobTarget } from '../../connection/find.ts';
 import type { FlagSpecs, Flags } from '../../flags.ts';
 
+/** The `-task` flag of allocation commands. */
 export const taskFlag: FlagSpecs = {
-  task: { kind: 'text', help: 'The task, when the allocation has several.' },
+  task: { kind: 'text', help: 'Task to use, if the allocation has several.' },
 };
+/** The `-job` and `-group` flags, which select a random allocation of a job. */
 export const jobFlag: FlagSpecs = {
   job: {
     kind: 'bool',
-    help: 'The argument is a job: use a random allocation of it, a running one if there is any.',
+    help: 'Treat the argument as a job and use a random allocation of it, preferring running ones.',
   },
   group: { kind: 'text', help: 'With -job: only allocations of this group.' },
 };
 
-/** The allocation as stored, with its job. */
+/** Fetches the allocation that an argument names: by ID prefix, or a random one of a job with `-job`. */
 export async function targetAlloc(api: Api, flags: Flags, given: string): Promise<Allocation> {
   const group = flags.text('group');
-  if (group !== '' && !flags.bool('job')) throw new UsageError('-group goes with -job only');
+  if (group !== '' && !flags.bool('job')) throw new UsageError('-group requires -job');
   const stub = flags.bool('job') ? await anyAllocOf(api, given, group) : await findAlloc(api, given);
   return api.client.value(routes.allocations.get, { params: { id: stub.ID } });
 }
@@ -41,7 +43,7 @@ async function anyAllocOf(api: Api, given: string, group: string): Promise<Alloc
   return chosen;
 }
 
-/** The named task, or the only one. */
+/** Returns the named task of an allocation, or its only task. Throws if the name is unknown or required. */
 export function targetTask(alloc: Allocation, name: string): string {
   const names = taskNames(alloc);
   if (name !== '') {
@@ -55,7 +57,7 @@ export function targetTask(alloc: Allocation, name: string): string {
   );
 }
 
-export function taskNames(alloc: Allocation): string[] {
+function taskNames(alloc: Allocation): string[] {
   const group = alloc.Job?.TaskGroups?.find((g) => g.Name === alloc.TaskGroup);
   return (group?.Tasks ?? []).map((task) => task.Name);
 }

@@ -50,7 +50,7 @@ test('without a file it is the log of the agent that commands go to, wherever it
   assert.match((await verify(log)).out, /lines 1 to 9 are missing/);
   const copy = join(directory, 'copy.log');
   writeFileSync(copy, '');
-  assert.match((await verify(copy)).out, /cut off at the end are found only/);
+  assert.match((await verify(copy)).out, /Truncation at the end can be detected only/);
   writeFileSync(join(dataDir, 'serai.hcl'), 'damaged {');
-  assert.match((await verify(copy)).out, /cut off at the end are found only/);
+  assert.match((await verify(copy)).out, /Truncation at the end can be detected only/);
 });

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Which audit log is meant: files that are named, or those of the agent that "serai up" started.
+// Locates audit log files: those named on the command line, or those of the agent that "serai up" started.
 
 import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
@@ -10,24 +10,25 @@ import type { CommandContext } from '../../command.ts';
 import { readContext } from '../../context/saved-context.ts';
 import type { FlagSpecs, Flags } from '../../flags.ts';
 
+/** The `-data-dir` flag of the commands that read an audit log. */
 export const logFlags: FlagSpecs = {
   'data-dir': {
     kind: 'text',
     hint: 'path',
-    help: 'Data directory of the agent whose log it is. Default: that of "serai up".',
+    help: 'Data directory of the agent that wrote the log. Default: the one that "serai up" uses.',
   },
 };
 
-export interface LogFiles {
-  /** the oldest first */
+interface LogFiles {
+  /** Paths, oldest first. */
   readonly files: readonly string[];
-  /** where the agent keeps the key of its log */
+  /** Directory with the log's signing key. */
   readonly directory: string;
-  /** it is what that agent writes now, no copy and no part: its end is known */
+  /** Whether the files end with the agent's live log, so that its expected end is known. */
   readonly whole: boolean;
 }
 
-/** With each file come the closed ones that belong to it. */
+/** Resolves the audit log files that a command should read, including the rotated files of each log. */
 export async function logFiles(
   context: CommandContext,
   flags: Flags,
@@ -42,20 +43,20 @@ export async function logFiles(
     if (!existsSync(path))
       throw new AppError(
         'not-found',
-        `there is no audit log ${path}: name the file, or the agent with -data-dir; what to look for is said with flags such as -operation`,
+        `there is no audit log ${path}: pass a file, or the data directory with -data-dir; to filter, use flags such as -operation`,
       );
     for (const file of await filesOf(path)) if (!files.includes(file)) files.push(file);
   }
   return { files, directory: join(dataDir, 'audit'), whole: files.at(-1) === usual };
 }
 
-/** Of the agent that commands go to, where it is on this machine; else ''. */
+/** Returns the data directory of the saved context's agent if it is on this machine, or ''. */
 function contextDataDir({ env }: CommandContext): string {
   const dataDir = readContext(env)?.dataDir ?? '';
   return existsSync(dataDir) ? dataDir : '';
 }
 
-/** Files that are named are read whatever is wrong with that configuration. */
+/** Returns the agent's configured log path, or '' if its configuration is invalid. Named files do not need it. */
 function logIfKnown(context: CommandContext, dataDir: string): string {
   try {
     return usualLog(context, dataDir);
@@ -64,7 +65,7 @@ function logIfKnown(context: CommandContext, dataDir: string): string {
   }
 }
 
-/** As the configuration in the data directory says. */
+/** Returns the audit log path from the configuration in the data directory. */
 function usualLog(context: CommandContext, dataDir: string): string {
   const layout = layoutOf(dataDir);
   const sinks = existsSync(layout.configFile)

@@ -25,24 +25,28 @@ Reports security findings: it checks the configuration of every agent, and the c
 says where it is, why it matters, and how to fix it. If an agent's audit log is on this machine, it also reports permissions that
 nobody has used in 30 days. If tasks log in to Vault, set VAULT_ADDR and VAULT_TOKEN so that Vault's roles can be checked.
 
-Exits with 1 when there is a finding of -fail or worse that the baseline does not accept: for CI and timers.`,
+For CI and scheduled runs, it exits with 1 if a finding outside the baseline has at least the severity of -fail.`,
   flags: {
     ...dataFlags,
     ...logFlags,
     severity: {
       kind: 'text',
       hint: 'severity',
-      help: 'Show only what is at least so bad: high, medium or low.',
+      help: 'Minimum severity to show: high, medium or low.',
     },
-    fail: { kind: 'text', hint: 'severity', help: 'What makes the command fail. Default: medium.' },
-    fix: { kind: 'bool', help: 'Run the commands that change nothing that runs.' },
-    sarif: { kind: 'bool', help: 'Print SARIF, as code scanners do.' },
+    fail: {
+      kind: 'text',
+      hint: 'severity',
+      help: 'Minimum severity that makes the command fail. Default: medium.',
+    },
+    fix: { kind: 'bool', help: 'Apply the fixes that do not affect running workloads.' },
+    sarif: { kind: 'bool', help: 'Print the findings in SARIF format.' },
     baseline: {
       kind: 'text',
       hint: 'file',
-      help: 'File of findings that are accepted: one "check where" a line.',
+      help: 'File of accepted findings, one "<check> <location>" per line.',
     },
-    'print-baseline': { kind: 'bool', help: 'Print all findings as lines of such a file.' },
+    'print-baseline': { kind: 'bool', help: 'Print all findings in the format of -baseline.' },
   },
   usesApi: true,
   run: async (context, flags, args) => {
@@ -72,7 +76,8 @@ Exits with 1 when there is a finding of -fail or worse that the baseline does no
 function severityOf(text: string, otherwise: Severity): Severity {
   if (text === '') return otherwise;
   const found = severities.find((each) => each === text.toLowerCase());
-  if (!found) throw new Error(`there is no severity ${JSON.stringify(text)}: ${severities.join(', ')}`);
+  if (!found)
+    throw new Error(`unknown severity ${JSON.stringify(text)}: use one of ${severities.join(', ')}`);
   return found;
 }
 
@@ -95,31 +100,31 @@ function print(
     if (own.length === 0) continue;
     ui.output(paint(ui, colors[severity], `${severity.toUpperCase()} (${own.length})`));
     for (const { Check, Where, What, Why, Fix } of own)
-      ui.output(`  ${Check}: ${Where}: ${What}\n    why:  ${Why}\n    mend: ${Fix}`);
+      ui.output(`  ${Check}: ${Where}: ${What}\n    why:  ${Why}\n    fix:  ${Fix}`);
     ui.output('');
   }
   const left = count > 0 ? `, ${count} accepted` : '';
   ui.output(
     `Score ${report.Score} of 100: ${findings.length} findings${left} by ${report.Checks} checks of ${report.Agents} agents.`,
   );
-  if (skipped !== undefined) ui.output(`Which rights are used was not looked at: ${skipped}.`);
+  if (skipped !== undefined) ui.output(`Skipped the check for unused permissions: ${skipped}.`);
 }
 
-/** What `-fix` may run. */
+/** The commands that `-fix` may run. */
 const menders: Readonly<Record<string, () => Promise<{ readonly command: Command }>>> = {
   'serai operator gossip keyring rotate': () => import('../keyring/rotate.ts'),
   'serai operator root keyring rotate': () => import('../operator/root/keyring-rotate.ts'),
   'serai sentinel apply': () => import('../sentinel/apply.ts'),
 };
 
-/** Each command once, with the address and the token of this one. */
+/** Runs each safe fix once, with this command's address and token. */
 async function mend(
   context: CommandContext,
   flags: Flags,
   findings: readonly PostureFinding[],
 ): Promise<void> {
   const lines = new Set(findings.filter(({ Safe }) => Safe).map(({ Fix }) => Fix));
-  if (lines.size === 0) context.ui.output('Nothing of this can be mended without looking.');
+  if (lines.size === 0) context.ui.output('None of these findings can be fixed automatically.');
   const general = flags.given
     .filter(({ name }) => name in apiFlags)
     .map(({ name, value }) => `-${name}=${value}`);

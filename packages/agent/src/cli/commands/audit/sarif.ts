@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: MPL-2.0
-// Findings in the format of code scanners: SARIF 2.1.0.
+// Converts posture findings to SARIF 2.1.0.
 
 import type { PostureReport } from '@serai/api';
 
 const levels: Readonly<Record<string, string>> = { high: 'error', medium: 'warning', low: 'note' };
 
+/** Converts a posture report to a SARIF 2.1.0 log, the format of code scanners. */
 export function sarifOf({ Findings }: PostureReport): object {
   const findings = Findings ?? [];
   const checks = new Map(findings.map((finding) => [finding.Check, finding]));

@@ -23,9 +23,9 @@ const defaultCount = 100;
 export const command: Command = {
   usage: 'audit search [options] [file ...]',
   help: `
-Lists calls of an audit log, the newest last: who did what, from where, and how it ended.
+Lists the requests in an audit log, oldest first: who did what, from where, and with what outcome.
 
-Without files it is the log of the agent that "serai up" started. Closed files of a log are read along.`,
+Without files, it reads the log of the agent that "serai up" started. Rotated files are included.`,
   usesApi: false,
   flagsAnywhere: true,
   flags: {
@@ -33,18 +33,26 @@ Without files it is the log of the agent that "serai up" started. Closed files o
     since: {
       kind: 'text',
       hint: 'time',
-      help: 'From then on: RFC 3339, or a duration before now such as 2h.',
+      help: 'Start time: RFC 3339, or a duration before now such as 2h.',
     },
-    until: { kind: 'text', hint: 'time', help: 'Up to then, in the same forms.' },
+    until: { kind: 'text', hint: 'time', help: 'End time, in the same formats as -since.' },
     accessor: {
       kind: 'text',
       hint: 'id',
-      help: 'Accessor ID of the token, or its beginning; "anonymous" for none.',
+      help: 'Accessor ID, or ID prefix, of the token. Use "anonymous" for requests without a token.',
     },
-    operation: { kind: 'text', hint: 'name', help: 'Such as job.register; * stands for any characters.' },
-    namespace: { kind: 'text', hint: 'name', help: 'Namespace of the call.' },
-    outcome: { kind: 'text', hint: 'word', help: 'How it ended: ok, denied or failed.' },
-    limit: { kind: 'int', default: defaultCount, help: 'The newest so many; 0: all.' },
+    operation: {
+      kind: 'text',
+      hint: 'name',
+      help: 'Operation name, such as job.register. * matches any characters.',
+    },
+    namespace: { kind: 'text', hint: 'name', help: 'Namespace of the request.' },
+    outcome: { kind: 'text', hint: 'word', help: 'Outcome of the request: ok, denied or failed.' },
+    limit: {
+      kind: 'int',
+      default: defaultCount,
+      help: 'Show at most this many of the newest requests. 0 shows all.',
+    },
     json: { kind: 'bool', help: 'Print one JSON object per line.' },
   },
   run: async (context, flags, args) => {
@@ -56,7 +64,7 @@ Without files it is the log of the agent that "serai up" started. Closed files o
   },
 };
 
-/** One line per call: the one that tells how it ended, or the first while it runs. */
+/** Returns one entry per matching request: its completion, or its first entry while it is running. */
 async function search(
   lines: AsyncIterable<{ readonly text: string }>,
   criteria: SearchCriteria,
@@ -67,7 +75,7 @@ async function search(
   for await (const { text } of lines) {
     const call = readCall(text);
     if (!call) continue;
-    // How it ended decides whether it is wanted.
+    // The completion entry decides whether the request matches.
     if (call.stage === stages.complete) found.delete(call.id);
     if (!matches(call)) continue;
     found.set(call.id, call);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What the audit log of this machine says of how rights are used.
+// Finds unused permissions from the audit log on this machine.
 
 import { type PostureFinding, routes } from '@serai/api';
 import { parsePolicy, permissionsOfAuditLine, type UsedPermission } from '#acl';
@@ -14,7 +14,7 @@ import { logFiles } from './log-files.ts';
 /** Maximum number of ACL policies examined for a usage report, with one request each. Further ones are skipped. */
 const maxPolicies = 500;
 
-/** `skipped`: why nothing was looked at. */
+/** Reports permissions that the audit log shows as unused. `skipped` is the reason if the check could not run. */
 export async function usageFindings(
   context: CommandContext,
   flags: Flags,
@@ -29,7 +29,7 @@ export async function usageFindings(
   const nowMs = context.clock.nowMs();
   const { sinceMs, rights } = await readUsage(files, nowMs);
   if (nowMs - sinceMs < usageDays * dayMs)
-    return { findings: [], skipped: `it is younger than ${usageDays} days` };
+    return { findings: [], skipped: `the audit log covers less than ${usageDays} days` };
   const tokens = (await client.value(routes.aclTokens.list, {})) ?? [];
   const names = ((await client.value(routes.aclPolicies.list, {})) ?? []).slice(0, maxPolicies);
   const policies = [];

@@ -14,12 +14,14 @@ const maxShownFindings = 100;
 export const command: Command = {
   usage: 'audit verify [options] [file ...]',
   help: `
-Checks that nobody has changed an audit log: each line holds the hash of the one before, and the agent signs the chain
-every few seconds. Says which lines were changed, removed, moved or put in, and exits with 1 when there are any.
+Verifies that an audit log has not been tampered with. Each line contains the hash of the previous one, and the agent
+signs the chain every few seconds. The command reports lines that were changed, removed, reordered or inserted, and
+exits with 1 if there are any.
 
-Without files it is the log of the agent that "serai up" started. Closed files of a log are read along, the oldest first.
-Whoever can write the agent's data directory can also sign: keep a copy of its audit/public-key.pem elsewhere and give it
-with -key, and send the lines to another machine as well.`,
+Without files, it reads the log of the agent that "serai up" started. Rotated files are included, oldest first.
+
+Anyone who can write to the agent's data directory can also sign. Keep a copy of its audit/public-key.pem elsewhere
+and pass it with -key, and ship the log to another machine as well.`,
   usesApi: false,
   flagsAnywhere: true,
   flags: {
@@ -39,9 +41,7 @@ with -key, and send the lines to another machine as well.`,
     const verdict = verifier.finish();
     if (args.length === 0) context.ui.output(`==> ${files.at(-1) ?? ''}`);
     if (!whole)
-      context.ui.output(
-        '==> Lines cut off at the end are found only in the log that the agent writes itself',
-      );
+      context.ui.output('==> Truncation at the end can be detected only in the live log of the agent');
     report(context, verdict, { files: files.length, signed: publicKey !== undefined });
     return verdict.findings.some(({ fault }) => fault) ? 1 : 0;
   },
@@ -55,13 +55,13 @@ async function findKey(context: CommandContext, flags: Flags, directory: string)
     throw new AppError('invalid', `can't read the key ${path}: ${cause.message}`, { cause });
   });
   if (pem === undefined) {
-    context.ui.warn(`==> There is no key ${path}: signatures are not checked. Give it with -key.`);
+    context.ui.warn(`==> There is no key ${path}: signatures are not checked. Pass it with -key.`);
     return undefined;
   }
   try {
     return readPublicKey(pem);
   } catch (cause) {
-    throw new AppError('invalid', `${path} holds no public key in PEM form`, { cause });
+    throw new AppError('invalid', `${path} does not contain a PEM public key`, { cause });
   }
 }
 
@@ -72,16 +72,13 @@ function report(
 ): void {
   const { findings, lines, first, last, signedTo } = verdict;
   ui.output(`==> ${lines} lines in ${files} ${files === 1 ? 'file' : 'files'}, numbers ${first} to ${last}`);
-  if (signed)
-    ui.output(signedTo === 0 ? '==> Nothing of it is signed' : `==> Signed up to number ${signedTo}`);
+  if (signed) ui.output(signedTo === 0 ? '==> No line is signed' : `==> Signed up to number ${signedTo}`);
   for (const { file, line, text } of findings.slice(0, maxShownFindings))
     ui.output(`${basename(file)}:${line}: ${text}`);
   if (findings.length > maxShownFindings) ui.output(`… and ${findings.length - maxShownFindings} more`);
-  // Closed files are removed after a while: that is no fault, but somebody should know.
+  // Rotated files are eventually deleted. That is not tampering, but worth reporting.
   if (first > 1)
-    ui.output(
-      `==> What came before number ${first} is not here: closed files that were removed, or moved away`,
-    );
+    ui.output(`==> Lines before number ${first} are missing: their rotated files were deleted or moved`);
   const faults = findings.filter(({ fault }) => fault).length;
   if (faults === 0) ui.output(`==> No line ${first > 1 ? 'after that ' : ''}was changed, removed or moved`);
   else ui.error(`==> This log is not what the agent wrote: ${faults} ${faults === 1 ? 'fault' : 'faults'}`);

@@ -88,7 +88,7 @@ test('a rotation is seen from its start to its end', async (t) => {
     make(Pki_Renew.request, { Region: 'global', RequestPEM: await machine.request() }),
   );
   while (/server\//.test((await run('ca status')).out)) await new Promise((resolve) => setImmediate(resolve));
-  assert.match((await run('ca status')).out, /everybody has moved/);
+  assert.match((await run('ca status')).out, /all renewed/);
   const finished = await run('ca rotate -finish');
   assert.equal(finished.code, 0, finished.err);
   assert.match((await run('ca status')).out, /State += steady/);
@@ -123,7 +123,7 @@ test('a request for a CA certificate is the same until it is answered', async (t
   const { run } = await stage(t);
   const first = await run('ca rotate -csr');
   assert.match(first.out, /^-----BEGIN CERTIFICATE REQUEST-----/);
-  assert.match((await run('ca status')).out, /a request for a CA certificate waits/);
+  assert.match((await run('ca status')).out, /a CA signing request is pending/);
   const second = await run('ca rotate -csr');
   assert.equal(second.code, 0);
 });

@@ -9,14 +9,19 @@ import { attempting } from '../../failure.ts';
 export const command: Command = {
   usage: 'ca import [options]',
   help: `
-Makes the CA that "tls ca create" wrote, Nomad's or ours, the root of the cluster's own CA, so that agents which trust that
-CA already trust what is issued from now on. It works like "ca rotate -cert -key" and looks for the files where that
-command puts them: nomad-agent-ca.pem and nomad-agent-ca-key.pem in the current directory.
+Imports a CA created by "tls ca create" (Nomad's or Serai's) as the root of the built-in CA, so that agents that
+already trust it also trust newly issued certificates. It works like "ca rotate -cert -key", but defaults to
+nomad-agent-ca.pem and nomad-agent-ca-key.pem in the current directory.
 
-The key is sent to the servers over the connection that you use, and kept there encrypted. Afterwards remove the file.`,
+The key is sent to the servers over your API connection and stored encrypted. Delete the key file afterward.`,
   flags: {
     cert: { kind: 'text', default: 'nomad-agent-ca.pem', hint: 'file', help: 'CA certificate (PEM).' },
-    key: { kind: 'text', default: 'nomad-agent-ca-key.pem', hint: 'file', help: 'Its private key (PEM).' },
+    key: {
+      kind: 'text',
+      default: 'nomad-agent-ca-key.pem',
+      hint: 'file',
+      help: 'Private key of the CA (PEM).',
+    },
   },
   usesApi: true,
   run: async (context, flags, args) => {
@@ -31,7 +36,7 @@ The key is sent to the servers over the connection that you use, and kept there 
       }),
     );
     context.ui.output(
-      `The imported CA ${reply.ActiveRootID} is the root now. Agents get new certificates by themselves: look at "serai ca status", and end it with "serai ca rotate -finish".`,
+      `The imported CA ${reply.ActiveRootID} is the root now. Agents renew their certificates automatically: check "serai ca status", then finish with "serai ca rotate -finish".`,
     );
     return 0;
   },

@@ -11,22 +11,25 @@ import type { Flags } from '../../flags.ts';
 export const command: Command = {
   usage: 'ca rotate [options]',
   help: `
-Replaces the root CA of the cluster. Without flags the servers make a new root, sign it with the old one and trust both;
-all agents get new certificates by themselves within minutes, and nothing is interrupted. "serai ca status" shows who has
-still to move. -finish drops the old root when everybody has.
+Rotates the cluster's root CA. Without flags, the servers create a new root, cross-sign it with the old one and trust
+both. All agents renew their certificates within minutes, without interruption. "serai ca status" shows which have not
+renewed yet. When all have, -finish removes the old root.
 
-With -cert and -key the new CA is one of yours: a root, or an intermediate followed by the certificates above it. If its key
-must not leave where it is, -csr prints a request for an intermediate; let your CA sign it and give the answer with -cert,
-followed by the certificates above it.`,
+-cert and -key install your own CA: a root, or an intermediate followed by its chain. If your CA's key cannot be
+exported, -csr prints a signing request for an intermediate. Sign it with your CA, then pass the certificate and its
+chain with -cert.`,
   flags: {
-    finish: { kind: 'bool', help: 'Drop the old root. Refused while somebody has a certificate of it.' },
+    finish: {
+      kind: 'bool',
+      help: 'Remove the old root. Fails while a certificate issued under it is still in use.',
+    },
     force: {
       kind: 'bool',
-      help: 'With -finish: all the same. Who still has an old certificate must join again.',
+      help: 'With -finish: remove the old root anyway. Agents that still have an old certificate must join again.',
     },
-    cert: { kind: 'text', hint: 'file', help: 'CA certificate (PEM), with the chain above it.' },
-    key: { kind: 'text', hint: 'file', help: 'Its private key (PEM).' },
-    csr: { kind: 'bool', help: 'Print a request for a CA certificate instead.' },
+    cert: { kind: 'text', hint: 'file', help: 'CA certificate (PEM), followed by its chain.' },
+    key: { kind: 'text', hint: 'file', help: 'Private key of the CA (PEM).' },
+    csr: { kind: 'bool', help: 'Print a certificate signing request for an intermediate CA.' },
   },
   usesApi: true,
   run: async (context, flags, args) => {
@@ -49,18 +52,18 @@ followed by the certificates above it.`,
     const reply = await attempting('Error rotating the CA', client.value(routes.pki.rotate, { body }));
     if (body.Request) context.ui.output(reply.RequestPEM.trimEnd());
     else if (body.Finish)
-      context.ui.output(`The old root CA is dropped; ${reply.ActiveRootID} is the only one.`);
+      context.ui.output(`The old root CA was removed; ${reply.ActiveRootID} is the only one.`);
     else {
       await renewOwn(context, flags);
       context.ui.output(
-        `The root CA is ${reply.ActiveRootID} now. Agents get new certificates by themselves: look at "serai ca status", and end it with "serai ca rotate -finish".`,
+        `The root CA is ${reply.ActiveRootID} now. Agents renew their certificates automatically: check "serai ca status", then finish with "serai ca rotate -finish".`,
       );
     }
     return 0;
   },
 };
 
-/** The certificate of these commands moves to the new root as well: nothing else would renew it for a day or more. */
+/** Renews the CLI's own certificate under the new root. Otherwise it would not be renewed for a day or more. */
 async function renewOwn(context: CommandContext, flags: Flags): Promise<void> {
   const { saved } = apiSettings(flags, context.env);
   if (saved) await (await import('../../connection/renewal.ts')).renewContext(saved, context);

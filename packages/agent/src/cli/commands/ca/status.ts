@@ -13,8 +13,8 @@ type Status = ReplyOf<typeof Pki_Status>;
 export const command: Command = {
   usage: 'ca status [options]',
   help: `
-Shows the CA of the cluster: its roots and the CA that signs certificates, how long they are valid, how many hold
-certificates of each root, and during a rotation who has still to get a new one.`,
+Shows the cluster's CA: its roots and signing CA, their expiry, the number of certificate holders per root and, during
+a rotation, those that have not renewed yet.`,
   flags: { ...dataFlags },
   usesApi: true,
   run: async (context, flags, args) => {
@@ -23,14 +23,14 @@ certificates of each root, and during a rotation who has still to get a new one.
     if (await printData(context, flags, { value: status, schema: schemaOf(routes.pki.status) })) return 0;
     if (!status.Enabled) {
       context.ui.output(
-        'This cluster has no CA of its own: tls { auto = true } on its servers gives it one.',
+        'This cluster has no built-in CA. To enable it, set tls { auto = true } on the servers.',
       );
       return 0;
     }
     context.ui.output(
       formatKeyValue([
         ['Cluster ID', status.ClusterID],
-        ['Certificates live', formatDuration(status.LeafTTL / 1e6)],
+        ['Certificate TTL', formatDuration(status.LeafTTL / 1e6)],
         ['State', rotationState(status)],
       ]),
     );
@@ -44,12 +44,12 @@ certificates of each root, and during a rotation who has still to get a new one.
 function rotationState({ Authorities, Waiting }: Status): string {
   const trusted = (Authorities ?? []).filter(({ Kind, State }) => Kind === 'root' && State === 'trusted');
   const pending = (Authorities ?? []).some(({ State }) => State === 'pending');
-  const waits = pending ? ', a request for a CA certificate waits to be signed' : '';
+  const waits = pending ? ', a CA signing request is pending' : '';
   if (trusted.length === 0) return `steady${waits}`;
   const count = (Waiting ?? []).length;
   return count > 0
-    ? `rotating: ${count} have still to move${waits}`
-    : `rotating: everybody has moved, end it with "serai ca rotate -finish"${waits}`;
+    ? `rotating: ${count} not renewed yet${waits}`
+    : `rotating: all renewed, finish with "serai ca rotate -finish"${waits}`;
 }
 
 function authorityList({ Authorities, HoldersByRoot }: Status, nowMs: number): string {

@@ -13,8 +13,8 @@ export const command: Command = {
   help: "Lists the certificates that the cluster's CA has issued and that have not expired.",
   flags: {
     ...dataFlags,
-    role: { kind: 'text', hint: 'role', help: 'Only those of servers, clients or the command line (cli).' },
-    revoked: { kind: 'bool', help: 'Only revoked ones.' },
+    role: { kind: 'text', hint: 'role', help: 'Only certificates with this role: server, client or cli.' },
+    revoked: { kind: 'bool', help: 'Only revoked certificates.' },
   },
   usesApi: true,
   run: async (context, flags, args) => {

@@ -9,10 +9,12 @@ import { attempting } from '../../failure.ts';
 export const command: Command = {
   usage: 'cert revoke [options] <serial | role/holder>',
   help: `
-Takes trust back from one certificate, or from everything that a holder has or would get: client/<node id>,
-server/<server id>, cli/<label>. All servers refuse it from then on and close its open connections within seconds.
-"serai cert list" shows serials and holders.`,
-  flags: { reason: { kind: 'text', hint: 'text', help: 'Why; kept with the certificate.' } },
+Revokes one certificate, or all current and future certificates of a holder: client/<node id>, server/<server id> or
+cli/<label>. All servers reject it and close its open connections within seconds. "serai cert list" shows serials and
+holders.`,
+  flags: {
+    reason: { kind: 'text', hint: 'text', help: 'Reason for the revocation, stored with the certificate.' },
+  },
   usesApi: true,
   run: async (context, flags, args) => {
     exactArgs(args, 1, 'a serial number, or a holder as role/name');
@@ -30,7 +32,7 @@ server/<server id>, cli/<label>. All servers refuse it from then on and close it
         },
       }),
     );
-    context.ui.output(`Revoked ${what}: ${(Serials ?? []).length} certificate(s) are refused from now on.`);
+    context.ui.output(`Revoked ${what}: ${(Serials ?? []).length} certificate(s) are rejected from now on.`);
     return 0;
   },
 };

@@ -10,9 +10,9 @@ import { type Command, UsageError } from '../../command.ts';
 export const command: Command = {
   usage: 'config validate <path> [<path>...]',
   help: `
-Checks agent configuration files and directories as the agent would read them together, and what they name: certificates and
-keys, the data directory. Exits with 0 when an agent would start with them here, with 1 when not. What only this user may not read is
-a warning.`,
+Validates agent configuration files and directories, merged as the agent would merge them, and the certificates, keys
+and data directory that they reference. Exits with 0 if an agent could start with them on this machine, and 1
+otherwise. Files that the current user cannot read produce only a warning.`,
   flags: {},
   usesApi: false,
   run: async (context, _flags, args) => {
@@ -33,7 +33,7 @@ a warning.`,
   },
 };
 
-/** The agent may run as another user, who may read more. */
+/** Matches permission errors, which are only warnings because the agent may run as another user. */
 const ofThisUser = /EACCES|this user may not/;
 
 async function startProblems(config: CompiledConfig): Promise<StartCheck> {

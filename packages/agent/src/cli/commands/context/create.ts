@@ -11,12 +11,13 @@ import { agentFlags, contextCommand, flagValues } from '../agent.ts';
 export const command: Command = {
   usage: 'context create [options of the agent]',
   help: `
-Lets commands of this user reach the server that runs on this machine, where "serai agent" started it and its certificates come
-from the cluster's own CA (tls.auto or auto_encrypt). Give the options that the agent was given: -config=/etc/nomad.d, say.
+Configures the CLI to connect to the server on this machine. Use it for a server started with "serai agent" whose
+certificates come from the built-in CA (tls.auto or auto_encrypt). Pass the same options as to the agent, such as
+-config=/etc/nomad.d.
 
-It makes a certificate for commands and, with ACLs, the first token, and saves both in ~/.config/serai, or the directory that
-SERAI_CONTEXT names. Where the first token was made before: NOMAD_TOKEN=<a management token> serai context create … "serai up"
-does all this by itself.`,
+It issues a CLI certificate and, with ACLs, bootstraps the initial token. Both are saved in ~/.config/serai, or in
+SERAI_CONTEXT. If ACLs are already bootstrapped, set NOMAD_TOKEN to a management token. "serai up" does all of this
+automatically.`,
   flags: agentFlags,
   usesApi: false,
   flagsAnywhere: true,
@@ -25,18 +26,16 @@ does all this by itself.`,
     const agent = configuredAgent(context, flags);
     const { config } = agent;
     if (agent.role !== 'server')
-      throw new UsageError('this agent is no server: run the command on the machine of one');
+      throw new UsageError('this agent is not a server: run the command on a server');
     if (!agent.files)
-      throw new UsageError(
-        `this agent speaks plain HTTP, so commands need no more than NOMAD_ADDR=${agent.address}`,
-      );
+      throw new UsageError(`this agent uses plain HTTP, so the CLI needs only NOMAD_ADDR=${agent.address}`);
     if (!agent.ownCa)
       throw new UsageError(
-        `the certificates of this agent come from files, not from a CA that it has itself. Make one for commands where the CA's key is, "serai tls cert create -cli -ca ${config.tls.caFile}", then set NOMAD_ADDR=${agent.address} NOMAD_CACERT=${config.tls.caFile} NOMAD_CLIENT_CERT and NOMAD_CLIENT_KEY`,
+        `the certificates of this agent come from files, not from the built-in CA. On the machine with the CA key, run "serai tls cert create -cli -ca ${config.tls.caFile}", then set NOMAD_ADDR=${agent.address} NOMAD_CACERT=${config.tls.caFile} NOMAD_CLIENT_CERT and NOMAD_CLIENT_KEY`,
       );
     if (!existsSync(agent.files.caCert))
       throw new UsageError(
-        `no server has started with this configuration yet: ${agent.files.caCert} is not there. Start it ("serai agent" with the same options), then run this command again`,
+        `no server has started with this configuration yet: ${agent.files.caCert} does not exist. Start it ("serai agent" with the same options), then run this command again`,
       );
     const again = contextCommand(flags);
     const directory = await saveAgentContext(context, layoutOf(config.dataDir), agent, again);

@@ -11,7 +11,7 @@ import { shortId } from '../../output/format.ts';
 
 export const command: Command = {
   usage: 'deployment fail [options] <deployment>',
-  help: 'Fails a deployment: nothing more is updated, and the job goes back where its auto_revert says so.',
+  help: 'Marks a deployment as failed. The rollout stops, and the job rolls back if auto_revert is set.',
   flags: { ...verboseFlag, ...detachFlag },
   usesApi: true,
   run: async (context, flags, args) => {

@@ -13,7 +13,7 @@ export const command: Command = {
   flags: {
     ...verboseFlag,
     ...dataFlags,
-    filter: { kind: 'text', hint: 'expression', help: 'Only what this filter expression matches.' },
+    filter: { kind: 'text', hint: 'expression', help: 'Filter the results with this expression.' },
   },
   usesApi: true,
   run: async (context, flags, args) => {

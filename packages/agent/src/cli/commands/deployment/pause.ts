@@ -11,7 +11,7 @@ import { shortId } from '../../output/format.ts';
 
 export const command: Command = {
   usage: 'deployment pause [options] <deployment>',
-  help: 'Pauses a deployment: nothing more is placed for it until it is resumed.',
+  help: 'Pauses a deployment. No further allocations are placed until it is resumed.',
   flags: { ...verboseFlag },
   usesApi: true,
   run: async (context, flags, args) => {

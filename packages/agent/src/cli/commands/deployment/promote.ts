@@ -9,13 +9,18 @@ import { attempting } from '../../failure.ts';
 import type { FlagSpecs, Flags } from '../../flags.ts';
 import { followUnlessDetached } from '../../monitor/follow.ts';
 
+/** The `-group` flag of `deployment promote` and `job promote`. */
 export const groupFlag: FlagSpecs = {
-  group: { kind: 'list', hint: 'group', help: 'Only this task group. Without it: all of them.' },
+  group: {
+    kind: 'list',
+    hint: 'group',
+    help: 'Promote only this task group. By default, all groups are promoted.',
+  },
 };
 
 export const command: Command = {
   usage: 'deployment promote [options] <deployment>',
-  help: 'Promotes the canaries of a deployment; the other allocations follow.',
+  help: 'Promotes the canaries of a deployment, which continues the rollout.',
   flags: { ...verboseFlag, ...detachFlag, ...groupFlag },
   usesApi: true,
   run: async (context, flags, args) => {
@@ -26,6 +31,7 @@ export const command: Command = {
   },
 };
 
+/** Promotes a deployment's canaries and monitors the resulting evaluation. Returns the exit code. */
 export async function promote(
   api: Api,
   context: CommandContext,

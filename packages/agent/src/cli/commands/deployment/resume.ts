@@ -11,7 +11,7 @@ import { shortId } from '../../output/format.ts';
 
 export const command: Command = {
   usage: 'deployment resume [options] <deployment>',
-  help: 'Goes on with a paused deployment.',
+  help: 'Resumes a paused deployment.',
   flags: { ...verboseFlag, ...detachFlag },
   usesApi: true,
   run: async (context, flags, args) => {

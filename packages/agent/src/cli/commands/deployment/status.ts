@@ -17,18 +17,18 @@ import { command as list } from './list.ts';
 export const command: Command = {
   usage: 'deployment status [options] [deployment]',
   help: `
-Shows a deployment: how many allocations of each group are placed and healthy. With -monitor it is followed to its end;
-then the exit code is 1 when it fails. Without a deployment: the list of them.`,
+Shows a deployment, with the number of placed and healthy allocations of each group. With -monitor, it follows the
+deployment until it finishes and exits with 1 if it fails. Without an argument, it lists deployments.`,
   flags: {
     ...verboseFlag,
     ...dataFlags,
-    monitor: { kind: 'bool', help: 'Follow the deployment until it is over.' },
+    monitor: { kind: 'bool', help: 'Monitor the deployment until it finishes.' },
     wait: {
       kind: 'duration',
       default: '2s',
-      help: 'With -monitor: how often it is looked at.',
+      help: 'With -monitor: the poll interval.',
     },
-    filter: { kind: 'text', hint: 'expression', help: 'In the list: only what this expression matches.' },
+    filter: { kind: 'text', hint: 'expression', help: 'Filter the list with this expression.' },
   },
   usesApi: true,
   run: async (context, flags, args) => {
@@ -44,7 +44,7 @@ then the exit code is 1 when it fails. Without a deployment: the list of them.`,
       ...(flags.has('wait') ? { everyMs: flags.durationMs('wait') } : {}),
     });
     const following = monitor.follow(id).then((ok) => (ok ? monitorExit.ok : monitorExit.error));
-    return hintIfInterrupted(context, 'the deployment goes on.', following);
+    return hintIfInterrupted(context, 'the deployment continues.', following);
   },
 };
 

@@ -11,7 +11,7 @@ import { shortId } from '../../output/format.ts';
 
 export const command: Command = {
   usage: 'deployment unblock [options] <deployment>',
-  help: 'Lets a deployment go on that waits for the deployments of other regions.',
+  help: 'Unblocks a deployment that is waiting for the deployments of other regions.',
   flags: { ...verboseFlag, ...detachFlag },
   usesApi: true,
   run: async (context, flags, args) => {

@@ -9,20 +9,19 @@ import { attempting } from '../../failure.ts';
 export const command: Command = {
   usage: 'eval delete [options] [<evaluation>...]',
   help: `
-Deletes evaluations, those that are named or those that a filter matches. The servers must not hand out evaluations
-meanwhile: "operator scheduler set-config -pause-eval-broker=true" comes first. This is for a region whose evaluations
-have become so many that it can't work; nothing else needs it.`,
+Deletes evaluations by ID or by filter. Pause the eval broker first with "operator scheduler set-config
+-pause-eval-broker=true". Use this only to recover a region that is overwhelmed by evaluations.`,
   flags: {
-    filter: { kind: 'text', hint: 'expression', help: 'Delete what this filter expression matches.' },
-    yes: { kind: 'bool', help: 'Do not ask.' },
+    filter: { kind: 'text', hint: 'expression', help: 'Delete the evaluations that match this expression.' },
+    yes: { kind: 'bool', help: 'Skip the confirmation prompt.' },
   },
   usesApi: true,
   run: async (context, flags, args) => {
     const Filter = flags.text('filter');
     if (Filter === '' && args.length === 0)
-      throw new UsageError('give the evaluations to delete, or -filter');
+      throw new UsageError('specify the evaluations to delete, or -filter');
     if (Filter !== '' && args.length > 0)
-      throw new UsageError('give either evaluations or -filter, not both');
+      throw new UsageError('specify either evaluations or -filter, not both');
     const api = connect(context, flags);
     await checkPaused(api);
     const evals: Evaluation[] = [];
@@ -54,7 +53,7 @@ async function matching(api: Api, filter: string): Promise<number> {
 }
 
 async function confirmed({ ask, ui }: CommandContext, count: number): Promise<boolean> {
-  if (!ask) throw new Error('nobody is there to be asked: give -yes');
+  if (!ask) throw new Error('cannot prompt for confirmation without a terminal: pass -yes');
   const answer = await ask(`Are you sure you want to delete ${count} ${plural(count)}? [y/N]`);
   if (['y', 'yes'].includes(answer.toLowerCase())) return true;
   ui.output('Cancelling eval deletion');

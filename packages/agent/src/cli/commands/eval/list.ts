@@ -16,8 +16,8 @@ export const command: Command = {
     ...verboseFlag,
     ...dataFlags,
     ...pageFlags,
-    job: { kind: 'text', hint: 'job', help: 'Only those of this job.' },
-    status: { kind: 'text', hint: 'status', help: 'Only those with this status.' },
+    job: { kind: 'text', hint: 'job', help: 'Only evaluations of this job.' },
+    status: { kind: 'text', hint: 'status', help: 'Only evaluations with this status.' },
   },
   usesApi: true,
   run: async (context, flags, args) => {

@@ -15,12 +15,12 @@ import { failureText } from '../../sections/job.ts';
 export const command: Command = {
   usage: 'eval status [options] <evaluation>',
   help: `
-Shows an evaluation: what asked for it, how far it is, and what it could not place. With -monitor it is followed; then
-the exit code is 2 when something could not be placed.`,
+Shows an evaluation: its trigger, status and placement failures. With -monitor, it follows the evaluation and exits
+with 2 if an allocation could not be placed.`,
   flags: {
     ...verboseFlag,
     ...dataFlags,
-    monitor: { kind: 'bool', help: 'Follow the evaluation until it is over.' },
+    monitor: { kind: 'bool', help: 'Monitor the evaluation until it finishes.' },
   },
   usesApi: true,
   run: async (context, flags, args) => {

@@ -14,7 +14,7 @@ export const command: Command = {
   flags: {
     ...verboseFlag,
     ...dataFlags,
-    all: { kind: 'bool', help: 'Also allocations of an earlier job of the same name.' },
+    all: { kind: 'bool', help: 'Include allocations of earlier jobs with the same ID.' },
   },
   usesApi: true,
   run: async (context, flags, args) => {

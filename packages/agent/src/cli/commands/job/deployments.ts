@@ -14,8 +14,8 @@ export const command: Command = {
   flags: {
     ...verboseFlag,
     ...dataFlags,
-    latest: { kind: 'bool', help: 'Only the newest one, with its groups.' },
-    all: { kind: 'bool', help: 'Also deployments of an earlier job of the same name.' },
+    latest: { kind: 'bool', help: 'Show only the latest deployment, with its groups.' },
+    all: { kind: 'bool', help: 'Include deployments of earlier jobs with the same ID.' },
   },
   usesApi: true,
   run: async (context, flags, args) => {

@@ -21,24 +21,24 @@ const maxReadBytes = 64 * 1024;
 export const command: Command = {
   usage: 'job dispatch [options] <parameterized job> [input source]',
   help: `
-Runs an instance of a parameterized job and follows its evaluation. The payload is read from the input source, a file or
-"-" for standard input; the job says whether it takes one, and which metadata.
+Dispatches an instance of a parameterized job and monitors its evaluation. The payload is read from the input source:
+a file, or "-" for standard input. The job defines whether it accepts a payload and which metadata keys.
 
-Exits with 0 when everything was placed, with 2 when something could not be placed, with 1 on any other error.`,
+Exits with 0 if all allocations were placed, 2 on a placement failure, and 1 on any other error.`,
   flags: {
     ...detachFlag,
     ...verboseFlag,
-    meta: { kind: 'list', hint: 'key=value', help: 'Metadata of the instance; may be repeated.' },
+    meta: { kind: 'list', hint: 'key=value', help: 'Metadata of the dispatched job.' },
     'id-prefix-template': {
       kind: 'text',
       hint: 'text',
-      help: 'Put before the generated part of the id of the instance.',
+      help: "Text to insert before the generated part of the dispatched job's ID.",
     },
-    priority: { kind: 'int', help: 'Priority of the instance instead of the job’s.' },
+    priority: { kind: 'int', help: 'Priority of the dispatched job. Default: that of the parent.' },
     'idempotency-token': {
       kind: 'text',
       hint: 'token',
-      help: 'Of several requests with this token only the first one starts an instance.',
+      help: 'Token that prevents duplicates: only the first request with it dispatches a job.',
     },
   },
   usesApi: true,
@@ -71,7 +71,7 @@ Exits with 0 when everything was placed, with 2 when something could not be plac
   },
 };
 
-/** No evaluation: it was dispatched before under the same token, or it is launched by the clock. */
+/** Formats the dispatch result. There is no evaluation for a repeated idempotency token or a periodic job. */
 function dispatchedText(
   answer: { readonly DispatchedJobID: string; readonly EvalID: string },
   flags: Flags,
@@ -87,13 +87,13 @@ function parseMeta(pairs: readonly string[]): Record<string, string> | null {
   if (pairs.length === 0) return null;
   const entries = pairs.map((pair): [string, string] => {
     const at = pair.indexOf('=');
-    if (at <= 0) throw new UsageError(`Error parsing meta value ${JSON.stringify(pair)}: give key=value`);
+    if (at <= 0) throw new UsageError(`Error parsing meta value ${JSON.stringify(pair)}: use key=value`);
     return [pair.slice(0, at), pair.slice(at + 1)];
   });
   return Object.fromEntries(entries);
 }
 
-/** In base64, as the API takes it. */
+/** Reads the payload and returns it in base64, as the API expects. */
 async function readPayload(context: CommandContext, source: string): Promise<string> {
   try {
     const path = source === '-' ? source : resolve(context.cwd, source);

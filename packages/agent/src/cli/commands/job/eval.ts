@@ -10,11 +10,14 @@ import { followUnlessDetached } from '../../monitor/follow.ts';
 
 export const command: Command = {
   usage: 'job eval [options] <job>',
-  help: 'Evaluates a job anew, as if something about it had changed, and follows the evaluation.',
+  help: 'Forces a new evaluation of a job and monitors it.',
   flags: {
     ...verboseFlag,
     ...detachFlag,
-    'force-reschedule': { kind: 'bool', help: 'Reschedule failed allocations now, without their delay.' },
+    'force-reschedule': {
+      kind: 'bool',
+      help: 'Reschedule failed allocations now, ignoring their reschedule delay.',
+    },
   },
   usesApi: true,
   run: async (context, flags, args) => {

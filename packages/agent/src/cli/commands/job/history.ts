@@ -13,20 +13,20 @@ import { formatKeyValue } from '../../output/ui.ts';
 
 export const command: Command = {
   usage: 'job history [options] <job>',
-  help: 'Lists the versions of a job that are kept, newest first. "job revert" runs one of them again.',
+  help: 'Lists the retained versions of a job, newest first. Use "job revert" to return to one.',
   flags: {
     ...dataFlags,
-    p: { kind: 'bool', help: 'Also what each version changed.' },
-    full: { kind: 'bool', help: 'Each version in full, as JSON.' },
+    p: { kind: 'bool', help: 'Show the diff between each version and its predecessor.' },
+    full: { kind: 'bool', help: 'Show the full definition of each version as JSON.' },
     version: { kind: 'int', help: 'Only this version.' },
-    'diff-version': { kind: 'int', help: 'How each version differs from this one. Implies -p.' },
-    'diff-tag': { kind: 'text', help: 'How each version differs from the one with this tag. Implies -p.' },
+    'diff-version': { kind: 'int', help: 'Diff each version against this version. Implies -p.' },
+    'diff-tag': { kind: 'text', help: 'Diff each version against the version with this tag. Implies -p.' },
   },
   usesApi: true,
   run: async (context, flags, args) => {
     exactArgs(args, 1, 'the job');
     if (flags.has('diff-version') && flags.has('diff-tag'))
-      throw new UsageError('give either -diff-version or -diff-tag, not both');
+      throw new UsageError('specify either -diff-version or -diff-tag, not both');
     const api = connect(context, flags);
     const stub = await findJob(api, args[0] ?? '');
     const versions = await read(api, stub, flags);
@@ -43,7 +43,7 @@ export const command: Command = {
 
 interface Version {
   readonly job: Job;
-  /** to the version before; the oldest one has none */
+  /** Diff against the previous version. The oldest has none. */
   readonly diff: JobDiff | undefined;
 }
 
@@ -62,7 +62,7 @@ async function read(api: Api, stub: JobListStub, flags: Flags): Promise<readonly
   if (wanted.length > 0) return wanted;
   const known = all.map(({ job }) => job.Version).join(', ');
   throw new Error(
-    `job ${JSON.stringify(stub.ID)} has no version ${flags.int('version')}; known are ${known}`,
+    `job ${JSON.stringify(stub.ID)} has no version ${flags.int('version')}; available versions: ${known}`,
   );
 }
 

@@ -11,20 +11,21 @@ import { formatJson } from '../../output/format.ts';
 
 export const command: Command = {
   usage: 'job inspect [options] <job>',
-  help: 'Prints a job as JSON, in the form in which the HTTP API takes it; with -json the job alone.',
+  help: 'Prints a job as JSON, in the format that the HTTP API accepts.',
   flags: {
     ...templateFlag,
-    json: { kind: 'bool', help: 'The job itself, not wrapped in "Job".' },
+    json: { kind: 'bool', help: 'Print the job without the enclosing "Job" object.' },
     version: { kind: 'int', help: 'Show this version instead of the newest.' },
-    hcl: { kind: 'bool', help: 'The source that was submitted, as it was.' },
-    'with-vars': { kind: 'bool', help: 'With -hcl: also the values of its variables.' },
+    hcl: { kind: 'bool', help: 'Print the submitted source of the job.' },
+    'with-vars': { kind: 'bool', help: 'With -hcl: also print the variable values.' },
   },
   usesApi: true,
   run: async (context, flags, args) => {
     exactArgs(args, 1, 'the job');
     const api = connect(context, flags);
-    if (flags.bool('hcl') && flags.bool('json')) throw new UsageError('give either -hcl or -json, not both');
-    if (flags.bool('with-vars') && !flags.bool('hcl')) throw new UsageError('-with-vars goes with -hcl');
+    if (flags.bool('hcl') && flags.bool('json'))
+      throw new UsageError('specify either -hcl or -json, not both');
+    if (flags.bool('with-vars') && !flags.bool('hcl')) throw new UsageError('-with-vars requires -hcl');
     if (flags.bool('hcl')) {
       const stub = await findJob(api, args[0] ?? '');
       context.ui.output(sourceText(await readSource(api, stub, flags), flags.bool('with-vars')));
@@ -45,7 +46,7 @@ async function read(api: Api, stub: JobListStub, flags: Flags): Promise<Job> {
   const version = (Versions ?? []).find((job) => job.Version === wanted);
   if (version) return version;
   const known = (Versions ?? []).map((job) => job.Version).join(', ');
-  throw new Error(`job ${JSON.stringify(stub.ID)} has no version ${wanted}; known are ${known}`);
+  throw new Error(`job ${JSON.stringify(stub.ID)} has no version ${wanted}; available versions: ${known}`);
 }
 
 async function readSource(api: Api, stub: JobListStub, flags: Flags): Promise<JobSubmission> {
@@ -57,7 +58,7 @@ async function readSource(api: Api, stub: JobListStub, flags: Flags): Promise<Jo
   const source = await orMissing(api.client.value(routes.jobs.submission, { ...target, query }));
   if (source) return source;
   throw new Error(
-    `no source is kept of version ${Version} of job ${JSON.stringify(stub.ID)}: it was not submitted with one, or it was too large`,
+    `no source is stored for version ${Version} of job ${JSON.stringify(stub.ID)}: it was not submitted with one, or it was too large`,
   );
 }
 

@@ -13,23 +13,29 @@ const colors: readonly Color[] = ['cyan', 'green', 'yellow', 'blue'];
 export const command: Command = {
   usage: 'job logs [options] <job>',
   help: `
-Shows the output of all allocations of a job in one stream, both of standard output and errors, also of those that have ended: each line
-begins with its allocation and task. What was written before comes in the order of the times that the lines name. With -f it goes on with
-what is written, also by allocations that come later.`,
+Merges the standard output and standard error of all allocations of a job, including stopped ones, into one stream.
+Each line is prefixed with its allocation and task. Existing lines are ordered by the timestamps that they contain. -f
+follows the logs, including those of new allocations.`,
   flags: {
-    f: { kind: 'bool', help: 'Go on until you stop it.' },
+    f: { kind: 'bool', help: 'Follow the logs until interrupted.' },
     group: { kind: 'text', hint: 'name', help: 'Only this task group.' },
     task: { kind: 'text', hint: 'name', help: 'Only this task.' },
     stdout: { kind: 'bool', help: 'Only standard output.' },
-    stderr: { kind: 'bool', help: 'Only standard errors.' },
-    running: { kind: 'bool', help: 'Only allocations that run.' },
-    bytes: { kind: 'int', hint: 'number', default: 20_000, help: 'As much of the end of each output.' },
+    stderr: { kind: 'bool', help: 'Only standard error.' },
+    running: { kind: 'bool', help: 'Only running allocations.' },
+    bytes: {
+      kind: 'int',
+      hint: 'number',
+      default: 20_000,
+      help: 'Number of bytes to read from the end of each log.',
+    },
     json: { kind: 'bool', help: 'Print one JSON object per line.' },
   },
   usesApi: true,
   run: async (context, flags, args) => {
     exactArgs(args, 1, 'the job');
-    if (flags.bool('stdout') && flags.bool('stderr')) throw new UsageError('give one of -stdout and -stderr');
+    if (flags.bool('stdout') && flags.bool('stderr'))
+      throw new UsageError('specify either -stdout or -stderr, not both');
     const api = connect(context, flags);
     const target = jobTarget(api, await findJob(api, args[0] ?? ''));
     const query = {
@@ -51,7 +57,7 @@ what is written, also by allocations that come later.`,
         if (flags.bool('json')) context.ui.output(line);
         else {
           const color = colors[Number.parseInt(found.Alloc.slice(0, 2), 16) % colors.length] ?? 'cyan';
-          const said = found.Error ? `(no more: ${found.Error})` : found.Text;
+          const said = found.Error ? `(log ended: ${found.Error})` : found.Text;
           context.ui.output(`${paint(context.ui, color, `${shortId(found.Alloc)} ${found.Task}`)} | ${said}`);
         }
       }

@@ -17,21 +17,21 @@ type Plan = Static<typeof JobPlanResult>;
 /** Number of preempted allocations at which `job plan` summarizes them by job instead of listing each. */
 const maxPreemptionsShown = 10;
 
-/** Nomad's: 0 nothing would change, 1 allocations would, 255 an error. */
+/** Nomad's exit codes for `job plan`: 0 for no allocation changes, 1 for changes, 255 for an error. */
 const exit = { same: 0, changes: 1, error: 255 } as const;
 
 export const command: Command = {
   usage: 'job plan [options] <path>',
   help: `
-Shows what running a job would do, without doing it: the differences to the running version, what would be placed,
-updated or stopped, and what could not be placed.
+Performs a dry run of a job. It shows the diff against the running version, the allocations that would be placed,
+updated or stopped, and any placement failures.
 
-Exits with 0 when no allocation would change, with 1 when some would, with 255 on an error.`,
+Exits with 0 if no allocation would change, 1 if some would, and 255 on an error.`,
   flags: {
     ...jobFileFlags,
     ...verboseFlag,
-    diff: { kind: 'bool', default: true, help: 'Show the differences to the running version.' },
-    'policy-override': { kind: 'bool', help: 'Override soft mandatory policies.' },
+    diff: { kind: 'bool', default: true, help: 'Show the diff against the running version.' },
+    'policy-override': { kind: 'bool', help: 'Override soft-mandatory Sentinel policies.' },
     'vault-token': { kind: 'text', help: 'Vault token of the submitter.' },
     'vault-namespace': { kind: 'text', help: 'Vault namespace of the job.' },
   },
@@ -112,7 +112,7 @@ function dryRun(ui: Ui, plan: Plan, { groups: failed, advice }: ExplainedFailure
   return lines.join('\n');
 }
 
-/** Which allocations would give way. Many of them are counted by job. */
+/** Formats the allocations that would be preempted. A long list is summarized by job. */
 function preemptionText(plan: Plan, verbose: boolean): string {
   const allocs = plan.Annotations?.PreemptedAllocs ?? [];
   if (allocs.length === 0) return '';

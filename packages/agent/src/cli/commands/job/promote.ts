@@ -9,7 +9,7 @@ import { groupFlag, promote } from '../deployment/promote.ts';
 
 export const command: Command = {
   usage: 'job promote [options] <job>',
-  help: 'Promotes the canaries of the newest deployment of a job; the other allocations follow.',
+  help: "Promotes the canaries of a job's latest deployment, which continues the rollout.",
   flags: { ...verboseFlag, ...detachFlag, ...groupFlag },
   usesApi: true,
   run: async (context, flags, args) => {

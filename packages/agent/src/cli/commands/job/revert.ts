@@ -11,7 +11,9 @@ import { paint } from '../../output/ui.ts';
 
 export const command: Command = {
   usage: 'job revert [options] <job> <version|tag>',
-  help: 'Runs an earlier version of a job again, as a new version, and follows the evaluation. "job history" lists them with their numbers and tags.',
+  help: `
+Reverts a job by submitting an earlier version as a new version, and monitors the evaluation. "job history" lists
+version numbers and tags.`,
   flags: {
     ...verboseFlag,
     ...detachFlag,
@@ -47,7 +49,7 @@ export const command: Command = {
   },
 };
 
-/** A number, or the version that was tagged with this name. */
+/** Resolves a version number or tag to a version number. */
 async function wantedVersion(api: Api, job: JobListStub, given: string): Promise<number> {
   const number = Number(given);
   if (/^\d+$/.test(given) && Number.isSafeInteger(number)) return number;

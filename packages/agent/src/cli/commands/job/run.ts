@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
 
-import { ApiError, type Input, type JobSpec, routes } from '@serai/api';
+import { ApiError, hasApiReason, type Input, type JobSpec, routes } from '@serai/api';
 import { toApiJob } from '#jobspec';
 import { type Command, type CommandContext, UsageError } from '../../command.ts';
 import { detachFlag, exactArgs, jobFileFlags, verboseFlag } from '../../common-flags.ts';
@@ -16,11 +16,11 @@ import { withVaultToken } from '../../vault-token.ts';
 export const command: Command = {
   usage: 'job run [options] <path>',
   help: `
-Registers a job, or a new version of it, and follows its evaluation: which allocations were placed where, and why one
-could not be. "-" reads the job from standard input. The file is HCL2 or JSON.
+Registers or updates a job and monitors its evaluation, which shows where allocations are placed and why any cannot
+be. The file is HCL2 or JSON. Use "-" for standard input.
 
-Exits with 0 when everything was placed and the deployment, if there is one, was successful; with 2 as soon as something
-could not be placed, without waiting for the deployment; with 1 on any other error, and when it is interrupted.`,
+Exits with 0 if all allocations were placed and the deployment, if any, succeeded. Exits with 2 on a placement
+failure, without waiting for the deployment. Exits with 1 on any other error or when interrupted.`,
   flags: {
     ...jobFileFlags,
     ...detachFlag,
@@ -28,12 +28,15 @@ could not be placed, without waiting for the deployment; with 1 on any other err
     'check-index': {
       kind: 'text',
       hint: 'index',
-      help: 'Register only when the job has this modify index; 0: only when it does not exist.',
+      help: 'Register only if the job has this modify index. 0 requires that the job does not exist.',
     },
-    'eval-priority': { kind: 'int', help: 'Priority of the evaluation, 1 to 100, instead of the job’s.' },
-    output: { kind: 'bool', help: 'Print the job as JSON, as it would be sent, and do not register it.' },
-    'preserve-counts': { kind: 'bool', help: 'Keep the running count of groups that exist already.' },
-    'policy-override': { kind: 'bool', help: 'Override soft mandatory policies.' },
+    'eval-priority': {
+      kind: 'int',
+      help: "Priority of the evaluation, from 1 to 100. Default: the job's priority.",
+    },
+    output: { kind: 'bool', help: 'Print the job as JSON instead of registering it.' },
+    'preserve-counts': { kind: 'bool', help: 'Keep the current count of existing task groups.' },
+    'policy-override': { kind: 'bool', help: 'Override soft-mandatory Sentinel policies.' },
     'consul-token': { kind: 'text', help: 'Consul token of the submitter.', hidden: true },
     'consul-namespace': { kind: 'text', help: 'Consul namespace of the job.', hidden: true },
     'vault-token': { kind: 'text', help: 'Vault token of the submitter.' },
@@ -88,17 +91,16 @@ function checkIndex(flags: Flags): { EnforceIndex?: boolean; JobModifyIndex?: nu
   return { EnforceIndex: true, JobModifyIndex: index };
 }
 
-/** Somebody else was first: said without the wrapping of an unexpected error. */
+/** Rewords a failed `-check-index` so that it does not read like an unexpected error. */
 function explainIndex(error: unknown): never {
-  const text = error instanceof ApiError ? error.text.trim() : '';
-  if (text.startsWith('Enforcing job modify index'))
-    throw new Error(`${text}\nJob not updated. "serai job plan" shows what is different now.`, {
+  if (error instanceof ApiError && hasApiReason(error, 'job-index-mismatch'))
+    throw new Error(`${error.text.trim()}\nJob not updated. "serai job plan" shows what is different now.`, {
       cause: error,
     });
   throw error;
 }
 
-/** A job that is launched later has no evaluation yet. */
+/** Monitors the evaluation. A periodic job has none yet, so its next launch time is printed instead. */
 async function follow(
   api: Api,
   context: CommandContext,

@@ -13,10 +13,10 @@ import { withVaultToken } from '../../vault-token.ts';
 export const command: Command = {
   usage: 'job start [options] <job>',
   help: `
-Starts a stopped job again, with its newest version that was not stopped, and follows the evaluation. What "job stop
--purge" has forgotten can't be started.
+Starts a stopped job with its most recent version that was not stopped, and monitors the evaluation. A job removed
+with "job stop -purge" cannot be started.
 
-Exits with 0 when everything was placed, with 2 when something could not be placed, with 1 on any other error.`,
+Exits with 0 if all allocations were placed, 2 on a placement failure, and 1 on any other error.`,
   flags: {
     ...verboseFlag,
     ...detachFlag,
@@ -34,7 +34,7 @@ Exits with 0 when everything was placed, with 2 when something could not be plac
     const target = jobTarget(api, stub);
     const { Versions } = await api.client.value(routes.jobs.versions, target);
     const before = (Versions ?? []).find((version) => !version.Stop);
-    if (!before) throw new Error(`Job ${name} has no version left that was not stopped: run its file again`);
+    if (!before) throw new Error(`Job ${name} has only stopped versions: run its job file again`);
     const Submission = await submissionOf(api, target, before);
     const answer = await attempting(
       'Error starting job',
@@ -53,7 +53,7 @@ Exits with 0 when everything was placed, with 2 when something could not be plac
   },
 };
 
-/** The source text stays with the job. */
+/** Fetches a version's submitted source, so that the new version keeps it. */
 function submissionOf(
   api: Api,
   target: ReturnType<typeof jobTarget>,

@@ -25,13 +25,13 @@ import { waitingText } from '../../sections/waiting.ts';
 
 export const command: Command = {
   usage: 'job status [options] [job]',
-  help: 'Lists the jobs, or shows one: summary, latest deployment, allocations, and why something could not be placed.',
+  help: 'Lists jobs, or shows one job: its summary, latest deployment, allocations and placement failures.',
   flags: {
     ...verboseFlag,
     ...dataFlags,
-    short: { kind: 'bool', help: 'Only the basic facts of the job.' },
+    short: { kind: 'bool', help: 'Show only basic information about the job.' },
     evals: { kind: 'bool', help: 'Also show the evaluations of the job.' },
-    'all-allocs': { kind: 'bool', help: 'Also allocations of an earlier job of the same name.' },
+    'all-allocs': { kind: 'bool', help: 'Include allocations of earlier jobs with the same ID.' },
   },
   usesApi: true,
   run: async (context, flags, args) => {
@@ -114,7 +114,7 @@ async function basics(job: Job, nowMs: number): Promise<string> {
 
 type Periodic = NonNullable<Job['Periodic']>;
 
-/** What knows about cron is loaded only for the jobs that need it. */
+/** Formats the next launch time. The cron parser is loaded only for periodic jobs. */
 async function nextLaunch(periodic: Periodic, nowMs: number): Promise<string> {
   const { nextCronTime } = await import('#model');
   const specs = periodic.Specs?.length ? periodic.Specs : [periodic.Spec];
@@ -128,7 +128,7 @@ function isParent(stub: JobListStub): boolean {
   return stub.Periodic || stub.ParameterizedJob;
 }
 
-/** What a dispatch must and may bring along. */
+/** Formats the payload and metadata requirements of a parameterized job. */
 function parameterizedText(job: Job, ui: Shown['ui']): string {
   if (!job.ParameterizedJob || job.Dispatched) return '';
   const { Payload, MetaRequired, MetaOptional } = job.ParameterizedJob;

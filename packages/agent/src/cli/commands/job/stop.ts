@@ -12,15 +12,18 @@ import { followUnlessDetached } from '../../monitor/follow.ts';
 export const command: Command = {
   usage: 'job stop [options] <job> [<job>...]',
   help: `
-Stops jobs: their allocations are stopped, the job stays to be seen and can be run again. With -purge it is forgotten.`,
+Stops jobs and their allocations. A stopped job remains visible and can be started again, unless -purge removes it.`,
   flags: {
     ...detachFlag,
     ...verboseFlag,
-    purge: { kind: 'bool', help: 'Forget the job and its history.' },
+    purge: { kind: 'bool', help: 'Remove the job and its history immediately.' },
     global: { kind: 'bool', help: 'Stop a multiregion job in all its regions.' },
-    'eval-priority': { kind: 'int', help: 'Priority of the evaluation, 1 to 100, instead of the job’s.' },
-    'no-shutdown-delay': { kind: 'bool', help: 'Stop tasks at once, without their shutdown_delay.' },
-    yes: { kind: 'bool', help: 'Do not ask, also when only the beginning of the id was given.' },
+    'eval-priority': {
+      kind: 'int',
+      help: "Priority of the evaluation, from 1 to 100. Default: the job's priority.",
+    },
+    'no-shutdown-delay': { kind: 'bool', help: 'Stop tasks immediately, ignoring shutdown_delay.' },
+    yes: { kind: 'bool', help: 'Skip the confirmation prompt for an ID prefix.' },
   },
   usesApi: true,
   run: async (context, flags, args) => {
@@ -38,7 +41,7 @@ Stops jobs: their allocations are stopped, the job stays to be seen and can be r
 
 async function confirmStop({ ask }: CommandContext, id: string): Promise<void> {
   const name = JSON.stringify(id);
-  if (!ask) throw new Error(`the job is called ${name}: name it in full, or give -yes`);
+  if (!ask) throw new Error(`the prefix matches job ${name}: use the full ID, or pass -yes`);
   const answer = await ask(`Are you sure you want to stop job ${name}? [y/N]`);
   if (!['y', 'yes'].includes(answer.toLowerCase())) throw new Error('Cancelling job stop');
 }

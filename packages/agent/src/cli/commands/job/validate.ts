@@ -11,7 +11,8 @@ import { withVaultToken } from '../../vault-token.ts';
 export const command: Command = {
   usage: 'job validate [options] <path>',
   help: `
-Checks a job file: its syntax here, the rest by the agent. Exits with 0 when it is valid, with 1 when it is not.`,
+Validates a job file. The syntax is checked locally, and everything else by the agent. Exits with 0 if the job is
+valid and 1 otherwise.`,
   flags: {
     ...jobFileFlags,
     'vault-token': { kind: 'text', help: 'Vault token of the submitter.' },
@@ -38,7 +39,7 @@ Checks a job file: its syntax here, the rest by the agent. Exits with 0 when it 
   },
 };
 
-/** The list, or where there is none the text that Nomad makes of it. */
+/** Returns the validation errors, from the list or else by splitting Nomad's multi-error text. */
 function errorLines(answer: {
   readonly Error: string;
   readonly ValidationErrors: readonly string[] | null;

@@ -11,22 +11,22 @@ import { formatKeyValue } from '../../output/ui.ts';
 export const command: Command = {
   usage: 'join-token create [options]',
   help: `
-Makes a token with which a machine joins the cluster: "serai join <token>@<address of a server>" there. It is shown once and
-kept nowhere; the servers know only its hash. By default it works once, for 15 minutes. It also names the key of the
-cluster's CA, so that the machine that joins talks to this cluster and to no other.`,
+Creates a token that lets a machine join the cluster with "serai join <token>@<server address>". The token is shown
+only once, because the servers store only its hash. By default, it can be used once within 15 minutes. It also pins
+the cluster's CA key, so that the joining machine cannot be misled into another cluster.`,
   flags: {
     role: {
       kind: 'text',
       default: 'client',
       hint: 'role',
-      help: 'What the machine becomes: client or server.',
+      help: 'Role of the joining machine: client or server.',
     },
-    ttl: { kind: 'duration', default: '15m', help: 'How long it can be used, at most 24h.' },
-    uses: { kind: 'int', default: 1, help: 'How many machines may use it.' },
+    ttl: { kind: 'duration', default: '15m', help: 'Lifetime of the token, at most 24h.' },
+    uses: { kind: 'int', default: 1, help: 'Number of machines that can use the token.' },
     'node-name': {
       kind: 'text',
       hint: 'pattern',
-      help: 'Only machines of this name; * stands for anything.',
+      help: 'Only for nodes whose name matches this pattern. * matches any characters.',
     },
     'node-pool': { kind: 'text', hint: 'pool', help: 'Only for this node pool.' },
     ...jsonFlag,
@@ -35,7 +35,7 @@ cluster's CA, so that the machine that joins talks to this cluster and to no oth
   run: async (context, flags, args) => {
     exactArgs(args, 0, '');
     const Role = flags.text('role');
-    if (Role !== 'client' && Role !== 'server') throw new UsageError('-role is client or server');
+    if (Role !== 'client' && Role !== 'server') throw new UsageError('-role must be client or server');
     const body = {
       Role,
       NodePool: flags.text('node-pool'),
@@ -52,7 +52,7 @@ cluster's CA, so that the machine that joins talks to this cluster and to no oth
       context.ui.output(formatJson(reply));
       return 0;
     }
-    // The token alone on standard output, so that a script can take it.
+    // Only the token goes to standard output, for scripts.
     context.ui.output(reply.Token);
     const stub = reply.Stub;
     context.ui.warn(

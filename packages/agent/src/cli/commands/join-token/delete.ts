@@ -8,7 +8,7 @@ import { attempting } from '../../failure.ts';
 
 export const command: Command = {
   usage: 'join-token delete [options] <token id>',
-  help: 'Deletes a join token, so that nobody can use it any more. Who joined with it stays.',
+  help: 'Deletes a join token. Machines that have already joined with it are not affected.',
   flags: {},
   usesApi: true,
   run: async (context, flags, args) => {

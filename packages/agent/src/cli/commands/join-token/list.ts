@@ -10,7 +10,7 @@ import { formatList } from '../../output/ui.ts';
 
 export const command: Command = {
   usage: 'join-token list [options]',
-  help: 'Lists the join tokens that can still be used. Their secrets are kept nowhere.',
+  help: 'Lists the join tokens that can still be used. Their secrets are not stored.',
   flags: { ...dataFlags },
   usesApi: true,
   run: async (context, flags, args) => {

@@ -6,7 +6,7 @@ import { exactArgs } from '../../common-flags.ts';
 
 export const command: Command = {
   usage: 'operator gossip keyring generate',
-  help: 'Makes a key for the gossip between servers: 32 random bytes in base64, for server { encrypt = "…" }.',
+  help: 'Generates a gossip encryption key, 32 random bytes in base64, for server { encrypt = "…" }.',
   flags: {},
   usesApi: false,
   run: async (context, _flags, args) => {

@@ -5,7 +5,9 @@ import { givenKey, otherSpelling, runChange } from './key-change.ts';
 
 export const command: Command = {
   usage: 'operator gossip keyring install [options] <key>',
-  help: 'Has all servers know another gossip key. They go on encrypting with the one in use; "operator gossip keyring use" changes that.',
+  help: `
+Installs a gossip key on all servers. They keep encrypting with the primary key until "operator gossip keyring use"
+changes it.`,
   flags: otherSpelling,
   usesApi: true,
   flagsAnywhere: true,

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What the commands that change gossip keys have in common.
+// Flags and requests shared by the gossip keyring commands.
 
 import { type GossipKeyring, routes } from '@serai/api';
 import { type CommandContext, UsageError } from '../../command.ts';
@@ -7,17 +7,18 @@ import { type Api, connect } from '../../connection/api.ts';
 import { attempting } from '../../failure.ts';
 import type { FlagSpecs, Flags } from '../../flags.ts';
 
-/** As some write it, though it never meant anything here. */
+/** The hidden `-type` flag of the gossip keyring commands, accepted because some tutorials use it. */
 export const typeFlag: FlagSpecs = {
   type: { kind: 'text', hint: 'server', help: 'Only servers have gossip keys.', hidden: true },
 };
 
-/** … and `-key=…` for the argument. */
+/** The hidden `-type` and `-key` flags of the commands that change a gossip key. `-key` replaces the argument. */
 export const otherSpelling: FlagSpecs = {
   ...typeFlag,
   key: { kind: 'text', hint: 'key', help: 'The key, instead of an argument.', hidden: true },
 };
 
+/** Returns the gossip key from the single argument or from `-key`. */
 export function givenKey(flags: Flags, args: readonly string[]): string {
   const keys = [...args, ...(flags.text('key') === '' ? [] : [flags.text('key')])];
   const [key] = keys;
@@ -27,11 +28,12 @@ export function givenKey(flags: Flags, args: readonly string[]): string {
   return key;
 }
 
+/** Throws unless `-type` is unset or `server`, since only servers have gossip keys. */
 export function onlyServers(flags: Flags): void {
   const type = flags.text('type');
   if (type === '' || type === 'server') return;
   throw new UsageError(
-    `gossip keys are for servers; ${type === 'client' ? 'clients take no part in gossip' : `there is no type ${JSON.stringify(type)}`}`,
+    `gossip keys are for servers; ${type === 'client' ? 'clients do not participate in gossip' : `there is no type ${JSON.stringify(type)}`}`,
   );
 }
 
@@ -46,8 +48,10 @@ const changes = {
   remove: routes.agent.keyringRemove,
 } as const;
 
+/** An operation on the gossip keyring: install, use or remove. */
 export type KeyChange = keyof typeof changes;
 
+/** Installs, activates or removes a gossip key on all servers, printing a progress line. */
 export async function changeKey(
   context: CommandContext,
   client: Api['client'],
@@ -59,11 +63,12 @@ export async function changeKey(
   return await attempting(`error: could not ${operation} the key`, answer);
 }
 
+/** Fetches the gossip keys of all servers. */
 export async function listKeys(client: Api['client']): Promise<GossipKeyring> {
   return await attempting('error: could not list the keys', client.value(routes.agent.keyringList, {}));
 }
 
-/** One command that does one of the three. */
+/** Runs one gossip key operation as a command and prints the result. Returns the exit code. */
 export async function runChange(
   context: CommandContext,
   flags: Flags,

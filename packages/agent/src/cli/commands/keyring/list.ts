@@ -9,14 +9,14 @@ import { listKeys, onlyServers, typeFlag } from './key-change.ts';
 export const command: Command = {
   usage: 'operator gossip keyring list [options]',
   help: `
-Lists the gossip keys of all servers: how many of them have each key, and how many encrypt with it. In the middle of a
-rotation these numbers differ.`,
+Lists the gossip keys, with the number of servers that have each key and that use it as their primary key. These
+numbers differ during a rotation.`,
   flags: typeFlag,
   usesApi: true,
   run: async (context, flags, args) => {
     exactArgs(args, 0, '');
     if (flags.text('type') === 'client') {
-      context.ui.output('Clients take no part in gossip: they have no gossip keys');
+      context.ui.output('Clients do not participate in gossip and have no gossip keys');
       return 0;
     }
     onlyServers(flags);

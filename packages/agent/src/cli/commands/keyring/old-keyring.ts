@@ -14,15 +14,15 @@ type KeyFlag = keyof typeof byFlag;
 
 const keyFlag = (help: string): FlagSpecs[string] => ({ kind: 'text', hint: 'key', help });
 
-/** Before the commands had names of their own, they were options. */
+/** The legacy `operator keyring` command, which takes the operation as a flag. */
 export const command: Command = {
   usage: 'operator keyring [options]',
-  help: 'Changes or lists the gossip keys of all servers. The newer form is "operator gossip keyring".',
+  help: 'Manages the gossip keys of all servers. Prefer "operator gossip keyring".',
   flags: {
     list: { kind: 'bool', help: 'List the keys.' },
-    install: keyFlag('Have all servers know this key.'),
-    use: keyFlag('Have all servers encrypt with this key.'),
-    remove: keyFlag('Have all servers forget this key.'),
+    install: keyFlag('Install this key on all servers.'),
+    use: keyFlag('Make this key the primary key on all servers.'),
+    remove: keyFlag('Remove this key from all servers.'),
   },
   usesApi: true,
   run: async (context, flags: Flags, args) => {
@@ -30,7 +30,7 @@ export const command: Command = {
     const given = (Object.keys(byFlag) as KeyFlag[]).filter((name) => flags.text(name) !== '');
     const [name] = given;
     if (given.length + (flags.bool('list') ? 1 : 0) !== 1)
-      throw new UsageError('give one of -list, -install, -use and -remove');
+      throw new UsageError('specify one of -list, -install, -use and -remove');
     const newer = flags.over(otherSpelling);
     if (name === undefined) return await list.run(context, newer, []);
     return await byFlag[name].run(context, newer, [flags.text(name)]);

@@ -8,8 +8,8 @@ import { changeKey, givenKey, listKeys, otherSpelling } from './key-change.ts';
 export const command: Command = {
   usage: 'operator gossip keyring remove [options] <key>',
   help: `
-Has all servers forget a gossip key. When it is the one in use, the one that was installed last is used from now on, if all
-servers have it; otherwise a key in use can not be removed.`,
+Removes a gossip key from all servers. If it is the primary key, the most recently installed key replaces it, provided
+that all servers have that key. Otherwise, the primary key cannot be removed.`,
   flags: otherSpelling,
   usesApi: true,
   flagsAnywhere: true,
@@ -24,7 +24,10 @@ servers have it; otherwise a key in use can not be removed.`,
   },
 };
 
-/** The newest other key, when the one to remove is in use somewhere and all servers have the other. Servers list keys by age. */
+/**
+ * Returns the gossip key that replaces a primary key being removed: the newest other key, if all servers have it.
+ * Servers list keys by age.
+ */
 export function successorOf(key: string, { Keys, PrimaryKeys, NumNodes }: GossipKeyring): string | undefined {
   if ((PrimaryKeys?.[key] ?? 0) === 0) return undefined;
   const newest = Object.entries(Keys ?? {}).findLast(([each]) => each !== key);

@@ -10,9 +10,9 @@ import { changeKey, type KeyChange, listKeys } from './key-change.ts';
 export const command: Command = {
   usage: 'operator gossip keyring rotate [options]',
   help: `
-Replaces the gossip key of all servers: makes a new one, installs it everywhere, uses it, and removes all others. It may be
-interrupted at any point, and run again: what an earlier rotation left half done is put in order first. Servers that are away
-meanwhile get the new key from the others when they are back.`,
+Rotates the gossip key: generates a key, installs it on all servers, makes it primary and removes all others. It is
+safe to interrupt and rerun, because it first cleans up an unfinished rotation. Servers that are offline get the new
+key from the others when they return.`,
   flags: {},
   usesApi: true,
   run: async (context, flags, args) => {
@@ -32,19 +32,18 @@ meanwhile get the new key from the others when they are back.`,
       { operation: 'use', key },
       ...old.map((each) => ({ operation: 'remove', key: each }) as const),
     ]);
-    context.ui.output(
-      'All servers use the new key. Write it into their configuration if "encrypt" stands there.',
-    );
+    context.ui.output('All servers use the new key. If their configuration sets "encrypt", update it.');
     return 0;
   },
 };
 
+/** One operation of a gossip key rotation. */
 export interface KeyStep {
   readonly operation: KeyChange;
   readonly key: string;
 }
 
-/** From any state between two steps of a rotation to one key that all servers have and use. */
+/** Returns the steps that bring the gossip keyring, even mid-rotation, to one key that all servers have and use. */
 export function stepsToOneKey({ Keys, PrimaryKeys, NumNodes: servers }: GossipKeyring): KeyStep[] {
   const keys = Object.entries(Keys ?? {});
   const [most] = Object.entries(PrimaryKeys ?? {}).toSorted((a, b) => b[1] - a[1]);

@@ -5,7 +5,7 @@ import { givenKey, otherSpelling, runChange } from './key-change.ts';
 
 export const command: Command = {
   usage: 'operator gossip keyring use [options] <key>',
-  help: 'Has all servers encrypt gossip with this key. It must be installed on all of them.',
+  help: 'Makes a gossip key the primary key on all servers. It must already be installed on all of them.',
   flags: otherSpelling,
   usesApi: true,
   flagsAnywhere: true,

@@ -12,18 +12,18 @@ import { oidcLogin } from './oidc-login.ts';
 export const command: Command = {
   usage: 'login [options]',
   help: `
-Exchanges a proof of who you are for an ACL token. Auth methods of the type OIDC open a browser, in which you log in with your
-identity provider; those of the type JWT take a token that another system gave you, with -login-token.
+Logs in with an auth method and returns an ACL token. An OIDC method opens a browser for you to log in with your
+identity provider. A JWT method takes a token issued by another system in -login-token.
 
-Put the secret ID that is shown into NOMAD_TOKEN. Without -method the default auth method is taken, or the only one.`,
+Set NOMAD_TOKEN to the secret ID that is printed. Without -method, it uses the default auth method, or the only one.`,
   flags: {
-    method: { kind: 'text', hint: 'name', help: 'The auth method to log in with.' },
-    'login-token': { kind: 'text', hint: 'jwt', help: 'The token for an auth method of the type JWT.' },
+    method: { kind: 'text', hint: 'name', help: 'Auth method to log in with.' },
+    'login-token': { kind: 'text', hint: 'jwt', help: 'JWT to exchange, for an auth method of type JWT.' },
     'oidc-callback-addr': {
       kind: 'text',
       default: 'localhost:4649',
       hint: 'address',
-      help: 'Where the browser comes back to. The auth method must allow http://<address>/oidc/callback.',
+      help: 'Local address for the OIDC callback. The auth method must allow http://<address>/oidc/callback.',
     },
     ...dataFlags,
   },
@@ -60,7 +60,7 @@ async function methodOf({ client }: Api, name: string): Promise<ACLAuthMethodStu
   if (found) return found;
   throw new UsageError(
     name === ''
-      ? `Must specify an auth method name, no default found. There are: ${names}`
-      : `there is no auth method ${JSON.stringify(name)}. There are: ${names}`,
+      ? `Must specify an auth method name, no default found. Available: ${names}`
+      : `there is no auth method ${JSON.stringify(name)}. Available: ${names}`,
   );
 }

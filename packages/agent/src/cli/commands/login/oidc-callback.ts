@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Waits for the browser that comes back from the identity provider. Only this machine can reach it.
+// The local redirect endpoint of an OIDC login.
 
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -13,23 +13,24 @@ const path = '/oidc/callback';
  */
 const userTimeoutMs = 600_000;
 
-export interface CallbackAnswer {
+interface CallbackAnswer {
   readonly code: string;
   readonly issuer: string;
 }
 
 interface Told {
-  /** for the browser */
+  /** Text to show in the browser. */
   readonly text: string;
-  /** once it has it */
+  /** Called once the response has been sent. */
   readonly told?: () => void;
 }
 
+/** A loopback HTTP server that receives the authorization code when the identity provider redirects the browser. */
 export class OidcCallback {
-  /** What the provider sends the browser to. */
+  /** The redirect URI. */
   readonly url: string;
   readonly #server: Server;
-  #onAnswer: (query: URLSearchParams) => Told = () => ({ text: 'Nobody is logging in.' });
+  #onAnswer: (query: URLSearchParams) => Told = () => ({ text: 'No login is in progress.' });
 
   private constructor(server: Server, url: string) {
     this.#server = server;
@@ -37,20 +38,22 @@ export class OidcCallback {
     server.on('request', (request, response) => this.#serve(request, response));
   }
 
-  /** `localhost:4649`; port 0 takes any. */
+  /** Starts listening on a loopback address such as `localhost:4649`. Port 0 picks a free port. */
   static async listen(address: string): Promise<OidcCallback> {
     const target = splitHostPort(address);
     if (target?.port === undefined || !isLoopback(target.host)) {
       throw new AppError(
         'invalid',
-        `-oidc-callback-addr ${JSON.stringify(address)} is no port of this machine`,
+        `-oidc-callback-addr ${JSON.stringify(address)} is not a loopback address with a port`,
       );
     }
     const { host, port } = target;
     const server = createServer({ maxHeaderSize: 16 * 1024 });
     await new Promise<void>((resolve, reject) => {
       server.once('error', (error) =>
-        reject(new AppError('unavailable', `the browser can't come back to ${address}: ${error.message}`)),
+        reject(
+          new AppError('unavailable', `cannot listen for the OIDC callback on ${address}: ${error.message}`),
+        ),
       );
       server.listen(port, host, resolve);
     });
@@ -58,7 +61,9 @@ export class OidcCallback {
     return new OidcCallback(server, `http://${joinHostPort(host, bound)}${path}`);
   }
 
-  /** The first answer for this state; others are told off and change nothing. */
+  /**
+   * Resolves with the first callback that has this `state`. Callbacks with another state are rejected and ignored.
+   */
   wait(login: {
     readonly state: string;
     readonly signal: AbortSignal;
@@ -67,7 +72,7 @@ export class OidcCallback {
     const { state, signal, clock } = login;
     return new Promise((resolve, reject) => {
       const timer = clock.after(userTimeoutMs, () =>
-        reject(new AppError('timeout', 'nobody came back from the identity provider within ten minutes')),
+        reject(new AppError('timeout', 'the login was not completed within ten minutes')),
       );
       const end = (settle: () => void): void => {
         timer.cancel();
@@ -77,7 +82,8 @@ export class OidcCallback {
         once: true,
       });
       this.#onAnswer = (query) => {
-        if (query.get('state') !== state) return { text: 'This is not the login that was begun.' };
+        if (query.get('state') !== state)
+          return { text: 'This request does not match the login in progress.' };
         const code = query.get('code');
         if (code) {
           const answer = { code, issuer: query.get('iss') ?? '' };
@@ -85,8 +91,8 @@ export class OidcCallback {
           return { text, told: () => end(() => resolve(answer)) };
         }
         const reason = query.get('error_description') ?? query.get('error') ?? 'it gave no reason';
-        const refused = new AppError('denied', `the identity provider refused: ${reason}`);
-        const text = 'The login was refused. This window can be closed.';
+        const refused = new AppError('denied', `the identity provider denied the login: ${reason}`);
+        const text = 'The login was denied. This window can be closed.';
         return { text, told: () => end(() => reject(refused)) };
       };
     });

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The user's side of a login with OpenID Connect: a browser, and a place to which it comes back.
+// The CLI side of the OIDC authorization code flow.
 
 import { type ACLTokenAnswer, routes } from '@serai/api';
 import { systemRandom } from '#base';
@@ -8,9 +8,10 @@ import type { Api } from '../../connection/api.ts';
 import { openBrowser } from '../../output/browser.ts';
 import { OidcCallback } from './oidc-callback.ts';
 
-/** Bytes that only this login knows. */
+/** Length in bytes of the client nonce, which binds the callback to this login. */
 const clientNonceBytes = 32;
 
+/** Logs in through an OIDC provider in the browser and returns the resulting ACL token. */
 export async function oidcLogin(
   { context, api }: { readonly context: CommandContext; readonly api: Api },
   options: { readonly method: string; readonly callbackAddress: string },
@@ -27,7 +28,7 @@ export async function oidcLogin(
     context.ui.warn(
       `Complete the login via your OIDC provider. Open this address in a browser:\n\n    ${AuthURL}\n`,
     );
-    // Without a terminal nobody sits before this machine.
+    // Without a terminal, there is probably no user at this machine.
     if (context.ui.interactive) await openBrowser(AuthURL).catch(() => {});
     const back = await callback.wait({ state, signal: context.signal, clock: context.clock });
     const body = { ...common, State: state, Code: back.code, Iss: back.issuer };

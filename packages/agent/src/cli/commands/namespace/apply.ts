@@ -15,12 +15,12 @@ import type { Flags } from '../../flags.ts';
 export const command: Command = {
   usage: 'namespace apply [options] <input>',
   help: `
-Creates or changes a namespace. The input is a file (HCL; "-" reads standard input), which says everything about it, or a
-name: then the flags say what to set, and the rest stays as it is.`,
+Creates or updates a namespace. The input is either an HCL file ("-" for standard input) with the full specification,
+or a name. With a name, only the fields given as flags are changed.`,
   flags: {
-    description: { kind: 'text', help: 'What the namespace is for. Only with a name.' },
-    quota: { kind: 'text', help: 'Name of its quota. Only with a name.' },
-    json: { kind: 'bool', help: 'Read the file as JSON, in the form of the HTTP API.' },
+    description: { kind: 'text', help: 'Description of the namespace. Not valid with a file.' },
+    quota: { kind: 'text', help: 'Quota to attach to the namespace. Not valid with a file.' },
+    json: { kind: 'bool', help: "Parse the file as JSON in the HTTP API's format." },
   },
   usesApi: true,
   run: async (context, flags, args) => {
@@ -40,7 +40,7 @@ name: then the flags say what to set, and the rest stays as it is.`,
 
 async function fromFile(context: CommandContext, flags: Flags, path: string): Promise<Namespace> {
   for (const name of ['description', 'quota']) {
-    if (flags.has(name)) throw new UsageError(`-${name} cannot be used with a file: write it there`);
+    if (flags.has(name)) throw new UsageError(`-${name} cannot be used with a file: set it in the file`);
   }
   const source = await readDocument(context, path, 'namespace file');
   const filename = path === '-' ? 'stdin' : path;
@@ -54,10 +54,10 @@ const namePattern = /^[a-zA-Z0-9-]{1,128}$/;
 
 async function fromFlags(api: Api, flags: Flags, name: string): Promise<Namespace> {
   if (!namePattern.test(name)) {
-    const why = /[./]/.test(name) ? 'there is no such file' : 'it may hold letters, digits and "-" only';
-    throw new UsageError(`${JSON.stringify(name)} is no name of a namespace: ${why}`);
+    const why = /[./]/.test(name) ? 'there is no such file' : 'it may contain only letters, digits and "-"';
+    throw new UsageError(`${JSON.stringify(name)} is not a valid namespace name: ${why}`);
   }
-  if (flags.bool('json')) throw new UsageError(`-json reads a file, and there is none called ${name}`);
+  if (flags.bool('json')) throw new UsageError(`-json requires a file, but there is none named ${name}`);
   const known = await orMissing(api.client.value(routes.namespaces.get, { params: { name } }));
   const namespace = known ?? make(Namespace, { Name: name });
   return {

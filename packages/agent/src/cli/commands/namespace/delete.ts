@@ -8,7 +8,7 @@ import { attempting } from '../../failure.ts';
 
 export const command: Command = {
   usage: 'namespace delete [options] <namespace>',
-  help: 'Deletes a namespace. No job in it may still run; "default" always stays.',
+  help: 'Deletes a namespace. It must have no running jobs. The "default" namespace cannot be deleted.',
   flags: {},
   usesApi: true,
   run: async (context, flags, args) => {

@@ -11,7 +11,7 @@ import { quotaLimitsText } from '../quota/limits.ts';
 
 export const command: Command = {
   usage: 'namespace status [options] <namespace>',
-  help: 'Shows a namespace: its description, and what its jobs may use.',
+  help: 'Shows a namespace: its description, capabilities, node pools and quota usage.',
   flags: { ...dataFlags },
   usesApi: true,
   run: async (context, flags, args) => {

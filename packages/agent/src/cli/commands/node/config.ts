@@ -6,10 +6,14 @@ import { connect } from '../../connection/api.ts';
 
 export const command: Command = {
   usage: 'node config [options] [server...]',
-  help: 'Shows or changes, until its next start, which servers the client of the agent that answers knows.',
+  help: `
+Shows or updates the server list of the client that the CLI connects to. An update lasts until the client restarts.`,
   flags: {
     servers: { kind: 'bool', help: 'List the known servers.' },
-    'update-servers': { kind: 'bool', help: 'Use the given servers, "host" or "host:port", from now on.' },
+    'update-servers': {
+      kind: 'bool',
+      help: 'Replace the list with the given servers, each as "host" or "host:port".',
+    },
   },
   usesApi: true,
   run: async (context, flags, args) => {

@@ -9,33 +9,33 @@ import type { Flags } from '../../flags.ts';
 import { DrainMonitor } from '../../monitor/drain-monitor.ts';
 import { ownNode } from './target.ts';
 
-/** Nomad's: any negative deadline means at once. */
+/** The deadline that forces a drain. As in Nomad, any negative deadline means immediately. */
 const forceMs = -1_000;
 const nanosecondsPerMs = 1e6;
 
 export const command: Command = {
   usage: 'node drain [options] <node>',
   help: `
-Moves the allocations of a node to others and keeps new ones away, or ends that. The drain is followed until the
-allocations have stopped; interrupting does not end it.`,
+Enables or disables draining of a node. A draining node receives no new allocations, and its allocations migrate to
+other nodes. The command monitors the drain until they have stopped. Interrupting it does not cancel the drain.`,
   flags: {
-    enable: { kind: 'bool', help: 'Begin to drain.' },
-    disable: { kind: 'bool', help: 'End the drain; the node gets new allocations again.' },
-    monitor: { kind: 'bool', help: 'Follow a drain that was begun before.' },
+    enable: { kind: 'bool', help: 'Start draining the node.' },
+    disable: { kind: 'bool', help: 'Stop draining and make the node eligible again.' },
+    monitor: { kind: 'bool', help: 'Monitor a drain that is already in progress.' },
     deadline: {
       kind: 'duration',
       default: '1h',
-      help: 'Time that the allocations have; what is left then is stopped.',
+      help: 'Time allowed for migration. Allocations that remain after it are stopped.',
     },
-    force: { kind: 'bool', help: 'Stop all allocations at once.' },
-    'no-deadline': { kind: 'bool', help: 'Let the allocations take the time they need.' },
-    'ignore-system': { kind: 'bool', help: 'Leave allocations of system jobs where they are.' },
-    'keep-ineligible': { kind: 'bool', help: 'With -disable: the node gets no new allocations yet.' },
-    detach: { kind: 'bool', help: 'Return at once instead of following the drain.' },
-    m: { kind: 'text', hint: 'message', help: 'Why: kept with the drain.' },
-    meta: { kind: 'list', hint: 'key=value', help: 'Kept with the drain.' },
-    self: { kind: 'bool', help: 'The node of the agent that answers.' },
-    yes: { kind: 'bool', help: 'Do not ask, also when only the beginning of the id was given.' },
+    force: { kind: 'bool', help: 'Stop all allocations immediately.' },
+    'no-deadline': { kind: 'bool', help: 'Drain without a deadline.' },
+    'ignore-system': { kind: 'bool', help: 'Leave the allocations of system jobs running.' },
+    'keep-ineligible': { kind: 'bool', help: 'With -disable: keep the node ineligible for new allocations.' },
+    detach: { kind: 'bool', help: 'Return immediately instead of monitoring the drain.' },
+    m: { kind: 'text', hint: 'message', help: 'Message to store with the drain.' },
+    meta: { kind: 'list', hint: 'key=value', help: 'Metadata to store with the drain.' },
+    self: { kind: 'bool', help: 'Use the node of the agent that the CLI connects to.' },
+    yes: { kind: 'bool', help: 'Skip the confirmation prompt for an ID prefix.' },
   },
   usesApi: true,
   run: async (context, flags, args) => {
@@ -63,8 +63,8 @@ function check(flags: Flags, args: readonly string[]): void {
     throw new UsageError("Either the '-enable' or '-disable' flag must be set, unless using '-monitor'");
   const deadlines = ['deadline', 'force', 'no-deadline'].filter((name) => flags.has(name));
   if (deadlines.length > 1)
-    throw new UsageError(`-${deadlines[0]} and -${deadlines[1]} can not be given together`);
-  if (disable && deadlines.length > 0) throw new UsageError(`-${deadlines[0]} goes with -enable only`);
+    throw new UsageError(`-${deadlines[0]} and -${deadlines[1]} cannot be used together`);
+  if (disable && deadlines.length > 0) throw new UsageError(`-${deadlines[0]} requires -enable`);
   if (flags.has('deadline') && flags.durationMs('deadline') <= 0)
     throw new UsageError('A positive drain duration must be given');
   if (args.length !== (flags.bool('self') ? 0 : 1))
@@ -73,7 +73,7 @@ function check(flags: Flags, args: readonly string[]): void {
 
 async function confirm({ ask }: CommandContext, node: NodeListStub, verb: string): Promise<void> {
   const name = `${JSON.stringify(node.Name)} (${node.ID})`;
-  if (!ask) throw new Error(`the node is ${name}: name it in full, or give -yes`);
+  if (!ask) throw new Error(`the prefix matches node ${name}: use the full ID, or pass -yes`);
   const answer = await ask(`Are you sure you want to ${verb} drain mode for node ${name}? [y/N]`);
   if (!['y', 'yes'].includes(answer.toLowerCase())) throw new Error(`Canceling drain ${verb}`);
 }

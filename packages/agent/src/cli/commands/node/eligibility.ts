@@ -9,11 +9,11 @@ import { ownNode } from './target.ts';
 
 export const command: Command = {
   usage: 'node eligibility [options] [node]',
-  help: 'Says whether a node may receive new allocations. Those that it has stay.',
+  help: 'Sets whether a node is eligible for new allocations. Existing allocations are not affected.',
   flags: {
-    disable: { kind: 'bool', help: 'No new allocations.' },
-    enable: { kind: 'bool', help: 'New allocations are welcome again.' },
-    self: { kind: 'bool', help: 'The node of the agent that answers.' },
+    disable: { kind: 'bool', help: 'Mark the node as ineligible for new allocations.' },
+    enable: { kind: 'bool', help: 'Mark the node as eligible for new allocations.' },
+    self: { kind: 'bool', help: 'Use the node of the agent that the CLI connects to.' },
   },
   usesApi: true,
   run: async (context, flags, args) => {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The list of nodes.
+// The node list of `node status`.
 
 import { type NodeListStub, routes } from '@serai/api';
 import type { Api } from '../../connection/api.ts';
@@ -13,7 +13,7 @@ interface Column {
   readonly cell: (node: NodeListStub) => string;
 }
 
-/** Flags: -verbose, -os, -allocs. */
+/** Formats nodes as a table. `-verbose`, `-os` and `-allocs` add columns. */
 export async function nodeTable(api: Api, nodes: readonly NodeListStub[], flags: Flags): Promise<string> {
   const verbose = flags.bool('verbose');
   const allocs = flags.bool('allocs');

@@ -10,10 +10,12 @@ import { attempting } from '../../failure.ts';
 export const command: Command = {
   usage: 'node revoke [options] <node>',
   help: `
-Expels a node that is not trusted any more: its certificates are refused, its open connections end within seconds on every
-server, it can neither renew nor come back, and what it ran is placed elsewhere. What still runs on the machine itself is
-out of reach then: switch it off. To let the machine in again, remove its data directory and join it with a new token.`,
-  flags: { reason: { kind: 'text', hint: 'text', help: 'Why; kept with the certificates.' } },
+Revokes a node that is no longer trusted. All servers reject its certificates and close its connections within
+seconds, it can neither renew nor rejoin, and its allocations are rescheduled. Tasks still running on the machine can
+no longer be controlled, so power it off. To readmit the machine, delete its data directory and join with a new token.`,
+  flags: {
+    reason: { kind: 'text', hint: 'text', help: 'Reason for the revocation, stored with the certificates.' },
+  },
   usesApi: true,
   run: async (context, flags, args) => {
     exactArgs(args, 1, 'the node');
@@ -26,7 +28,7 @@ out of reach then: switch it off. To let the machine in again, remove its data d
       }),
     );
     context.ui.output(
-      `Node ${node.ID} (${node.Name}) is revoked: ${(Serials ?? []).length} certificate(s) are refused, and its allocations move.`,
+      `Node ${node.ID} (${node.Name}) is revoked: ${(Serials ?? []).length} certificate(s) are rejected, and its allocations are rescheduled.`,
     );
     return 0;
   },

@@ -1,13 +1,15 @@
 // SPDX-License-Identifier: MPL-2.0
-// Facts about a node as it is stored.
+// Output sections of `node status` that describe the stored node.
 
 import { bridgeProblemAttribute, type HostStats, type ResponseOf, type routes } from '@serai/api';
 import { formatAge, formatTime, yesNo } from '../../output/format.ts';
 import { formatKeyValue, formatList, type Ui } from '../../output/ui.ts';
 import { heading } from '../../sections/job.ts';
 
+/** A node as `GET /v1/node/:id` returns it. */
 export type ShownNode = ResponseOf<typeof routes.nodes.get>;
 
+/** Formats the summary at the top of `node status`. */
 export function basicsText(node: ShownNode, stats: HostStats | undefined, nowMs: number): string {
   const drivers = Object.entries(node.Drivers ?? {})
     .filter(([, driver]) => driver.Detected)
@@ -38,7 +40,7 @@ export function basicsText(node: ShownNode, stats: HostStats | undefined, nowMs:
   ]);
 }
 
-/** What groups can have besides the network of the host, or what keeps them from it. */
+/** Lists the network modes available besides `host`, and why bridge networking is unavailable if it is. */
 function groupNetworks({ NodeResources, Attributes }: ShownNode): string {
   const modes = (NodeResources?.Networks ?? []).map(({ Mode }) => Mode);
   const own = [...new Set(modes)].filter((mode) => mode !== '' && mode !== 'host').sort();
@@ -48,6 +50,7 @@ function groupNetworks({ NodeResources, Attributes }: ShownNode): string {
     .join('; ');
 }
 
+/** Formats the "Drivers" section of `node status`. */
 export function driversText(node: ShownNode, ui: Ui): string {
   const rows = Object.entries(node.Drivers ?? {})
     .sort(([a], [b]) => (a < b ? -1 : 1))
@@ -61,6 +64,7 @@ export function driversText(node: ShownNode, ui: Ui): string {
   return `${heading(ui, 'Drivers')}\n${formatList([['Driver', 'Detected', 'Healthy', 'Message', 'Time'], ...rows])}`;
 }
 
+/** Formats the "Node Events" section of `node status`, newest first. */
 export function eventsText(node: ShownNode, { ui, verbose }: { ui: Ui; verbose: boolean }): string {
   const details = (map: Readonly<Record<string, string>> | null): string =>
     Object.entries(map ?? {})
@@ -78,6 +82,7 @@ export function eventsText(node: ShownNode, { ui, verbose }: { ui: Ui; verbose: 
   return `${heading(ui, 'Node Events')}\n${formatList([head, ...rows])}`;
 }
 
+/** Formats a titled section of sorted key-value pairs, such as a node's attributes. */
 export function mapText(title: string, map: Readonly<Record<string, string>> | null, ui: Ui): string {
   const pairs = Object.entries(map ?? {}).sort(([a], [b]) => (a < b ? -1 : 1));
   return `${heading(ui, title)}\n${pairs.length === 0 ? 'None' : formatKeyValue(pairs)}`;

@@ -15,17 +15,17 @@ import { allocatedText, allocUsageText, devicesText, hostDetailText, hostStats, 
 
 export const command: Command = {
   usage: 'node status [options] [node]',
-  help: 'Lists the nodes, or shows one: its drivers, events, resources and allocations.',
+  help: 'Lists nodes, or shows one node: its drivers, events, resources and allocations.',
   flags: {
     ...verboseFlag,
     ...dataFlags,
     ...pageFlags,
-    self: { kind: 'bool', help: 'The node of the agent that answers.' },
-    stats: { kind: 'bool', help: 'Also detailed resource usage of the host.' },
-    short: { kind: 'bool', help: 'Only the basic facts and the allocations.' },
-    allocs: { kind: 'bool', help: 'In the list: the number of running allocations of each node.' },
-    os: { kind: 'bool', help: 'In the list: the operating system.' },
-    quiet: { kind: 'bool', help: 'In the list: only the ids.' },
+    self: { kind: 'bool', help: 'Show the node of the agent that the CLI connects to.' },
+    stats: { kind: 'bool', help: 'Show detailed resource usage of the host.' },
+    short: { kind: 'bool', help: 'Show only basic information and the allocations.' },
+    allocs: { kind: 'bool', help: 'In the list, show the number of running allocations of each node.' },
+    os: { kind: 'bool', help: 'In the list, show the operating system.' },
+    quiet: { kind: 'bool', help: 'List only the node IDs.' },
   },
   usesApi: true,
   run: async (context, flags, args) => {
@@ -40,7 +40,7 @@ export const command: Command = {
 async function listNodes(api: Api, context: CommandContext, flags: Flags): Promise<number> {
   const { ui } = context;
   if (flags.bool('quiet') && (flags.bool('json') || flags.has('t')))
-    throw new UsageError('-quiet does not go with -json or -t');
+    throw new UsageError('-quiet cannot be used with -json or -t');
   const { value, meta } = await api.client.request(routes.nodes.list, {
     query: { os: flags.bool('os') },
     options: pageOptions(flags),

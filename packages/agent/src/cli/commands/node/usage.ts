@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What is allocated and used on a node.
+// Output sections of `node status` for allocated and used resources.
 
 import { type Allocation, ApiError, type HostStats, routes } from '@serai/api';
 import type { Api } from '../../connection/api.ts';
@@ -13,7 +13,7 @@ const bytesPerMiB = 1024 * 1024;
 /** Maximum number of concurrent requests for the resource usage of a node's allocations. Further ones wait. */
 const maxRequests = 8;
 
-/** Undefined for a node that can't be reached. */
+/** Fetches a node's host statistics. Returns undefined if the node is unreachable. */
 export function hostStats(api: Api, id: string): Promise<HostStats | undefined> {
   return orUnreachable(api.client.value(routes.client.stats, { query: { node_id: id } }));
 }
@@ -27,7 +27,7 @@ async function orUnreachable<T>(answer: Promise<T>): Promise<T | undefined> {
   }
 }
 
-/** The scheduler's way of counting, so that the numbers are those it places by. Loaded only for this. */
+/** Formats the "Allocated Resources" section, counted as the scheduler counts. Loads the model lazily. */
 export async function allocatedText(node: ShownNode, allocs: readonly Allocation[], ui: Ui): Promise<string> {
   const { allocResourcesTotal, isTerminal, nodeAvailableResources } = await import('#model');
   const total = nodeAvailableResources(node);
@@ -46,7 +46,7 @@ export async function allocatedText(node: ShownNode, allocs: readonly Allocation
   return `${heading(ui, 'Allocated Resources')}\n${table}`;
 }
 
-/** Empty for a node without any. */
+/** Formats the "Devices" section of `node status`, or '' if the node has none. */
 export async function devicesText(node: ShownNode, allocs: readonly Allocation[], ui: Ui): Promise<string> {
   const kinds = node.NodeResources?.Devices ?? [];
   if (kinds.length === 0) return '';
@@ -60,7 +60,7 @@ export async function devicesText(node: ShownNode, allocs: readonly Allocation[]
   return `${heading(ui, 'Devices')}\n${formatList([['Device', 'In Use', 'IDs'], ...rows])}`;
 }
 
-/** What the running allocations use now. */
+/** Formats the "Allocation Resource Utilization" section: the current usage of a node's running allocations. */
 export async function allocUsageText(
   api: Api,
   of: { readonly node: ShownNode; readonly allocs: readonly Allocation[]; readonly ui: Ui },
@@ -90,6 +90,7 @@ export async function allocUsageText(
   return `${heading(ui, 'Allocation Resource Utilization')}\n${table}`;
 }
 
+/** Formats the "Host Resource Utilization" section of `node status`. */
 export function hostText(stats: HostStats, node: ShownNode, ui: Ui): string {
   const { Memory: memory, AllocDirStats: disk } = stats;
   const table = formatList([
@@ -103,7 +104,7 @@ export function hostText(stats: HostStats, node: ShownNode, ui: Ui): string {
   return `${heading(ui, 'Host Resource Utilization')}\n${table}`;
 }
 
-/** With -stats: each processor and disk. */
+/** Formats the per-CPU, memory and per-disk statistics of `node status -stats`. */
 export function hostDetailText(stats: HostStats, ui: Ui): string {
   const percent = (value: number): string => `${value.toFixed(2)}%`;
   const cpus = (stats.CPU ?? []).map((cpu) =>

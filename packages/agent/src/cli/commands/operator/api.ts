@@ -11,14 +11,15 @@ import type { Flags } from '../../flags.ts';
 export const command: Command = {
   usage: 'operator api [options] <path>',
   help: `
-Sends a request to the agent and prints the answer as it comes. A path like /v1/jobs, or /jobs, or the whole URL. What is piped to standard
-input is the body, and the method then is POST, otherwise GET; -X says another. Exits with 1 when the agent refuses.`,
+Sends a request to the HTTP API and streams the response. The path can be /v1/jobs, /jobs or a full URL. Piped
+standard input becomes the body. The method is POST with a body and GET without, unless -X sets it. Exits with 1 on an
+error response.`,
   flags: {
     ...verboseFlag,
     H: { kind: 'list', hint: 'name: value', help: 'Header of the request.' },
     X: { kind: 'text', hint: 'method', help: 'Method of the request.' },
-    filter: { kind: 'text', help: 'Filter expression for the answer.' },
-    dryrun: { kind: 'bool', help: 'Print the request as a curl command and do not send it.' },
+    filter: { kind: 'text', help: 'Filter the response with this expression.' },
+    dryrun: { kind: 'bool', help: 'Print an equivalent curl command instead of sending the request.' },
   },
   usesApi: true,
   run: async (caller, flags, args) => {
@@ -64,27 +65,27 @@ input is the body, and the method then is POST, otherwise GET; -X says another. 
   },
 };
 
-/** @throws ApiError when the agent refuses */
+/** Returns a successful response. @throws ApiError for a status of 400 or above */
 async function accepted(answer: Promise<ApiResponse>): Promise<ApiResponse> {
   const response = await answer;
   if (response.status < 400) return response;
   throw new ApiError(response.status, (await response.text()).trim());
 }
 
-/** Who gives a whole URL has named the agent with it. */
+/** Splits a full URL into the agent's address, which is set in the context, and the path. */
 function addressed(
   context: CommandContext,
   flags: Flags,
   given: string,
 ): { readonly context: CommandContext; readonly target: string } {
   if (!/^https?:\/\//.test(given)) return { context, target: given };
-  if (flags.has('address')) throw new UsageError('the URL names the agent already: leave out -address');
-  if (!URL.canParse(given)) throw new UsageError(`${JSON.stringify(given)} is no URL`);
+  if (flags.has('address')) throw new UsageError('-address cannot be used with a full URL');
+  if (!URL.canParse(given)) throw new UsageError(`${JSON.stringify(given)} is not a valid URL`);
   const { origin, pathname, search } = new URL(given);
   return { context: { ...context, env: { ...context.env, NOMAD_ADDR: origin } }, target: pathname + search };
 }
 
-/** What is piped in is the body, unless the method takes none. */
+/** Reads the request body from piped standard input, unless the method has no body. */
 async function readBody(context: CommandContext, flags: Flags, asked: boolean): Promise<string | undefined> {
   const bodiless = ['GET', 'HEAD', 'DELETE'].includes(flags.text('X').toUpperCase());
   if (!asked && (bodiless || !context.stdinIsPiped)) return undefined;
@@ -94,7 +95,7 @@ async function readBody(context: CommandContext, flags: Flags, asked: boolean): 
 }
 
 function requestPath(context: CommandContext, flags: Flags, given: string): string {
-  // The only ones that are not below /v1.
+  // Only the well-known paths are outside /v1.
   const path = given.startsWith('/.well-known/') ? given : given.replace(/^\/?(?:v1\/)?/, '/v1/');
   const url = new URL(path, 'http://agent');
   const settings = apiSettings(flags, context.env);
@@ -130,7 +131,7 @@ function curl(
   for (const [name, path] of Object.entries(files)) if (path !== '') parts.push(`--${name}`, quote(path));
   if (tls.skipVerify) parts.push('--insecure');
   if (token !== '') {
-    // The secret itself would stay in the shell's history.
+    // Do not print the secret, which would end up in the shell history.
     const kept = saved?.tokenFile !== undefined && saved.token?.reveal() === token ? saved.tokenFile : '';
     parts.push('-H', `"X-Nomad-Token: ${kept === '' ? '${NOMAD_TOKEN}' : `$(cat ${quote(kept)})`}"`);
   }

@@ -8,7 +8,7 @@ import { formatKeyValue } from '../../output/ui.ts';
 
 export const command: Command = {
   usage: 'operator autopilot get-config [options]',
-  help: 'Shows how the servers look after themselves.',
+  help: 'Shows the Autopilot configuration.',
   flags: {},
   usesApi: true,
   run: async (context, flags, args) => {

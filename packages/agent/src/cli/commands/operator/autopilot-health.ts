@@ -12,7 +12,7 @@ type Health = Static<typeof OperatorHealthAnswer>;
 
 export const command: Command = {
   usage: 'operator autopilot health [options]',
-  help: 'Shows whether the servers are well. Exits with 2 when they are not.',
+  help: 'Shows the health of the servers. Exits with 2 if they are unhealthy.',
   flags: { ...dataFlags },
   usesApi: true,
   run: async (context, flags, args) => {
@@ -24,7 +24,7 @@ export const command: Command = {
   },
 };
 
-/** Servers that are not well answer 429, with the same object. */
+/** Fetches the health report. An unhealthy cluster returns it with status 429. */
 async function read({ client }: Api): Promise<Health> {
   try {
     return await client.value(routes.operator.autopilotHealth, {});

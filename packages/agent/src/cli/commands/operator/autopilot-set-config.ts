@@ -7,29 +7,32 @@ import { connect } from '../../connection/api.ts';
 import { attempting } from '../../failure.ts';
 import type { FlagSpec, Flags } from '../../flags.ts';
 
-/** Bools here take a value, as in Nomad: `-cleanup-dead-servers=false`. */
+/** Declares a boolean flag that requires a value, as in Nomad: `-cleanup-dead-servers=false`. */
 const setting = (help: string): FlagSpec => ({ kind: 'text', hint: 'true|false', help });
 
 export const command: Command = {
   usage: 'operator autopilot set-config [options]',
-  help: 'Changes how the servers look after themselves. What is not given stays as it is.',
+  help: 'Updates the Autopilot configuration. Settings without a flag are unchanged.',
   flags: {
-    'cleanup-dead-servers': setting('Remove servers that are dead when a new one comes.'),
+    'cleanup-dead-servers': setting('Remove dead servers when a new one joins.'),
     'last-contact-threshold': {
       kind: 'text',
       hint: 'duration',
-      help: 'How long a healthy server may hear nothing.',
+      help: 'Maximum time that a healthy server may go without contact with the leader.',
     },
-    'max-trailing-logs': { kind: 'int', help: 'How far a healthy server may be behind.' },
-    'min-quorum': { kind: 'int', help: 'Servers that are left when dead ones are removed.' },
+    'max-trailing-logs': {
+      kind: 'int',
+      help: 'Maximum number of log entries that a healthy server may lag behind.',
+    },
+    'min-quorum': { kind: 'int', help: 'Minimum number of servers to keep when removing dead ones.' },
     'server-stabilization-time': {
       kind: 'text',
       hint: 'duration',
-      help: 'How long a new server must be healthy.',
+      help: 'Minimum time that a new server must be healthy.',
     },
-    'enable-redundancy-zones': setting('One voter for each zone.'),
-    'disable-upgrade-migration': setting('Do not move to servers of a newer version by itself.'),
-    'enable-custom-upgrades': setting('Use the version of the operator for such moves.'),
+    'enable-redundancy-zones': setting('Keep one voter in each redundancy zone.'),
+    'disable-upgrade-migration': setting('Disable automatic migration to servers with a newer version.'),
+    'enable-custom-upgrades': setting('Use custom upgrade versions for such migrations.'),
   },
   usesApi: true,
   run: async (context, flags, args) => {
@@ -48,7 +51,7 @@ export const command: Command = {
       DisableUpgradeMigration: bool(flags, 'disable-upgrade-migration', now.DisableUpgradeMigration),
       EnableCustomUpgrades: bool(flags, 'enable-custom-upgrades', now.EnableCustomUpgrades),
     };
-    // Somebody else may have changed it since it was read.
+    // Check-and-set, in case the configuration has changed since it was read.
     const updated = await attempting(
       'Error setting Autopilot configuration',
       client.value(routes.operator.setAutopilotConfiguration, { body, query: { cas: now.ModifyIndex } }),

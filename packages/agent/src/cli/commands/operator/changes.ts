@@ -11,11 +11,12 @@ import { formatList } from '../../output/ui.ts';
 export const command: Command = {
   usage: 'operator changes [options]',
   help: `
-Lists what was changed in the cluster, the newest first: versions of jobs with what differs, scaling, drains and other events of nodes,
-variables, policies, tokens. Who it was is known as far as the servers remember their calls; "audit search" has everything.`,
+Lists recent changes in the cluster, newest first: job versions with their differences, scaling, drains and other node
+events, variables, policies and tokens. The author is shown while the servers still remember the request. "audit
+search" has the complete record.`,
   flags: {
     ...dataFlags,
-    since: { kind: 'text', hint: 'duration', default: '24h', help: 'How far back.' },
+    since: { kind: 'text', hint: 'duration', default: '24h', help: 'How far back to look.' },
     job: { kind: 'text', hint: 'id', help: 'Only changes of this job.' },
   },
   usesApi: true,
@@ -36,7 +37,7 @@ variables, policies, tokens. Who it was is known as far as the servers remember 
     ]);
     context.ui.output(
       rows.length === 0
-        ? 'Nothing was changed'
+        ? 'No changes found'
         : formatList([['Time', 'Kind', 'Name', 'Change', 'Who'], ...rows]),
     );
     return 0;

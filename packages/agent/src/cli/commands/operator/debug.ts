@@ -15,16 +15,20 @@ import type { Flags } from '../../flags.ts';
 import { formatTime, shortId } from '../../output/format.ts';
 import { debugFlags } from './debug-flags.ts';
 
-/** Something could not be had; the bundle says what. */
+/** Exit code when part of the capture failed. The bundle's index lists what is missing. */
 const exitCaptureError = 2;
 
 export const command: Command = {
   usage: 'operator debug [options]',
-  help: `Collects what helps to find out what is wrong with a cluster, for some time, and writes it to an archive: lists of jobs, allocations, evaluations, deployments and nodes, metrics, settings, logs of servers and clients, and profiles of those that give them: with ACLs to a token with agent:write, without to everybody when enable_debug is set.
+  help: `
+Collects a debug bundle over a period of time and writes it to an archive. It contains lists of jobs, allocations,
+evaluations, deployments and nodes, as well as metrics, configuration, and the logs and profiles of servers and
+clients. Profiles require agent:write, or enable_debug if ACLs are disabled.
 
-Environment, configuration, templates, payloads and metadata of jobs are left out, and so are tokens. Look through the archive all the same before you give it to somebody. Consul and Vault are not asked.
+Tokens are omitted, and so are the environment, configuration, templates, payloads and metadata of jobs. Review the
+archive anyway before you share it. Consul and Vault are not queried.
 
-Exit code 2: something could not be had. The archive is written, its index.json says what is missing.`,
+Exits with 2 if part of the capture failed. The archive is still written, and its index.json lists what is missing.`,
   flags: debugFlags,
   usesApi: true,
   run: async (context, flags, args) => {
@@ -84,7 +88,7 @@ function announce({ ui }: CommandContext, flags: Flags, options: CaptureOptions)
   ui.output(`  Interval: ${flags.text('interval')}`);
   ui.output(`  Duration: ${flags.text('duration')}\n`);
   const asked = ['consul-http-addr', 'vault-address'].filter((name) => flags.text(name) !== '');
-  if (asked.length > 0) ui.warn(`Consul and Vault are not asked: -${asked.join(' and -')} has no effect.`);
+  if (asked.length > 0) ui.warn(`Consul and Vault are not queried: -${asked.join(' and -')} has no effect.`);
 }
 
 function indexOf(bundle: Bundle, about: { readonly options: CaptureOptions; readonly name: string }): string {
@@ -101,7 +105,7 @@ function indexOf(bundle: Bundle, about: { readonly options: CaptureOptions; read
   return `${JSON.stringify(index, null, 2)}\n`;
 }
 
-/** Tokens and passwords that flags and environment hold. */
+/** Returns the tokens and passwords in the flags and environment, so that they can be redacted. */
 function knownSecrets(context: CommandContext, flags: Flags): string[] {
   const { token, httpAuth } = apiSettings(flags, context.env);
   const password = httpAuth.split(':').slice(1).join(':');
@@ -139,11 +143,11 @@ function lengthOf(flags: Flags, name: string): number {
   const text = flags.text(name);
   const nanoseconds = parseDuration(text);
   if (nanoseconds === undefined || nanoseconds <= 0)
-    throw new UsageError(`-${name} is a duration such as "30s" or "5m", not ${JSON.stringify(text)}`);
+    throw new UsageError(`-${name} must be a duration such as "30s" or "5m", not ${JSON.stringify(text)}`);
   return nanoseconds / 1_000_000;
 }
 
-/** `Job:web,Node` → topics; `none` and '' for no events, `*` and `all` for all of them. */
+/** Converts `-event-topic` to an event stream query. `none` and '' capture no events; `*` and `all` capture all. */
 function eventQuery(flags: Flags): string {
   const text = flags.text('event-topic');
   if (text === '' || text === 'none') return '';
@@ -164,7 +168,7 @@ async function findTargets(context: CommandContext, flags: Flags, api: Api): Pro
   const servers = wanted.includes('all') ? names : wanted;
   const unknown = servers.find((name) => name !== 'leader' && !names.some((known) => known.startsWith(name)));
   if (unknown !== undefined)
-    throw new UsageError(`there is no server ${JSON.stringify(unknown)} (there are ${names.join(', ')})`);
+    throw new UsageError(`there is no server ${JSON.stringify(unknown)} (available: ${names.join(', ')})`);
   const nodes = await findNodes(context, flags, api);
   return [
     ...servers.map((name) => ({
@@ -186,8 +190,7 @@ async function findNodes(context: CommandContext, flags: Flags, api: Api): Promi
       (nodeClass === '' || NodeClass === nodeClass),
   );
   const missing = wanted.find((id) => id !== 'all' && !all.some(({ ID }) => ID.startsWith(id)));
-  if (missing !== undefined)
-    throw new UsageError(`no node has an id that begins with ${JSON.stringify(missing)}`);
+  if (missing !== undefined) throw new UsageError(`no node matches the ID prefix ${JSON.stringify(missing)}`);
   const most = flags.int('max-nodes');
   if (most > 0 && matching.length > most) {
     const left = matching.slice(most).map(({ ID }) => shortId(ID));
@@ -204,7 +207,7 @@ function namesOf(text: string): string[] {
     .filter((name) => name !== '' && name !== 'none');
 }
 
-/** A name from another machine as part of a path. */
+/** Sanitizes a name from another machine for use in a path. */
 function fileName(name: string): string {
   return name.replace(/[^\w.-]/g, '_').replace(/^\.+/, '_');
 }

@@ -11,17 +11,17 @@ import { formatList, paint } from '../../output/ui.ts';
 export const command: Command = {
   usage: 'operator impact [options]',
   help: `
-Says what a drain, a stop or a restart would hit, and changes nothing: which allocations move and where they fit now, which ones no other
-node takes, and which services would have no instance meanwhile.
+Previews the impact of a drain, stop or restart without changing anything: which allocations would move and where,
+which would fit on no other node, and which services would temporarily have no instances.
 
     serai operator impact -action=drain -node=4d2ba53b-…
     serai operator impact -job=web
 
-It takes whole ids.`,
+It requires full IDs, not prefixes.`,
   flags: {
     ...dataFlags,
-    action: { kind: 'text', default: 'stop', help: 'What would be done: drain (a node), stop or restart.' },
-    node: { kind: 'text', hint: 'id', help: 'All that runs on this node.' },
+    action: { kind: 'text', default: 'stop', help: 'Action to preview: drain (a node), stop or restart.' },
+    node: { kind: 'text', hint: 'id', help: 'All allocations on this node.' },
     job: { kind: 'text', hint: 'id', help: 'All allocations of this job.' },
     alloc: { kind: 'text', hint: 'id', help: 'This allocation.' },
   },
@@ -30,7 +30,7 @@ It takes whole ids.`,
     exactArgs(args, 0, '');
     const [node, job, alloc] = ['node', 'job', 'alloc'].map((name) => flags.text(name));
     if ([node, job, alloc].filter(Boolean).length !== 1)
-      throw new UsageError('give one of -node, -job and -alloc');
+      throw new UsageError('specify one of -node, -job and -alloc');
     const query = { action: flags.text('action'), node, job, alloc };
     const impact = await connect(context, flags).client.value(routes.overview.impact, { query });
     if (!(await printData(context, flags, { value: impact, schema: schemaOf(routes.overview.impact) })))
@@ -50,12 +50,12 @@ function print({ ui }: CommandContext, { Allocations, Services, Hidden }: Impact
   ]);
   ui.output(
     rows.length === 0
-      ? 'Nothing that runs is hit'
+      ? 'No running allocations are affected'
       : formatList([['ID', 'Job', 'Group', 'Node', 'What Happens', 'Why'], ...rows]),
   );
-  if (Hidden > 0) ui.output(`… and ${Hidden} allocations that your token may not see`);
+  if (Hidden > 0) ui.output(`… and ${Hidden} allocations that your token cannot read`);
   const gaps = (Services ?? []).filter(({ Left }) => Left === 0);
   if (gaps.length === 0) return;
-  ui.output(`\n${paint(ui, 'yellow', 'Without any instance meanwhile:')}`);
+  ui.output(`\n${paint(ui, 'yellow', 'Services temporarily without instances:')}`);
   for (const { Name, Namespace, Instances } of gaps) ui.output(`  ${Name} (${Namespace}): all ${Instances}`);
 }

@@ -8,23 +8,23 @@ import { printData, templateFlag } from '../../output/data.ts';
 
 export const command: Command = {
   usage: 'operator metrics [options]',
-  help: 'Prints the metrics of the agent that answers, as JSON or in the form of Prometheus.',
+  help: 'Prints the metrics of the agent as JSON or in Prometheus format.',
   flags: {
     ...templateFlag,
-    json: { kind: 'bool', help: 'JSON; this is the default.' },
-    pretty: { kind: 'bool', help: 'JSON with line breaks.' },
-    format: { kind: 'text', hint: 'json|prometheus', help: 'Form of the output.' },
+    json: { kind: 'bool', help: 'Print JSON. This is the default.' },
+    pretty: { kind: 'bool', help: 'Print indented JSON.' },
+    format: { kind: 'text', hint: 'json|prometheus', help: 'Output format.' },
   },
   usesApi: true,
   run: async (context, flags, args) => {
     exactArgs(args, 0, '');
     const format = flags.text('format');
     if (!['', 'json', 'prometheus'].includes(format))
-      throw new UsageError(`-format is json or prometheus, not ${JSON.stringify(format)}`);
+      throw new UsageError(`-format must be json or prometheus, not ${JSON.stringify(format)}`);
     if (format === 'prometheus' && (flags.bool('json') || flags.bool('pretty')))
-      throw new UsageError('-json and -pretty do not go with -format=prometheus');
+      throw new UsageError('-json and -pretty cannot be used with -format=prometheus');
     if (format === 'prometheus' && flags.has('t'))
-      throw new UsageError('-t does not go with -format=prometheus');
+      throw new UsageError('-t cannot be used with -format=prometheus');
     const response = await connect(context, flags).client.open(routes.agent.metrics, {
       query: format === 'prometheus' ? { format } : {},
       options: { pretty: flags.bool('pretty') },

@@ -9,8 +9,8 @@ import { formatList } from '../../output/ui.ts';
 
 export const command: Command = {
   usage: 'operator raft list-peers [options]',
-  help: 'Lists the servers that hold the state, in Nomad’s words for them.',
-  flags: { stale: { kind: 'bool', help: 'Answer from any server, not from the leader.' } },
+  help: "Lists the servers that replicate the state, in the format of Nomad's Raft peer list.",
+  flags: { stale: { kind: 'bool', help: 'Allow any server to respond, not only the leader.' } },
   usesApi: true,
   run: async (context, flags, args) => {
     exactArgs(args, 0, '');

@@ -1,21 +1,23 @@
 // SPDX-License-Identifier: MPL-2.0
-// Naming one of the servers that hold the state.
+// Flags that identify a Raft peer.
 
 import { UsageError } from '../../command.ts';
 import type { FlagSpecs, Flags } from '../../flags.ts';
 
+/** The `-peer-id` and `-peer-address` flags of the `operator raft` commands. */
 export const peerFlags: FlagSpecs = {
   'peer-id': {
     kind: 'text',
     hint: 'id',
-    help: 'The server by its id, as "operator raft list-peers" shows it.',
+    help: 'ID of the server, as shown by "operator raft list-peers".',
   },
-  'peer-address': { kind: 'text', hint: 'ip:port', help: 'The server by its address.' },
+  'peer-address': { kind: 'text', hint: 'ip:port', help: 'Address of the server.' },
 };
 
+/** Converts `-peer-id` or `-peer-address` to query parameters. Exactly one must be set. */
 export function peerQuery(flags: Flags): { readonly id?: string; readonly address?: string } {
   const id = flags.text('peer-id');
   const address = flags.text('peer-address');
-  if ((id === '') === (address === '')) throw new UsageError('give either -peer-id or -peer-address');
+  if ((id === '') === (address === '')) throw new UsageError('specify either -peer-id or -peer-address');
   return id === '' ? { address } : { id };
 }

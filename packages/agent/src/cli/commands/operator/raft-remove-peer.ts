@@ -9,7 +9,7 @@ import { peerFlags, peerQuery } from './raft-peer.ts';
 
 export const command: Command = {
   usage: 'operator raft remove-peer [options]',
-  help: 'Removes a server that is gone for good from those that hold the state. The only server can not be removed.',
+  help: 'Removes a permanently failed server from the peer set. The last server cannot be removed.',
   flags: peerFlags,
   usesApi: true,
   run: async (context, flags, args) => {

@@ -9,7 +9,7 @@ import { peerFlags, peerQuery } from './raft-peer.ts';
 
 export const command: Command = {
   usage: 'operator raft transfer-leadership [options]',
-  help: 'Has another server lead. With one server there is nobody else: naming it changes nothing.',
+  help: 'Transfers leadership to another server. Naming the current leader has no effect.',
   flags: peerFlags,
   usesApi: true,
   run: async (context, flags, args) => {
@@ -21,7 +21,9 @@ export const command: Command = {
       client.value(routes.operator.transferLeadership, { query }),
     );
     const server = `${JSON.stringify(To.Node)} (${To.Address})`;
-    context.ui.output(Noop ? `Server ${server} leads already` : `Leadership was given to server ${server}`);
+    context.ui.output(
+      Noop ? `Server ${server} is already the leader` : `Leadership was transferred to server ${server}`,
+    );
     return 0;
   },
 };

@@ -10,7 +10,7 @@ import { formatKeyValue } from '../../output/ui.ts';
 
 export const command: Command = {
   usage: 'operator scheduler get-config [options]',
-  help: 'Shows the settings of the scheduler.',
+  help: 'Shows the scheduler configuration.',
   flags: { ...dataFlags },
   usesApi: true,
   run: async (context, flags, args) => {

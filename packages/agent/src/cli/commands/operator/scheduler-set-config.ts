@@ -7,26 +7,26 @@ import { connect } from '../../connection/api.ts';
 import { attempting } from '../../failure.ts';
 import type { FlagSpec, Flags } from '../../flags.ts';
 
-/** Bools here take a value, as in Nomad: `-pause-eval-broker=true`. */
+/** Declares a boolean flag that requires a value, as in Nomad: `-pause-eval-broker=true`. */
 const setting = (help: string): FlagSpec => ({ kind: 'text', hint: 'true|false', help });
 
 export const command: Command = {
   usage: 'operator scheduler set-config [options]',
-  help: 'Changes settings of the scheduler. What is not given stays as it is.',
+  help: 'Updates the scheduler configuration. Settings without a flag are unchanged.',
   flags: {
     'check-index': {
       kind: 'text',
       hint: 'index',
-      help: 'Change only when the settings have this modify index.',
+      help: 'Update only if the configuration has this modify index.',
     },
     'scheduler-algorithm': { kind: 'text', hint: 'binpack|spread', help: 'How nodes are ranked.' },
-    'memory-oversubscription': setting('Tasks may use memory_max.'),
-    'reject-job-registration': setting('Refuse new jobs and new versions of jobs.'),
-    'pause-eval-broker': setting('Evaluations wait until this is false again.'),
-    'preempt-batch-scheduler': setting('Batch jobs may displace others of lower priority.'),
-    'preempt-service-scheduler': setting('Service jobs may displace others of lower priority.'),
-    'preempt-sysbatch-scheduler': setting('Sysbatch jobs may displace others of lower priority.'),
-    'preempt-system-scheduler': setting('System jobs may displace others of lower priority.'),
+    'memory-oversubscription': setting('Allow tasks to use memory_max.'),
+    'reject-job-registration': setting('Reject new jobs and job updates.'),
+    'pause-eval-broker': setting('Pause the processing of evaluations.'),
+    'preempt-batch-scheduler': setting('Allow batch jobs to preempt allocations of lower priority.'),
+    'preempt-service-scheduler': setting('Allow service jobs to preempt allocations of lower priority.'),
+    'preempt-sysbatch-scheduler': setting('Allow sysbatch jobs to preempt allocations of lower priority.'),
+    'preempt-system-scheduler': setting('Allow system jobs to preempt allocations of lower priority.'),
   },
   usesApi: true,
   run: async (context, flags, args) => {
@@ -34,7 +34,7 @@ export const command: Command = {
     const cas = checkIndex(flags);
     const { client } = connect(context, flags);
     const { SchedulerConfig: now } = await client.value(routes.operator.schedulerConfiguration, {});
-    if (!now) throw new Error('the servers have no settings of the scheduler yet: try again in a moment');
+    if (!now) throw new Error('the servers have no scheduler configuration yet: try again in a moment');
     const answer = await attempting(
       'Error updating scheduler configuration',
       client.value(routes.operator.setSchedulerConfiguration, {

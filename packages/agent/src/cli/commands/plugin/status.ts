@@ -11,11 +11,11 @@ import { heading } from '../../sections/job.ts';
 
 export const command: Command = {
   usage: 'plugin status [options] [plugin]',
-  help: 'Lists the CSI plugins, or shows one of them: where it runs, whether it is well, and what it can do.',
+  help: 'Lists CSI plugins, or shows one plugin: its nodes, health and capabilities.',
   flags: {
     ...dataFlags,
     ...verboseFlag,
-    short: { kind: 'bool', help: 'Leave out the nodes.' },
+    short: { kind: 'bool', help: 'Omit the nodes.' },
     type: { kind: 'text', hint: 'csi', help: 'Type of the plugins: csi.' },
   },
   usesApi: true,
@@ -40,8 +40,7 @@ export const command: Command = {
       return 0;
     }
     const found = plugins.find(({ ID }) => ID === given) ?? (plugins.length === 1 ? plugins[0] : undefined);
-    if (!found)
-      throw new Error(`${plugins.length} plugins have an id that begins with ${JSON.stringify(given)}`);
+    if (!found) throw new Error(`${plugins.length} plugins match the ID prefix ${JSON.stringify(given)}`);
     const plugin = await client.value(routes.csi.plugin, { params: { id: found.ID } });
     if (await printData(context, flags, { value: plugin, schema: schemaOf(routes.csi.plugin) })) return 0;
     context.ui.output(pluginText(plugin));
@@ -98,6 +97,6 @@ function nodesText({ Nodes, Controllers }: CSIPlugin, short: (id: string) => str
     ...Object.entries(Controllers ?? {}).map((each) => row('controller', each)),
     ...Object.entries(Nodes ?? {}).map((each) => row('node', each)),
   ];
-  if (rows.length === 0) return 'No node runs it';
+  if (rows.length === 0) return 'Not running on any node';
   return formatList([['Node ID', 'Part', 'Alloc ID', 'Health', 'Topology'], ...rows]);
 }

@@ -11,9 +11,9 @@ import { attempting } from '../../failure.ts';
 export const command: Command = {
   usage: 'quota apply [options] <input>',
   help: `
-Creates a quota, or changes it to what the file says: what the namespaces that name it may take together. The file is HCL;
-"-" reads standard input. "quota init" writes an example. What runs already goes on running when a limit becomes smaller.`,
-  flags: { json: { kind: 'bool', help: 'Read the file as JSON, in the form of the HTTP API.' } },
+Creates or updates a quota, which limits the combined resources of the namespaces that reference it. The file is HCL;
+use "-" for standard input. "quota init" writes an example. Lowering a limit does not stop running allocations.`,
+  flags: { json: { kind: 'bool', help: "Parse the file as JSON in the HTTP API's format." } },
   usesApi: true,
   run: async (context, flags, args) => {
     exactArgs(args, 1, 'the file with the quota, or "-"');

@@ -8,7 +8,7 @@ import { attempting } from '../../failure.ts';
 
 export const command: Command = {
   usage: 'quota delete [options] <quota>',
-  help: 'Deletes a quota that no namespace names any more.',
+  help: 'Deletes a quota. No namespace may still reference it.',
   flags: {},
   usesApi: true,
   run: async (context, flags, args) => {

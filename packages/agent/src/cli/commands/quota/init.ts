@@ -7,8 +7,8 @@ import { writeExample } from '../../example-file.ts';
 export const command: Command = {
   usage: 'quota init [options] [filename]',
   help: `
-Writes an example quota file to start from: spec.hcl (spec.json with -json), or the file that is named. An existing file is
-not touched.`,
+Writes an example quota specification to spec.hcl (spec.json with -json) or the given file. It never overwrites a
+file.`,
   flags: {
     json: { kind: 'bool', help: 'Write JSON instead of HCL.' },
   },

@@ -10,7 +10,7 @@ const QuotaInspection = struct('QuotaInspection', { Spec: QuotaSpec, Usages: Quo
 
 export const command: Command = {
   usage: 'quota inspect [options] <quota>',
-  help: 'Shows a quota and what is used of it as JSON.',
+  help: 'Prints a quota and its usage as JSON.',
   flags: { ...dataFlags },
   usesApi: true,
   run: async (context, flags, args) => {

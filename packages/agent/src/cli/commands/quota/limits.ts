@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: MPL-2.0
-// A quota's limits beside what is used of them.
+// The "Quota Limits" table.
 
 import type { QuotaLimit, QuotaSpec, QuotaUsage } from '@serai/api';
 import { formatList } from '../../output/ui.ts';
 
+/** Formats a quota's limits and their usage as a table with one row per region. */
 export function quotaLimitsText(spec: QuotaSpec, usage: QuotaUsage): string {
   const rows = (spec.Limits ?? []).map((limit) => {
     const used = usage.Used?.[limit.Hash ?? ''] ?? undefined;
@@ -21,7 +22,7 @@ export function quotaLimitsText(spec: QuotaSpec, usage: QuotaUsage): string {
   return rows.length === 0 ? 'No limits' : formatList([head, ...rows]);
 }
 
-/** `500 / 2500`; `-` for another region, whose usage is known there; `inf` for no limit. */
+/** Formats a cell as `used / limit`. Usage in other regions is `-`, and no limit is `inf`. */
 function share(
   of: (limit: QuotaLimit) => number | undefined,
   limit: QuotaLimit,

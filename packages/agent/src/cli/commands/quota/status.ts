@@ -11,7 +11,7 @@ import { quotaLimitsText } from './limits.ts';
 
 export const command: Command = {
   usage: 'quota status [options] <quota>',
-  help: 'Shows a quota: its limits, and what its namespaces take of them in this region.',
+  help: 'Shows a quota: its limits and their usage in this region.',
   flags: { ...dataFlags },
   usesApi: true,
   run: async (context, flags, args) => {

@@ -10,7 +10,7 @@ import { formatList } from '../../output/ui.ts';
 
 export const command: Command = {
   usage: 'job scaling-events [options] <job>',
-  help: 'Lists how the groups of a job were scaled, newest first; with -verbose also errors, messages and evaluations.',
+  help: 'Lists the scaling events of a job, newest first. -verbose adds errors, messages and evaluations.',
   flags: { ...verboseFlag },
   usesApi: true,
   run: async (context, flags, args) => {

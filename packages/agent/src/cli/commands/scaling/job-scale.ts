@@ -11,8 +11,8 @@ import { followUnlessDetached } from '../../monitor/follow.ts';
 export const command: Command = {
   usage: 'job scale [options] <job> [<group>] <count>',
   help: `
-Changes how many allocations a task group of a job has. The group may be left out where there is only one. While a
-deployment of the job is under way it can't be scaled.`,
+Changes the count of a task group. The group is optional if the job has only one. A job cannot be scaled during an
+active deployment.`,
   flags: { ...detachFlag, ...verboseFlag },
   usesApi: true,
   run: async (context, flags, args) => {
@@ -40,10 +40,10 @@ deployment of the job is under way it can't be scaled.`,
 
 function wanted(args: readonly string[]): { given: string; named: string | undefined; count: number } {
   if (args.length < 2 || args.length > 3)
-    throw new UsageError('this command takes two or three arguments: job, group where it has several, count');
+    throw new UsageError('this command takes two or three arguments: <job> [<group>] <count>');
   const text = args.at(-1) ?? '';
   const count = /^\d{1,15}$/.test(text) ? Number(text) : Number.NaN;
-  if (Number.isNaN(count)) throw new UsageError(`the count ${JSON.stringify(text)} is no whole number`);
+  if (Number.isNaN(count)) throw new UsageError(`the count ${JSON.stringify(text)} is not a whole number`);
   return { given: args[0] ?? '', named: args.length === 3 ? args[1] : undefined, count };
 }
 
@@ -52,5 +52,7 @@ async function onlyGroup(api: Api, job: JobListStub): Promise<string> {
   const names = (found?.TaskGroups ?? []).map(({ Name }) => Name);
   const [name] = names;
   if (name !== undefined && names.length === 1) return name;
-  throw new UsageError(`job ${JSON.stringify(job.ID)} has several groups, name one of: ${names.join(', ')}`);
+  throw new UsageError(
+    `job ${JSON.stringify(job.ID)} has several groups: specify one of: ${names.join(', ')}`,
+  );
 }

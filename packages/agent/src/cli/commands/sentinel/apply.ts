@@ -10,25 +10,25 @@ import { builtinText, policyFile } from './policy-file.ts';
 export const command: Command = {
   usage: 'sentinel apply [options] <name> [<file>]',
   help: `
-Creates a policy in the Sentinel language, or changes it. It is asked about every job that is submitted, planned, scaled,
-dispatched or reverted. "-" reads standard input; without a file it is <name>.sentinel.
+Creates or updates a Sentinel policy. It is evaluated for every job that is submitted, planned, scaled, dispatched or
+reverted. The file defaults to <name>.sentinel; use "-" for standard input.
 
-With -namespace it is asked about jobs of that namespace alone, and has a name of its own: <name>-<namespace>. With -builtin no
-file is needed: "sentinel list -builtin" shows what there is.`,
+With -namespace, the policy applies only to jobs in that namespace and is named <name>-<namespace>. With -builtin, no
+file is needed; "sentinel list -builtin" lists the built-in policies.`,
   flags: {
-    description: { kind: 'text', help: 'A line for people.' },
+    description: { kind: 'text', help: 'Description of the policy.' },
     level: {
       kind: 'text',
       hint: 'level',
-      help: 'What a job that fails meets: "advisory" warns, "soft-mandatory" refuses but for -policy-override, "hard-mandatory" refuses. Default: advisory.',
+      help: 'Enforcement level: "advisory" warns, "soft-mandatory" rejects the job unless -policy-override is set, and "hard-mandatory" always rejects it. Default: advisory.',
     },
-    'enforcement-level': { kind: 'text', hint: 'level', help: 'Another name of -level.' },
-    scope: { kind: 'text', help: 'When it is asked: "submit-job".' },
-    builtin: { kind: 'bool', help: 'Take the policy of that name that comes with the program.' },
+    'enforcement-level': { kind: 'text', hint: 'level', help: 'Alias of -level.' },
+    scope: { kind: 'text', help: 'Scope of the policy: "submit-job".' },
+    builtin: { kind: 'bool', help: 'Use the built-in policy with this name.' },
     registry: {
       kind: 'list',
       hint: 'host',
-      help: 'With -builtin image-registries: a registry that images may come from.',
+      help: 'With -builtin image-registries: a registry to allow images from.',
     },
   },
   usesApi: true,
@@ -58,7 +58,7 @@ file is needed: "sentinel list -builtin" shows what there is.`,
     );
     context.ui.output(`Successfully wrote ${JSON.stringify(stored)} Sentinel policy!`);
     if (namespace !== '')
-      context.ui.output(`It is asked about jobs of the namespace ${JSON.stringify(namespace)} alone.`);
+      context.ui.output(`It applies only to jobs in the namespace ${JSON.stringify(namespace)}.`);
     return 0;
   },
 };

@@ -1,25 +1,26 @@
 // SPDX-License-Identifier: MPL-2.0
-// A case that a policy is tested with: what it is given, and what its rules must come to.
+// Parses the test case files of `sentinel test`.
 
 import { systemRandom } from '#base';
 import type { Value as HclValue } from '#hcl';
 import { Body, Diagnostics, isObject, LongNumber, parseHcl, Scope, schemaOf, standardFunctions } from '#hcl';
 import { fromJson, type Value } from '#sentinel';
 
+/** A test case for a Sentinel policy: its inputs and the expected rule values. */
 export interface PolicyCase {
-  /** path of a job file, as it was written */
+  /** Path of a job file, relative to the case file. */
   readonly job: string | undefined;
   readonly globals: Readonly<Record<string, Value>>;
   readonly params: Readonly<Record<string, Value>>;
-  /** imports that are replaced by data */
+  /** Mock data that replaces imports, by import name. */
   readonly mocks: Readonly<Record<string, Value>>;
-  /** undefined: the policy must pass */
+  /** Expected values by rule name. If undefined, the policy must pass. */
   readonly rules: Readonly<Record<string, Value>> | undefined;
 }
 
 const caseSchema = schemaOf(['job'], { global: ['name'], param: ['name'], mock: ['import'], test: [] });
 
-/** HCL or JSON. @throws AppError with line and column */
+/** Parses a Sentinel test case in HCL or JSON. @throws AppError with the line and column */
 export function parseCase(name: string, text: string): PolicyCase {
   const diagnostics = new Diagnostics();
   const file = parseHcl({ name, text }, { diagnostics });

@@ -8,7 +8,7 @@ import { attempting } from '../../failure.ts';
 
 export const command: Command = {
   usage: 'sentinel delete [options] <name>',
-  help: 'Deletes a Sentinel policy: from then on nobody asks it.',
+  help: 'Deletes a Sentinel policy.',
   flags: {},
   usesApi: true,
   run: async (context, flags, args) => {

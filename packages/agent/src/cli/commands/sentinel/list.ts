@@ -13,7 +13,7 @@ export const command: Command = {
   help: 'Lists the Sentinel policies.',
   flags: {
     ...dataFlags,
-    builtin: { kind: 'bool', help: 'List the policies that come with the program instead.' },
+    builtin: { kind: 'bool', help: 'List the built-in policies instead.' },
   },
   usesApi: true,
   run: async (context, flags, args) => {

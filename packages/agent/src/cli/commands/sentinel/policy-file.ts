@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Where the text of a policy comes from, and what is said of it before it goes anywhere.
+// Loads and checks the source of a Sentinel policy before it is submitted.
 
 import { AppError } from '#base';
 import { builtinPolicies, nomadImport, nomadImportWarning, Policy } from '#sentinel';
@@ -8,14 +8,14 @@ import { readDocument } from '../../common-flags.ts';
 
 const imports = new Map([['nomad', nomadImport]]);
 
-/** @throws AppError with line and column */
+/** Compiles a Sentinel policy, warning if it uses the `nomad` import. @throws AppError with the line and column */
 export function readPolicyText(context: Pick<CommandContext, 'ui'>, name: string, text: string): Policy {
   const policy = new Policy(name, text, { imports });
   if (policy.imports.includes('nomad')) context.ui.warn(`${name}: ${nomadImportWarning}`);
   return policy;
 }
 
-/** Without a path it is `<name>.sentinel`, as guides leave it out. */
+/** Reads and checks a Sentinel policy file and returns its source. The path defaults to `<name>.sentinel`. */
 export async function policyFile(
   context: CommandContext,
   name: string,
@@ -27,7 +27,7 @@ export async function policyFile(
   return text;
 }
 
-/** One that comes with the program; `registries` for the one that asks for them. */
+/** Returns a built-in Sentinel policy, with `registries` as the default of its `registries` parameter if given. */
 export function builtinText(
   name: string,
   registries: readonly string[],
@@ -40,7 +40,7 @@ export function builtinText(
     );
   const line = 'param registries default ["docker.io"]';
   if (registries.length === 0) return found;
-  if (!found.text.includes(line)) throw new AppError('invalid', `policy ${name} asks for no registries`);
+  if (!found.text.includes(line)) throw new AppError('invalid', `policy ${name} has no registries parameter`);
   return {
     ...found,
     text: found.text.replace(line, () => `param registries default ${JSON.stringify(registries)}`),

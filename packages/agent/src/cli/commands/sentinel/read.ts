@@ -8,8 +8,8 @@ import { formatKeyValue } from '../../output/ui.ts';
 
 export const command: Command = {
   usage: 'sentinel read [options] <name>',
-  help: 'Shows a Sentinel policy with its text.',
-  flags: { raw: { kind: 'bool', help: 'Print the text alone.' } },
+  help: 'Shows a Sentinel policy and its source.',
+  flags: { raw: { kind: 'bool', help: 'Print only the source.' } },
   usesApi: true,
   run: async (context, flags, args) => {
     exactArgs(args, 1, 'the name of the policy');

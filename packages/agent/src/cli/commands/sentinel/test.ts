@@ -26,24 +26,28 @@ import { type PolicyCase, parseCase } from './case-file.ts';
 export const command: Command = {
   usage: 'sentinel test [options] [<policy file>...]',
   help: `
-Tests policies, without a cluster. The cases of web.sentinel are the files test/web/*.hcl (or .json) beside it:
+Tests Sentinel policies offline. The cases for web.sentinel are the files test/web/*.hcl (or .json) next to it:
 
-  job = "../../web.nomad.hcl"          # what is submitted, if it is no global "job"
-  global "nomad_acl_token" { value = { name = "ci" } }
-  mock "time" { data = { now = { hour = 9 } } }
-  test { rules = { main = false } }    # without it the policy must pass
+    job = "../../web.nomad.hcl"          # the submitted job, or a global "job"
+    global "nomad_acl_token" { value = { name = "ci" } }
+    mock "time" { data = { now = { hour = 9 } } }
+    test { rules = { main = false } }    # by default, the policy must pass
 
-Without a file all policies of this folder are tested. Exits with 1 when one fails.`,
+Without arguments, it tests all policies in the current directory. Exits with 1 if a case fails.`,
   flags: {
     ...jobFileFlags,
-    run: { kind: 'text', hint: 'text', help: 'Only cases whose "policy/case" has this in it.' },
-    verbose: { kind: 'bool', help: 'Show how each policy came to its result.' },
+    run: {
+      kind: 'text',
+      hint: 'text',
+      help: 'Run only the cases whose "policy/case" name contains this text.',
+    },
+    verbose: { kind: 'bool', help: 'Show how each policy reached its result.' },
   },
   usesApi: false,
   run: async (context, flags, args) => {
     const files = args.length > 0 ? args : await policiesIn(context.cwd);
     if (files.length === 0)
-      throw new AppError('invalid', 'there is no policy here: name one, such as web.sentinel');
+      throw new AppError('invalid', 'no policy found in this directory: specify one, such as web.sentinel');
     let failed = 0;
     for (const file of files) failed += await testPolicy(context, flags, file);
     return failed > 0 ? 1 : 0;
@@ -54,7 +58,7 @@ async function policiesIn(directory: string): Promise<string[]> {
   return (await readdir(directory)).filter((name) => name.endsWith('.sentinel')).sort();
 }
 
-/** How many of its cases failed. */
+/** Runs a policy's test cases and returns the number that failed. */
 async function testPolicy(context: CommandContext, flags: Flags, file: string): Promise<number> {
   const text = await readDocument(context, file, 'policy file');
   const name = basename(file).replace(/\.sentinel$/, '');
@@ -111,14 +115,14 @@ function wrongRules(
 ): string[] {
   return Object.entries(wanted).flatMap(([name, value]) => {
     const found = name === 'main' ? main : rules.get(name);
-    if (found === undefined) return [`rule ${JSON.stringify(name)} was not asked for`];
+    if (found === undefined) return [`rule ${JSON.stringify(name)} was not evaluated`];
     return valuesEqual(found, value, { charge: () => {} })
       ? []
       : [`${JSON.stringify(name)} is ${formatPolicyValue(found)}, not ${formatPolicyValue(value)}`];
   });
 }
 
-/** A mock's data take the place of the import of that name. */
+/** Returns the policy's imports, with each mock replacing the import of the same name. */
 function importsOf({ mocks }: PolicyCase): ReadonlyMap<string, PolicyImport> {
   const replaced = Object.entries(mocks).map(([name, data]): [string, PolicyImport] => [
     name,
@@ -127,7 +131,7 @@ function importsOf({ mocks }: PolicyCase): ReadonlyMap<string, PolicyImport> {
   return new Map([['nomad', nomadImport], ...replaced]);
 }
 
-/** What the policy would see when the job came to a fresh cluster. */
+/** Returns the globals that a policy would see if the case's job were submitted to an empty cluster. */
 async function jobGlobals(
   context: CommandContext,
   flags: Flags,

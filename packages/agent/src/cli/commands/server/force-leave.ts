@@ -9,8 +9,8 @@ import { attempting } from '../../failure.ts';
 
 export const command: Command = {
   usage: 'server force-leave [options] <node>',
-  help: 'Has a server that failed count as gone. The name is the one that "server members" shows.',
-  flags: { prune: { kind: 'bool', help: 'Forget the server altogether.' } },
+  help: 'Forces a failed server into the "left" state. Use the name shown by "server members".',
+  flags: { prune: { kind: 'bool', help: 'Remove the server from the member list entirely.' } },
   usesApi: true,
   run: async (context, flags, args) => {
     exactArgs(args, 1, 'the name of the server');
@@ -18,7 +18,7 @@ export const command: Command = {
     const query = { node, prune: flags.bool('prune') };
     const { client } = connect(context, flags);
     const leave = async (): Promise<void> => {
-      // The API says nothing of a name that is mistyped.
+      // The API silently accepts an unknown name.
       const { Members } = await client.value(routes.agent.members, {});
       if (!Members?.some(({ Name }) => Name === node))
         throw new AppError(

@@ -6,7 +6,7 @@ import { connect } from '../../connection/api.ts';
 
 export const command: Command = {
   usage: 'server join [options] <addr>...',
-  help: 'Has the server of the agent that answers join the others at these addresses.',
+  help: 'Joins the server that the CLI connects to with the servers at the given addresses.',
   flags: {},
   usesApi: true,
   run: async (context, flags, args) => {

@@ -10,10 +10,10 @@ import { formatList } from '../../output/ui.ts';
 
 export const command: Command = {
   usage: 'server members [options]',
-  help: 'Lists the servers that the agent knows, which of them leads its region, and the version that each runs.',
+  help: "Lists the known servers, with each region's leader and each server's version.",
   flags: {
     ...dataFlags,
-    verbose: { kind: 'bool', help: 'Also protocol and tags.' },
+    verbose: { kind: 'bool', help: 'Also show the protocol and tags.' },
     detailed: { kind: 'bool', help: 'Old name of -verbose.', hidden: true },
   },
   usesApi: true,
@@ -78,7 +78,7 @@ export const command: Command = {
   },
 };
 
-/** Of each other region that answers. */
+/** Returns the leader address of each other region, or '' for an unreachable one. */
 async function leadersElsewhere(
   client: ApiClient,
   members: readonly AgentMember[],

@@ -7,13 +7,13 @@ import { stoppedServer, stoppedServerFlags } from './stopped-server.ts';
 export const command: Command = {
   usage: 'server migrate-state -to=<engine> [options]',
   help: `
-Moves the state of a server that is stopped from its own files to etcd or back. Several servers need it in etcd; after the
-move this one starts as before, and others can join it.
+Migrates the state of a stopped server between embedded storage and etcd. High availability requires etcd. Afterward,
+start the server as before; other servers can then join it.
 
-All rows are compared after the move, and the old state is kept beside the new one until you delete it. Indexes go on
-from where they were.`,
+All rows are verified after the migration, and the old state is kept next to the new one until you delete it. Indexes
+continue from their previous values.`,
   flags: {
-    to: { kind: 'text', hint: 'engine', help: 'Where the state goes: etcd or embedded.' },
+    to: { kind: 'text', hint: 'engine', help: 'Target storage engine: etcd or embedded.' },
     ...stoppedServerFlags,
   },
   usesApi: false,
@@ -25,8 +25,10 @@ from where they were.`,
     const { migrateState } = await import('#storage');
     const { rows, index, kept } = await migrateState({ ...(await options()), to }, dependencies);
     context.ui.output(`Moved ${rows} rows to ${to}. Index: ${index.before}, now ${index.after}`);
-    context.ui.output(`The old state is kept in ${kept}: delete it when all is well.`);
-    context.ui.output('Start the agent as before. A line "engine" in server.state must name the new engine.');
+    context.ui.output(`The old state is kept in ${kept}: delete it once the server is healthy.`);
+    context.ui.output(
+      'Start the agent as before. If server.state sets "engine", change it to the new engine.',
+    );
     return 0;
   },
 };

@@ -7,16 +7,20 @@ import { stoppedServer, stoppedServerFlags } from './stopped-server.ts';
 export const command: Command = {
   usage: 'server recover-state -alone [options]',
   help: `
-Lets a region go on after more than half of its servers were lost for good, or when the etcd of none of them starts any more:
-the state of this server, whose agent must be stopped, becomes the only one. What the others had answered in the last moments may
-be missing in it, so take the server with the highest index: without -alone this command says which one it has.
+Recovers a region after a majority of its servers is permanently lost, or when etcd starts on none of them. The state
+of this server, whose agent must be stopped, becomes the only copy. It may lack the latest writes, so choose the
+server with the highest index. Without -alone, the command only prints this server's index.
 
-Where etcd can't read its log, the state is taken from the database beside it, into a new etcd.
+If etcd cannot read its log, the state is recovered from its database into a new etcd.
 
-Start the others while this one runs: they set aside what they had, and join again. Where certificates come from files and
-verify_server_hostname is off they can't ask: remove <data_dir>/server/etcd there before.`,
+Start the other servers while this one is running. They set their old state aside and rejoin. If certificates come
+from files and verify_server_hostname is off, they cannot do that automatically: first remove <data_dir>/server/etcd
+on each.`,
   flags: {
-    alone: { kind: 'bool', help: 'Yes, the other servers are lost, or their state will be removed.' },
+    alone: {
+      kind: 'bool',
+      help: 'Confirm that the other servers are lost, or that their state will be removed.',
+    },
     ...stoppedServerFlags,
   },
   usesApi: false,
@@ -27,7 +31,7 @@ verify_server_hostname is off they can't ask: remove <data_dir>/server/etcd ther
     if (!flags.bool('alone')) {
       const index = await stateIndex(await options());
       throw new UsageError(
-        `the state of this server has index ${index}. Say -alone when the other servers are lost for good: they can never come back as they are`,
+        `the state of this server has index ${index}. Pass -alone if the other servers are permanently lost: they cannot rejoin with their current state`,
       );
     }
     const { index, kept } = await recoverState(await options(), dependencies);
@@ -35,9 +39,11 @@ verify_server_hostname is off they can't ask: remove <data_dir>/server/etcd ther
       context.ui.output(
         `etcd could not read its log: the state was taken from its database, as of index ${index - 1}.`,
       );
-      context.ui.output(`What etcd had is kept in ${kept}: delete it when all is well.`);
+      context.ui.output(`The old etcd data is kept in ${kept}: delete it once the server is healthy.`);
     }
-    context.ui.output('This server holds the state alone now. Start its agent, then let others join.');
+    context.ui.output(
+      'This server now has the only copy of the state. Start its agent, then let others join.',
+    );
     return 0;
   },
 };

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Commands that work on the state of a server whose agent does not run.
+// Shared setup of the commands that operate on the state of a stopped server.
 
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
@@ -10,20 +10,21 @@ import type { CommandContext } from '../../command.ts';
 import { soundContext } from '../../context/saved-context.ts';
 import type { FlagSpecs, Flags } from '../../flags.ts';
 
+/** The `-config` and `-data-dir` flags that locate a stopped server's state. */
 export const stoppedServerFlags = {
   config: {
     kind: 'list',
     hint: 'path',
-    help: 'Configuration of the agent, as for the command agent. Default: that of "serai up" in the data directory.',
+    help: 'Agent configuration, as for "serai agent". Default: the file that "serai up" wrote to the data directory.',
   },
   'data-dir': {
     kind: 'text',
     hint: 'path',
-    help: 'Directory of the agent, where no configuration names it. Default: that of "serai up".',
+    help: 'Data directory of the agent, if no configuration sets it. Default: the one that "serai up" uses.',
   },
 } satisfies FlagSpecs;
 
-/** What was given, or what "serai up" wrote. */
+/** Returns the `-config` paths, or else the file that "serai up" wrote. */
 function configuration({ cwd, env }: CommandContext, flags: Flags): readonly string[] {
   const given = flags.list('config');
   if (given.length > 0) return given;
@@ -32,6 +33,7 @@ function configuration({ cwd, env }: CommandContext, flags: Flags): readonly str
   return existsSync(configFile) ? [configFile] : [];
 }
 
+/** Loads a stopped server's configuration. Returns the options and dependencies for operating on its state. */
 export function stoppedServer(context: CommandContext, flags: Flags) {
   const given = flags.text('data-dir');
   const raw = loadConfig({

@@ -8,7 +8,9 @@ import { attempting } from '../../failure.ts';
 
 export const command: Command = {
   usage: 'service delete [options] <service> <id>',
-  help: 'Removes one instance of a service from the list, when its client could not. What still runs is not touched, and registers again.',
+  help: `
+Deletes a service registration that its client could not remove. The task is not affected and registers again if it is
+still running.`,
   flags: {},
   usesApi: true,
   run: async (context, flags, args) => {

@@ -10,7 +10,7 @@ import { formatKeyValue, formatList } from '../../output/ui.ts';
 
 export const command: Command = {
   usage: 'service info [options] <service>',
-  help: 'Shows the instances of a service: which allocations offer it and where.',
+  help: 'Shows the instances of a service, with their allocations and addresses.',
   flags: { ...verboseFlag, ...dataFlags, ...pageFlags },
   usesApi: true,
   run: async (context, flags, args) => {

@@ -9,7 +9,7 @@ import { formatList } from '../../output/ui.ts';
 
 export const command: Command = {
   usage: 'service list [options]',
-  help: 'Lists the services that allocations offer, with the tags of all their instances. Services of jobs with provider "nomad" only.',
+  help: 'Lists the services with provider "nomad", with the tags of all their instances.',
   flags: { ...dataFlags },
   usesApi: true,
   run: async (context, flags, args) => {

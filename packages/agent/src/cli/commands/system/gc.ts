@@ -7,7 +7,9 @@ import { connect } from '../../connection/api.ts';
 
 export const command: Command = {
   usage: 'system gc [options]',
-  help: 'Removes everything that is over from the servers now: dead jobs, their evaluations and allocations, gone nodes.',
+  help: `
+Runs garbage collection on the servers now. It removes dead jobs, their evaluations and allocations, and nodes that
+are down.`,
   flags: {},
   usesApi: true,
   run: async (context, flags, args) => {

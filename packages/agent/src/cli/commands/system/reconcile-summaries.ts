@@ -7,7 +7,7 @@ import { connect } from '../../connection/api.ts';
 
 export const command: Command = {
   usage: 'system reconcile summaries [options]',
-  help: 'Counts the summaries of all jobs again from their allocations.',
+  help: 'Recomputes the summaries of all jobs from their allocations.',
   flags: {},
   usesApi: true,
   run: async (context, flags, args) => {

@@ -7,38 +7,38 @@ import { type Command, UsageError } from '../../command.ts';
 import type { Flags } from '../../flags.ts';
 import { checkDomain, readCa, writeNewFiles } from './certificate-files.ts';
 
-/** Days: 5 years, as Nomad's. */
+/** Default lifetime of a CA in days: five years, as in Nomad. */
 const defaultDays = 1825;
-/** A day earlier than now by a minute, so that a clock that is a little late accepts it. */
+/** How far the certificate is backdated to tolerate clock skew, in milliseconds. */
 const backdateMs = 60_000;
 
 export const command: Command = {
   usage: 'tls ca create [options]',
   help: `
-Makes a certificate authority: a P-256 key and a certificate that signs those of servers, clients and users. Both files
-are written to the current directory, <domain>-agent-ca.pem for every machine of the cluster and <domain>-agent-ca-key.pem
-(mode 0600) for nobody but you. Files that exist are left alone.
+Creates a certificate authority: a P-256 key and a certificate for signing server, client and CLI certificates. It
+writes two files to the current directory: <domain>-agent-ca.pem, which every machine needs, and
+<domain>-agent-ca-key.pem (mode 0600), which you must keep private. It never overwrites a file.
 
-With -intermediate the certificate is signed by the CA in -ca and -key, and the files are called
-<domain>-agent-intermediate-ca.pem and <domain>-agent-intermediate-ca-key.pem. Give them to "tls cert create" with -ca and
--key: it appends the intermediate to what it makes, and agents need only the root in ca_file.`,
+With -intermediate, the certificate is signed by the CA in -ca and -key, and the files are
+<domain>-agent-intermediate-ca.pem and <domain>-agent-intermediate-ca-key.pem. Pass them to "tls cert create" with -ca
+and -key. It appends the intermediate to each certificate, so agents need only the root in ca_file.`,
   usesApi: false,
   flags: {
     domain: {
       kind: 'text',
       default: 'nomad',
       hint: 'name',
-      help: 'Start of the file names, and the base of name constraints.',
+      help: 'Prefix of the file names, and the domain of the name constraints.',
     },
-    days: { kind: 'int', default: defaultDays, help: 'Days the CA is valid.' },
+    days: { kind: 'int', default: defaultDays, help: 'Lifetime of the CA in days.' },
     'name-constraint': {
       kind: 'bool',
-      help: 'The CA may sign names below -domain, nomad and localhost only (and -additional-domain).',
+      help: 'Restrict the CA to names under -domain, -additional-domain, nomad and localhost.',
     },
     'additional-domain': {
       kind: 'list',
       hint: 'name',
-      help: 'One more domain for -name-constraint. May be repeated.',
+      help: 'Additional domain for -name-constraint.',
     },
     'common-name': {
       kind: 'text',
@@ -62,16 +62,16 @@ With -intermediate the certificate is signed by the CA in -ca and -key, and the 
       help: 'Organization in the subject.',
     },
     'organizational-unit': { kind: 'text', default: 'Nomad', hint: 'text', help: 'Unit in the subject.' },
-    intermediate: { kind: 'bool', help: 'Make an intermediate CA, signed by -ca and -key.' },
+    intermediate: { kind: 'bool', help: 'Create an intermediate CA, signed by -ca and -key.' },
     ca: {
       kind: 'text',
       hint: 'path',
-      help: 'With -intermediate: certificate of the CA above. Default: <domain>-agent-ca.pem.',
+      help: 'With -intermediate: certificate of the parent CA. Default: <domain>-agent-ca.pem.',
     },
     key: {
       kind: 'text',
       hint: 'path',
-      help: 'With -intermediate: its key. Default: <domain>-agent-ca-key.pem.',
+      help: 'With -intermediate: key of the parent CA. Default: <domain>-agent-ca-key.pem.',
     },
   },
   run: async (context, flags, args) => {
@@ -136,7 +136,7 @@ async function planCa(flags: Flags, at: { directory: string; nowMs: number }): P
   return {
     certificateName: `${stem}.pem`,
     keyName: `${stem}-key.pem`,
-    // Those above follow, without the root that everybody has.
+    // Append the parent's chain, unless the parent is the root, which peers already have.
     certificatePem: above && !above.isRoot ? certificatePem + above.chainPem : certificatePem,
     keyPem: keyPem(key, 'sec1').reveal(),
   };
@@ -144,7 +144,7 @@ async function planCa(flags: Flags, at: { directory: string; nowMs: number }): P
 
 const endOf = (pem: string): number => new X509Certificate(pem).validToDate.getTime();
 
-/** A subject of one's own has to be complete, as in Nomad. */
+/** Throws if a custom subject is incomplete, as Nomad does. */
 function checkSubject(flags: Flags): void {
   const own = ['common-name', 'country', 'organization', 'organizational-unit'];
   const others = ['postal-code', 'province', 'locality', 'street-address'];
@@ -153,7 +153,7 @@ function checkSubject(flags: Flags): void {
   if (missing.length === 0) return;
   throw new AppError(
     'invalid',
-    `a subject of your own needs -common-name, -country, -organization and -organizational-unit; missing: ${missing.map((name) => `-${name}`).join(', ')}`,
+    `a custom subject requires -common-name, -country, -organization and -organizational-unit; missing: ${missing.map((name) => `-${name}`).join(', ')}`,
   );
 }
 

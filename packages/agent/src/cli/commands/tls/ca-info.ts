@@ -9,8 +9,7 @@ import { caRows } from './certificate-info.ts';
 export const command: Command = {
   usage: 'tls ca info <CA file>',
   help: `
-Shows a CA certificate: serial number, names, end of validity, and the DNS domains it may sign for. Of a file with
-several CAs each is shown.`,
+Shows a CA certificate: its serial number, names, expiry and permitted DNS domains. For a bundle, it shows each CA.`,
   usesApi: false,
   flags: {},
   run: async (context, _flags, args) => {

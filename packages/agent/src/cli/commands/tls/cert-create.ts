@@ -9,23 +9,26 @@ import type { Flags } from '../../flags.ts';
 import { type CaFiles, checkDomain, keyBeside, readCa, writeNewFiles } from './certificate-files.ts';
 
 const defaultDays = 365;
-/** Clocks that are a little late accept it. Milliseconds. */
+/** How far the certificate is backdated to tolerate clock skew, in milliseconds. */
 const backdateMs = 60_000;
 
 export const command: Command = {
   usage: 'tls cert create -server|-client|-cli [options]',
   help: `
-Makes a key and a certificate for an agent or a user, signed by the CA that "tls ca create" made. The files are written to
-the current directory: <region>-<role>-<domain>.pem and <region>-<role>-<domain>-key.pem (mode 0600).
+Creates a key and a certificate for an agent or a user, signed by the CA from "tls ca create". It writes
+<region>-<role>-<domain>.pem and <region>-<role>-<domain>-key.pem (mode 0600) to the current directory.
 
-The certificate of a server names server.<region>.nomad, that of a client client.<region>.nomad: agents check these names,
-not those of hosts. localhost and 127.0.0.1 are in it for programs on the same machine; -additional-dnsname and
--additional-ipaddress add names under which the HTTP API is reached from others.`,
+A server certificate has the name server.<region>.nomad, and a client certificate client.<region>.nomad. Agents verify
+these names, not host names. localhost and 127.0.0.1 are included for local access. Use -additional-dnsname and
+-additional-ipaddress for the names under which other machines reach the HTTP API.`,
   usesApi: false,
   flags: {
-    server: { kind: 'bool', help: 'For a server. It may act as a server of its region: keep it on servers.' },
-    client: { kind: 'bool', help: 'For a client.' },
-    cli: { kind: 'bool', help: 'For users of the command line and of the HTTP API.' },
+    server: {
+      kind: 'bool',
+      help: 'Create a server certificate. It grants server privileges in its region, so keep it on servers.',
+    },
+    client: { kind: 'bool', help: 'Create a client certificate.' },
+    cli: { kind: 'bool', help: 'Create a certificate for users of the CLI and the HTTP API.' },
     region: {
       kind: 'text',
       default: 'global',
@@ -35,32 +38,32 @@ not those of hosts. localhost and 127.0.0.1 are in it for programs on the same m
     },
     'exact-region': {
       kind: 'bool',
-      help: 'Leave out <role>.global.nomad, which certificates of other regions carry for the sake of older tools: with it they are valid in region global too.',
+      help: 'Omit <role>.global.nomad. Certificates of other regions include that name for older tools, which also makes them valid in the region global.',
     },
     domain: {
       kind: 'text',
       default: 'nomad',
       hint: 'name',
-      help: 'Domain of the names and of the file names.',
+      help: "Domain used in the certificate's names and in the file names.",
     },
     ca: {
       kind: 'text',
       default: '#DOMAIN#-agent-ca.pem',
       hint: 'path',
-      help: 'Certificate of the CA; #DOMAIN# stands for -domain.',
+      help: 'Certificate of the CA. #DOMAIN# is replaced by -domain.',
     },
     key: {
       kind: 'text',
       hint: 'path',
-      help: 'Key of the CA. Default: the file beside it that ends in -key.pem or .key instead of .pem.',
+      help: "Key of the CA. Default: the certificate's path with -key.pem or .key instead of .pem.",
     },
     days: {
       kind: 'int',
       default: defaultDays,
-      help: 'Days the certificate is valid, at most as long as its CA.',
+      help: "Lifetime of the certificate in days, capped at the CA's expiry.",
     },
-    'additional-dnsname': { kind: 'list', hint: 'name', help: 'One more DNS name. May be repeated.' },
-    'additional-ipaddress': { kind: 'list', hint: 'address', help: 'One more IP address. May be repeated.' },
+    'additional-dnsname': { kind: 'list', hint: 'name', help: 'Additional DNS name.' },
+    'additional-ipaddress': { kind: 'list', hint: 'address', help: 'Additional IP address.' },
   },
   run: async (context, flags, args) => {
     if (args.length > 0) throw new UsageError('this command takes no arguments');
@@ -110,8 +113,9 @@ interface CertificateOrder {
 }
 
 /**
- * `<role>.<region>.nomad` is always among them: agents compare with it, whatever the domain. Nomad adds
- * `<role>.global.nomad` in every region, which makes the certificate good for region global as well.
+ * Returns the DNS names of an agent or CLI certificate. They always include `<role>.<region>.nomad`, which agents
+ * verify regardless of the domain. As in Nomad, they also include `<role>.global.nomad` unless `exactRegion` is
+ * set.
  */
 export function dnsNames(
   { role, region, domain }: Omit<CertificateOrder, 'ca'>,
@@ -120,7 +124,7 @@ export function dnsNames(
   const own = `${role}.${region}.nomad`;
   const named = `${role}.${region}.${domain}`;
   const global = exactRegion ? own : `${role}.global.nomad`;
-  // Where the region is global Nomad puts the name in `nomad` first.
+  // In the region global, Nomad lists the `.nomad` name first.
   const names = region === 'global' ? [own, named] : [named, own, global];
   return [...new Set([...names, 'localhost'])];
 }
@@ -135,7 +139,7 @@ async function makeCertificate(
   if (days < 1 || days > 36_500) throw new UsageError('-days must be between 1 and 36500');
   const addresses = flags.list('additional-ipaddress');
   const wrong = addresses.find((each) => isIP(each) === 0);
-  if (wrong !== undefined) throw new UsageError(`-additional-ipaddress ${wrong}: no IP address`);
+  if (wrong !== undefined) throw new UsageError(`-additional-ipaddress ${wrong}: not an IP address`);
   for (const name of flags.list('additional-dnsname'))
     checkDomain('-additional-dnsname', name.replace(/^\*\./, ''));
   const nowMs = context.clock.nowMs();
@@ -162,7 +166,7 @@ async function makeCertificate(
   return made;
 }
 
-/** What does not stand up against its own CA is not written. */
+/** Throws if the new certificate does not verify against its CA, so that it is never written. */
 function verify(
   made: { certificatePem: string; keyPem: string },
   order: CertificateOrder,

@@ -9,8 +9,7 @@ import { certificateRows } from './certificate-info.ts';
 export const command: Command = {
   usage: 'tls cert info <certificate file>',
   help: `
-Shows a certificate: serial number, issuer, names and addresses, end of validity. Of a file with intermediates each
-certificate is shown.`,
+Shows a certificate: its serial number, issuer, names, addresses and expiry. For a chain, it shows each certificate.`,
   usesApi: false,
   flags: {},
   run: async (context, _flags, args) => {

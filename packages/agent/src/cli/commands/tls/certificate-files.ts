@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Files of the tls commands: never overwritten, keys for their owner only.
+// File handling of the `tls` commands. Files are never overwritten, and keys are readable only by their owner.
 
 import { existsSync } from 'node:fs';
 import { open, readFile } from 'node:fs/promises';
@@ -10,13 +10,13 @@ import { bad, type Issuer, issuerFromPem, pemText, readCertificates, readPrivate
 const publicMode = 0o644;
 const privateMode = 0o600;
 
-export interface NewFile {
+interface NewFile {
   readonly name: string;
   readonly text: string;
   readonly secret: boolean;
 }
 
-/** All or none: a name that is taken is told before the first file is written. */
+/** Creates files in a directory, with mode 0600 for secret ones. Writes nothing if any of them already exists. */
 export async function writeNewFiles(directory: string, files: readonly NewFile[]): Promise<void> {
   for (const { name } of files) {
     const taken = await readFile(resolve(directory, name)).then(
@@ -35,41 +35,44 @@ export async function writeNewFiles(directory: string, files: readonly NewFile[]
   }
 }
 
-/** Part of a file name and of DNS names: no path, no wildcard. */
+/**
+ * Throws unless the value is a domain name, without paths or wildcards, so that it is safe in file and DNS names.
+ */
 export function checkDomain(what: string, domain: string): void {
   if (/^[A-Za-z0-9]([A-Za-z0-9._-]{0,251}[A-Za-z0-9])?$/.test(domain) && !domain.includes('..')) return;
-  throw new AppError('invalid', `${what} ${JSON.stringify(domain)} is no domain name`);
+  throw new AppError('invalid', `${what} ${JSON.stringify(domain)} is not a valid domain name`);
 }
 
-/** As this program, cfssl and the guides for openssl call it. */
+/** Guesses a CA's key file from its certificate file: `<stem>-key.pem` (Serai, cfssl) or `<stem>.key` (OpenSSL). */
 export function keyBeside(directory: string, caFile: string): string {
   const stem = caFile.replace(/\.(pem|crt|cer)$/, '');
   const names = [`${stem}-key.pem`, `${stem}.key`];
   return names.find((name) => existsSync(resolve(directory, name))) ?? `${stem}-key.pem`;
 }
 
+/** A CA loaded from its certificate and key files, ready to sign. */
 export interface CaFiles {
   readonly issuer: Issuer;
-  /** the CA and those above it that stand in its file, for the chain of what it signs */
+  /** The CA's certificate and the chain in its file, to append to issued certificates. */
   readonly chainPem: string;
-  /** it signed itself: holders know it already */
+  /** Whether the CA is self-signed, so that peers already have its certificate. */
   readonly isRoot: boolean;
 }
 
-/** @throws AppError `invalid` that names the file */
+/** Loads a CA from its certificate and key files. @throws AppError `invalid` that names the file */
 export async function readCa(directory: string, caFile: string, keyFile: string): Promise<CaFiles> {
   const text = await readText(
     directory,
     caFile,
-    '; name the file of your CA with -ca, or make one: serai tls ca create',
+    '; pass your CA with -ca, or create one: serai tls ca create',
   );
   const [certificate, ...above] = readCertificates(text, caFile);
-  if (!certificate) throw bad(caFile, 'holds no certificate');
+  if (!certificate) throw bad(caFile, 'contains no certificate');
   const { pem } = readPrivateKey(
-    await readText(directory, keyFile, '; name the key of your CA with -key'),
+    await readText(directory, keyFile, '; pass the key of your CA with -key'),
     keyFile,
   );
-  if (!certificate.ca) throw bad(caFile, 'the first certificate is no CA');
+  if (!certificate.ca) throw bad(caFile, 'the first certificate is not a CA');
   const certificatePem = certificate.toString();
   try {
     const issuer = issuerFromPem(certificatePem, new Secret(pem));
@@ -80,11 +83,12 @@ export async function readCa(directory: string, caFile: string, keyFile: string)
   }
 }
 
+/** Reads a certificate or key file as PEM. `hint` is appended to the error if the file does not exist. */
 export async function readText(directory: string, name: string, hint = ''): Promise<string> {
   try {
     return pemText(await readFile(resolve(directory, name)));
   } catch (error) {
     const missing = (error as NodeJS.ErrnoException).code === 'ENOENT';
-    throw bad(name, missing ? `does not exist${hint}` : `can not be read: ${String(error)}`);
+    throw bad(name, missing ? `does not exist${hint}` : `cannot be read: ${String(error)}`);
   }
 }

@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: MPL-2.0
-// What `tls ca info` and `tls cert info` show.
+// The output of `tls ca info` and `tls cert info`.
 
 import type { X509Certificate } from 'node:crypto';
 import { altNames, permittedDnsNames } from '#pki';
 import { formatTime } from '../../output/format.ts';
 
-export type Rows = [name: string, value: string][];
+type Rows = [name: string, value: string][];
 
-/** Decimal, as Go prints it. */
-export function commonRows(certificate: X509Certificate): Rows {
+/** Returns the rows common to all certificates. The serial number is decimal, as Go prints it. */
+function commonRows(certificate: X509Certificate): Rows {
   return [
     ['Serial Number', BigInt(`0x${certificate.serialNumber}`).toString()],
     ['Issuer CN', commonName(certificate.issuer)],
@@ -17,10 +17,12 @@ export function commonRows(certificate: X509Certificate): Rows {
   ];
 }
 
+/** Returns the key-value rows that `tls ca info` prints for a CA certificate. */
 export function caRows(certificate: X509Certificate): Rows {
   return [...commonRows(certificate), ['Permitted DNS Domains', listed(permittedDnsNames(certificate))]];
 }
 
+/** Returns the key-value rows that `tls cert info` prints for a certificate. */
 export function certificateRows(certificate: X509Certificate): Rows {
   return [
     ...commonRows(certificate),

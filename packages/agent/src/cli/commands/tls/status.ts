@@ -19,14 +19,14 @@ const TlsStatusReport = struct('TlsStatusReport', {
 export const command: Command = {
   usage: 'tls status [options]',
   help: `
-Shows for every port of every agent which certificate it serves at this moment, what its files hold, names, issuer and
-expiry, and says what does not fit together. The agent that is asked is shown first, then every other one of the region.
-Ends with 1 when something does not fit or an agent can't be asked.`,
+Shows the certificate that each port of each agent currently serves, with its names, issuer and expiry, and reports
+inconsistencies, such as with the files on disk. The agent that the CLI connects to comes first, followed by the rest
+of its region. Exits with 1 if it finds a problem or cannot query an agent.`,
   flags: {
     ...dataFlags,
     'node-id': { kind: 'text', hint: 'id', help: 'Only this node.' },
-    self: { kind: 'bool', help: 'Only the agent that is asked.' },
-    verbose: { kind: 'bool', help: 'Also serial numbers, issuers and the CAs of each agent.' },
+    self: { kind: 'bool', help: 'Only the agent that the CLI connects to.' },
+    verbose: { kind: 'bool', help: "Also show serial numbers, issuers and each agent's CAs." },
   },
   usesApi: true,
   run: async (context, flags, args) => {
@@ -44,7 +44,7 @@ Ends with 1 when something does not fit or an agent can't be asked.`,
     if (!(await printData(context, flags, { value, schema: TlsStatusReport }))) {
       const texts = agents.map((each) => agentText(context, each, flags.bool('verbose')));
       context.ui.output(texts.join('\n\n'));
-      for (const { Name, Reason } of silent) context.ui.warn(`${Name}: can't be asked: ${Reason}`);
+      for (const { Name, Reason } of silent) context.ui.warn(`${Name}: cannot be queried: ${Reason}`);
     }
     return silent.length > 0 || agents.some(({ Problems }) => (Problems ?? []).length > 0) ? 1 : 0;
   },
@@ -107,7 +107,7 @@ function agentText({ ui, clock }: CommandContext, status: AgentTlsStatus, verbos
   const kind = [status.Server ? 'server' : '', status.NodeID === '' ? '' : `node ${status.NodeID}`];
   const head = `${paint(ui, 'bold', status.Name)} (${kind.filter((each) => each !== '').join(', ')})`;
   const renewal = status.Auto
-    ? `certificate of the region's CA, renewed by itself${Date.parse(status.Renewal) > 0 ? ` at ${formatTime(Date.parse(status.Renewal))}` : ''}`
+    ? `certificate of the region's CA, renewed automatically${Date.parse(status.Renewal) > 0 ? ` at ${formatTime(Date.parse(status.Renewal))}` : ''}`
     : status.CertFile === ''
       ? 'no TLS'
       : `certificate from ${status.CertFile}`;
@@ -122,7 +122,7 @@ function agentText({ ui, clock }: CommandContext, status: AgentTlsStatus, verbos
       ...(verbose ? [Served?.Serial ?? '-', Served?.Issuer ?? '-', Served?.Holder || '-'] : []),
     ],
   );
-  const titles = ['Port', 'Address', 'Speaks', 'Client Certificate', 'Names', 'Expires'];
+  const titles = ['Port', 'Address', 'Protocol', 'Client Certificate', 'Names', 'Expires'];
   const table = formatList([[...titles, ...(verbose ? ['Serial', 'Issuer', 'Holder'] : [])], ...rows]);
   const cas = (status.CAs ?? []).map(({ Subject, NotAfter }) => `CA: ${Subject}, until ${NotAfter}`);
   const problems = (status.Problems ?? []).map((text) => paint(ui, 'yellow', `! ${text}`));

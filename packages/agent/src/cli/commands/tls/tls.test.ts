@@ -114,10 +114,10 @@ test('additional names and addresses are added, and checked', async (t) => {
   assert.deepEqual(altNames(made, 'IP Address'), ['127.0.0.1', '10.0.0.1', '0:0:0:0:0:0:0:1']);
   assert.match(
     (await run('cert create -server -additional-ipaddress 10.0.0')).err,
-    /10\.0\.0: no IP address/,
+    /10\.0\.0: not an IP address/,
   );
-  assert.match((await run('cert create -server -domain ../../etc/x')).err, /is no domain name/);
-  assert.match((await run('cert create -server -region a/b')).err, /is no domain name/);
+  assert.match((await run('cert create -server -domain ../../etc/x')).err, /is not a valid domain name/);
+  assert.match((await run('cert create -server -region a/b')).err, /is not a valid domain name/);
 });
 
 test('a subject of one’s own has to be complete', async (t) => {
@@ -183,7 +183,7 @@ test('files that are missing or of another kind are named', async (t) => {
   await run('cert create -server');
   assert.match(
     (await run('cert create -client -ca global-server-nomad.pem -key global-server-nomad-key.pem')).err,
-    /first certificate is no CA/,
+    /first certificate is not a CA/,
   );
   assert.match(
     (await run('ca info nomad-agent-ca-key.pem')).err,
@@ -208,8 +208,5 @@ test('the key of another CA is found beside its certificate, whatever tool made 
     await rename(join(directory, `${stem}.pem`), join(directory, 'nomad-agent-ca.pem'));
     await rename(join(directory, key), join(directory, 'nomad-agent-ca-key.pem'));
   }
-  assert.match(
-    (await run('cert create -cli -ca none.pem')).err,
-    /none\.pem: does not exist; name the file of your CA/,
-  );
+  assert.match((await run('cert create -cli -ca none.pem')).err, /none\.pem: does not exist; pass your CA/);
 });

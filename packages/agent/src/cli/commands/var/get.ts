@@ -11,7 +11,7 @@ export const command: Command = {
   usage: 'var get [options] <path>',
   help: 'Prints a variable with its items, or the value of one of them.',
   flags: {
-    item: { kind: 'text', hint: 'key', help: 'Print the value of this item and nothing else.' },
+    item: { kind: 'text', hint: 'key', help: 'Print only the value of this item.' },
     ...outFlags,
   },
   usesApi: true,
@@ -20,7 +20,7 @@ export const command: Command = {
     const path = args[0] ?? '';
     const item = flags.text('item');
     if (item !== '' && (flags.has('out') || flags.has('template')))
-      throw new UsageError('-item prints a value as it is: leave -out and -template away');
+      throw new UsageError('-item cannot be used with -out or -template');
     const out = item === '' ? outOf(context, flags) : '';
     const { client } = connect(context, flags);
     const variable = await attempting(
@@ -34,7 +34,7 @@ export const command: Command = {
     const value = variable.Items?.[item];
     if (value === undefined)
       throw new Error(`Variable ${JSON.stringify(path)} has no item ${JSON.stringify(item)}`);
-    // Piped, a value ends where it ends.
+    // Piped output gets no trailing newline.
     if (context.ui.interactive) context.ui.output(value);
     else await context.ui.write(value);
     return 0;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What `var put` and `var lock` are given: a path, a file with a variable, items as key=value.
+// Parses the arguments of `var put` and `var lock`: a path, a specification file, and key=value items.
 
 import { make, Variable } from '@serai/api';
 import { systemRandom } from '#base';
@@ -12,20 +12,20 @@ type Reading = Pick<CommandContext, 'cwd' | 'readInput' | 'ui'>;
 
 const isFile = (arg: string | undefined): arg is string => arg === '-' || arg?.startsWith('@') === true;
 
-/** Items on the command line win over those of the file, and so does the path. */
+/** Builds a variable from command-line arguments. The path and items given there override those in the file. */
 export async function givenVariable(
   context: Reading,
   args: readonly string[],
   format: string,
 ): Promise<Variable> {
   const [first, second] = args;
-  if (first === undefined) throw new UsageError('name a path, or a file as @file');
+  if (first === undefined) throw new UsageError('specify a path, or a file as @file');
   const ownPath = isFile(first) ? '' : first;
   const file = isFile(first) ? first : isFile(second) ? second : undefined;
   const pairs = args.slice((ownPath === '' ? 0 : 1) + (file === undefined ? 0 : 1));
   const variable = file === undefined ? make(Variable, {}) : await fromFile(context, file, format);
   const Path = ownPath || variable.Path;
-  if (Path === '') throw new UsageError('the file names no path: give it before the file');
+  if (Path === '') throw new UsageError('the file contains no path: specify one before the file');
   const items = Object.fromEntries(await Promise.all(pairs.map((pair) => itemOf(context, pair))));
   return { ...variable, Path, Items: { ...variable.Items, ...items } };
 }
@@ -38,10 +38,10 @@ async function fromFile(context: Reading, file: string, format: string): Promise
   return parseVariable({ source, filename: path === '-' ? 'stdin' : path, json, warn }, systemRandom);
 }
 
-/** `key=value`, `key=@file`, and `key=\@text` for a value that begins with "@". */
+/** Parses an item: `key=value`, `key=@file`, or `key=\@text` for a value that starts with "@". */
 async function itemOf(context: Reading, pair: string): Promise<readonly [string, string]> {
   const at = pair.indexOf('=');
-  if (at < 1) throw new UsageError(`${JSON.stringify(pair)} is no item: write key=value`);
+  if (at < 1) throw new UsageError(`${JSON.stringify(pair)} is not a valid item: use key=value`);
   const [key, value] = [pair.slice(0, at), pair.slice(at + 1)];
   if (value.startsWith('@')) return [key, await readDocument(context, value.slice(1), 'value')];
   return [key, value.startsWith('\\@') ? value.slice(1) : value];

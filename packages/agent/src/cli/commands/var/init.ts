@@ -7,11 +7,11 @@ import { writeExample } from '../../example-file.ts';
 export const command: Command = {
   usage: 'var init [options] [filename]',
   help: `
-Writes an example variable file to start from: spec.nv.hcl (spec.nv.json with -out json), or the file that is named. An
-existing file is not touched.`,
+Writes an example variable specification to spec.nv.hcl (spec.nv.json with -out json) or the given file. It never
+overwrites a file.`,
   flags: {
     out: { kind: 'text', default: 'hcl', hint: 'hcl|json', help: 'Format of the file.' },
-    quiet: { kind: 'bool', help: 'Say nothing.' },
+    quiet: { kind: 'bool', help: 'Suppress the success message.' },
   },
   usesApi: false,
   run: async (context, flags, args) => {
@@ -20,7 +20,7 @@ existing file is not touched.`,
     if (format !== 'hcl' && format !== 'json') throw new UsageError('-out takes hcl or json');
     const filename = args[0] ?? exampleVariableFilename[format];
     const text = format === 'hcl' ? exampleVariableHcl : exampleVariableJson;
-    // Secrets are about to be written into it.
+    // The user will add secrets to this file.
     await writeExample(context, { filename, text, mode: 0o600 });
     if (!flags.bool('quiet')) context.ui.output(`Example variable specification written to ${filename}`);
     return 0;

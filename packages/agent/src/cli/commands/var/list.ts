@@ -14,15 +14,15 @@ const formats = ['go-template', 'json', 'table', 'terse'];
 
 export const command: Command = {
   usage: 'var list [options] [prefix]',
-  help: 'Lists the variables that you may see, or those whose path begins with a prefix. Their items are not read.',
+  help: 'Lists the variables that your token can see, optionally by path prefix. Their items are not read.',
   flags: {
     ...pageFlags,
     out: {
       kind: 'text',
       hint: formats.join('|'),
-      help: 'How the list is printed; terse: paths alone. Default: a table on a terminal, else JSON.',
+      help: 'Output format. "terse" prints only the paths. Default: table on a terminal, otherwise json.',
     },
-    template: { kind: 'text', help: 'The template of -out go-template.' },
+    template: { kind: 'text', help: 'Template for -out go-template.' },
   },
   usesApi: true,
   run: async (context, flags, args) => {

@@ -8,41 +8,45 @@ import { attempting } from '../../failure.ts';
 import type { Flags } from '../../flags.ts';
 import { givenVariable } from './given.ts';
 
-/** Pause between two attempts to get a lock that somebody else holds, in milliseconds. */
+/** Delay between attempts to acquire a lock that is already held, in milliseconds. */
 const retryMs = 2_000;
-/** A lock is renewed after this part of its time. */
+/** Number of renewals per lock TTL. */
 const renewFraction = 3;
 const nsPerMs = 1e6;
 
 export const command: Command = {
   usage: 'var lock [options] <path | @file> <command> [arguments …]',
   help: `
-Runs a command while this program holds the lock on a variable, so that of several such commands one runs at a time. It waits
-until it gets the lock, renews it while the command runs, and releases it afterwards. When the lock is lost the command is ended.
+Runs a command while holding the lock on a variable, so that only one such command runs at a time. It waits for the
+lock, renews it while the command runs, and then releases it. If the lock is lost, the command is terminated.
 
-The exit code is that of the command.`,
+Exits with the command's exit code.`,
   flags: {
     ttl: {
       kind: 'text',
       default: '15s',
       hint: 'duration',
-      help: 'How long the lock holds when this program is gone.',
+      help: 'Time after which the lock expires if it is not renewed.',
     },
     delay: {
       kind: 'text',
       default: '15s',
       hint: 'duration',
-      help: 'How long nobody gets a lock that was lost that way.',
+      help: 'Time during which an expired lock cannot be acquired.',
     },
-    'max-retry': { kind: 'int', default: 0, help: 'Attempts to get the lock. 0: until it works.' },
-    shell: { kind: 'bool', default: true, help: 'Run the command in a shell, when it is one argument.' },
-    verbose: { kind: 'bool', help: 'Say what is done.' },
+    'max-retry': {
+      kind: 'int',
+      default: 0,
+      help: 'Maximum number of attempts to acquire the lock. 0 means unlimited.',
+    },
+    shell: { kind: 'bool', default: true, help: 'Run the command in a shell if it is a single argument.' },
+    verbose: { kind: 'bool', help: 'Print progress messages.' },
   },
   usesApi: true,
   run: async (context, flags, args) => {
     const [place, ...program] = args;
     if (place === undefined || program.length === 0)
-      throw new UsageError('name the path of a variable and a command to run');
+      throw new UsageError('specify the path of a variable and a command to run');
     const [TTL, LockDelay] = [durationOf(flags, 'ttl'), durationOf(flags, 'delay')];
     const given = await givenVariable(context, [place], '');
     const api = connect(context, flags);
@@ -83,8 +87,8 @@ async function acquire(
       if (!(error instanceof ApiError) || error.status !== 409)
         return await attempting('Error acquiring the lock', Promise.reject(error));
       if (most > 0 && attempt >= most)
-        throw new Error(`the lock on ${JSON.stringify(of.wanted.Path)} is held by somebody else`);
-      if (flags.bool('verbose')) ui.error('The lock is held by somebody else: waiting');
+        throw new Error(`the lock on ${JSON.stringify(of.wanted.Path)} is held by another process`);
+      if (flags.bool('verbose')) ui.error('The lock is held by another process: waiting');
       await clock.sleep(retryMs, signal);
     }
   }
@@ -94,7 +98,7 @@ function start([program = '', ...args]: readonly string[], shell: boolean): Chil
   return spawn(program, args, { stdio: 'inherit', shell: shell && args.length === 0 });
 }
 
-/** Renews the lock until the command has ended, or ends the command when the lock is lost. */
+/** Renews the lock until the command exits, and terminates the command if the lock is lost. */
 async function guarded(
   { clock, signal, ui }: CommandContext,
   of: { readonly api: Api; readonly held: Variable; readonly child: ChildProcess },
@@ -102,7 +106,7 @@ async function guarded(
   const { child, held, api } = of;
   const over = new AbortController();
   const ended = new Promise<number>((resolve, reject) => {
-    child.once('error', (error) => reject(new Error(`the command can not be run: ${error.message}`)));
+    child.once('error', (error) => reject(new Error(`cannot run the command: ${error.message}`)));
     child.once('exit', (code, by) => resolve(code ?? (by === null ? 1 : 128)));
   }).finally(() => over.abort());
   const stop = (): void => void child.kill('SIGTERM');
@@ -115,9 +119,9 @@ async function guarded(
       try {
         await api.client.value(routes.variables.put, input);
       } catch (error) {
-        // Others are away for a moment: the next attempt comes before the lock is over.
+        // The servers are temporarily unavailable. The next attempt comes before the lock expires.
         if (!(error instanceof ApiError) || error.status >= 500) continue;
-        ui.error('The lock is lost: the command is ended');
+        ui.error('The lock was lost: terminating the command');
         stop();
         return;
       }
@@ -136,6 +140,6 @@ async function release({ ui }: Pick<CommandContext, 'ui'>, api: Api, held: Varia
   try {
     await api.client.value(routes.variables.put, input);
   } catch {
-    ui.error('The lock was not released: it ends by itself');
+    ui.error('The lock could not be released: it will expire');
   }
 }

@@ -9,12 +9,12 @@ import { checkIndex, tellConflict } from './put.ts';
 
 export const command: Command = {
   usage: 'var purge [options] <path>',
-  help: 'Deletes a variable with all of its items. It can not be brought back.',
+  help: 'Permanently deletes a variable and all of its items.',
   flags: {
     'check-index': {
       kind: 'text',
       hint: 'index',
-      help: 'Delete it only when it was last changed at this index.',
+      help: 'Delete only if the variable has this modify index.',
     },
   },
   usesApi: true,

@@ -14,20 +14,21 @@ const http = { conflict: 409 } as const;
 export const command: Command = {
   usage: 'var put [options] [path] [@file | -] [key=value …]',
   help: `
-Stores a variable: all of its items at once. They come from a file (HCL or JSON, "-" reads standard input), from the command
-line as key=value, or from both; then those of the command line win. A value "@file" is the text of that file.
+Creates or replaces a variable with all of its items. Items come from an HCL or JSON file ("-" for standard input),
+from key=value arguments, or from both, in which case the arguments take precedence. A value of "@file" is read from
+that file.
 
-A file that "var get -out json" wrote knows the index at which it was read: it is stored only when nobody has changed the
-variable since. -force stores it all the same.`,
+A file written by "var get -out json" contains the modify index, so it is stored only if the variable has not changed
+since. -force skips this check.`,
   flags: {
     'check-index': {
       kind: 'text',
       hint: 'index',
-      help: 'Store it only when it was last changed at this index. 0: only when there is none.',
+      help: 'Store only if the variable has this modify index. 0 requires that it does not exist.',
     },
-    force: { kind: 'bool', help: 'Store it whatever has changed meanwhile.' },
-    in: { kind: 'text', hint: 'hcl|json', help: 'Format of the file. Default: by its content.' },
-    verbose: { kind: 'bool', help: 'Say what is done.' },
+    force: { kind: 'bool', help: 'Store the variable regardless of its modify index.' },
+    in: { kind: 'text', hint: 'hcl|json', help: 'Format of the file. Default: detected from its content.' },
+    verbose: { kind: 'bool', help: 'Print progress messages.' },
     ...outFlags,
   },
   usesApi: true,
@@ -57,10 +58,14 @@ variable since. -force stores it all the same.`,
   },
 };
 
+/**
+ * Returns the check-and-set index of a variable write: `-check-index`, or else `known` unless that is 0. `-force`
+ * disables the check.
+ */
 export function checkIndex(flags: Flags, known: number): number | undefined {
   const given = flags.text('check-index');
   if (flags.knows('force') && flags.bool('force')) {
-    if (given !== '') throw new UsageError('-force and -check-index exclude each other');
+    if (given !== '') throw new UsageError('-force and -check-index are mutually exclusive');
     return undefined;
   }
   if (given === '') return known === 0 ? undefined : known;
@@ -69,7 +74,7 @@ export function checkIndex(flags: Flags, known: number): number | undefined {
   return Number(given);
 }
 
-/** What stands in the way, without its items. */
+/** Prints why a check-and-set write of a variable failed, without revealing its items. */
 export function tellConflict(
   { ui }: Pick<CommandContext, 'ui'>,
   { text }: ApiError,
@@ -77,7 +82,7 @@ export function tellConflict(
 ): void {
   const variable = decode(VariableAnswer, JSON.parse(text));
   if (variable.Lock) {
-    ui.error(`Check-and-Set conflict: the variable is locked, and only who holds the lock may change it.`);
+    ui.error(`Check-and-Set conflict: the variable is locked, and only the lock holder can change it.`);
     return;
   }
   const since =
@@ -85,6 +90,6 @@ export function tellConflict(
       ? 'there is no such variable'
       : `its index is ${variable.ModifyIndex}, last changed ${formatUnixNano(variable.ModifyTime)}`;
   ui.error(
-    `Check-and-Set conflict: you asked for index ${cas ?? 0}, but ${since}.\nLook at it with "serai var get" and try again, or use -force where you may overwrite it.`,
+    `Check-and-Set conflict: you asked for index ${cas ?? 0}, but ${since}.\nCheck it with "serai var get" and try again, or use -force to overwrite it.`,
   );
 }

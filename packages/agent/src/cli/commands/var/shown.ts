@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// A variable in the formats that the commands of this group print.
+// Output formats of the `var` commands.
 
 import { routes, type VariableAnswer } from '@serai/api';
 import { type CommandContext, UsageError } from '../../command.ts';
@@ -11,26 +11,28 @@ import { heading } from '../../sections/job.ts';
 
 const formats = ['go-template', 'hcl', 'json', 'none', 'table'];
 
+/** The `-out` and `-template` flags of the `var` commands. */
 export const outFlags: FlagSpecs = {
   out: {
     kind: 'text',
     hint: formats.join('|'),
-    help: 'How the variable is printed. Default: a table on a terminal, else JSON.',
+    help: 'Output format. Default: table on a terminal, otherwise json.',
   },
-  template: { kind: 'text', help: 'The template of -out go-template.' },
+  template: { kind: 'text', help: 'Template for -out go-template.' },
 };
 
-/** Before anything is asked of the agent. */
+/** Returns the validated output format of a `var` command. Call it before sending any request. */
 export function outOf({ ui }: Pick<CommandContext, 'ui'>, flags: Flags, known = formats): string {
   const given = flags.text('out');
   const out =
     given !== '' ? given : flags.has('template') ? 'go-template' : ui.interactive ? 'table' : 'json';
   if (!known.includes(out)) throw new UsageError(`-out takes one of: ${known.join(', ')}`);
   if ((out === 'go-template') !== flags.has('template'))
-    throw new UsageError('-out go-template and -template go together');
+    throw new UsageError('-out go-template and -template must be used together');
   return out;
 }
 
+/** Prints a variable in the output format `out`. */
 export async function printVariable(
   context: Pick<CommandContext, 'ui'>,
   flags: Flags,
@@ -45,6 +47,7 @@ export async function printVariable(
   else ui.output(await filled(flags.text('template'), variable, schemaOf(routes.variables.get)));
 }
 
+/** Renders a Go template with an API value. */
 export async function filled(
   template: string,
   value: unknown,
@@ -69,7 +72,7 @@ function tableOf(ui: Ui, variable: VariableAnswer): string {
   return `${formatKeyValue(facts)}\n\n${heading(ui, 'Items')}\n${formatKeyValue(items)}`;
 }
 
-/** A file that `var put` takes. */
+/** Formats a variable as an HCL file that `var put` accepts. */
 function hclOf(variable: VariableAnswer): string {
   const text = (value: string): string =>
     JSON.stringify(value).replaceAll('${', '$${').replaceAll('%{', '%%{');

@@ -26,35 +26,35 @@ VAULT_SKIP_VERIFY and VAULT_NAMESPACE, or the same with BAO_.
 
 Exits with 1 if -check finds a problem, or if a problem remains that you have to fix yourself.`,
   flags: {
-    check: { kind: 'bool', help: 'Change nothing; say what Vault lacks.' },
-    'dry-run': { kind: 'bool', help: 'The same.' },
+    check: { kind: 'bool', help: 'Report what is missing in Vault without changing anything.' },
+    'dry-run': { kind: 'bool', help: 'Same as -check.' },
     'jwks-url': {
       kind: 'text',
       hint: 'url',
-      help: 'Where Vault finds the keys of this cluster. Default: the agent that this command asks.',
+      help: "URL from which Vault fetches the cluster's public keys. Default: the agent's JWKS endpoint.",
     },
     'jwks-ca-file': {
       kind: 'text',
       hint: 'path',
-      help: 'CA that the certificate at that address comes from.',
+      help: 'CA certificate that Vault uses to verify the JWKS URL.',
     },
     'fixed-keys': {
       kind: 'bool',
-      help: 'Write the keys of today into Vault, which need not reach this cluster then. Run it again after each rotation of the root key.',
+      help: 'Store the current public keys in Vault, so that it does not need to reach the cluster. Rerun after each root key rotation.',
     },
-    'auth-path': { kind: 'text', default: 'jwt-nomad', help: 'Place of the auth method.' },
-    role: { kind: 'text', default: 'nomad-workloads', help: 'Name of role and policy.' },
+    'auth-path': { kind: 'text', default: 'jwt-nomad', help: 'Mount path of the auth method.' },
+    role: { kind: 'text', default: 'nomad-workloads', help: 'Name of the role and the policy.' },
     audience: { kind: 'text', default: 'vault.io', help: 'Audience that identities must have.' },
-    'kv-path': { kind: 'text', default: 'secret', help: 'Place of the key-value engine.' },
+    'kv-path': { kind: 'text', default: 'secret', help: 'Mount path of the KV secrets engine.' },
     read: {
       kind: 'list',
       hint: 'path',
-      help: 'A path that every task may read as well, e.g. secret/data/database.',
+      help: 'Additional path that every task can read, such as secret/data/database.',
     },
     'remove-read': { kind: 'list', hint: 'path', help: 'Remove a path that -read has added.' },
     legacy: {
       kind: 'bool',
-      help: 'Prepare Vault for servers that make the tokens of tasks instead: policy nomad-server and token role nomad-cluster.',
+      help: "Configure the legacy integration, in which servers create the tasks' tokens: the policy nomad-server and the token role nomad-cluster.",
     },
   },
   usesApi: true,
@@ -90,7 +90,7 @@ async function perform(
     if (writes) await write();
     else if (lacks !== '') remaining += 1;
     const state =
-      lacks === '' ? paint(ui, 'green', 'as it should be') : writes ? 'written' : paint(ui, 'yellow', lacks);
+      lacks === '' ? paint(ui, 'green', 'up to date') : writes ? 'written' : paint(ui, 'yellow', lacks);
     ui.output(`${what}: ${state}`);
     if (writes && note !== undefined) ui.warn(note);
   }
@@ -105,7 +105,7 @@ async function setupOf(context: CommandContext, flags: Flags): Promise<VaultSetu
     `${apiSettings(flags, context.env).address.replace(/(?<!\/)\/+$/, '')}/.well-known/jwks.json`;
   if (!/^https?:\/\//.test(url))
     throw new UsageError(
-      `-jwks-url ${JSON.stringify(url)} is no address that Vault can ask: write https://…, or use -fixed-keys`,
+      `-jwks-url ${JSON.stringify(url)} is not an HTTP URL: use https://…, or pass -fixed-keys`,
     );
   const keys: VaultSetup['keys'] = flags.bool('fixed-keys')
     ? {

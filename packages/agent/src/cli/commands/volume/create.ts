@@ -6,8 +6,9 @@ import { putFlags, putVolume } from './put.ts';
 export const command: Command = {
   usage: 'volume create [options] <input>',
   help: `
-Makes a volume as the file says: on a node, or by a CSI plugin. It waits until tasks can mount it. "-" reads standard input. "volume init" writes
-an example. With the id of a volume in the file, that volume is changed.`,
+Creates a host volume or a CSI volume from a specification file and waits until tasks can mount it. Use "-" for
+standard input. If the file contains the ID of an existing volume, that volume is updated. "volume init" writes an
+example.`,
   flags: putFlags,
   usesApi: true,
   run: (context, flags, args) => putVolume(context, flags, { args, made: true }),

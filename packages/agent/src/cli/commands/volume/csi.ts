@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What the commands for volumes of plugins share.
+// Flags, lookups and output shared by the CSI volume commands.
 
 import {
   type ApiClient,
@@ -18,36 +18,39 @@ import { formatBytes, yesNo } from '../../output/format.ts';
 import { formatKeyValue, formatList } from '../../output/ui.ts';
 import { allocationsText, heading } from '../../sections/job.ts';
 
+/** The `-secret` flag, which passes secrets to a CSI plugin. */
 export const secretFlag: FlagSpecs = {
   secret: {
     kind: 'list',
     hint: 'key=value',
-    help: 'Secret for the plugin, on top of those that are stored with the volume. May be repeated.',
+    help: 'Secret for the plugin, in addition to those stored with the volume.',
   },
 };
+/** The `-verbose` and `-short` flags of `volume status`. */
 export const csiStatusFlags: FlagSpecs = {
   ...verboseFlag,
-  short: { kind: 'bool', help: 'Leave out the allocations.' },
+  short: { kind: 'bool', help: 'Omit the allocations.' },
 };
 
-/** For the header by which secrets are sent: they are in no address and no log. */
+/** Returns the header that carries `-secret` values, which keeps them out of URLs and logs. */
 export function secretHeaders(flags: Flags): Readonly<Record<string, string>> {
   const given = pairsOf(flags.list('secret'), '-secret');
   const text = Object.entries(given).map(([key, value]) => `${key}=${value}`);
   return text.length === 0 ? {} : { 'X-Nomad-CSI-Secrets': text.join(',') };
 }
 
+/** Parses the `key=value` values of a repeated flag. `flag` is its name, for errors. */
 export function pairsOf(texts: readonly string[], flag: string): Readonly<Record<string, string>> {
   return Object.fromEntries(
     texts.map((text) => {
       const at = text.indexOf('=');
-      if (at < 1) throw new Error(`${flag} must be like key=value`);
+      if (at < 1) throw new Error(`${flag} must have the form key=value`);
       return [text.slice(0, at), text.slice(at + 1)];
     }),
   );
 }
 
-/** By its whole id, or by a beginning that only one has. undefined: there is none. */
+/** Finds a CSI volume by ID or unique ID prefix. Returns undefined if none matches, and throws if several do. */
 export async function findCsiVolume(client: ApiClient, given: string): Promise<CSIVolListStub | undefined> {
   const input = { query: { type: 'csi' }, options: { prefix: given } };
   const volumes = ((await client.value(routes.volumes.list, input)) ?? []) as CSIVolListStub[];
@@ -55,12 +58,12 @@ export async function findCsiVolume(client: ApiClient, given: string): Promise<C
   const found = exact.length > 0 ? exact : volumes;
   if (found.length > 1)
     throw new Error(
-      `${found.length} volumes fit ${JSON.stringify(given)}: name one by its id\n${found.map(({ ID, Namespace }) => `  ${ID}  in namespace ${Namespace}`).join('\n')}`,
+      `${found.length} volumes match ${JSON.stringify(given)}: specify one by ID\n${found.map(({ ID, Namespace }) => `  ${ID}  in namespace ${Namespace}`).join('\n')}`,
     );
   return found[0];
 }
 
-/** @throws when there is none */
+/** Finds a CSI volume by ID or unique ID prefix. Throws if none or several match. */
 export async function csiVolumeOf(client: ApiClient, given: string): Promise<CSIVolListStub> {
   const volume = await findCsiVolume(client, given);
   if (!volume)
@@ -70,6 +73,7 @@ export async function csiVolumeOf(client: ApiClient, given: string): Promise<CSI
   return volume;
 }
 
+/** Creates a CSI volume, or registers an existing one, and prints the result. Returns the exit code. */
 export async function putCsiVolume(
   context: CommandContext,
   client: ApiClient,
@@ -92,6 +96,7 @@ export async function putCsiVolume(
   return 0;
 }
 
+/** Prints a CSI volume with its topologies and allocations. Returns the exit code. */
 export async function showCsiVolume(
   context: CommandContext,
   flags: Flags,
@@ -145,6 +150,7 @@ function volumeText(volume: CSIVolume): string {
   ]);
 }
 
+/** Prints the CSI volumes that match the flags of `volume status`. Returns the exit code. */
 export async function listCsiVolumes(
   context: CommandContext,
   flags: Flags,
@@ -158,6 +164,7 @@ export async function listCsiVolumes(
   return 0;
 }
 
+/** Formats CSI volumes as a table. */
 export function csiVolumesText(volumes: readonly CSIVolListStub[]): string {
   if (volumes.length === 0) return 'No CSI volumes';
   const rows = volumes.map((volume) => [

@@ -11,11 +11,18 @@ import { findVolume, volumeType } from './find.ts';
 export const command: Command = {
   usage: 'volume delete [options] <volume>',
   help: `
-Deletes a volume and all that is on it. A folder that was registered stays; for a CSI volume that is "volume deregister". A volume
-that an allocation uses is not deleted.`,
+Deletes a volume and its data. The directory of a registered host volume is preserved; to preserve a CSI volume, use
+"volume deregister". A volume that is in use cannot be deleted.`,
   flags: {
-    force: { kind: 'bool', help: 'Forget the volume also when its node is gone or fails to delete it.' },
-    type: { kind: 'text', hint: 'host|csi', help: 'Type of the volume, where both have one of that name.' },
+    force: {
+      kind: 'bool',
+      help: 'Remove the volume from the state even if its node is gone or fails to delete it.',
+    },
+    type: {
+      kind: 'text',
+      hint: 'host|csi',
+      help: 'Type of the volume, if a host volume and a CSI volume have the same name.',
+    },
     ...secretFlag,
   },
   usesApi: true,

@@ -10,11 +10,12 @@ import { csiVolumeOf } from './csi.ts';
 export const command: Command = {
   usage: 'volume deregister [options] <volume>',
   help: `
-Forgets a CSI volume. The storage keeps it with all that is on it. A volume that an allocation uses is not forgotten.`,
+Deregisters a CSI volume. The storage provider keeps the volume and its data. A volume that is in use cannot be
+deregistered.`,
   flags: {
     force: {
       kind: 'bool',
-      help: 'Also while it is in use: for allocations whose nodes are gone. Nobody detaches it then.',
+      help: 'Deregister the volume even if it is in use, for allocations whose nodes are gone. It is not detached.',
     },
   },
   usesApi: true,

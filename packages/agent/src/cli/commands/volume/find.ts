@@ -1,18 +1,18 @@
 // SPDX-License-Identifier: MPL-2.0
-// A volume by the beginning of its id, or by its name.
+// Finds a host volume by name or ID prefix.
 
 import { type ApiClient, type HostVolumeStub, routes } from '@serai/api';
 import { UsageError } from '../../command.ts';
 import type { Flags } from '../../flags.ts';
 
-/** '' : both. */
+/** Returns the validated `-type` flag, or '' for both types. */
 export function volumeType(flags: Flags): '' | 'host' | 'csi' {
   const type = flags.text('type');
   if (type !== '' && type !== 'host' && type !== 'csi') throw new UsageError('-type must be host or csi');
   return type;
 }
 
-/** @throws when there is none, or more than one */
+/** Finds a dynamic host volume by name or ID prefix. Throws if none or several match. */
 export async function findVolume(client: ApiClient, given: string): Promise<HostVolumeStub> {
   const all = (await client.value(routes.volumes.list, { query: { type: 'host' } })) as
     | HostVolumeStub[]
@@ -24,7 +24,7 @@ export async function findVolume(client: ApiClient, given: string): Promise<Host
     throw new Error(`No volume with the id or name ${JSON.stringify(given)}: see "serai volume status"`);
   if (second)
     throw new Error(
-      `${found.length} volumes fit ${JSON.stringify(given)}: name one by its id\n${found.map(({ ID, Name, NodeID }) => `  ${ID}  ${Name} on node ${NodeID}`).join('\n')}`,
+      `${found.length} volumes match ${JSON.stringify(given)}: specify one by ID\n${found.map(({ ID, Name, NodeID }) => `  ${ID}  ${Name} on node ${NodeID}`).join('\n')}`,
     );
   return volume;
 }

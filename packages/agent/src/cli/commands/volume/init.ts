@@ -8,8 +8,8 @@ import { volumeType } from './find.ts';
 export const command: Command = {
   usage: 'volume init [options] [filename]',
   help: `
-Writes an example volume file to start from: volume.hcl (volume.json with -json), or the file that is named. An existing file
-is not touched.`,
+Writes an example volume specification to volume.hcl (volume.json with -json) or the given file. It never overwrites a
+file.`,
   flags: {
     json: { kind: 'bool', help: 'Write JSON instead of HCL.' },
     type: { kind: 'text', hint: 'host|csi', help: 'Type of the volume: host (the default) or csi.' },

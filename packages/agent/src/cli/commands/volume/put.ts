@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What `volume create` and `volume register` share.
+// Flags and logic shared by `volume create` and `volume register`.
 
 import { type HostVolume, hostVolumeStates, routes } from '@serai/api';
 import { systemRandom } from '#base';
@@ -12,12 +12,14 @@ import type { FlagSpecs, Flags } from '../../flags.ts';
 import { shortId } from '../../output/format.ts';
 import { putCsiVolume } from './csi.ts';
 
+/** The flags of `volume create` and `volume register`. */
 export const putFlags: FlagSpecs = {
-  json: { kind: 'bool', help: 'Read the file as JSON, in the form of the HTTP API.' },
-  detach: { kind: 'bool', help: 'Return at once instead of waiting until tasks can mount the volume.' },
+  json: { kind: 'bool', help: "Parse the file as JSON in the HTTP API's format." },
+  detach: { kind: 'bool', help: 'Return immediately instead of waiting until tasks can mount the volume.' },
   ...verboseFlag,
 };
 
+/** Creates or registers the host or CSI volume in a specification file. Returns the exit code. */
 export async function putVolume(
   context: CommandContext,
   flags: Flags,
@@ -44,7 +46,7 @@ export async function putVolume(
   const { Volume: stored } = of.made
     ? await attempting('Error creating volume', client.value(routes.volumes.createHost, { body }))
     : await attempting('Error registering volume', client.value(routes.volumes.registerHost, { body }));
-  if (!stored) throw new Error('the agent did not say which volume it is');
+  if (!stored) throw new Error('the response from the agent contains no volume');
   const { ID, Namespace } = stored;
   const did = of.made ? 'Created' : 'Registered';
   context.ui.output(`==> ${did} host volume ${stored.Name} with ID ${ID}`);

@@ -14,8 +14,8 @@ import { findVolume, volumeType } from './find.ts';
 export const command: Command = {
   usage: 'volume status [options] [volume]',
   help: `
-Lists the volumes that were made on request and those of CSI plugins, or shows one of them. As JSON and with a template: those of
-nodes, or with -type=csi those of plugins.`,
+Lists dynamic host volumes and CSI volumes, or shows one volume. With -json or -t, the list contains only host
+volumes, or only CSI volumes with -type=csi.`,
   flags: {
     ...dataFlags,
     ...pageFlags,
@@ -23,7 +23,7 @@ nodes, or with -type=csi those of plugins.`,
     type: { kind: 'text', hint: 'host|csi', help: 'Type of the volumes.' },
     node: { kind: 'text', hint: 'id', help: 'Only volumes of this node.' },
     'node-pool': { kind: 'text', hint: 'name', help: 'Only volumes of this node pool.' },
-    'plugin-id': { kind: 'text', hint: 'name', help: 'Only volumes that this plugin has made.' },
+    'plugin-id': { kind: 'text', hint: 'name', help: 'Only volumes of this plugin.' },
   },
   usesApi: true,
   run: async (context, flags, args) => {
@@ -68,7 +68,7 @@ nodes, or with -type=csi those of plugins.`,
   },
 };
 
-/** Only where there are some. */
+/** Prints the CSI volumes, if there are any. */
 async function addCsiVolumes({ ui }: CommandContext, client: ApiClient): Promise<void> {
   const query = { type: 'csi' };
   const found = ((await client.value(routes.volumes.list, { query })) ?? []) as CSIVolListStub[];

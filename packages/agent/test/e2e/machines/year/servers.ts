@@ -121,7 +121,7 @@ async function loseQuorum(region: Region): Promise<void> {
   region.says(text, /.*recover-state.*/);
   await region.type('s1', 'serai down');
   // Only asks, and ends with 1.
-  region.says((await region.try('s1', 'serai server recover-state')).text, /Say -alone .*/);
+  region.says((await region.try('s1', 'serai server recover-state')).text, /Pass -alone .*/);
   await region.type('s1', 'serai server recover-state -alone');
   await region.type('s1', 'serai up');
   await region.type('s1', 'serai namespace apply alone-again');

@@ -12,18 +12,18 @@ import { authMethodFlags, readConfig } from './write.ts';
 export const command: Command = {
   usage: 'acl auth-method create [options]',
   help: `
-Makes a way to log in: with an identity provider (OIDC), or with tokens that another system signs (JWT). What a login may do is
-said by binding rules.`,
+Creates an auth method for logging in through an identity provider (OIDC) or with tokens signed by another system
+(JWT). Binding rules determine the permissions of a login.`,
   flags: {
     name: { kind: 'text', help: 'Name of the method: letters, digits and "-".' },
-    type: { kind: 'text', help: 'How one logs in: OIDC or JWT.' },
+    type: { kind: 'text', help: 'Type of the auth method: OIDC or JWT.' },
     ...authMethodFlags,
   },
   usesApi: true,
   run: async (context, flags, args) => {
     exactArgs(args, 0, '');
     for (const name of ['name', 'type', 'token-locality', 'max-token-ttl', 'config']) {
-      if (!flags.has(name)) throw new UsageError(`-${name} is needed`);
+      if (!flags.has(name)) throw new UsageError(`-${name} is required`);
     }
     const body = make(ACLAuthMethod, {
       Name: flags.text('name'),

@@ -8,7 +8,9 @@ import { attempting } from '../../../failure.ts';
 
 export const command: Command = {
   usage: 'acl auth-method delete [options] <name>',
-  help: 'Deletes an auth method. Tokens of earlier logins stay until they expire; its binding rules stay and do nothing.',
+  help: `
+Deletes an auth method. Tokens from earlier logins remain valid until they expire. Its binding rules remain but have
+no effect.`,
   flags: {},
   usesApi: true,
   run: async (context, flags, args) => {

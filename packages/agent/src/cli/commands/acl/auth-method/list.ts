@@ -9,7 +9,7 @@ import { formatList } from '../../../output/ui.ts';
 
 export const command: Command = {
   usage: 'acl auth-method list [options]',
-  help: 'Lists the ways to log in. This needs no token.',
+  help: 'Lists the auth methods. No token is required.',
   flags: { ...dataFlags },
   usesApi: true,
   run: async (context, flags, args) => {

@@ -12,9 +12,9 @@ import { authMethodFlags, readConfig } from './write.ts';
 export const command: Command = {
   usage: 'acl auth-method update [options] <name>',
   help: `
-Changes an auth method. What no flag names stays as it is; -config replaces the whole configuration. A client secret that it
-leaves out stays.`,
-  flags: { type: { kind: 'text', help: 'How one logs in: OIDC or JWT.' }, ...authMethodFlags },
+Updates an auth method. Fields without a flag are unchanged. -config replaces the whole configuration, but an omitted
+client secret is preserved.`,
+  flags: { type: { kind: 'text', help: 'Type of the auth method: OIDC or JWT.' }, ...authMethodFlags },
   usesApi: true,
   run: async (context, flags, args) => {
     exactArgs(args, 1, 'the name of the auth method');

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What create and update share.
+// Flags and input shared by `acl auth-method create` and `update`.
 
 import { ACLAuthMethodConfig, DecodeError, decode } from '@serai/api';
 import { type CommandContext, UsageError } from '../../../command.ts';
@@ -8,22 +8,23 @@ import type { FlagSpecs, Flags } from '../../../flags.ts';
 import { dataFlags } from '../../../output/data.ts';
 
 export const authMethodFlags: FlagSpecs = {
-  'max-token-ttl': { kind: 'duration', help: 'How long the tokens of a login can be used.' },
-  'token-locality': { kind: 'text', help: 'Where these tokens count: local, in this region, or global.' },
+  'max-token-ttl': { kind: 'duration', help: 'Maximum lifetime of the tokens issued at login.' },
+  'token-locality': { kind: 'text', help: 'Scope of the issued tokens: local (this region) or global.' },
   'token-name-format': {
     kind: 'text',
     hint: 'template',
-    help: 'Name of these tokens; ${auth_method_type}, ${auth_method_name} and ${value.name} are filled in.',
+    help: 'Name of the issued tokens. ${auth_method_type}, ${auth_method_name} and ${value.name} are interpolated.',
   },
-  default: { kind: 'bool', help: 'Take this method where a login names none.' },
+  default: { kind: 'bool', help: 'Use this auth method when a login specifies none.' },
   config: {
     kind: 'text',
     hint: 'json',
-    help: 'The configuration as JSON, or the path of a file with it, with or without "@"; "-" is standard input.',
+    help: 'Configuration as inline JSON or a file path, optionally prefixed with "@". Use "-" for standard input.',
   },
   ...dataFlags,
 };
 
+/** Reads the auth method configuration from `-config` (inline JSON or a file). Returns null without the flag. */
 export async function readConfig(context: CommandContext, flags: Flags): Promise<ACLAuthMethodConfig | null> {
   if (!flags.has('config')) return null;
   const given = flags.text('config');

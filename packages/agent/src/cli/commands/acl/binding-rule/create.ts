@@ -12,10 +12,10 @@ import { bindingRuleFlags } from './flags.ts';
 export const command: Command = {
   usage: 'acl binding-rule create [options]',
   help: `
-Says what somebody gets who logs in with an auth method: a role, a policy, or a management token. All rules whose selector fits
-count.`,
+Creates a binding rule, which grants a role, a policy or a management token to users who log in with an auth method.
+All rules whose selector matches apply.`,
   flags: {
-    'auth-method': { kind: 'text', hint: 'name', help: 'The auth method that the rule is for.' },
+    'auth-method': { kind: 'text', hint: 'name', help: 'Auth method that the rule applies to.' },
     ...bindingRuleFlags,
   },
   usesApi: true,

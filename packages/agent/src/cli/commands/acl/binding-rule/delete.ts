@@ -9,7 +9,7 @@ import { attempting } from '../../../failure.ts';
 
 export const command: Command = {
   usage: 'acl binding-rule delete [options] <id>',
-  help: 'Deletes a binding rule. Tokens of earlier logins keep what it gave until they expire.',
+  help: 'Deletes a binding rule. Tokens from earlier logins keep their permissions until they expire.',
   flags: {},
   usesApi: true,
   run: async (context, flags, args) => {

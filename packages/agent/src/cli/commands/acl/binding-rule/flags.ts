@@ -4,17 +4,17 @@ import type { FlagSpecs } from '../../../flags.ts';
 import { dataFlags } from '../../../output/data.ts';
 
 export const bindingRuleFlags: FlagSpecs = {
-  description: { kind: 'text', help: 'What the rule is for.' },
+  description: { kind: 'text', help: 'Description of the rule.' },
   selector: {
     kind: 'text',
     hint: 'expression',
-    help: 'Whom it is for, such as \'"admins" in list.groups\'. Empty: everybody who logs in.',
+    help: 'Expression that selects identities, such as \'"admins" in list.groups\'. Empty matches every login.',
   },
-  'bind-type': { kind: 'text', help: 'What they get: role, policy or management.' },
+  'bind-type': { kind: 'text', help: 'What the rule grants: role, policy or management.' },
   'bind-name': {
     kind: 'text',
     hint: 'name',
-    help: 'Name of the role or policy. ${value.name} stands for a mapped claim.',
+    help: 'Name of the role or policy. ${value.name} interpolates a mapped claim.',
   },
   ...dataFlags,
 };

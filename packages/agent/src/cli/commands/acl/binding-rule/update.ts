@@ -12,12 +12,12 @@ import { bindingRuleFlags } from './flags.ts';
 
 export const command: Command = {
   usage: 'acl binding-rule update [options] <id>',
-  help: 'Changes a binding rule. What no flag names stays as it is; its auth method always does.',
+  help: 'Updates a binding rule. Fields without a flag are unchanged. The auth method cannot be changed.',
   flags: {
     ...bindingRuleFlags,
     'no-merge': {
       kind: 'bool',
-      help: 'The flags say everything about the rule: what they leave out is gone.',
+      help: 'Replace the rule instead of merging: fields without a flag are cleared.',
     },
   },
   usesApi: true,

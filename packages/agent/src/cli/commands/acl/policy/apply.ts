@@ -8,10 +8,10 @@ import { applyPolicy, policyFlags, workloadOf } from './write.ts';
 export const command: Command = {
   usage: 'acl policy apply [options] <name> <path>',
   help: `
-Creates or changes an ACL policy from a file in HCL or JSON; "-" reads standard input.
+Creates or updates an ACL policy from an HCL or JSON file. Use "-" for standard input.
 
-With -namespace, -job, -group and -task the policy is attached to workloads: their tasks have its rights without a token. Each
-needs the one before it, and each is an exact name.`,
+-namespace, -job, -group and -task attach the policy to workloads, whose tasks then have its permissions without a
+token. Each of these flags requires the previous one and takes an exact name.`,
   flags: policyFlags,
   usesApi: true,
   run: async (context, flags, args) => {

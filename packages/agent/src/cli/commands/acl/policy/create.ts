@@ -8,11 +8,12 @@ import { applyPolicy, policyFlags, workloadOf } from './write.ts';
 export const command: Command = {
   usage: 'acl policy create [options] <path>',
   help: `
-Creates or changes an ACL policy from a file in HCL or JSON. Its name is that of the file without its ending, unless -name
-gives another: deployer-policy.hcl makes the policy deployer-policy. "acl policy apply" is the same with the name first.
+Creates or updates an ACL policy from an HCL or JSON file. The name defaults to the file name without its extension:
+deployer-policy.hcl creates the policy deployer-policy. "acl policy apply" does the same but takes the name as its
+first argument.
 
-What the policy allows, and in which namespaces, stands in the file. -namespace does not change that; with -job it names the
-namespace of the job whose tasks get these rights.`,
+The file defines what the policy allows and in which namespaces. -namespace does not change that: with -job, it is the
+namespace of the job whose tasks get the permissions.`,
   flags: {
     name: { kind: 'text', help: 'Name of the policy.', alias: 'policy-name' },
     ...policyFlags,
@@ -21,7 +22,7 @@ namespace of the job whose tasks get these rights.`,
   run: async (context, flags, args) => {
     const [last, first, ...more] = [...args].reverse();
     if (last === undefined || more.length > 0) {
-      throw new UsageError('This command takes the path of a file, and may be given a name before it');
+      throw new UsageError('This command takes the path of a file, optionally preceded by a name');
     }
     if (first !== undefined && flags.has('name')) throw new UsageError('The name is given twice');
     const name = first ?? (flags.text('name') || nameOf(last));

@@ -8,7 +8,7 @@ import { attempting } from '../../../failure.ts';
 
 export const command: Command = {
   usage: 'acl policy delete [options] <name>',
-  help: 'Deletes an ACL policy. Tokens and roles that name it stay, and lose the rights that it gave.',
+  help: 'Deletes an ACL policy. Tokens and roles that reference it remain, but lose its permissions.',
   flags: {},
   usesApi: true,
   run: async (context, flags, args) => {

@@ -8,16 +8,16 @@ import { logFiles, logFlags } from '../../audit/log-files.ts';
 export const command: Command = {
   usage: 'acl policy generate -token=<accessor id> [options] [file ...]',
   help: `
-Proposes the smallest policy that allows what a token did, as the audit log has it. Give an application a token with more
-rights than it needs, let it do all it does, then replace its policy by this one.
+Generates a least-privilege policy from the requests of a token in the audit log. Give an application a broad token,
+exercise all of its features, then replace its policy with the generated one.
 
-Without files it is the log of the agent that "serai up" started; the logs of several agents can be given together. Read what
-is proposed before it is used: it allows what was done, good or bad.`,
+Without files, it reads the log of the agent that "serai up" started. You can pass the logs of several agents. Review
+the policy before you use it: it allows everything that the token did, intended or not.`,
   flags: {
     token: {
       kind: 'text',
       hint: 'id',
-      help: 'Accessor ID of the token, or its beginning; "anonymous" for none.',
+      help: 'Accessor ID, or ID prefix, of the token. Use "anonymous" for requests without a token.',
     },
     ...logFlags,
   },
@@ -42,16 +42,16 @@ is proposed before it is used: it allows what was done, good or bad.`,
       else unclear.add(`${call.operation} (needs ${call.capability})`);
     }
     if (accessors.size > 1)
-      throw new UsageError(`${accessor} is the beginning of several tokens: ${[...accessors].join(', ')}`);
+      throw new UsageError(`${accessor} matches multiple tokens: ${[...accessors].join(', ')}`);
     if (calls === 0) {
-      context.ui.error(`The log has no call of ${accessor} that was allowed.`);
+      context.ui.error(`The log contains no allowed request by ${accessor}.`);
       return 1;
     }
-    context.ui.output(generatePolicy(used).trimEnd() || '# What was done needs no rights.');
+    context.ui.output(generatePolicy(used).trimEnd() || '# The logged requests require no permissions.');
     if (managing.size > 0)
-      context.ui.warn(`Only a management token may do: ${[...managing].sort().join(', ')}`);
+      context.ui.warn(`These operations require a management token: ${[...managing].sort().join(', ')}`);
     for (const each of unclear)
-      context.ui.warn(`Not covered, since the log does not say which object it was: ${each}`);
+      context.ui.warn(`Not covered, because the log does not identify the object: ${each}`);
     return 0;
   },
 };

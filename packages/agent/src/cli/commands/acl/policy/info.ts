@@ -10,7 +10,7 @@ import { policyText } from '../show.ts';
 
 export const command: Command = {
   usage: 'acl policy info [options] <name>',
-  help: 'Shows an ACL policy: its text, and the workloads that it is attached to.',
+  help: 'Shows the rules of an ACL policy and the workloads that it is attached to.',
   flags: { ...dataFlags },
   usesApi: true,
   run: async (context, flags, args) => {

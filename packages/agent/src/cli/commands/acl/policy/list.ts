@@ -10,7 +10,7 @@ import { formatList } from '../../../output/ui.ts';
 
 export const command: Command = {
   usage: 'acl policy list [options]',
-  help: 'Lists the ACL policies: all with a management token, otherwise those of your own token.',
+  help: 'Lists ACL policies. A management token sees all policies; other tokens see their own.',
   flags: { ...dataFlags },
   usesApi: true,
   run: async (context, flags, args) => {
@@ -20,6 +20,7 @@ export const command: Command = {
   },
 };
 
+/** Prints ACL policies as a table, or as requested by `-json` or `-t`. Returns the exit code. */
 export async function printPolicies(
   context: CommandContext,
   flags: Flags,

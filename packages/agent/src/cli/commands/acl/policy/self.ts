@@ -9,7 +9,7 @@ import { printPolicies } from './list.ts';
 
 export const command: Command = {
   usage: 'acl policy self [options]',
-  help: 'Lists the ACL policies of your own token and its roles. A management token needs none.',
+  help: 'Lists the ACL policies of the current token and its roles. A management token has none.',
   flags: { ...dataFlags },
   usesApi: true,
   run: async (context, flags, args) => {

@@ -31,7 +31,7 @@ async function run(
 
 test('the tests of the examples hold', async () => {
   const { code, out } = await run('acl policy test policies.test.hcl');
-  assert.deepEqual([code, out], [0, '21 expectations hold.\n']);
+  assert.deepEqual([code, out], [0, '21 expectations passed.\n']);
 });
 
 test('what does not hold is shown with the rule that makes it so', async () => {
@@ -45,7 +45,7 @@ test('what does not hold is shown with the rule that makes it so', async () => {
 }`;
   const { code, out, err } = await run('acl policy test x.hcl', { 'x.hcl': file });
   assert.equal(code, 1);
-  assert.match(err, /4 of 6 expectations do not hold \(- expected, \+ is\)/);
+  assert.match(err, /4 of 6 expectations failed \(- expected, \+ actual\)/);
   assert.equal(
     out,
     `x.hcl:3: a reader: submit-job on namespace "default"

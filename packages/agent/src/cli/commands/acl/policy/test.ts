@@ -15,10 +15,10 @@ import { readDocument } from '../../../common-flags.ts';
 export const command: Command = {
   usage: 'acl policy test <path> [<path>...]',
   help: `
-Checks what policies allow and refuse against files that say what they should. Nothing is sent anywhere.
+Tests ACL policies against expected decisions. It runs offline.
 
-Such a file holds tests. Each names policy files, relative to its own place, and actions that who has these policies may
-or may not take:
+Each test in a test file lists policy files, relative to the test file, and the actions that those policies must allow
+or deny:
 
     test "a deployer" {
       policies = ["deployer-policy.hcl"]
@@ -26,7 +26,7 @@ or may not take:
       deny     = ["submit-job on namespace production", "write on node"]
     }
 
-Exits with 0 when all expectations hold, with 1 when one does not, and then says which rule is the reason.`,
+Exits with 0 if all expectations pass. Otherwise it prints the deciding rule for each failure and exits with 1.`,
   flags: {},
   usesApi: false,
   run: async (context, _flags, args) => {
@@ -42,11 +42,11 @@ Exits with 0 when all expectations hold, with 1 when one does not, and then says
       broken.push(...failedExpectations(file, policyOf).map((each) => formatFailedExpectation(each, path)));
     }
     if (broken.length === 0) {
-      context.ui.output(`${total} expectations hold.`);
+      context.ui.output(`${total} expectations passed.`);
       return 0;
     }
     context.ui.output(broken.join('\n\n'));
-    context.ui.error(`\n${broken.length} of ${total} expectations do not hold (- expected, + is).`);
+    context.ui.error(`\n${broken.length} of ${total} expectations failed (- expected, + actual).`);
     return 1;
   },
 };

@@ -7,9 +7,10 @@ import { readDocument } from '../../../common-flags.ts';
 export const command: Command = {
   usage: 'acl policy validate <path> [<path>...]',
   help: `
-Checks files with ACL policies, in HCL or JSON, as the servers would. "-" is standard input. Nothing is sent anywhere.
+Validates ACL policy files in HCL or JSON offline, with the same checks as the servers. Use "-" for standard input.
 
-Exits with 0 when they are valid, with 1 when one is not. What is taken in another way than it is written is a warning.`,
+Exits with 0 if all files are valid and 1 otherwise. Rules that are interpreted differently than they are written
+produce a warning.`,
   flags: {},
   usesApi: false,
   run: async (context, _flags, args) => {

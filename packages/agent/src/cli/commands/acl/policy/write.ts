@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What apply and create share.
+// Flags and logic shared by `acl policy apply` and `create`.
 
 import { ACLPolicy, JobACL, make, routes } from '@serai/api';
 import { type CommandContext, UsageError } from '../../../command.ts';
@@ -9,13 +9,13 @@ import { attempting } from '../../../failure.ts';
 import type { FlagSpecs, Flags } from '../../../flags.ts';
 
 export const policyFlags: FlagSpecs = {
-  description: { kind: 'text', help: 'What the policy is for.' },
+  description: { kind: 'text', help: 'Description of the policy.' },
   job: { kind: 'text', hint: 'id', help: 'Attach the policy to this job of the namespace.' },
   group: { kind: 'text', help: 'Attach the policy to this group of the job only.' },
   task: { kind: 'text', help: 'Attach the policy to this task of the group only.' },
 };
 
-/** `attach` false: to nobody, whatever the namespace. */
+/** Returns the workload that `-job`, `-group` and `-task` attach a policy to, or null if `attach` is false. */
 export function workloadOf(
   context: Pick<CommandContext, 'ui' | 'env'>,
   flags: Flags,
@@ -26,7 +26,7 @@ export function workloadOf(
   if (Task !== '' && Group === '') throw new UsageError('-task needs -group');
   if (JobID === '*') {
     context.ui.warn(
-      '-job "*" is left out: a policy counts for all tokens that name it. -job attaches it to the tasks of one job.',
+      '-job "*" is ignored: a policy applies to every token that references it. -job attaches it to the tasks of one job.',
     );
     return null;
   }
@@ -35,13 +35,14 @@ export function workloadOf(
   return make(JobACL, { Namespace, JobID, Group, Task });
 }
 
-export interface PolicyFile {
+interface PolicyFile {
   readonly name: string;
   readonly path: string;
   readonly description: string;
   readonly workload: JobACL | null;
 }
 
+/** Reads an ACL policy file, writes the policy to the servers, and prints warnings and the result. */
 export async function applyPolicy(
   { context, api }: { readonly context: CommandContext; readonly api: Api },
   { name, path, description, workload }: PolicyFile,

@@ -10,11 +10,11 @@ import { roleText } from '../show.ts';
 
 export const command: Command = {
   usage: 'acl role create [options]',
-  help: 'Makes an ACL role: policies under one name, for tokens and logins.',
+  help: 'Creates an ACL role: a named set of policies for tokens and logins.',
   flags: {
     name: { kind: 'text', help: 'Name of the role: letters, digits and "-".' },
-    description: { kind: 'text', help: 'What the role is for.' },
-    policy: { kind: 'list', hint: 'name', help: 'A policy of the role. May be given several times.' },
+    description: { kind: 'text', help: 'Description of the role.' },
+    policy: { kind: 'list', hint: 'name', help: 'Policy to attach to the role.' },
     ...dataFlags,
   },
   usesApi: true,

@@ -9,7 +9,7 @@ import { attempting } from '../../../failure.ts';
 
 export const command: Command = {
   usage: 'acl role delete [options] <id>',
-  help: 'Deletes an ACL role. Tokens that have it stay, and lose the rights that it gave.',
+  help: 'Deletes an ACL role. Tokens that have the role remain, but lose its permissions.',
   flags: {},
   usesApi: true,
   run: async (context, flags, args) => {

@@ -13,7 +13,7 @@ export const command: Command = {
   usage: 'acl role info [options] <id>',
   help: 'Shows an ACL role.',
   flags: {
-    'by-name': { kind: 'bool', help: 'The argument is the name of the role instead of its id.' },
+    'by-name': { kind: 'bool', help: 'Look up the role by name instead of by ID.' },
     ...dataFlags,
   },
   usesApi: true,

@@ -10,7 +10,7 @@ import { policyNames } from '../show.ts';
 
 export const command: Command = {
   usage: 'acl role list [options]',
-  help: 'Lists the ACL roles: all with a management token, otherwise those of your own token.',
+  help: 'Lists ACL roles. A management token sees all roles; other tokens see their own.',
   flags: { ...dataFlags },
   usesApi: true,
   run: async (context, flags, args) => {

@@ -12,14 +12,14 @@ import { roleText } from '../show.ts';
 
 export const command: Command = {
   usage: 'acl role update [options] <id>',
-  help: 'Changes an ACL role. What no flag names stays as it is, and policies are added to those that it has.',
+  help: 'Updates an ACL role. Fields without a flag are unchanged, and policies are added to the existing ones.',
   flags: {
     name: { kind: 'text', help: 'Name of the role: letters, digits and "-".' },
-    description: { kind: 'text', help: 'What the role is for.' },
-    policy: { kind: 'list', hint: 'name', help: 'A policy of the role. May be given several times.' },
+    description: { kind: 'text', help: 'Description of the role.' },
+    policy: { kind: 'list', hint: 'name', help: 'Policy to attach to the role.' },
     'no-merge': {
       kind: 'bool',
-      help: 'The flags say everything about the role: what they leave out is gone.',
+      help: 'Replace the role instead of merging: fields without a flag are cleared.',
     },
     ...dataFlags,
   },

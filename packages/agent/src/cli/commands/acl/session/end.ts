@@ -8,7 +8,7 @@ import { attempting } from '../../../failure.ts';
 
 export const command: Command = {
   usage: 'acl session end [options] <session id>',
-  help: 'Signs a browser out of the web UI. Its token stays.',
+  help: 'Ends a web UI session, which signs the browser out. Its token remains valid.',
   flags: {},
   usesApi: true,
   run: async (context, flags, args) => {

@@ -10,7 +10,7 @@ import { formatList } from '../../../output/ui.ts';
 
 export const command: Command = {
   usage: 'acl session list [options]',
-  help: 'Lists the browsers that are signed in to the web UI with your token; with a management token those of everybody.',
+  help: 'Lists the web UI sessions of the current token. A management token sees all sessions.',
   flags: { ...dataFlags },
   usesApi: true,
   run: async (context, flags, args) => {
@@ -29,8 +29,8 @@ export const command: Command = {
     ]);
     context.ui.output(
       rows.length === 0
-        ? 'Nobody is signed in'
-        : formatList([['ID', 'Token', 'Address', 'Signed In', 'Ends', 'Browser'], ...rows]),
+        ? 'No active sessions'
+        : formatList([['ID', 'Token', 'Address', 'Signed In', 'Expires', 'Browser'], ...rows]),
     );
     return 0;
   },

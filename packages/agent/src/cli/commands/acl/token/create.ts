@@ -12,23 +12,23 @@ import { roleLinks } from './role-links.ts';
 export const command: Command = {
   usage: 'acl token create [options]',
   help: `
-Makes an ACL token with the rights of its policies and roles. Its secret is shown now and never again: the servers keep no more
-than what recognises it.`,
+Creates an ACL token with the permissions of its policies and roles. The secret is shown only once, because the
+servers store only its hash.`,
   flags: {
-    name: { kind: 'text', help: 'For people.' },
+    name: { kind: 'text', help: 'Human-readable name of the token.' },
     type: {
       kind: 'text',
       default: 'client',
-      help: 'What it is: client, or management, which may do everything.',
+      help: 'Token type: client, or management for full access.',
     },
-    policy: { kind: 'list', hint: 'name', help: 'A policy of the token. May be given several times.' },
-    'role-id': { kind: 'list', hint: 'id', help: 'A role of the token. May be given several times.' },
-    'role-name': { kind: 'list', hint: 'name', help: 'The same by name.' },
-    global: { kind: 'bool', default: false, help: 'Counts in all regions.' },
+    policy: { kind: 'list', hint: 'name', help: 'Policy to attach to the token.' },
+    'role-id': { kind: 'list', hint: 'id', help: 'ID of a role to attach to the token.' },
+    'role-name': { kind: 'list', hint: 'name', help: 'Name of a role to attach to the token.' },
+    global: { kind: 'bool', default: false, help: 'Make the token valid in all regions.' },
     ttl: {
       kind: 'duration',
       alias: 'expire',
-      help: 'How long it can be used, such as 8h. Without it the token never expires.',
+      help: 'Lifetime of the token, such as 8h. By default, it never expires.',
     },
     ...dataFlags,
   },

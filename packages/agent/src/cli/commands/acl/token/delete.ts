@@ -9,7 +9,7 @@ import { attempting } from '../../../failure.ts';
 
 export const command: Command = {
   usage: 'acl token delete [options] <accessor id>',
-  help: 'Deletes an ACL token. Nobody can use it from then on, and what is open with it ends.',
+  help: 'Deletes an ACL token. It stops working immediately, and streams and sessions that use it are closed.',
   flags: {},
   usesApi: true,
   run: async (context, flags, args) => {

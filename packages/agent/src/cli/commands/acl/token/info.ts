@@ -11,7 +11,7 @@ import { tokenText } from '../show.ts';
 
 export const command: Command = {
   usage: 'acl token info [options] <accessor id>',
-  help: 'Shows an ACL token. Its secret is shown to nobody but its holder.',
+  help: "Shows an ACL token. The secret is shown only to the token's own user.",
   flags: { ...dataFlags },
   usesApi: true,
   run: async (context, flags, args) => {

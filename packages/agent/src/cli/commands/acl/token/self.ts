@@ -10,7 +10,7 @@ import { tokenText } from '../show.ts';
 
 export const command: Command = {
   usage: 'acl token self [options]',
-  help: 'Shows the ACL token that you use: its policies and roles, and when it expires.',
+  help: 'Shows the current ACL token: its policies, roles and expiry.',
   flags: { ...dataFlags },
   usesApi: true,
   run: async (context, flags, args) => {

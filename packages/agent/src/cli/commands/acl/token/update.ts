@@ -14,15 +14,15 @@ import { roleLinks } from './role-links.ts';
 export const command: Command = {
   usage: 'acl token update [options] <accessor id>',
   help: `
-Changes an ACL token. What no flag names stays as it is; -policy and the flags for roles replace what was there. Secret and
-expiry of a token never change.`,
+Updates an ACL token. Fields without a flag are unchanged. -policy and the role flags replace the existing lists. The
+secret and the expiry cannot be changed.`,
   flags: {
-    name: { kind: 'text', help: 'For people.' },
-    type: { kind: 'text', help: 'What it is: client or management.' },
-    policy: { kind: 'list', hint: 'name', help: 'A policy of the token. May be given several times.' },
-    'role-id': { kind: 'list', hint: 'id', help: 'A role of the token. May be given several times.' },
-    'role-name': { kind: 'list', hint: 'name', help: 'The same by name.' },
-    global: { kind: 'bool', help: 'Accepted if that is what the token is: it can not be changed.' },
+    name: { kind: 'text', help: 'Human-readable name of the token.' },
+    type: { kind: 'text', help: 'Token type: client or management.' },
+    policy: { kind: 'list', hint: 'name', help: 'Policy to attach to the token.' },
+    'role-id': { kind: 'list', hint: 'id', help: 'ID of a role to attach to the token.' },
+    'role-name': { kind: 'list', hint: 'name', help: 'Name of a role to attach to the token.' },
+    global: { kind: 'bool', help: 'Accepted only if it matches the token. It cannot be changed.' },
     ...dataFlags,
   },
   usesApi: true,
@@ -45,7 +45,7 @@ expiry of a token never change.`,
 
 function changed(known: ACLTokenAnswer, flags: Flags): ACLToken {
   const Type = flags.has('type') ? flags.text('type') : known.Type;
-  // Who becomes a manager needs no policies, and may have none.
+  // A management token cannot have policies or roles.
   const none = Type === 'management' && known.Type !== 'management';
   const roles = roleLinks(flags);
   return {

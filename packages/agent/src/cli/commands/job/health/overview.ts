@@ -11,27 +11,31 @@ import { formatList } from '../../../output/ui.ts';
 export const command: Command = {
   usage: 'job overview [options]',
   help: `
-Lists jobs with their health, worst first: what fails, waits or crashes, then what is on its way, then what is well. Launches of
-periodic and parameterized jobs stand under their parent: see -parent.`,
+Lists jobs by health, worst first: failing, blocked or crashing jobs, then those in progress, then healthy ones.
+Children of periodic and parameterized jobs are counted under their parent; use -parent to list them.`,
   flags: {
     ...dataFlags,
     state: { kind: 'list', hint: 'state', help: `Only jobs in this state: ${jobStates.join(', ')}.` },
-    search: { kind: 'text', hint: 'text', help: 'Only jobs with this in their name.' },
+    search: { kind: 'text', hint: 'text', help: 'Only jobs whose name contains this text.' },
     sort: {
       kind: 'text',
       hint: 'column',
       help: 'Order by state, name, namespace, type, changed, priority or allocations. Default: state.',
     },
-    reverse: { kind: 'bool', help: 'The other way round.' },
-    parent: { kind: 'text', hint: 'job', help: 'Launches of this job.' },
-    'per-page': { kind: 'int', hint: 'number', help: 'So many at most.' },
-    'page-token': { kind: 'text', hint: 'token', help: 'Go on where the page before ended.' },
+    reverse: { kind: 'bool', help: 'Reverse the order.' },
+    parent: { kind: 'text', hint: 'job', help: 'List the children of this periodic or parameterized job.' },
+    'per-page': { kind: 'int', hint: 'number', help: 'Maximum number of jobs per page.' },
+    'page-token': {
+      kind: 'text',
+      hint: 'token',
+      help: "Token of the page to show, from the previous page's output.",
+    },
   },
   usesApi: true,
   run: async (context, flags, args) => {
     exactArgs(args, 0, '');
     const perPage = flags.has('per-page') ? flags.int('per-page') : 0;
-    if (perPage < 0) throw new UsageError('-per-page is a number of jobs');
+    if (perPage < 0) throw new UsageError('-per-page must not be negative');
     const { value, meta } = await connect(context, flags).client.request(routes.overview.jobs, {
       query: {
         state: flags.list('state'),
@@ -58,7 +62,7 @@ function row(job: JobOverview, nowMs: number): string[] {
   const { Running, Wanted, Crashing, Waiting, Failed } = job;
   const troubles = [
     Crashing > 0 ? `${Crashing} crashing` : '',
-    Waiting > 0 ? `${Waiting} without room` : '',
+    Waiting > 0 ? `${Waiting} unplaced` : '',
     Failed > 0 ? `${Failed} failed` : '',
   ].filter(Boolean);
   const counts = [Wanted > 0 ? `${Running}/${Wanted}` : '-', ...troubles].join(', ');

@@ -11,15 +11,16 @@ import { formatList, paint } from '../../../output/ui.ts';
 export const command: Command = {
   usage: 'job placement [options] <job>',
   help: `
-Says why allocations of a job wait: what they need, what the nodes have free, which nodes are ruled out by what, and the smallest change
-after which they would fit. With -more: whether there is room for so many further ones, and where.`,
+Explains why allocations of a job are not placed: the resources that they need, the free capacity of the nodes, what
+excludes each node, and the smallest change that would make them fit. With -more, it shows whether and where that many
+additional allocations would fit.`,
   flags: {
     ...dataFlags,
     group: { kind: 'text', hint: 'name', help: 'Only this task group.' },
     more: {
       kind: 'int',
       hint: 'number',
-      help: 'Look for room for so many further allocations of each group.',
+      help: 'Check capacity for this many additional allocations of each group.',
     },
   },
   usesApi: true,
@@ -43,19 +44,19 @@ after which they would fit. With -more: whether there is room for so many furthe
 function print({ ui }: CommandContext, group: GroupPlacement, more: number): void {
   const { Placed, Count, Room, Why, Suitable, Nodes } = group;
   ui.output(paint(ui, 'bold', `Task Group ${JSON.stringify(group.Group)}`));
-  ui.output(`${Placed} of ${Count} allocations are placed; ${Suitable} of ${Nodes} nodes would do.`);
+  ui.output(`${Placed} of ${Count} allocations are placed; ${Suitable} of ${Nodes} nodes are suitable.`);
   if (more > 0) {
     const places = Object.entries(group.Datacenters ?? {}).sort();
     const where = places.map(([name, count]) => `${count} in ${name}`).join(', ');
     ui.output(
-      `Room for ${Room >= more ? `all ${more}` : `${Room} of ${more}`} more${where === '' ? '' : `: ${where}`}.`,
+      `Capacity for ${Room >= more ? `all ${more}` : `${Room} of ${more}`} more${where === '' ? '' : `: ${where}`}.`,
     );
   }
   if (Why === '') {
-    if (more === 0) ui.output('There is room for another one.');
+    if (more === 0) ui.output('There is capacity for another allocation.');
     return;
   }
-  ui.output(`No room for another one: ${Why}.`);
+  ui.output(`No capacity for another allocation: ${Why}.`);
   for (const change of group.Changes ?? []) ui.output(`  * ${change}`);
   const rows = (group.Obstacles ?? []).map(({ Kind, Text, Nodes: all, Only }) => [
     Kind,

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Which driver an example uses, so that it runs on the user's cluster.
+// Chooses a task driver for the example job that the user's cluster can run.
 
 import { type NodeListStub, routes } from '@serai/api';
 import { type ExampleDriver, exampleDrivers } from '#jobspec';
@@ -8,16 +8,19 @@ import type { CommandContext } from '../../../command.ts';
 import { connect } from '../../../connection/api.ts';
 import type { Flags } from '../../../flags.ts';
 
-/** An example is not worth more waiting for a cluster that may not be there. Milliseconds. */
+/** Timeout in milliseconds for listing the nodes. It is short because there may be no cluster. */
 const askMs = 2_000;
 
-export interface ExampleChoice {
+interface ExampleChoice {
   readonly driver: ExampleDriver;
-  /** why no client runs it yet; undefined: one does, or nobody knows */
+  /** How to install the driver if no client has it. Undefined if one does, or if that is unknown. */
   readonly advice?: string;
 }
 
-/** As the clients say; without a cluster, the driver that needs least of a machine and isolates. */
+/**
+ * Chooses the example job's driver from the cluster's nodes. Without a cluster, returns the default isolating
+ * driver.
+ */
 export async function chooseDriver(context: CommandContext, flags: Flags): Promise<ExampleChoice> {
   const late = new AbortController();
   const timer = context.clock.after(askMs, () => late.abort(), { unref: true });
@@ -34,7 +37,7 @@ export async function chooseDriver(context: CommandContext, flags: Flags): Promi
 
 type SeenNode = Pick<NodeListStub, 'Name' | 'Drivers' | 'Status'>;
 
-/** The one that most clients have; one without isolation only where there is no other. */
+/** Picks the example driver that most ready nodes have. `raw_exec` is the last resort, as it has no isolation. */
 export function driverFor(nodes: readonly SeenNode[]): ExampleChoice {
   const ready = nodes.filter(({ Status }) => Status === 'ready');
   const counts = exampleDrivers.map((driver) => ({

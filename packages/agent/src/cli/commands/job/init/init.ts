@@ -11,13 +11,13 @@ import { chooseDriver } from './example-driver.ts';
 export const command: Command = {
   usage: 'job init [options] [filename]',
   help: `
-Writes an example job file to start from: example.nomad.hcl, or the file that is named. An existing file is not touched.
-Its tasks use a driver that the clients of the cluster have; where no cluster answers, exec.`,
+Writes an example job file to example.nomad.hcl or the given file. It never overwrites a file. The example uses a
+driver that the cluster's clients have, or exec if no cluster is reachable.`,
   flags: {
-    short: { kind: 'bool', help: 'Without comments and optional blocks.' },
-    connect: { kind: 'bool', help: 'With a service mesh.' },
-    template: { kind: 'text', hint: 'name', help: 'The example of this name; -list-templates lists them.' },
-    'list-templates': { kind: 'bool', help: 'List the examples that -template knows and write nothing.' },
+    short: { kind: 'bool', help: 'Omit comments and optional blocks.' },
+    connect: { kind: 'bool', help: 'Write a service mesh example.' },
+    template: { kind: 'text', hint: 'name', help: 'Name of the example to write. See -list-templates.' },
+    'list-templates': { kind: 'bool', help: 'List the available examples instead of writing one.' },
   },
   usesApi: true,
   run: async (context, flags, args) => {
@@ -46,11 +46,11 @@ Its tasks use a driver that the clients of the cluster have; where no cluster an
 function example(flags: Flags): string {
   const wanted = flags.text('template');
   if (wanted !== '' && (flags.bool('short') || flags.bool('connect')))
-    throw new UsageError('-template goes neither with -short nor with -connect');
+    throw new UsageError('-template cannot be combined with -short or -connect');
   const name =
     wanted === '' ? (flags.bool('connect') ? 'connect' : flags.bool('short') ? 'short' : 'full') : wanted;
   const found = exampleTemplates.find((template) => template.name === name);
   if (found) return found.text;
   const names = exampleTemplates.map((template) => template.name).join(', ');
-  throw new UsageError(`there is no example ${JSON.stringify(name)}: there are ${names}`);
+  throw new UsageError(`unknown example ${JSON.stringify(name)}: use one of ${names}`);
 }

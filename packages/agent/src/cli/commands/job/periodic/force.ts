@@ -10,9 +10,7 @@ import { followUnlessDetached } from '../../../monitor/follow.ts';
 
 export const command: Command = {
   usage: 'job periodic force [options] <job>',
-  help: `
-Launches a periodic job now and follows the evaluation, also while an earlier instance still runs and the job prohibits
-overlap.`,
+  help: 'Launches a periodic job immediately and monitors the evaluation. It ignores prohibit_overlap.',
   flags: { ...detachFlag, ...verboseFlag },
   usesApi: true,
   run: async (context, flags, args) => {

@@ -11,17 +11,17 @@ const daySeconds = 86_400;
 
 export const command: Command = {
   usage: 'job periodic times [options] [job]',
-  help: 'Shows when periodic jobs are launched next: all of them, or the one that is named.',
+  help: 'Shows the upcoming launch times of all periodic jobs, or of the given job.',
   flags: {
     ...dataFlags,
-    days: { kind: 'int', hint: 'number', help: 'Look so many days ahead. Default: 7.' },
+    days: { kind: 'int', hint: 'number', help: 'Number of days to look ahead. Default: 7.' },
   },
   usesApi: true,
   run: async (context, flags, args) => {
     if (args.length > 1)
       throw new UsageError('this command takes either no arguments or one: the periodic job');
     const days = flags.has('days') ? flags.int('days') : 7;
-    if (days < 1) throw new UsageError('-days is a number from 1');
+    if (days < 1) throw new UsageError('-days must be at least 1');
     const from = Math.floor(context.clock.nowMs() / 1000);
     const [job = ''] = args;
     const jobs =

@@ -1,63 +1,67 @@
 // SPDX-License-Identifier: MPL-2.0
-// What the flags of `job restart` come down to.
+// Parses and validates the flags of `job restart`.
 
 import { type CommandContext, UsageError } from '../../../command.ts';
 import { type FlagSpecs, type Flags, parseDurationMs } from '../../../flags.ts';
 
+/** The validated flags of `job restart`. */
 export interface RestartOptions {
   readonly groups: readonly string[];
   readonly tasks: readonly string[];
   readonly allTasks: boolean;
-  /** new allocations instead of new tasks in the old ones */
+  /** Whether to replace the allocations instead of restarting their tasks in place. */
   readonly reschedule: boolean;
   readonly noShutdownDelay: boolean;
   readonly batch: BatchSize;
-  /** milliseconds between two batches, or a question */
+  /** Milliseconds between batches, or 'ask' to prompt before each. */
   readonly waitMs: number | 'ask';
   readonly onError: 'ask' | 'fail' | 'continue';
   readonly verbose: boolean;
   readonly yes: boolean;
 }
 
-export interface BatchSize {
+interface BatchSize {
   readonly count: number;
-  /** of all allocations, instead of a number of them */
+  /** Whether `count` is a percentage of all allocations. */
   readonly percent: boolean;
 }
 
 export const restartFlags: FlagSpecs = {
-  'all-tasks': { kind: 'bool', help: 'Also tasks that have ended, in the order of their lifecycle.' },
+  'all-tasks': { kind: 'bool', help: 'Also restart tasks that have exited, in lifecycle order.' },
   'batch-size': {
     kind: 'text',
     hint: 'n|n%',
     default: '1',
-    help: 'How many allocations are restarted at the same time, as a number or a share of all.',
+    help: 'Number or percentage of allocations to restart at once.',
   },
   'batch-wait': {
     kind: 'text',
     hint: 'duration|ask',
     default: '0s',
-    help: 'Pause between two batches; "ask" asks before each.',
+    help: 'Time to wait between batches, or "ask" to prompt before each.',
   },
   group: { kind: 'list', help: 'Only allocations of this group.' },
   'no-shutdown-delay': {
     kind: 'bool',
-    help: 'With -reschedule: stop tasks at once, without their shutdown_delay.',
+    help: 'With -reschedule: stop tasks immediately, ignoring shutdown_delay.',
   },
   'on-error': {
     kind: 'text',
     hint: 'ask|fail',
     default: 'ask',
-    help: 'What to do when an allocation could not be restarted: ask whether to go on, or end.',
+    help: 'What to do if an allocation fails to restart: "ask" prompts and "fail" aborts.',
   },
   reschedule: {
     kind: 'bool',
     help: 'Stop the allocations, so that the scheduler replaces them, instead of restarting their tasks.',
   },
   task: { kind: 'list', help: 'Only this task.' },
-  yes: { kind: 'bool', help: 'Ask nothing: go on after errors, and to the next batch.' },
+  yes: { kind: 'bool', help: 'Never prompt: continue after errors and between batches.' },
 };
 
+/**
+ * Validates the flags of `job restart`. @throws UsageError for conflicting flags, or if a prompt has no terminal
+ */
 export function restartOptions(flags: Flags, { ask }: Pick<CommandContext, 'ask'>): RestartOptions {
   const tasks = flags.list('task');
   const allTasks = flags.bool('all-tasks');
@@ -66,20 +70,20 @@ export function restartOptions(flags: Flags, { ask }: Pick<CommandContext, 'ask'
     throw new UsageError('The -all-tasks and -task flags cannot be used together');
   if (reschedule && (allTasks || tasks.length > 0))
     throw new UsageError(
-      'The -reschedule flag restarts whole allocations: it goes neither with -task nor with -all-tasks',
+      'The -reschedule flag restarts whole allocations: it cannot be combined with -task or -all-tasks',
     );
   if (flags.bool('no-shutdown-delay') && !reschedule)
-    throw new UsageError('The -no-shutdown-delay flag goes with -reschedule only');
+    throw new UsageError('The -no-shutdown-delay flag requires -reschedule');
   const yes = flags.bool('yes');
   const waitMs = batchWait(flags.text('batch-wait'));
   const onError = flags.text('on-error');
   if (onError !== 'ask' && onError !== 'fail')
-    throw new UsageError(`-on-error is ask or fail, not ${JSON.stringify(onError)}`);
+    throw new UsageError(`-on-error must be ask or fail, not ${JSON.stringify(onError)}`);
   const asksOnError = onError === 'ask' && !(yes && !flags.has('on-error'));
-  if (!ask && waitMs === 'ask') throw new UsageError('-batch-wait=ask needs a terminal to ask on');
+  if (!ask && waitMs === 'ask') throw new UsageError('-batch-wait=ask requires a terminal');
   if (!ask && asksOnError)
     throw new UsageError(
-      '-on-error=ask needs a terminal to ask on: give -on-error=fail, or -yes to go on after errors',
+      '-on-error=ask requires a terminal: pass -on-error=fail, or -yes to continue after errors',
     );
   return {
     groups: flags.list('group'),
@@ -95,12 +99,15 @@ export function restartOptions(flags: Flags, { ask }: Pick<CommandContext, 'ask'
   };
 }
 
+/** Parses `-batch-size`: a count such as `5` or a percentage such as `10%`. */
 export function batchSize(text: string): BatchSize {
   const match = /^(\d{1,9})(%?)$/.exec(text);
   const count = Number(match?.[1]);
   const percent = match?.[2] === '%';
   if (!match)
-    throw new UsageError(`-batch-size is a number like 5 or a share like 10%, not ${JSON.stringify(text)}`);
+    throw new UsageError(
+      `-batch-size must be a number such as 5 or a percentage such as 10%, not ${JSON.stringify(text)}`,
+    );
   if (count < 1 || (percent && count > 100))
     throw new UsageError(
       `-batch-size must be ${percent ? 'between 1% and 100%' : 'at least 1'}, not ${text}`,
@@ -112,11 +119,11 @@ function batchWait(text: string): number | 'ask' {
   if (text === 'ask') return 'ask';
   const ms = parseDurationMs(text);
   if (ms === undefined || ms < 0)
-    throw new UsageError(`-batch-wait is a duration like 30s or "ask", not ${JSON.stringify(text)}`);
+    throw new UsageError(`-batch-wait must be a duration such as 30s or "ask", not ${JSON.stringify(text)}`);
   return ms;
 }
 
-/** Slices of the wanted size; a share is rounded up. */
+/** Splits items into batches. A percentage is rounded up. */
 export function batches<T>(items: readonly T[], { count, percent }: BatchSize): readonly (readonly T[])[] {
   const size = Math.max(1, percent ? Math.ceil((items.length * count) / 100) : count);
   const all: T[][] = [];

@@ -12,10 +12,11 @@ import { checkNames, selected } from './selection.ts';
 export const command: Command = {
   usage: 'job restart [options] <job>',
   help: `
-Restarts the allocations of a job, a batch at a time: their running tasks in place, or with -reschedule the whole
-allocations, which the scheduler replaces, maybe elsewhere. Interrupting ends it after what was begun.
+Restarts the allocations of a job in batches. By default, running tasks restart in place. With -reschedule, the
+allocations are stopped and the scheduler replaces them, possibly on other nodes. An interrupt skips the remaining
+batches.
 
-Exits with 0 when all were restarted, with 1 when one could not be, or when it was ended before.`,
+Exits with 0 if all allocations were restarted, and 1 if one failed or the restart was aborted.`,
   flags: { ...verboseFlag, ...restartFlags },
   usesApi: true,
   run: async (context, flags, args) => {
@@ -44,7 +45,7 @@ Exits with 0 when all were restarted, with 1 when one could not be, or when it w
 
 async function confirm({ ask }: CommandContext, id: string): Promise<void> {
   const name = JSON.stringify(id);
-  if (!ask) throw new Error(`the job is called ${name}: name it in full, or give -yes`);
+  if (!ask) throw new Error(`the prefix matches job ${name}: use the full ID, or pass -yes`);
   const answer = await ask(`Are you sure you want to restart job ${name}? [y/N]`);
   if (!['y', 'yes'].includes(answer.toLowerCase())) throw new Error('Cancelling job restart');
 }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Restarts allocations batch by batch, and says what it does.
+// Implements `job restart`.
 
 import { type AllocListStub, type Job, type JobListStub, routes } from '@serai/api';
 import type { CommandContext } from '../../../command.ts';
@@ -18,15 +18,16 @@ interface Target {
   readonly options: RestartOptions;
 }
 
-/** The user, or the settings, ended it. */
+/** The restart was aborted: by the user, by `-on-error=fail`, or because the job changed. */
 class Ended extends Error {}
 
+/** Restarts a job's allocations batch by batch and prints the progress. */
 export class Restarter {
   readonly #api: Api;
   readonly #context: CommandContext;
   readonly #target: Target;
   readonly #timeline: Timeline;
-  /** what went wrong, a line for each allocation */
+  /** One error message for each allocation that failed to restart. */
   readonly #failed: string[] = [];
   #done = 0;
   #total = 0;
@@ -73,7 +74,7 @@ export class Restarter {
     return 1;
   }
 
-  /** All at once; one that fails does not stop the others of its batch. */
+  /** Restarts a batch concurrently. One failure does not stop the rest of the batch. */
   async #batch(allocs: readonly AllocListStub[], isLast: boolean): Promise<void> {
     const results = await Promise.allSettled(allocs.map((alloc) => this.#one(alloc)));
     const failures: string[] = [];
@@ -104,16 +105,14 @@ export class Restarter {
     return ask ? ask(question) : '';
   }
 
-  /** The pause, and whether it still makes sense to go on. */
+  /** Waits between batches, then aborts if the job has changed. */
   async #between(next: number, of: number): Promise<void> {
     const { waitMs } = this.#target.options;
     if (waitMs === 'ask') await this.#askToGoOn(next, of);
     else if (waitMs > 0) await this.#wait(waitMs);
     const job = await this.#api.client.value(routes.jobs.get, this.#of());
     if (job.Version !== this.#target.job.Version || job.Stop)
-      throw new Ended(
-        `the job has changed meanwhile: it is ${job.Stop ? 'stopped' : `at version ${job.Version}`} now`,
-      );
+      throw new Ended(`the job has changed: it is now ${job.Stop ? 'stopped' : `at version ${job.Version}`}`);
   }
 
   async #wait(ms: number): Promise<void> {
@@ -128,7 +127,9 @@ export class Restarter {
       if (['n', 'no'].includes(answer.toLowerCase())) throw new Ended('by the user');
       const ms = parseDurationMs(answer);
       if (ms !== undefined && ms >= 0) return this.#wait(ms);
-      this.#context.ui.error(`${JSON.stringify(answer)} is neither yes nor no nor a duration like 30s`);
+      this.#context.ui.error(
+        `${JSON.stringify(answer)} is not valid: enter yes, no or a duration such as 30s`,
+      );
     }
   }
 
@@ -158,7 +159,7 @@ export class Restarter {
     }
   }
 
-  /** Stops it and waits until another one runs in its place. */
+  /** Stops an allocation and waits until its replacement is running. */
   async #reschedule(alloc: AllocListStub): Promise<void> {
     const { signal } = this.#context;
     this.#timeline.line(
@@ -176,7 +177,7 @@ export class Restarter {
         signal,
       });
       if (Object.keys(evaluation.FailedTGAllocs ?? {}).length > 0)
-        throw new Error('there is no room for its replacement: "serai job status" tells why');
+        throw new Error('its replacement could not be placed: see "serai job status"');
       const old = await this.#api.client.value(routes.allocations.get, { params: { id: alloc.ID }, signal });
       if (old.NextAllocation !== '') {
         if (!announced)

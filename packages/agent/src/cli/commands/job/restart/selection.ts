@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: MPL-2.0
-// Which allocations of a job are restarted.
+// Selects the allocations that `job restart` restarts.
 
 import type { AllocListStub, Job } from '@serai/api';
 import type { RestartOptions } from './options.ts';
 
-/** Unknown groups and tasks are mistakes of the user. */
+/** Throws if `-group` or `-task` names a group or task that the job does not have. */
 export function checkNames(job: Job, { groups, tasks }: Pick<RestartOptions, 'groups' | 'tasks'>): void {
   const known = job.TaskGroups ?? [];
   for (const name of groups) {
@@ -24,7 +24,7 @@ export function checkNames(job: Job, { groups, tasks }: Pick<RestartOptions, 'gr
   }
 }
 
-/** The running ones of the wanted groups, group by group, in the order of their names. */
+/** Returns the running allocations that match `-group` and `-task`, sorted by group and allocation index. */
 export function selected(
   job: Job,
   allocs: readonly AllocListStub[],
@@ -37,7 +37,7 @@ export function selected(
     .toSorted((a, b) => byName(a.TaskGroup, b.TaskGroup) || indexOf(a) - indexOf(b) || byName(a.ID, b.ID));
 }
 
-/** Those of the named tasks that the group of an allocation has. */
+/** Returns those of the named tasks that exist in the allocation's group. */
 export function tasksOf(
   job: Job,
   alloc: Pick<AllocListStub, 'TaskGroup'>,
@@ -51,7 +51,7 @@ function byName(a: string, b: string): number {
   return a < b ? -1 : a > b ? 1 : 0;
 }
 
-/** web.app[3] */
+/** Returns the index in an allocation name such as `web.app[3]`. */
 function indexOf(alloc: AllocListStub): number {
   return Number(/\[(\d+)\]$/.exec(alloc.Name)?.[1] ?? 0);
 }

@@ -10,18 +10,18 @@ import { attempting } from '../../../failure.ts';
 export const command: Command = {
   usage: 'job tag apply [options] <job>',
   help: `
-Names a version of a job. A version with a name is kept however many follow, "job revert" takes the name in the place of the
-number, and "job history -diff-tag" compares to it.`,
+Tags a job version. A tagged version is never garbage-collected by newer ones. "job revert" accepts the tag instead of
+a version number, and "job history -diff-tag" compares against it.`,
   flags: {
-    name: { kind: 'text', help: 'The name. Required.' },
-    description: { kind: 'text', help: 'What is special about the version.' },
-    version: { kind: 'int', help: 'The version; the newest one when it is left out.' },
+    name: { kind: 'text', help: 'Name of the tag. Required.' },
+    description: { kind: 'text', help: 'Description of the tag.' },
+    version: { kind: 'int', help: 'Version to tag. Default: the latest.' },
   },
   usesApi: true,
   run: async (context, flags, args) => {
     exactArgs(args, 1, 'the job');
     const name = flags.text('name');
-    if (name === '') throw new UsageError('-name is needed: the name of the version');
+    if (name === '') throw new UsageError('-name is required: the name of the tag');
     const api = connect(context, flags);
     const job = await findJob(api, args[0] ?? '');
     const target = jobTarget(api, job);

@@ -9,13 +9,13 @@ import { attempting } from '../../../failure.ts';
 
 export const command: Command = {
   usage: 'job tag unset [options] <job>',
-  help: 'Takes the name from a version of a job. It is then kept no longer than others.',
-  flags: { name: { kind: 'text', help: 'The name. Required.' } },
+  help: 'Removes a tag from a job version, which is then retained no longer than other versions.',
+  flags: { name: { kind: 'text', help: 'Name of the tag. Required.' } },
   usesApi: true,
   run: async (context, flags, args) => {
     exactArgs(args, 1, 'the job');
     const name = flags.text('name');
-    if (name === '') throw new UsageError('-name is needed: the name of the version');
+    if (name === '') throw new UsageError('-name is required: the name of the tag');
     const api = connect(context, flags);
     const job = await findJob(api, args[0] ?? '');
     await attempting(

@@ -10,14 +10,15 @@ import { dataFlags, printData, schemaOf } from '../../../output/data.ts';
 export const command: Command = {
   usage: 'node intro create [options]',
   help: `
-Makes an introduction token, with which a new client may register: "serai agent -client-intro-token <token>" there, or the variable
-NOMAD_CLIENT_INTRO_TOKEN, or the file intro_token.jwt in the client's state directory. A node that is known needs none any more.
+Creates an introduction token, which lets a new client register. Pass it to the client with "serai agent
+-client-intro-token <token>", in NOMAD_CLIENT_INTRO_TOKEN, or in the file intro_token.jwt in its state directory. A
+registered node no longer needs it.
 
-Machines of a cluster that "serai up" made join with "serai join-token create" instead.`,
+For a cluster created by "serai up", use "serai join-token create" instead.`,
   flags: {
-    'node-name': { kind: 'text', hint: 'name', help: 'Only for the node of this name.' },
+    'node-name': { kind: 'text', hint: 'name', help: 'Only for the node with this name.' },
     'node-pool': { kind: 'text', hint: 'pool', help: 'Only for this node pool. Default: default.' },
-    ttl: { kind: 'duration', help: 'How long it can be used. Default: as the servers say, 5m.' },
+    ttl: { kind: 'duration', help: "Lifetime of the token. Default: the servers' setting, normally 5m." },
     ...dataFlags,
   },
   usesApi: true,
@@ -34,7 +35,7 @@ Machines of a cluster that "serai up" made join with "serai join-token create" i
       connect(context, flags).client.value(route, { body }),
     );
     if (await printData(context, flags, { value: answer, schema: schemaOf(route) })) return 0;
-    // The token alone on standard output, so that a script can take it.
+    // Only the token goes to standard output, for scripts.
     context.ui.warn('Successfully generated client introduction token:\n');
     context.ui.output(answer.JWT);
     return 0;

@@ -9,17 +9,25 @@ import { attempting } from '../../../failure.ts';
 export const command: Command = {
   usage: 'node meta apply [options] <key>=<value>...',
   help: `
-Sets metadata of a node while it runs: of the one that is named, or of the client of the agent that answers. It lies over the
-metadata of the configuration, is kept over restarts, and jobs can ask for it.`,
+Sets dynamic metadata on a running node. It overrides the metadata in the configuration, persists across restarts, and
+can be used in job constraints.`,
   flags: {
-    'node-id': { kind: 'text', hint: 'id', help: 'The node.' },
-    unset: { kind: 'text', hint: 'key,...', help: 'Keys to take away, also such of the configuration.' },
+    'node-id': {
+      kind: 'text',
+      hint: 'id',
+      help: 'Node to update. Default: the node of the agent that the CLI connects to.',
+    },
+    unset: {
+      kind: 'text',
+      hint: 'key,...',
+      help: 'Comma-separated keys to remove, including keys from the configuration.',
+    },
   },
   usesApi: true,
   run: async (context, flags, args) => {
     const Meta = changes(args, flags.text('unset'));
     if (Object.keys(Meta).length === 0) {
-      throw new UsageError('nothing to do: give key=value pairs to set, or -unset with keys to take away');
+      throw new UsageError('nothing to do: pass key=value pairs to set, or -unset with keys to remove');
     }
     const api = connect(context, flags);
     const NodeID = flags.has('node-id') ? (await findNode(api, flags.text('node-id'))).ID : '';
@@ -36,7 +44,7 @@ function changes(pairs: readonly string[], unset: string): Record<string, string
   for (const key of unset.split(',')) if (key.trim() !== '') meta[key.trim()] = null;
   for (const pair of pairs) {
     const at = pair.indexOf('=');
-    if (at <= 0) throw new UsageError(`${JSON.stringify(pair)} is no key=value pair`);
+    if (at <= 0) throw new UsageError(`${JSON.stringify(pair)} is not a key=value pair`);
     meta[pair.slice(0, at)] = pair.slice(at + 1);
   }
   return meta;

@@ -13,9 +13,15 @@ import { heading } from '../../../sections/job.ts';
 export const command: Command = {
   usage: 'node meta read [options]',
   help: `
-Shows the metadata of a node, of the one that is named or of the client of the agent that answers: all of it, what was set
-while it runs, and that of the configuration.`,
-  flags: { ...dataFlags, 'node-id': { kind: 'text', hint: 'id', help: 'The node.' } },
+Shows the metadata of a node: the effective values, the dynamic ones, and the static ones from its configuration.`,
+  flags: {
+    ...dataFlags,
+    'node-id': {
+      kind: 'text',
+      hint: 'id',
+      help: 'Node to show. Default: the node of the agent that the CLI connects to.',
+    },
+  },
   usesApi: true,
   run: async (context, flags, args) => {
     exactArgs(args, 0, '');

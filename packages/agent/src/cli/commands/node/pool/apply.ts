@@ -11,9 +11,9 @@ import { attempting } from '../../../failure.ts';
 export const command: Command = {
   usage: 'node pool apply [options] <input>',
   help: `
-Creates a node pool, or changes it to what the file says. The file is HCL with one node_pool block; "-" reads standard
-input. "node pool init" writes an example.`,
-  flags: { json: { kind: 'bool', help: 'Read the file as JSON, in the form of the HTTP API.' } },
+Creates or updates a node pool from an HCL file with one node_pool block. Use "-" for standard input. "node pool init"
+writes an example.`,
+  flags: { json: { kind: 'bool', help: "Parse the file as JSON in the HTTP API's format." } },
   usesApi: true,
   run: async (context, flags, args) => {
     exactArgs(args, 1, 'the file with the node pool, or "-"');

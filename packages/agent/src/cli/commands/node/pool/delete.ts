@@ -9,7 +9,7 @@ import { attempting } from '../../../failure.ts';
 export const command: Command = {
   usage: 'node pool delete [options] <node-pool>',
   help: `
-Deletes a node pool. It must hold no nodes and no jobs that may still run; "default" and "all" always stay.`,
+Deletes a node pool. It must have no nodes and no running jobs. The "default" and "all" pools cannot be deleted.`,
   flags: {},
   usesApi: true,
   run: async (context, flags, args) => {

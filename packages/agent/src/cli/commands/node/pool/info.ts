@@ -11,7 +11,7 @@ import { heading } from '../../../sections/job.ts';
 
 export const command: Command = {
   usage: 'node pool info [options] <node-pool>',
-  help: 'Shows a node pool: its description, metadata and settings of the scheduler.',
+  help: 'Shows a node pool: its description, metadata and scheduler configuration.',
   flags: { ...dataFlags },
   usesApi: true,
   run: async (context, flags, args) => {

@@ -7,11 +7,11 @@ import { writeExample } from '../../../example-file.ts';
 export const command: Command = {
   usage: 'node pool init [options] [filename]',
   help: `
-Writes an example node pool file to start from: pool.nomad.hcl (pool.nomad.json with -out json), or the file that is
-named. An existing file is not touched.`,
+Writes an example node pool specification to pool.nomad.hcl (pool.nomad.json with -out json) or the given file. It
+never overwrites a file.`,
   flags: {
     out: { kind: 'text', default: 'hcl', hint: 'hcl|json', help: 'Format of the file.' },
-    quiet: { kind: 'bool', help: 'Say nothing.' },
+    quiet: { kind: 'bool', help: 'Suppress the success message.' },
   },
   usesApi: false,
   run: async (context, flags, args) => {

@@ -9,7 +9,7 @@ import { formatList } from '../../../output/ui.ts';
 
 export const command: Command = {
   usage: 'operator root keyring list [options]',
-  help: 'Lists the root keys, which encrypt variables and sign the identities of tasks. The keys themselves are not shown.',
+  help: 'Lists the root keys, which encrypt variables and sign workload identities. Key material is not shown.',
   flags: verboseFlag,
   usesApi: true,
   run: async (context, flags, args) => {
@@ -20,6 +20,7 @@ export const command: Command = {
   },
 };
 
+/** Formats root key metadata as a table, newest first. */
 export function keysText(keys: readonly RootKeyMeta[], verbose: boolean): string {
   const rows = keys
     .toSorted((a, b) => b.CreateTime - a.CreateTime)

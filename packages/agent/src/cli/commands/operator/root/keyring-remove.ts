@@ -9,12 +9,12 @@ import { attempting } from '../../../failure.ts';
 export const command: Command = {
   usage: 'operator root keyring remove [options] <key ID>',
   help: `
-Removes a root key that nothing needs any more. The active key stays, and so does one that still encrypts data: run "serai
-operator root keyring rotate -full" first. Unneeded keys go by themselves after a while.`,
+Removes an unused root key. The active key cannot be removed, nor can a key that still encrypts data: run "serai
+operator root keyring rotate -full" first. Unused keys are also garbage-collected automatically.`,
   flags: {
     force: {
       kind: 'bool',
-      help: 'Remove it though tasks may hold identities that it has signed: they are worthless then.',
+      help: 'Remove the key even if tasks may have workload identities signed by it. Those become invalid.',
     },
   },
   usesApi: true,
@@ -26,7 +26,7 @@ operator root keyring rotate -full" first. Unneeded keys go by themselves after 
     const found = keys.filter(({ KeyID }) => KeyID.startsWith(wanted));
     const [key] = found;
     if (!key || found.length > 1) {
-      const why = key ? 'it stands for several keys' : 'there is no such key';
+      const why = key ? 'the prefix matches several keys' : 'there is no such key';
       throw new Error(`Cannot remove root key ${JSON.stringify(wanted)}: ${why}`);
     }
     const input = { params: { id: key.KeyID }, query: { force: flags.bool('force') } };

@@ -10,15 +10,15 @@ import { keysText } from './keyring-list.ts';
 export const command: Command = {
   usage: 'operator root keyring rotate [options]',
   help: `
-Makes a new root key that encrypts and signs from now on. Older keys stay as long as something needs them. With -full everything
-that they have encrypted is encrypted anew.`,
+Creates a new root key for encryption and signing. Older keys are kept while they are in use. -full re-encrypts
+existing data with the new key.`,
   flags: {
-    full: { kind: 'bool', help: 'Encrypt what is there with the new key.' },
-    now: { kind: 'bool', help: 'Use the new key at once: so it is without this flag too.' },
+    full: { kind: 'bool', help: 'Re-encrypt all existing data with the new key.' },
+    now: { kind: 'bool', help: 'Activate the new key immediately. This is the default.' },
     prepublish: {
       kind: 'text',
       hint: 'duration',
-      help: 'Show the new key to who checks identities, and use it after this time.',
+      help: 'Publish the new key to identity verifiers now, and activate it after this time.',
     },
     ...verboseFlag,
   },
@@ -27,7 +27,7 @@ that they have encrypted is encrypted anew.`,
     exactArgs(args, 0, '');
     const after = flags.has('prepublish') ? parseDuration(flags.text('prepublish')) : 0;
     if (after === undefined || after < 0) throw new UsageError('-prepublish takes a duration, like 24h');
-    if (after > 0 && flags.bool('now')) throw new UsageError('-now and -prepublish exclude each other');
+    if (after > 0 && flags.bool('now')) throw new UsageError('-now and -prepublish are mutually exclusive');
     const query = {
       full: flags.bool('full'),
       ...(after > 0 ? { publish_time: context.clock.nowNs() + after } : {}),

@@ -10,16 +10,26 @@ import { keyFileFlag, snapshotKey } from '../../../snapshot-key.ts';
 export const command: Command = {
   usage: 'operator snapshot agent [options] [config-file]...',
   help: `
-Saves the state of the servers to a directory, again and again, and keeps the newest snapshots. Each one is read again
-before it counts. Run it as a service on a machine that is not one of the servers.
+Saves snapshots of the server state to a directory periodically and keeps the newest ones. Each snapshot is verified
+after it is written. Run it as a service on a machine other than the servers.
 
-Files have the blocks of Nomad's snapshot agent: nomad, snapshot and local_storage. Flags win over files.`,
+Configuration files use the blocks of Nomad's snapshot agent: nomad, snapshot and local_storage. Flags override files.`,
   flags: {
-    interval: { kind: 'duration', help: 'Pause between two snapshots; 0 takes one and ends. Default: 1h.' },
-    retain: { kind: 'int', help: 'Snapshots that are kept; 0 keeps all. Default: 30.' },
-    'local-path': { kind: 'text', hint: 'path', help: 'Directory for them. Default: the current one.' },
-    stale: { kind: 'bool', help: 'Take them from any server, not from the leader.' },
-    'max-failures': { kind: 'int', help: 'Failures in a row after which the command ends. Default: 3.' },
+    interval: {
+      kind: 'duration',
+      help: 'Time between snapshots. 0 takes one snapshot and exits. Default: 1h.',
+    },
+    retain: { kind: 'int', help: 'Number of snapshots to keep. 0 keeps all. Default: 30.' },
+    'local-path': {
+      kind: 'text',
+      hint: 'path',
+      help: 'Directory for the snapshots. Default: the current directory.',
+    },
+    stale: { kind: 'bool', help: 'Allow any server to provide the snapshots, not only the leader.' },
+    'max-failures': {
+      kind: 'int',
+      help: 'Number of consecutive failures after which the command exits. Default: 3.',
+    },
     ...keyFileFlag,
   },
   usesApi: true,
@@ -30,7 +40,7 @@ Files have the blocks of Nomad's snapshot agent: nomad, snapshot and local_stora
     const { nomad, snapshot, localStorage } = readSnapshotAgentConfig(files);
     const keyFile = flags.has('key-file') ? flags.text('key-file') : snapshot.keyFile;
     const key = await snapshotKey(context, keyFile);
-    if (keyFile !== '' && !key) throw new UsageError(`"${keyFile}" holds no key`);
+    if (keyFile !== '' && !key) throw new UsageError(`"${keyFile}" contains no key`);
     const { client } = connect({ ...context, env: { ...context.env, ...environmentOf(nomad) } }, flags);
     const stale = flags.has('stale') ? flags.bool('stale') : snapshot.stale;
     const { saveArchive, saveOnSchedule } = await import('#storage');
@@ -56,7 +66,7 @@ Files have the blocks of Nomad's snapshot agent: nomad, snapshot and local_stora
   },
 };
 
-/** The block says what the environment would. */
+/** Converts the `nomad` block to the equivalent environment variables. */
 function environmentOf(nomad: SnapshotAgentConfig['nomad']): CommandContext['env'] {
   const variables = {
     NOMAD_ADDR: nomad.address,

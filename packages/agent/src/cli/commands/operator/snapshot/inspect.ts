@@ -9,7 +9,7 @@ import { keyFileFlag, snapshotKeyOf } from '../../../snapshot-key.ts';
 
 export const command: Command = {
   usage: 'operator snapshot inspect [options] <file>',
-  help: 'Checks a saved state file and shows what is in it.',
+  help: 'Verifies a snapshot file and summarizes its contents.',
   flags: { ...jsonFlag, ...keyFileFlag },
   usesApi: false,
   run: async (context, flags, args) => {

@@ -9,7 +9,7 @@ import { keyFileFlag, snapshotKeyOf } from '../../../snapshot-key.ts';
 
 export const command: Command = {
   usage: 'operator snapshot restore [options] <file>',
-  help: 'Replaces the state of the servers by that of a saved file. The file is checked before anything is changed.',
+  help: 'Replaces the state of the servers with a snapshot. The file is verified before anything is changed.',
   flags: { ...keyFileFlag },
   usesApi: true,
   run: async (context, flags, args) => {

@@ -9,11 +9,11 @@ import { keyFileFlag, snapshotKeyOf } from '../../../snapshot-key.ts';
 export const command: Command = {
   usage: 'operator snapshot save [options] [file]',
   help: `
-Saves the state of the servers to a file. It can be restored on another cluster. Keep it as secret as the state, or
-encrypt it.`,
+Saves a snapshot of the server state to a file, which can also be restored on another cluster. It contains secrets, so
+protect it or encrypt it.`,
   flags: {
-    stale: { kind: 'bool', help: 'Take it from any server, not from the leader.' },
-    encrypt: { kind: 'bool', help: 'Encrypt the file with the key of -key-file or SERAI_SNAPSHOT_KEY.' },
+    stale: { kind: 'bool', help: 'Allow any server to provide the snapshot, not only the leader.' },
+    encrypt: { kind: 'bool', help: 'Encrypt the file with the key from -key-file or SERAI_SNAPSHOT_KEY.' },
     ...keyFileFlag,
   },
   usesApi: true,
@@ -24,7 +24,7 @@ encrypt it.`,
       flags.bool('encrypt') || flags.has('key-file') ? await snapshotKeyOf(context, flags) : undefined;
     if (flags.bool('encrypt') && !key) {
       throw new UsageError(
-        '-encrypt needs a key: write 32 random bytes in base64 to a file ("openssl rand -base64 32") and name it by -key-file, or set SERAI_SNAPSHOT_KEY',
+        '-encrypt needs a key: write 32 random bytes in base64 to a file ("openssl rand -base64 32") and pass it with -key-file, or set SERAI_SNAPSHOT_KEY',
       );
     }
     const { client } = connect(context, flags);
@@ -34,7 +34,7 @@ encrypt it.`,
     context.ui.output(`State file written to ${name}`);
     context.ui.output(`  Size: ${found.size} bytes`);
     context.ui.output(`  Index: ${found.index}`);
-    if (key) context.ui.output('  Encrypted: without its key nobody can read it, you neither');
+    if (key) context.ui.output('  Encrypted: it cannot be restored without its key');
     return 0;
   },
 };

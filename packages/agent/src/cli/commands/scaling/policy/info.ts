@@ -12,7 +12,7 @@ import { targetText } from './target.ts';
 
 export const command: Command = {
   usage: 'scaling policy info [options] <policy>',
-  help: 'Shows a scaling policy. Its id may be shortened to its beginning.',
+  help: 'Shows a scaling policy, by ID or ID prefix.',
   flags: { ...verboseFlag, ...dataFlags },
   usesApi: true,
   run: async (context, flags, args) => {
@@ -28,7 +28,7 @@ export const command: Command = {
   },
 };
 
-/** Shortest beginning of an id that is accepted. */
+/** Minimum length of an ID prefix. */
 const minPrefixLength = 2;
 
 async function findPolicy(api: Api, given: string): Promise<string> {

@@ -11,7 +11,7 @@ import { targetText } from './target.ts';
 
 export const command: Command = {
   usage: 'scaling policy list [options]',
-  help: 'Lists the scaling policies of the namespace: within which counts groups of jobs may be scaled.',
+  help: 'Lists the scaling policies of the namespace, which bound the counts of task groups.',
   flags: {
     ...verboseFlag,
     ...dataFlags,

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
-// What a scaling policy is about, in one line.
+// Formats the target of a scaling policy.
 
-/** `Group:web,Job:shop,Namespace:default` */
+/** Formats a scaling policy's target on one line, such as `Group:web,Job:shop,Namespace:default`. */
 export function targetText(target: Readonly<Record<string, string>> | null): string {
   return Object.entries(target ?? {})
     .map(([key, value]) => `${key}:${value}`)

@@ -8,7 +8,9 @@ import { attempting } from '../../../failure.ts';
 
 export const command: Command = {
   usage: 'volume claim delete [options] <claim>',
-  help: 'Lets a group take another volume the next time one of its allocations is placed. The volume and its files stay.',
+  help: `
+Deletes a sticky volume claim, so that the group's next allocation can use another volume. The volume and its data are
+not deleted.`,
   flags: {},
   usesApi: true,
   run: async (context, flags, args) => {
@@ -18,7 +20,7 @@ export const command: Command = {
     const found = claims.filter(({ ID }) => ID.startsWith(args[0] ?? ''));
     const [claim] = found;
     if (!claim || found.length > 1)
-      throw new Error(`${found.length} claims have an id that begins with ${JSON.stringify(args[0])}`);
+      throw new Error(`${found.length} claims match the ID prefix ${JSON.stringify(args[0])}`);
     const input = { params: { id: claim.ID }, options: { namespace: claim.Namespace } };
     await attempting('Error deleting claim', client.value(routes.volumes.deleteClaim, input));
     context.ui.output(`Successfully deleted claim ${JSON.stringify(claim.ID)}!`);

@@ -10,7 +10,7 @@ import { formatList } from '../../../output/ui.ts';
 
 export const command: Command = {
   usage: 'volume claim list [options]',
-  help: 'Lists which groups keep to which volume, because their volume block says sticky = true.',
+  help: 'Lists the claims that bind task groups to volumes because their volume block has sticky = true.',
   flags: {
     ...dataFlags,
     ...pageFlags,

@@ -10,16 +10,16 @@ import { snapshotsText } from './list.ts';
 
 export const command: Command = {
   usage: 'volume snapshot create [options] <volume> [name]',
-  help: 'Lets the plugin of a CSI volume make a snapshot of it. "volume create" makes a new volume of one: snapshot_id.',
+  help: 'Creates a snapshot of a CSI volume. To restore it, set snapshot_id in a file for "volume create".',
   flags: {
     ...secretFlag,
     ...verboseFlag,
-    parameter: { kind: 'list', hint: 'key=value', help: 'Parameter for the plugin. May be repeated.' },
+    parameter: { kind: 'list', hint: 'key=value', help: 'Parameter for the plugin.' },
   },
   usesApi: true,
   run: async (context, flags, args) => {
     if (args.length < 1 || args.length > 2)
-      throw new UsageError('this command takes the id of the volume, and a name if you like');
+      throw new UsageError('this command takes the volume ID and an optional snapshot name');
     const { client } = connect(context, flags);
     const { ID, Namespace, PluginID } = await csiVolumeOf(client, args[0] ?? '');
     const snapshot = make(CSISnapshot, {

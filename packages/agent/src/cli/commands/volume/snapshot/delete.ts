@@ -13,7 +13,7 @@ export const command: Command = {
   flags: { ...secretFlag },
   usesApi: true,
   run: async (context, flags, args) => {
-    exactArgs(args, 2, 'the id of the plugin, and that of the snapshot');
+    exactArgs(args, 2, 'the plugin ID and the snapshot ID');
     const [plugin = '', snapshot = ''] = args;
     const { client } = connect(context, flags);
     const input = { query: { plugin_id: plugin, snapshot_id: snapshot }, headers: secretHeaders(flags) };

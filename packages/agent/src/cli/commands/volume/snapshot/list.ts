@@ -13,13 +13,17 @@ const defaultPageSize = 30;
 
 export const command: Command = {
   usage: 'volume snapshot list [options]',
-  help: 'Lists the snapshots that the storage of a plugin has, also those that others have made.',
+  help: "Lists the snapshots of a CSI plugin's storage provider, including those created outside Serai.",
   flags: {
     ...secretFlag,
     ...verboseFlag,
-    plugin: { kind: 'text', hint: 'id', help: 'Plugin that is asked; needed where there are several.' },
-    'per-page': { kind: 'int', default: defaultPageSize, help: 'Items on a page.' },
-    'page-token': { kind: 'text', hint: 'token', help: 'Where the page starts: what the page before named.' },
+    plugin: { kind: 'text', hint: 'id', help: 'Plugin to query. Required if there are several.' },
+    'per-page': { kind: 'int', default: defaultPageSize, help: 'Number of results per page.' },
+    'page-token': {
+      kind: 'text',
+      hint: 'token',
+      help: "Token of the page to show, from the previous page's output.",
+    },
   },
   usesApi: true,
   run: async (context, flags, args) => {
@@ -50,12 +54,13 @@ export const command: Command = {
   },
 };
 
+/** Formats CSI snapshots as a table. */
 export function snapshotsText(snapshots: readonly CSISnapshot[], verbose: boolean): string {
   if (snapshots.length === 0) return 'No snapshots';
-  /** Storage likes long ids. */
+  /** Abbreviates external IDs, which tend to be long. */
   const short = (id: string): string => (verbose || id.length <= 20 ? id : `${id.slice(0, 20)}...`);
   const rows = snapshots.map((snapshot) => [
-    // by which it is deleted: never cut
+    // Never abbreviated: it is needed to delete the snapshot.
     snapshot.ID,
     short(snapshot.ExternalSourceVolumeID),
     formatBytes(snapshot.SizeBytes),

@@ -1,0 +1,28 @@
+// SPDX-License-Identifier: MPL-2.0
+// Translates the text of HTTP error responses into reasons. The API follows Nomad's and Consul's, which have no error
+// codes, so this is the one place where a client searches that text.
+
+import { ApiError } from './api-error.ts';
+
+const reasonTexts = {
+  'acl-disabled': /ACL support disabled/,
+  'already-bootstrapped': /ACL bootstrap already done/,
+  'token-not-found': /ACL token not found/,
+  'token-insufficient': /permission denied|token expired/i,
+  'denial-not-found': /ACL refusal not found/,
+  'label-revoked': /was revoked; use another label/,
+  'tls-required': /HTTP request to an HTTPS server/,
+  'no-leader': /No cluster leader/i,
+  'no-path-to-region': /No path to region/,
+  'primary-gossip-key': /removing the primary key is not allowed/,
+  'unknown-gossip-key': /requested key is not in the keyring/,
+  'job-index-mismatch': /^\s*Enforcing job modify index/,
+} as const;
+
+/** A cause of an HTTP API error that clients tell apart, where the status alone is not enough. */
+export type ApiReason = keyof typeof reasonTexts;
+
+/** Whether the error is an error response of the HTTP API with the given reason. */
+export function hasApiReason(error: unknown, reason: ApiReason): boolean {
+  return error instanceof ApiError && reasonTexts[reason].test(error.text);
+}

@@ -11,6 +11,6 @@ test('a service that is registered nowhere is named', () => {
     const Services = [make(Service, { Name: 'web', Provider })];
     return runToCompletion(jobWarnings(mockJob({ TaskGroups: [mockTaskGroup({ Services })] }), {}));
   };
-  assert.match(warnings('consul').join(), /Service "web" is registered nowhere.*Write provider = "nomad"/);
+  assert.match(warnings('consul').join(), /Service "web" is not registered.*Write provider = "nomad"/);
   assert.deepEqual(warnings('nomad'), []);
 });
